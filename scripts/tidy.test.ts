@@ -30,7 +30,7 @@ function sourceFiles(pattern: string): SourceFile[] {
     });
 }
 
-const shipped = sourceFiles('packages/*/src/**/*.ts');
+const shipped = sourceFiles('packages/*/src/**/*.{ts,tsx}');
 const everything = [
   ...shipped,
   ...sourceFiles('packages/*/{test,bench,interop}/**/*.ts'),
@@ -48,6 +48,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   coordination: ['consensus'],
   simulator: ['consensus', 'coordination'],
   network: [],
+  theme: [],
   client: ['consensus', 'coordination', 'network'],
   sdk: ['client', 'coordination', 'network'],
   server: ['client', 'consensus', 'coordination', 'network', 'sdk', 'simulator'],
@@ -308,11 +309,18 @@ test('pure packages use no platform API, clock or randomness', () => {
   expectNone(offences, 'use what follows each name');
 });
 
+test('pages never turn text into markup', () => {
+  const offences = shipped
+    .filter(({ text }) => /innerHTML|outerHTML|insertAdjacentHTML|document\.write/i.test(text))
+    .map(({ path }) => path);
+  expectNone(offences, 'render it as a child of an element');
+});
+
 test('files have descriptive names and begin with a comment on their purpose', () => {
   const dumpingGrounds = new Set(['utils', 'helpers', 'common', 'types', 'misc', 'util', 'helper']);
   const offences: string[] = [];
   for (const file of everything) {
-    const name = basename(file.path).replace(/(\.test)?\.ts$/, '');
+    const name = basename(file.path).replace(/(\.test)?\.tsx?$/, '');
     if (dumpingGrounds.has(name)) offences.push(`${file.path}: name it after its subject`);
     if (!/^[a-z0-9]+(-[a-z0-9]+)*$/.test(name)) offences.push(`${file.path}: kebab-case`);
     if (!/^(#!.*\n)?(\/\*\*|\/\/)/.test(file.text))
@@ -373,7 +381,7 @@ test('every shipped file is imported or an entry point', () => {
     }
   const offences = shipped
     .map(({ path }) => path)
-    .filter((path) => !path.endsWith('/src/index.ts') && !imported.has(path) && !ROOTS.has(path));
+    .filter((path) => !/\/src\/(index\.ts|main\.tsx)$/.test(path) && !imported.has(path) && !ROOTS.has(path));
   expectNone(offences, 'remove the file, or use it');
 });
 
@@ -456,7 +464,7 @@ test('files named in the documents exist', () => {
   ].map((path) => `/${path}`);
   const offences: string[] = [];
   for (const path of [...globSync('*.md', { cwd: root }), ...globSync('docs/**/*.md', { cwd: root })])
-    for (const [, name] of readFileSync(join(root, path), 'utf8').matchAll(/`([\w./-]+\.(?:ts|txt))`/g))
+    for (const [, name] of readFileSync(join(root, path), 'utf8').matchAll(/`([\w./-]+\.(?:tsx?|txt))`/g))
       if (!known.some((file) => file.endsWith(`/${name}`))) offences.push(`${path}: ${name}`);
   expectNone(offences, 'use the new name of the file, or describe it without a name');
 });
