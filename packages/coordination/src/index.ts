@@ -16,6 +16,7 @@ export { serviceTopic } from './catalogue/catalogue-store.ts';
 export * from './catalogue/check-renewal.ts';
 export * from './catalogue/check-texts.ts';
 export { onNode, plain, type Stored } from './catalogue/record-table.ts';
+export * from './groups/groups-module.ts';
 export type * from './keyspace/history.ts';
 /** The name in the first release. */
 export type { HistoryChunkLimits as ChunkLimits } from './keyspace/history.ts';
@@ -56,6 +57,7 @@ export * from './service/corruption-checks/corruption-event.ts';
 export * from './service/machine-outputs.ts';
 export * from './service/member-measurements.ts';
 export * from './service/member-service.ts';
+export { MembershipSteps } from './service/membership-keeper.ts';
 export * from './service/piece-queue.ts';
 export * from './service/simple-tokens.ts';
 export { AgreedTransport } from './service/version-agreement.ts';

@@ -14,6 +14,8 @@ export type JournalError =
   | { readonly kind: 'wrongCluster'; readonly found: string; readonly expected: string }
   | { readonly kind: 'wrongMember'; readonly found: string; readonly expected: string }
   | { readonly kind: 'wrongProtocol'; readonly found: string; readonly expected: string }
+  /** The journal is missing or an old copy, although the member has taken part. */
+  | { readonly kind: 'journalOutdated' }
   /** A segment was renamed or copied from the journal of another group. */
   | { readonly kind: 'wrongGroup'; readonly path: string; readonly found: number; readonly expected: number }
   | { readonly kind: 'unsupportedVersion'; readonly path: string; readonly version: number }
@@ -38,6 +40,8 @@ export function describeJournalError(error: JournalError): string {
       return `the data directory belongs to member ${error.found}, not ${error.expected}. Each member needs a data directory of its own; start it with the name and peer URLs that the directory was made with.`;
     case 'wrongProtocol':
       return `the data directory was made with --consensus ${error.found}, not ${error.expected}. Start with --consensus ${error.found}, or use another data directory.`;
+    case 'journalOutdated':
+      return 'The journal is missing or an old copy, so this member has forgotten what it acknowledged. Put the current files back, or remove the member and add it again with an empty data directory.';
     case 'wrongGroup':
       return `${error.path} belongs to group ${error.found} of this member, not to group ${error.expected}. Give the file back the name that it had, or put the right one in its place.`;
     case 'unsupportedVersion':

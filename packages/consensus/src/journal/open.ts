@@ -7,7 +7,7 @@ import type { RecoveredLog } from '../core/core.ts';
 import type { Clock, Disk, DiskError } from '../core/ports.ts';
 import { assert } from '../vocabulary/assert.ts';
 import { GROUP_ZERO, type GroupNumber } from '../vocabulary/numbers.ts';
-import type { JournalIdentity } from './identity.ts';
+import { continuesLife, type JournalIdentity, lifeOf } from './identity.ts';
 import { Journal, type JournalStart } from './journal.ts';
 import { DiskFailure, type JournalError } from './journal-error.ts';
 import { SEGMENT_BYTES_DEFAULT, SEGMENT_BYTES_MIN } from './limits.ts';
@@ -25,6 +25,8 @@ export interface JournalOptions {
   readonly segmentBytes?: number;
   /** The group whose log this is. Default: group 0. */
   readonly group?: GroupNumber;
+  /** A life with which this member is known to have taken part. A journal that does not have it is refused unchanged. */
+  readonly knownLife?: number | undefined;
 }
 
 export type JournalOpenResult =
@@ -48,7 +50,9 @@ export function openJournal(options: JournalOptions, done: (result: JournalOpenR
     return;
   }
   const found = recovery.journal;
-  const mismatch = found.state.identity && compareIdentities(found.state.identity, options.identity);
+  const mismatch =
+    (found.state.identity && compareIdentities(found.state.identity, options.identity)) ??
+    compareLives(found, options.knownLife);
   if (mismatch === undefined) new JournalOpening(options, found, segmentBytes, done).run();
   else done({ ok: false, error: mismatch });
 }
@@ -70,6 +74,14 @@ function compareIdentities(found: JournalIdentity, expected: JournalIdentity): J
   if (found.memberId !== expected.memberId)
     return { kind: 'wrongMember', found: found.memberId, expected: expected.memberId };
   return undefined;
+}
+
+function compareLives(found: RecoveredJournal, knownLife: number | undefined): JournalError | undefined {
+  if (knownLife === undefined) return undefined;
+  const isCurrent =
+    found.segments.length > 0 &&
+    continuesLife(lifeOf({ salt: found.salt, incarnation: found.state.incarnation }), knownLife);
+  return isCurrent ? undefined : { kind: 'journalOutdated' };
 }
 
 /** The writes that opening takes, one after the other. */

@@ -5,6 +5,7 @@ import { authModule } from '../auth/auth-module.ts';
 import { TABLE, type Table } from '../backend/backend.ts';
 import { batchesModule } from '../batches/batches-module.ts';
 import { catalogueModule } from '../catalogue/catalogue-module.ts';
+import { groupsModule } from '../groups/groups-module.ts';
 import { keyspaceModule } from '../keyspace/keyspace-module.ts';
 import { leasesModule } from '../leases/leases-module.ts';
 import { membersModule } from '../members/members-module.ts';
@@ -13,18 +14,24 @@ import type { StateCommand, StateModule, StateTable } from '../state/state-modul
 import { treeModule } from '../tree/tree-module.ts';
 import { FIRST_VERSION, versionsModule } from '../versions/versions-module.ts';
 
-/** Only append: the state hash has the modules in this order, and members of different releases compare their hashes. */
-export const MODULES = [
+/** The modules that every machine needs. */
+export const BASE_MODULES = [
   keyspaceModule,
   leasesModule,
   membersModule,
   alarmsModule,
   authModule,
   versionsModule,
+] as const;
+
+/** Only append: the state hash has the modules in this order, and members of different releases compare their hashes. */
+export const MODULES = [
+  ...BASE_MODULES,
   sessionsModule,
   batchesModule,
   treeModule,
   catalogueModule,
+  groupsModule,
 ] as const;
 
 /** The machine's own tables: the meta row, and which proposals were applied. */

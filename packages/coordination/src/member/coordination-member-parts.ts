@@ -44,6 +44,8 @@ export interface CoordinationMemberParts {
   /** How long a simple token is kept after its last use. */
   readonly simpleTokenTtlMs: number;
   readonly paces: MemberPaces;
+  /** Whether another group still needs a removed member, which then keeps running. Default: false. */
+  readonly isNeededElsewhere?: (member: string) => boolean;
   /** The list of members or an address in it changed. */
   readonly membersChanged: () => void;
   readonly observe: (event: MemberEvent) => void;

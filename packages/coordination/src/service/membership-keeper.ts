@@ -9,6 +9,7 @@ import {
   allMembers,
   isJoint,
   type MemberId,
+  type MembershipChange,
   majoritySize,
   type ReplicaApi,
   type ReplicaStatus,
@@ -24,42 +25,81 @@ export interface MembershipKeeperParts {
   readonly machine: Pick<Machine, 'directory' | 'appliedIndex'>;
   readonly replica: Pick<ReplicaApi, 'status' | 'changeMembership'>;
   readonly electionTimeoutTicks: number;
+  readonly isNeededElsewhere?: (member: string) => boolean;
   /** Submits a command of the member itself. `done` is called whatever the result. */
   readonly submit: (command: MemberCommand, done: () => void) => void;
 }
 
 export class MembershipKeeper {
   private readonly parts: MembershipKeeperParts;
-  /** The last log index one or two election timeouts ago. A learner that has the log up to there keeps up. */
-  private keepsUpFrom = Number.POSITIVE_INFINITY;
-  private lastIndexThen = Number.POSITIVE_INFINITY;
-  private ticks = 0;
+  private readonly steps: MembershipSteps;
   /** A `retire` command has no result yet. */
   private isAsking = false;
 
   constructor(parts: MembershipKeeperParts) {
     this.parts = parts;
+    this.steps = new MembershipSteps(parts.electionTimeoutTicks);
   }
 
   tick(): void {
     const { machine, replica } = this.parts;
     if (!machine.directory.isInForce) return;
     const status = replica.status();
-    if (status.role !== 'leader') {
-      this.forgetPace();
-      return;
-    }
-    this.notePace(status.lastIndex);
     // Only with everything committed applied: an outdated list could undo an acknowledged change.
-    if (status.changingMembership || status.transferring || machine.appliedIndex !== status.commitIndex)
-      return;
-    const wanted = this.wanted(status);
-    if (!isAsWanted(status, wanted)) replica.changeMembership(wanted);
+    if (!this.steps.tick(status) || machine.appliedIndex !== status.commitIndex) return;
+    const change = this.steps.next(status, machine.directory.list());
+    if (change !== undefined) replica.changeMembership(change);
     else this.retire(status);
   }
 
+  private retire({ membership }: ReplicaStatus): void {
+    if (this.isAsking || isJoint(membership)) return;
+    const { machine, isNeededElsewhere, submit } = this.parts;
+    const takesPart = new Set<string>(allMembers(membership));
+    const leaver = machine.directory
+      .leaving()
+      .find(({ id }) => !takesPart.has(id) && !isNeededElsewhere?.(id));
+    if (leaver === undefined) return;
+    this.isAsking = true;
+    submit({ module: 'members', kind: 'retire', id: leaver.id }, () => {
+      this.isAsking = false;
+    });
+  }
+}
+
+/** Finds the steps that lead from the membership of one group to a list of members. */
+export class MembershipSteps {
+  private readonly electionTimeoutTicks: number;
+  /** The last log index one or two election timeouts ago. A learner that has the log up to there keeps up. */
+  private keepsUpFrom = Number.POSITIVE_INFINITY;
+  private lastIndexThen = Number.POSITIVE_INFINITY;
+  private ticks = 0;
+
+  constructor(electionTimeoutTicks: number) {
+    this.electionTimeoutTicks = electionTimeoutTicks;
+  }
+
+  /** @returns whether the replica can take a step now */
+  tick(status: ReplicaStatus): boolean {
+    if (status.role !== 'leader') {
+      this.forgetPace();
+      return false;
+    }
+    this.notePace(status.lastIndex);
+    return !status.changingMembership && !status.transferring;
+  }
+
+  /** Undefined: nothing can be changed now. */
+  next(status: ReplicaStatus, members: readonly MemberFacts[]): MembershipChange | undefined {
+    const wanted = this.wanted(status, members);
+    return isAsWanted(status, wanted) ? undefined : wanted;
+  }
+
   /** The membership to ask for: voters that keep up may vote, all others are learners. */
-  private wanted({ membership, progress }: ReplicaStatus): { voters: MemberId[]; learners: MemberId[] } {
+  private wanted(
+    { membership, progress }: ReplicaStatus,
+    members: readonly MemberFacts[],
+  ): { voters: MemberId[]; learners: MemberId[] } {
     const mayVote = ({ id, name, isLearner }: MemberFacts): boolean => {
       if (isLearner) return false;
       if (membership.voters.some((voter) => voter === id)) return true;
@@ -67,7 +107,6 @@ export class MembershipKeeper {
       // A member publishes its name when it starts. From then on the cluster would notice if it came back without its data.
       return name !== '' && follower?.recentlyActive === true && follower.matchIndex >= this.keepsUpFrom;
     };
-    const members = this.parts.machine.directory.list();
     const ids = (which: (member: MemberFacts) => boolean): MemberId[] =>
       members.filter(which).map(({ id }) => toMemberId(id));
     const voters = ids(mayVote);
@@ -77,19 +116,8 @@ export class MembershipKeeper {
     return { voters: isEnough ? voters : sortedIds([...voters, ...membership.voters]), learners };
   }
 
-  private retire({ membership }: ReplicaStatus): void {
-    if (this.isAsking || isJoint(membership)) return;
-    const takesPart = new Set<string>(allMembers(membership));
-    const leaver = this.parts.machine.directory.leaving().find(({ id }) => !takesPart.has(id));
-    if (leaver === undefined) return;
-    this.isAsking = true;
-    this.parts.submit({ module: 'members', kind: 'retire', id: leaver.id }, () => {
-      this.isAsking = false;
-    });
-  }
-
   private notePace(lastIndex: number): void {
-    if (this.ticks++ % this.parts.electionTimeoutTicks !== 0) return;
+    if (this.ticks++ % this.electionTimeoutTicks !== 0) return;
     this.keepsUpFrom = this.lastIndexThen;
     this.lastIndexThen = lastIndex;
   }

@@ -156,6 +156,7 @@ function addRebuild(program: Command): void {
     .requiredOption('--data-dir <directory>', 'data directory of the member')
     .option('--yes', 'do not ask for confirmation')
     .option('--from-journal', 'rebuild the data from the member’s own journal, if it is complete')
+    .option('--group <name>', 'rebuild the store of this group instead, such as one of queues')
     .addHelpText('after', REBUILD_HELP_END)
     .action(async (options: RebuildOptions) => {
       const { rebuild } = await import('./rebuild.ts');

@@ -3,7 +3,7 @@
  * checks and keeps the journal, which holds the member's votes and everything that it acknowledged.
  */
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import {
   allMembers,
@@ -15,7 +15,9 @@ import {
   type RecoveredState,
   recoverJournal,
 } from '@synod/consensus';
+import { groupDirectory, isGroupName } from '../storage/group-directory.ts';
 import { journalDirectoryOf } from '../storage/journal-place.ts';
+import { STATE_FILE } from '../storage/lmdb-backend.ts';
 import { NodeDisk } from '../storage/node-disk.ts';
 import { type DataDirectoryLock, describeHolder, lockDataDirectory } from '../storage/node-disk-lock.ts';
 import { setStateAside } from '../storage/replaced-state.ts';
@@ -27,6 +29,8 @@ export interface RebuildOptions {
   readonly yes?: boolean;
   /** Rebuild from the member's own journal, not from the other members. */
   readonly fromJournal?: boolean;
+  /** Rebuild the store of this group, not that of group 0. */
+  readonly group?: string;
 }
 
 /** Nothing was changed. The message tells the user why. */
@@ -50,9 +54,10 @@ async function rebuildOrRefuse(directory: string, options: RebuildOptions): Prom
   try {
     const journalDirectory = journalDirectoryOf(directory);
     if (journalDirectory !== undefined && existsSync(journalDirectory)) locks.push(taken(journalDirectory));
+    const place = placeOfState(directory, options);
     const source = sourceOfState(directory, journalDirectory, options.fromJournal === true);
-    if (options.yes !== true) await ask(directory, source);
-    const replaced = setStateAside(directory, source.kind);
+    if (options.yes !== true) await ask(place, source);
+    const replaced = setStateAside(place, source.kind);
     process.stdout.write(
       `${replaced === undefined ? 'There was no state to set aside' : `The old state is in ${replaced}`}; the journal is as it was.\n` +
         (source.kind === 'journal'
@@ -63,6 +68,18 @@ async function rebuildOrRefuse(directory: string, options: RebuildOptions): Prom
   } finally {
     for (const lock of locks) lock.release();
   }
+}
+
+function placeOfState(directory: string, { group, fromJournal }: RebuildOptions): string {
+  if (group === undefined) return directory;
+  if (fromJournal === true)
+    throw new Refusal('a group is rebuilt from the other members only. Leave --from-journal out.');
+  const place = groupDirectory(directory, group);
+  if (!isGroupName(group) || !existsSync(join(place, STATE_FILE)))
+    throw new Refusal(
+      `this member has no store of a group "${group}". Its groups are the folders in ${groupDirectory(directory, '')}.`,
+    );
+  return place;
 }
 
 function taken(directory: string): DataDirectoryLock {

@@ -8,3 +8,10 @@ export interface Log {
   warn(message: string, facts?: LogFacts): void;
   error(message: string, facts?: LogFacts): void;
 }
+
+/** A log that adds the same facts to every line. */
+export function withFacts(log: Log, always: LogFacts): Log {
+  const at = (level: keyof Log) => (message: string, facts?: LogFacts) =>
+    log[level](message, { ...always, ...facts });
+  return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
+}

@@ -1,4 +1,4 @@
-/** Opens a member's replica on its data directory, with the consensus core that the member is configured for. */
+/** Opens a member's replicas on its data directory, with the consensus core that the member is configured for. */
 import { randomBytes } from 'node:crypto';
 import {
   allMembers,
@@ -14,6 +14,8 @@ import {
   forceAlone,
   forcedPaxosMembership,
   forcedRaftMembership,
+  GROUP_ZERO,
+  type GroupNumber,
   JOURNAL_DIRECTORY,
   type JournalError,
   type JournalOptions,
@@ -29,21 +31,26 @@ import {
 } from '@synod/consensus';
 import { type CoordinationMachine, isNamedCorrupt } from '@synod/coordination';
 import type { MemberConfig } from '../config/member-config.ts';
+import type { GroupReplicaRequest } from '../groups/group-surroundings.ts';
 import type { Log } from '../log/log.ts';
 import { CLOCK } from './clock.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import type { MemberTuning } from './running-member.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 
-export interface MemberReplicaParts {
+/** What all replicas of a member have in common. */
+export interface ReplicaOwner {
   readonly config: MemberConfig;
   readonly identity: MemberIdentity;
   readonly tuning: MemberTuning;
+  readonly electionTicks: number;
+}
+
+export interface MemberReplicaParts extends ReplicaOwner {
   readonly log: Log;
   readonly disk: Disk;
   readonly transport: Transport;
   readonly machine: CoordinationMachine;
-  readonly electionTicks: number;
   /** True if the state was set aside, and must come from the other members. */
   readonly awaitsState: boolean;
   readonly observe: (event: ReplicaEvent) => void;
@@ -55,25 +62,44 @@ export interface OpenedReplica {
   readonly entries: readonly Entry[];
 }
 
-/** @throws StartFailure (as a rejection) */
+/** Opens the replica of group 0. @throws StartFailure (as a rejection) */
 export async function openMemberReplica(parts: MemberReplicaParts): Promise<OpenedReplica> {
-  const { config, transport, machine, electionTicks, awaitsState, observe } = parts;
-  const id = toMemberId(parts.identity.memberId);
-  const journal = journalOptions(parts);
-  if (config.forceNewCluster) await forceNewCluster(parts, journal);
+  const { config, identity, disk, transport, machine, awaitsState, observe } = parts;
+  const request: GroupReplicaRequest = {
+    group: GROUP_ZERO,
+    founders: identity.founders.map(({ id }) => id),
+    disk,
+    transport,
+    machine,
+    observer: { observe },
+    awaitsState,
+    mayGiveState: () => !isNamedCorrupt(machine, identity.memberId),
+  };
+  if (config.forceNewCluster) await forceNewCluster(parts, journalOptions(parts, request));
+  return open(parts, request);
+}
+
+/** Opens the replica of another group. `isForced` makes this member its only one. @throws StartFailure (as a rejection) */
+export async function openGroupReplica(
+  owner: ReplicaOwner,
+  request: GroupReplicaRequest,
+  isForced: boolean,
+): Promise<Replica> {
+  if (isForced) await force(journalOptions(owner, request));
+  return (await open(owner, request)).replica;
+}
+
+function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<OpenedReplica> {
+  const { config, electionTicks } = owner;
   return new Promise((resolve, reject) => {
     openReplica(
       {
-        ...journal,
-        transport,
-        machine,
-        observer: { observe },
+        ...request,
+        ...journalOptions(owner, request),
         electionTimeoutTicks: electionTicks,
         tickMs: config.heartbeatMs,
-        trimming: { snapshotCount: config.snapshotCount },
-        awaitsState,
-        mayGiveState: () => !isNamedCorrupt(machine, id),
-        makeCore: (recovered, incarnation) => makeCore(parts, recovered, incarnation),
+        trimming: { snapshotCount: config.snapshotCount, ...request.trimming },
+        makeCore: (recovered, incarnation) => makeCore(owner, request.group, recovered, incarnation),
       },
       (result) => {
         if (result.ok) resolve({ replica: result.replica, entries: result.recovered.entries });
@@ -97,12 +123,14 @@ function isOnlyMember({ snapshot, entries }: RecoveredLog): boolean {
 }
 
 function makeCore(
-  { config, identity, electionTicks }: MemberReplicaParts,
+  { config, identity, electionTicks }: ReplicaOwner,
+  group: GroupNumber,
   recovered: RecoveredLog,
   incarnation: number,
 ): ConsensusCore {
   const common = {
     id: toMemberId(identity.memberId),
+    group,
     protocolRecovered: recovered,
     electionTimeoutTicks: electionTicks,
     heartbeatTicks: 1,
@@ -127,15 +155,15 @@ function failureOf(error: JournalError): StartFailure {
   return isOfOthers ? new ConfigurationFault(message) : new StartFailure(message);
 }
 
-function journalOptions({
-  config,
-  identity,
-  tuning,
-  disk,
-}: MemberReplicaParts): JournalOptions & { clock: Clock } {
+function journalOptions(
+  { config, identity, tuning }: ReplicaOwner,
+  { group, founders, knownLife, disk }: GroupReplicaRequest,
+): JournalOptions & { clock: Clock } {
   const { journalSegmentBytes } = tuning;
   return {
     clock: CLOCK,
+    knownLife,
+    group,
     disk,
     ...(journalSegmentBytes === undefined ? {} : { segmentBytes: journalSegmentBytes }),
     identity: {
@@ -143,7 +171,7 @@ function journalOptions({
       clusterId: toClusterId(identity.clusterId),
       memberId: toMemberId(identity.memberId),
       foundingMembership: simpleMembership({
-        voters: identity.founders.map((founder) => toMemberId(founder.id)),
+        voters: founders.map(toMemberId),
         learners: [],
       }),
     },
@@ -172,14 +200,19 @@ async function forceNewCluster(
     throw new ConfigurationFault(
       `--force-new-cluster cannot make a cluster of this member: ${obstacle}. Take another member, or restore a backup.`,
     );
-  const entries = await new Promise<number>((resolve, reject) => {
+  const entries = await force(journal);
+  log.warn('forced a new cluster of this member alone: what only the others had is lost', {
+    'member-id': identity.memberId,
+    entries,
+  });
+}
+
+/** @returns the number of entries after the snapshot @throws StartFailure (as a rejection) */
+function force(journal: JournalOptions): Promise<number> {
+  return new Promise((resolve, reject) => {
     forceAlone(journal, FORCED_MEMBERSHIP[journal.identity.protocol], (result) => {
       if (result.ok) resolve(result.entries);
       else reject(new StartFailure(describeJournalError(result.error)));
     });
-  });
-  log.warn('forced a new cluster of this member alone: what only the others had is lost', {
-    'member-id': identity.memberId,
-    entries,
   });
 }

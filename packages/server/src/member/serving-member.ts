@@ -6,12 +6,14 @@ import {
   type AgreedTransport,
   type CoordinationMachine,
   CoordinationMember,
+  type CoordinationMemberParts,
   MEMBER_CALLER,
   SHIPPED_PACES,
 } from '@synod/coordination';
 import { ConnectionBudget } from '@synod/network/sockets/connection-budget.ts';
 import type { MemberConfig } from '../config/member-config.ts';
 import { readPeerUrls } from '../config/urls.ts';
+import type { HostedGroups } from '../groups/hosted-groups.ts';
 import { REFUSAL_LOG_INTERVAL_MS } from '../log/limits.ts';
 import type { Log } from '../log/log.ts';
 import { RefusalLog } from '../log/refusal-log.ts';
@@ -24,6 +26,7 @@ import { type WebTokenKeys, WebTokenKind } from '../tokens/web-token-kind.ts';
 import type { PeerTransport } from '../transport/peer-transport.ts';
 import { CLOCK } from './clock.ts';
 import { memberObserver } from './events.ts';
+import { hostGroups } from './host-groups.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import {
   COMMAND_OVERHEAD_BYTES,
@@ -34,6 +37,7 @@ import {
 } from './limits.ts';
 import type { PeerBook } from './peer-book.ts';
 import { remindOfRevocations } from './revocation-reminder.ts';
+import type { MemberTuning } from './running-member.ts';
 import type { MemberStorage } from './storage.ts';
 import { listening } from './take-places.ts';
 
@@ -41,6 +45,7 @@ export interface ServingMemberParts {
   readonly config: MemberConfig;
   readonly protocols: readonly ProtocolPlugin<MemberConfig>[];
   readonly identity: MemberIdentity;
+  readonly tuning: MemberTuning;
   readonly peers: PeerBook;
   readonly log: Log;
   readonly metrics: MemberMetrics;
@@ -58,6 +63,7 @@ export interface ServingMemberParts {
 
 export class ServingMember {
   readonly member: CoordinationMember;
+  readonly groups: HostedGroups;
   private readonly parts: ServingMemberParts;
   private readonly id: MemberId;
   private readonly passwords: PasswordHasher;
@@ -69,7 +75,7 @@ export class ServingMember {
     const { config, identity, machine, replica, transport, storage, electionTicks, peers } = parts;
     this.parts = parts;
     this.id = toMemberId(identity.memberId);
-    this.member = new CoordinationMember({
+    const settings: CoordinationMemberParts = {
       id: this.id,
       clusterId: identity.clusterId,
       replica,
@@ -99,7 +105,9 @@ export class ServingMember {
         onMalformed: (from) => parts.metrics.peers.receiveFailed(from),
       }),
       measurements: parts.metrics.requests,
-    });
+    };
+    this.member = new CoordinationMember({ ...settings, isNeededElsewhere: (id) => this.groups.needs(id) });
+    this.groups = hostGroups(parts, this.member, settings);
     this.passwords = new PasswordHasher({ cost: config.auth.bcryptCost });
     const host = this.protocolHost();
     this.protocols = parts.protocols.map(({ create }) => create(host, config));
@@ -110,6 +118,8 @@ export class ServingMember {
     const { service, simpleTokens } = this.member;
     return {
       service,
+      groups: this.groups,
+      streams: this.parts.transport.streams,
       log,
       metrics: metrics.families,
       metricsPage: metrics.page,
@@ -173,8 +183,12 @@ export class ServingMember {
 
   private startTicks(): void {
     if (this.timer !== undefined) return;
+    const tick = (): void => {
+      this.member.tick();
+      this.groups.tick();
+    };
     // After a stall, messages that have arrived are handled before the tick (pitfall 37).
-    this.timer = setInterval(() => setImmediate(() => this.member.tick()), this.parts.config.heartbeatMs);
+    this.timer = setInterval(() => setImmediate(tick), this.parts.config.heartbeatMs);
   }
 
   /**
@@ -211,6 +225,11 @@ export class ServingMember {
     );
   }
 
+  peerUnreachable(peer: MemberId): void {
+    this.member.peerUnreachable(peer);
+    this.groups.peerUnreachable(peer);
+  }
+
   roleChanged(): void {
     this.reportRole();
     this.member.roleChanged();
@@ -218,7 +237,8 @@ export class ServingMember {
 
   /** Hands leadership over, finishes open requests while it takes no new ones, and ends. */
   async stop(): Promise<void> {
-    await this.handOver();
+    await Promise.all(this.protocols.map((protocol) => protocol.handOver?.()));
+    await Promise.all([this.parts.replica, ...this.groups.replicas].map((replica) => this.handOver(replica)));
     const clientsGone = Promise.all(this.protocols.map((protocol) => protocol.shutDown()));
     await within(DRAIN_TIMEOUT_MS, () => this.member.service.pendingCount === 0);
     // Watches never end by themselves.
@@ -233,7 +253,8 @@ export class ServingMember {
   async abandon(): Promise<void> {
     clearInterval(this.timer);
     this.endReminders();
-    for (const protocol of this.protocols) protocol.stop();
+    await Promise.all(this.protocols.map((protocol) => protocol.stop()));
+    await this.groups.close();
     await this.passwords.stop();
     await new Promise<void>((resolve) => this.member.stop(resolve));
   }
@@ -282,8 +303,8 @@ export class ServingMember {
   }
 
   /** Transfers leadership to the connected member with the longest log, and waits until it is gone or the transfer failed. */
-  private async handOver(): Promise<void> {
-    const { replica, transport } = this.parts;
+  private async handOver(replica: Replica): Promise<void> {
+    const { transport } = this.parts;
     const connected = new Set<string>();
     for (const { peer, connectedSinceMs } of transport.traffic())
       if (connectedSinceMs !== undefined) connected.add(peer);

@@ -1,6 +1,6 @@
 /** Assembles a member from its parts and runs it. What one part needs of another is passed in here, as a port or a callback. */
 import type { Duplex } from 'node:stream';
-import { assert, type MemberId, type Replica, memberId as toMemberId } from '@synod/consensus';
+import { assert, GROUP_ZERO, type MemberId, type Replica, memberId as toMemberId } from '@synod/consensus';
 import {
   AgreedTransport,
   ConnectedOutputs,
@@ -168,7 +168,13 @@ class Member implements RunningMember {
     );
     const { directory } = this.machine;
     this.peers = new PeerBook({ self: this.id, directory, acquaintances: identity.acquaintances });
-    this.transport = new PeerTransport({
+    this.transport = this.makeTransport();
+    this.agreedTransport = new AgreedTransport(this.transport);
+  }
+
+  private makeTransport(): PeerTransport {
+    const { config, identity, log, metrics, tuning } = this;
+    return new PeerTransport({
       ...(config.peerTls === undefined ? {} : { tls: config.peerTls }),
       id: this.id,
       clusterId: identity.clusterId,
@@ -180,11 +186,14 @@ class Member implements RunningMember {
       },
       clusterFacts: () => this.clusterFacts(),
       // A peer may rely on data that this member lost with an earlier disk. So it is ignored until it has accepted this life.
-      onReceive: (from, lane, bytes) => {
-        if (this.transport.isWelcomeAt(from))
-          (this.serving?.member ?? this.awaiting)?.receive(from, lane, bytes);
+      onReceive: (from, lane, bytes, group) => {
+        if (!this.transport.isWelcomeAt(from)) return;
+        if (group === GROUP_ZERO) (this.serving?.member ?? this.awaiting)?.receive(from, lane, bytes);
+        else this.serving?.groups.receive(group, from, lane, bytes);
       },
-      onUnreachable: (peer) => (this.serving?.member ?? this.awaiting)?.peerUnreachable(peer),
+      // A peer may open a group before this member knows of it.
+      hostsGroup: () => true,
+      onUnreachable: (peer) => (this.serving ?? this.awaiting)?.peerUnreachable(peer),
       takesPeers: () => (this.serving ?? this.awaiting) !== undefined,
       knownLife: (peer) => this.machine.latestIncarnation(peer) ?? this.awaiting?.lives.get(peer),
       onDisowned: (reason) =>
@@ -198,7 +207,6 @@ class Member implements RunningMember {
       onRefused: tuning.onRefused,
       observer: transportObserver(log, (peer) => this.peers.nameOf(peer), metrics.peers),
     });
-    this.agreedTransport = new AgreedTransport(this.transport);
   }
 
   get clientPorts(): readonly number[] {
@@ -300,6 +308,7 @@ class Member implements RunningMember {
       config,
       protocols: this.protocols,
       identity: this.identity,
+      tuning: this.tuning,
       peers: this.peers,
       log,
       metrics: this.metrics,
@@ -360,6 +369,7 @@ class Member implements RunningMember {
     });
     const ready = (): void => {
       log.info('ready to serve client requests');
+      serving.groups.begin();
       this.announceReady();
     };
     serving.publish(() => {

@@ -46,7 +46,7 @@ export function openStorage(
     const disk = new NodeDisk(dataDirectory, elsewhere, (path, writeMs, syncMs) => {
       if (path.startsWith(`${JOURNAL_DIRECTORY}/`)) journalTimed?.(writeMs, syncMs);
     });
-    const backend = openBackend({ directory: dataDirectory, ...told }, warnings);
+    const backend = openBackend({ directory: dataDirectory, ...told }, (warning) => warnings.push(warning));
     return {
       disk,
       backend,
@@ -79,11 +79,11 @@ function removeUnfinished(directory: string): void {
 }
 
 /** @throws StartFailure */
-function openBackend(options: LmdbBackendOptions, warnings: string[]): LmdbBackend {
+export function openBackend(options: LmdbBackendOptions, warn: (warning: string) => void): LmdbBackend {
   const path = join(options.directory, STATE_FILE);
   try {
     const mended = prepareStoreFile(path);
-    if (mended !== undefined) warnings.push(`the state in ${path}: ${mended}`);
+    if (mended !== undefined) warn(`the state in ${path}: ${mended}`);
     return new LmdbBackend(options);
   } catch (error) {
     throw new StartFailure(describeStoreError(error as Error, path));

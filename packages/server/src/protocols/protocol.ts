@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream';
 import type { RangeQuery } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { ConnectionBudget } from '@synod/network/sockets/connection-budget.ts';
+import type { Groups, MemberStreams } from '../groups/groups-api.ts';
 import type { Log } from '../log/log.ts';
 import type { MetricFamilies } from '../metrics/families.ts';
 import type { MetricsPage } from '../metrics/metrics-page.ts';
@@ -16,6 +17,9 @@ import type { HttpRoutes } from './http/http-routes.ts';
 /** What a member gives to each of its protocols. */
 export interface ProtocolHost {
   readonly service: CoordinationService;
+  /** For a protocol that needs a replicated log of its own. */
+  readonly groups: Groups;
+  readonly streams: MemberStreams;
   readonly log: Log;
   /** For the protocol's own metrics, which appear on the member's metrics page. */
   readonly metrics: MetricFamilies;
@@ -44,10 +48,12 @@ export interface Protocol {
   acceptLocal?(socket: Duplex): void;
   /** The member has applied everything that was committed before it started. Requests must wait until then. */
   serve(): void;
+  /** The member is about to stop, and still leads what it led. It waits for this, so keep it short. */
+  handOver?(): Promise<void>;
   /** Accepts no new connections and requests. Resolves when the open requests have ended, which some never do. */
   shutDown(): Promise<void>;
-  /** Ends everything now. May be called at any time. */
-  stop(): void;
+  /** Ends everything now. May be called at any time. The member's groups stay open until it has ended. */
+  stop(): void | Promise<void>;
 }
 
 /** How a member gets a protocol. `Config` is the part of the member's configuration that the protocol reads. */

@@ -1,10 +1,10 @@
 /** Asks a member's peer address which cluster it belongs to. */
 import type { Socket } from 'node:net';
 import { MalformedBytes } from '@synod/consensus';
-import { openSocket } from '@synod/network/sockets/open-socket.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import { CLUSTER_QUESTION, type ClusterFacts, decodeClusterFacts } from './cluster-question.ts';
+import { dialPeer } from './dial-peer.ts';
 
 /** Rejects with a message for operators if there is no valid answer in time. */
 export async function askCluster(
@@ -14,10 +14,7 @@ export async function askCluster(
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), options.timeoutMs);
   try {
-    const socket =
-      address.isSecure === true
-        ? await options.dialer!.dial(address, late.signal)
-        : await openSocket(address, late.signal);
+    const socket = await dialPeer(address, options.dialer, late.signal);
     return await answerOn(socket, late.signal);
   } catch (error) {
     throw late.signal.aborted ? new Error('no answer in time') : error;

@@ -36,6 +36,7 @@ import {
 } from './handshake.ts';
 import { decodeIntroduction, type Introduction } from './introduction.ts';
 import type { TransportTiming } from './limits.ts';
+import { mayBeStreamRequest, STREAM_REQUEST_BYTES } from './peer-streams.ts';
 
 export interface IncomingLinkOwner {
   /** Decides whether to accept this peer. */
@@ -56,6 +57,8 @@ export interface IncomingLinkOwner {
   refused(address: string, refusal: ConnectionRefusal): void;
   /** A member sent bytes that are not frames. */
   malformed(from: string): void;
+  /** The connection is a stream, not a link. The link has ended, and the owner takes the socket. */
+  streamRequested(socket: Socket, request: Buffer): void;
   ended(link: IncomingLink): void;
 }
 
@@ -138,6 +141,7 @@ export class IncomingLink {
     if (this.socket.writableEnded) return;
     this.early = Buffer.concat([this.early, chunk]);
     if (mayBeClusterQuestion(this.early)) this.answerClusterQuestion();
+    else if (mayBeStreamRequest(this.early)) this.handOverStream();
     else if (!mayBeHello(this.early)) this.refuseForeign();
     else if (this.early.length >= HELLO_BYTES) this.answerHello();
   }
@@ -147,6 +151,14 @@ export class IncomingLink {
     const facts = this.owner.clusterFacts();
     if (facts === undefined) this.socket.destroy();
     else this.socket.end(encodeClusterFacts(facts));
+  }
+
+  private handOverStream(): void {
+    if (this.early.length < STREAM_REQUEST_BYTES) return;
+    clearTimeout(this.handshakeTimer);
+    this.socket.pause().removeAllListeners('data');
+    this.owner.ended(this);
+    this.owner.streamRequested(this.socket, this.early);
   }
 
   private refuseForeign(): void {

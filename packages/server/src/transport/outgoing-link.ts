@@ -4,13 +4,13 @@
  * this member also sends on this link.
  */
 import type { Socket } from 'node:net';
-import { assert, type GroupNumber, type Lane } from '@synod/consensus';
-import { openSocket } from '@synod/network/sockets/open-socket.ts';
+import type { GroupNumber, Lane } from '@synod/consensus';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import { handshakeFailure } from '@synod/network/tls/handshake-failure.ts';
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
 import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import type { ConnectionRefusal } from '../log/refusal-log.ts';
+import { dialPeer } from './dial-peer.ts';
 import { FrameQueue } from './frame-queue.ts';
 import {
   decodedOr,
@@ -142,7 +142,7 @@ export class OutgoingLink {
     const opening = new AbortController();
     const deadline = setTimeout(() => opening.abort(), this.timing.handshakeTimeoutMs);
     this.opening = opening;
-    this.dial(address, opening.signal).then(
+    dialPeer(address, this.dialer, opening.signal).then(
       (socket) => {
         opening.signal.addEventListener('abort', () => socket.destroy(), { once: true });
         this.opened(socket, address.isSecure === true, () => clearTimeout(deadline));
@@ -153,12 +153,6 @@ export class OutgoingLink {
         this.ended();
       },
     );
-  }
-
-  private dial(address: SocketAddress, signal: AbortSignal): Promise<Socket> {
-    if (address.isSecure !== true) return openSocket(address, signal);
-    assert(this.dialer !== undefined, 'the configuration has a certificate if a peer has a secure address');
-    return this.dialer.dial(address, signal);
   }
 
   private opened(socket: Socket, isSecure: boolean, settled: () => void): void {

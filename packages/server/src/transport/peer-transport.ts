@@ -34,6 +34,7 @@ import { IncomingLinks } from './incoming-links.ts';
 import { encodeIntroduction } from './introduction.ts';
 import { STRANGERS_MAX, TRANSPORT_TIMING, type TransportTiming } from './limits.ts';
 import { OutgoingLink } from './outgoing-link.ts';
+import { PeerStreams, type StreamRoute } from './peer-streams.ts';
 
 export interface TransportObserver {
   connected(peer: string): void;
@@ -83,8 +84,7 @@ export interface PeerTransportOptions {
 }
 
 interface PeerLinks {
-  /** The addresses as text, for comparison. */
-  readonly addresses: string;
+  readonly route: StreamRoute;
   readonly prompt: OutgoingLink;
   readonly bulk: OutgoingLink;
 }
@@ -99,6 +99,7 @@ export interface PeerTraffic {
 }
 
 export class PeerTransport implements Transport {
+  readonly streams: PeerStreams;
   private readonly options: PeerTransportOptions;
   private readonly links = new Map<MemberId, PeerLinks>();
   private readonly incoming = new IncomingLinks();
@@ -118,6 +119,12 @@ export class PeerTransport implements Transport {
     this.options = options;
     this.dialer = options.tls === undefined ? undefined : new SecureDialer(options.tls);
     this.timing = { ...TRANSPORT_TIMING, ...options.timing };
+    this.streams = new PeerStreams({
+      routeTo: (peer) => this.links.get(peer)?.route,
+      judge: (hello) => this.judge(hello),
+      dialer: this.dialer,
+      handshakeTimeoutMs: this.timing.handshakeTimeoutMs,
+    });
     this.refusals = new RefusalLog({
       intervalMs: this.timing.refusalLogIntervalMs,
       nowMs: () => performance.now(),
@@ -155,7 +162,8 @@ export class PeerTransport implements Transport {
   setPeers(peers: ReadonlyMap<MemberId, readonly SocketAddress[]>): void {
     if (this.life === undefined || this.closed) return;
     for (const [peer, links] of this.links)
-      if (!peers.has(peer) || describe(peers.get(peer)!) !== links.addresses) this.disconnect(peer, links);
+      if (!peers.has(peer) || describe(peers.get(peer)!) !== describe(links.route.addresses))
+        this.disconnect(peer, links);
     for (const [peer, addresses] of peers)
       if (peer !== this.options.id && !this.links.has(peer))
         this.links.set(peer, this.connectTo(peer, addresses, this.life));
@@ -196,6 +204,7 @@ export class PeerTransport implements Transport {
   /** Sends queued frames, then closes everything. */
   async close(): Promise<void> {
     this.closed = true;
+    this.streams.close();
     const own = [...this.links.values()].flatMap(({ prompt, bulk }) => [prompt, bulk]);
     await Promise.all([...own, ...this.incoming, this.listening].map((each) => each.close()));
   }
@@ -221,6 +230,7 @@ export class PeerTransport implements Transport {
       observer.connected(peer);
     } else {
       this.reached.delete(peer);
+      this.streams.destroyAllOf(peer);
       observer.disconnected(peer);
     }
   }
@@ -281,12 +291,13 @@ export class PeerTransport implements Transport {
       },
       this.dialer,
     );
-    return { addresses: describe(addresses), prompt, bulk };
+    return { route: { hello: { ...hello, kind: 'bulk' }, addresses }, prompt, bulk };
   }
 
   private disconnect(peer: MemberId, { prompt, bulk }: PeerLinks): void {
     this.links.delete(peer);
     this.reached.delete(peer);
+    this.streams.destroyAllOf(peer);
     void prompt.close();
     void bulk.close();
     this.options.onUnreachable(peer);
@@ -334,6 +345,7 @@ export class PeerTransport implements Transport {
         clusterFacts,
         refused: (address, refusal) => this.refusals.report(address, refusal),
         malformed: (peer) => observer.malformed(peer),
+        streamRequested: (stream, request) => this.streams.requested(stream, request),
         ended: (link) => this.forget(link),
       }),
     );

@@ -1,0 +1,121 @@
+/**
+ * The list of a cluster's other groups, as a module of group 0's state. It gives each group a number and founders that
+ * all members agree on, and remembers with which journal each member took part (docs/spec/groups.md).
+ */
+import { ByteReader, ByteWriter, continuesLife } from '@synod/consensus';
+import type { Backend } from '../backend/backend.ts';
+import type { MemberDirectory } from '../members/member-directory.ts';
+import { membersModule } from '../members/members-module.ts';
+import { COUNT, fieldsOf, listOf, TEXT } from '../state/field-codec.ts';
+import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
+import type { Revision } from '../state/values.ts';
+
+export interface GroupRecord {
+  readonly name: string;
+  /** From 1, in the order of founding. */
+  readonly number: number;
+  /** The voters of the cluster when the group was founded. */
+  readonly founders: readonly string[];
+  /** The members that have opened the group. */
+  readonly hosts: readonly GroupHost[];
+}
+
+export interface GroupHost {
+  readonly member: string;
+  /** The latest life of its journal: see `lifeOf` in the engine. */
+  readonly life: number;
+}
+
+/** Both commands found the group if it does not exist. */
+export type GroupCommand =
+  | { readonly module: 'groups'; readonly kind: 'found'; readonly name: string }
+  /** Records a host's life, unless a later one is known. */
+  | { readonly module: 'groups'; readonly kind: 'enter'; readonly name: string; readonly host: GroupHost };
+
+export interface GroupKnown {
+  readonly kind: 'groupKnown';
+  readonly group: GroupRecord;
+  readonly revision: Revision;
+}
+
+const GROUPS_TABLE = 40;
+const TAG = { found: 240, enter: 241 } as const;
+const HOST = fieldsOf<GroupHost>({ member: TEXT, life: COUNT });
+const RECORD = fieldsOf<GroupRecord>({
+  name: TEXT,
+  number: COUNT,
+  founders: listOf(TEXT),
+  hosts: listOf(HOST),
+});
+
+export class GroupRecords implements ModuleState<GroupCommand, GroupKnown> {
+  private readonly backend: Backend;
+  private readonly directory: MemberDirectory;
+  private readonly byName = new Map<string, GroupRecord>();
+
+  constructor(backend: Backend, directory: MemberDirectory) {
+    this.backend = backend;
+    this.directory = directory;
+  }
+
+  load(): void {
+    this.byName.clear();
+    for (const { value } of this.backend.scan(GROUPS_TABLE, {})) {
+      const group = RECORD.read(new ByteReader(value));
+      this.byName.set(group.name, group);
+    }
+  }
+
+  /** In the order of founding. */
+  list(): GroupRecord[] {
+    return [...this.byName.values()];
+  }
+
+  apply(entry: EntryInProgress, command: GroupCommand): GroupKnown {
+    const before = this.byName.get(command.name) ?? this.founded(command.name);
+    const group = command.kind === 'enter' ? withHost(before, command.host) : before;
+    this.byName.set(group.name, group);
+    const writer = new ByteWriter(256);
+    RECORD.write(writer, group);
+    this.backend.put(GROUPS_TABLE, Uint8Array.of(group.number >> 8, group.number & 0xff), writer.finish());
+    return { kind: 'groupKnown', group, revision: entry.current };
+  }
+
+  /** No client can propose these commands. */
+  refusal(): undefined {
+    return undefined;
+  }
+
+  private founded(name: string): GroupRecord {
+    // A member without a name was added and has never started.
+    const voters = this.directory.list().filter((member) => !member.isLearner && member.name !== '');
+    return { name, number: this.byName.size + 1, founders: voters.map(({ id }) => id), hosts: [] };
+  }
+}
+
+function withHost(group: GroupRecord, host: GroupHost): GroupRecord {
+  const known = group.hosts.find(({ member }) => member === host.member);
+  if (known !== undefined && !continuesLife(host.life, known.life)) return group;
+  return { ...group, hosts: [...group.hosts.filter((other) => other !== known), host] };
+}
+
+export const groupsModule: StateModule<GroupCommand, GroupKnown, GroupRecords> = {
+  name: 'groups',
+  // A new cluster has other members, and founds its groups anew.
+  tables: [{ number: GROUPS_TABLE, inNewCluster: 'dropped' }],
+  tags: Object.values(TAG),
+  since: 3,
+  write(writer, command) {
+    writer.u8(TAG[command.kind]);
+    TEXT.write(writer, command.name);
+    if (command.kind === 'enter') HOST.write(writer, command.host);
+  },
+  read: (reader, tag) =>
+    tag === TAG.found
+      ? { module: 'groups', kind: 'found', name: TEXT.read(reader) }
+      : { module: 'groups', kind: 'enter', name: TEXT.read(reader), host: HOST.read(reader) },
+  mendsMembers: true,
+  spaceOf: () => 0,
+  changesKeys: () => false,
+  open: ({ backend, state }) => new GroupRecords(backend, state(membersModule)),
+};

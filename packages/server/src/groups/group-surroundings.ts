@@ -1,0 +1,33 @@
+/** What a member gives to the groups that it hosts. */
+import type { GroupNumber, Replica, ReplicaEvent, ReplicaOptions, Transport } from '@synod/consensus';
+import type { CoordinationMember, CoordinationMemberParts, MemberEvent } from '@synod/coordination';
+import type { Log } from '../log/log.ts';
+import type { LmdbBackend } from '../storage/lmdb-backend.ts';
+
+export interface GroupSurroundings {
+  /** Group 0, which has the lists of members and groups. */
+  readonly cluster: CoordinationMember;
+  /** Groups have the identity, links, timing and limits of group 0. */
+  readonly settings: CoordinationMemberParts;
+  readonly transport: Transport;
+  readonly dataDirectory: string;
+  /** The directory of all journals. */
+  readonly journalDirectory: string;
+  readonly log: Log;
+  /** Rejects with a message for the operator. */
+  readonly openReplica: (request: GroupReplicaRequest) => Promise<Replica>;
+  /** @throws with a message for the operator */
+  readonly openBackend: (directory: string) => LmdbBackend;
+  /** These write events to a log, and end the member at fatal ones. */
+  readonly reportReplica: (log: Log) => (event: ReplicaEvent) => void;
+  readonly reportMember: (log: Log) => (event: MemberEvent) => void;
+  /** Ends the member. */
+  readonly failed: (reason: string) => void;
+}
+
+export interface GroupReplicaRequest
+  extends Omit<ReplicaOptions, 'clock' | 'electionTimeoutTicks' | 'tickMs'> {
+  readonly group: GroupNumber;
+  readonly founders: readonly string[];
+  readonly knownLife?: number | undefined;
+}

@@ -1,0 +1,84 @@
+/** Replicated logs beside group 0, and streams between members, as protocols use them (docs/spec/groups.md). */
+import type { Socket } from 'node:net';
+import type {
+  MemberId,
+  ReplicaApi,
+  ReplicaEvent,
+  ReplicaStatus,
+  StateMachine,
+  TrimmingOptions,
+} from '@synod/consensus';
+import type { Machine, StateModule } from '@synod/coordination';
+import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+
+/**
+ * A group is founded when the first member opens it, and works while a majority of its members have it open. Opening
+ * waits until the member serves and group 0 has a leader. It gives undefined if the member stops first, or if the
+ * group's files cannot be used: then the member ends with that reason.
+ */
+export interface Groups {
+  /** Opens a log for any state machine. */
+  openLog(options: GroupLogOptions): Promise<GroupLog | undefined>;
+  /** Opens a store with state modules. Resolves when it has everything that the group committed before. */
+  openState(options: GroupStateOptions): Promise<GroupState | undefined>;
+  /** The absolute path of a directory for the group's files, which this creates. The group uses `snapshot` in it. */
+  directoryOf(name: string): string;
+  /** All groups of the cluster except group 0, as far as this member knows them. */
+  list(): GroupReport[];
+}
+
+export interface GroupLogOptions {
+  /** Lower-case letters, digits and hyphens. */
+  readonly name: string;
+  /** May get entries before the log is open. */
+  readonly machine: StateMachine;
+  /** Gets the replica's events, which are also logged. The event `fatal` ends the member. */
+  readonly observe?: (event: ReplicaEvent) => void;
+  /** Gets what other members send with `GroupLog.tell`. */
+  readonly hear?: (from: MemberId, bytes: Uint8Array) => void;
+  readonly trimming?: Partial<TrimmingOptions>;
+  /** The machine has lost its state. The replica votes, and applies nothing until another member has sent one. */
+  readonly awaitsState?: boolean;
+  /** Whether to send this member's state to a member that lost its own. Default: true. */
+  readonly mayGiveState?: () => boolean;
+}
+
+export interface GroupLog {
+  readonly replica: Pick<ReplicaApi, 'submit' | 'read' | 'status' | 'transferLeadership'>;
+  /** Sends a message outside the log. It may be lost. */
+  tell(to: MemberId, bytes: Uint8Array): void;
+  /** Afterwards the group may be opened again. A stopping member closes its groups itself. */
+  close(): Promise<void>;
+}
+
+export interface GroupStateOptions {
+  /** Lower-case letters, digits and hyphens. */
+  readonly name: string;
+  /** Only append, as in the registry of group 0. */
+  readonly modules: readonly StateModule[];
+}
+
+export interface GroupState {
+  /** The group has no users. Check a caller's rights in group 0 first. */
+  readonly service: CoordinationService;
+  readonly machine: Machine;
+}
+
+export interface GroupReport {
+  readonly name: string;
+  /** Undefined: the group is not open at this member. */
+  readonly status: ReplicaStatus | undefined;
+  /** Names of the members that have never opened the group. */
+  readonly missingAt: readonly string[];
+}
+
+/**
+ * Connections between members for bytes that need back-pressure, on the peers' addresses and with their TLS. A stream
+ * is destroyed when its peer becomes unreachable. It is handed over paused. Its errors are handled: listen for `close`.
+ */
+export interface MemberStreams {
+  /** @param name at most 16 ASCII characters */
+  serve(name: string, accept: (stream: Socket, from: MemberId) => void): void;
+  /** Rejects if the member cannot be reached or does not serve the name. Not for this member itself. */
+  open(member: MemberId, name: string): Promise<Socket>;
+}

@@ -1,0 +1,189 @@
+/** One group at one member: gets it founded, opens its replica, and makes its membership follow the cluster's. */
+import { setTimeout as delay } from 'node:timers/promises';
+import {
+  assert,
+  type GroupNumber,
+  groupNumber,
+  JOURNAL_DIRECTORY,
+  type Replica,
+  type ReplicaApi,
+  successorOf,
+  type Transport,
+} from '@synod/consensus';
+import {
+  type Command,
+  type CommandResult,
+  type GroupCommand,
+  type GroupRecord,
+  MEMBER_CALLER,
+  MembershipSteps,
+} from '@synod/coordination';
+import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import { type Log, withFacts } from '../log/log.ts';
+import { NodeDisk } from '../storage/node-disk.ts';
+import type { GroupSurroundings } from './group-surroundings.ts';
+import type { GroupLogOptions } from './groups-api.ts';
+
+/** What gets a group's ticks and messages: its replica, or something around it. */
+export type GroupDriver = Pick<ReplicaApi, 'tick' | 'receive' | 'peerUnreachable' | 'stop'>;
+
+export function driverOf(replica: Replica, hear: GroupLogOptions['hear']): GroupDriver {
+  return {
+    tick: () => replica.tick(),
+    receive: (from, lane, bytes) =>
+      lane === 'call' ? hear?.(from, bytes) : replica.receive(from, lane, bytes),
+    peerUnreachable: (peer) => replica.peerUnreachable(peer),
+    stop: (done) => replica.stop(done),
+  };
+}
+
+/** After this many election timeouts without a leader in group 0, a member gives up the lead of other groups. */
+const CUT_OFF_ELECTIONS = 10;
+/** A command that has failed for this long is reported. */
+const REPORT_AFTER_MS = 10_000;
+
+export class HostedGroup {
+  readonly name: string;
+  readonly directory: string;
+  readonly log: Log;
+  /** Sends nothing before `run`. */
+  readonly transport: Transport;
+  /** Undefined until the group is founded. */
+  number: GroupNumber | undefined;
+  replica: Replica | undefined;
+  /** Defined while this member takes part. */
+  driver: GroupDriver | undefined;
+  private readonly around: GroupSurroundings;
+  private readonly steps: MembershipSteps;
+  private readonly closing = new AbortController();
+  private readonly releases: (() => unknown)[] = [];
+  private openingReplica: Promise<Replica> | undefined;
+  private closed: Promise<void> | undefined;
+  private cutOffTicks = 0;
+
+  constructor(name: string, directory: string, around: GroupSurroundings) {
+    this.name = name;
+    this.directory = directory;
+    this.around = around;
+    this.log = withFacts(around.log, { group: name });
+    this.steps = new MembershipSteps(around.settings.electionTimeoutTicks);
+    this.transport = {
+      send: (to, lane, bytes) => {
+        if (this.driver !== undefined) around.transport.send(to, lane, bytes, this.number);
+      },
+      queuedBytes: (to, lane) => around.transport.queuedBytes(to, lane),
+    };
+  }
+
+  /** Aborts when the group begins to close. */
+  get signal(): AbortSignal {
+    return this.closing.signal;
+  }
+
+  /** Opens the replica. Group 0 records the journal's life first, so that an older copy is refused from then on (G2). */
+  async open(
+    { name, observe, ...options }: Omit<GroupLogOptions, 'hear'>,
+    transport: Transport,
+  ): Promise<Replica> {
+    const { around } = this;
+    const member = around.settings.id;
+    const record = await this.tellCluster({ module: 'groups', kind: 'found', name });
+    const group = groupNumber(record.number);
+    this.number = group;
+    const disk = new NodeDisk(this.directory, { [JOURNAL_DIRECTORY]: around.journalDirectory });
+    this.atClose(() => disk.close());
+    const report = around.reportReplica(this.log);
+    this.openingReplica = around.openReplica({
+      ...options,
+      group,
+      founders: record.founders,
+      knownLife: record.hosts.find((host) => host.member === member)?.life,
+      disk,
+      transport,
+      observer: {
+        observe(event) {
+          report(event);
+          observe?.(event);
+        },
+      },
+    });
+    const replica = await this.openingReplica;
+    const { life } = replica.status();
+    await this.tellCluster({ module: 'groups', kind: 'enter', name, host: { member, life } });
+    this.replica = replica;
+    return replica;
+  }
+
+  /** Takes part in the group through this driver from now on. */
+  run(driver: GroupDriver): void {
+    this.signal.throwIfAborted();
+    this.driver = driver;
+  }
+
+  tick(): void {
+    const { driver, replica } = this;
+    if (driver === undefined || replica === undefined) return;
+    driver.tick();
+    const { cluster, settings } = this.around;
+    this.cutOffTicks = cluster.service.hasLeader ? 0 : this.cutOffTicks + 1;
+    if (this.cutOffTicks > CUT_OFF_ELECTIONS * settings.electionTimeoutTicks) {
+      // This member would not learn of changes to the list of members, such as its own removal.
+      this.cutOffTicks = 0;
+      const successor = successorOf(replica.status());
+      if (successor !== undefined) replica.transferLeadership(successor);
+    }
+    const { directory } = cluster.machine;
+    if (!directory.isInForce) return;
+    const status = replica.status();
+    if (!this.steps.tick(status)) return;
+    const change = this.steps.next(status, directory.list());
+    if (change !== undefined) replica.changeMembership(change);
+  }
+
+  /** Submits a command that may be repeated, until it succeeds. Rejects when the group closes. */
+  async insist(service: CoordinationService, command: Command): Promise<CommandResult> {
+    let reportAtMs = performance.now() + REPORT_AFTER_MS;
+    for (;;) {
+      this.signal.throwIfAborted();
+      const result = await new Promise<CommandResult | ServiceFailure>((complete) =>
+        service.submit(command, { complete }, MEMBER_CALLER),
+      );
+      this.signal.throwIfAborted();
+      if (result.kind !== 'failure' && result.kind !== 'serviceFailure') return result;
+      const isTooOld = result.kind === 'failure' && result.reason.code === 'clusterVersionTooLow';
+      if (isTooOld && performance.now() > reportAtMs) {
+        reportAtMs = Number.POSITIVE_INFINITY;
+        this.log.warn(
+          'a group cannot be founded until every member has run this release: start or upgrade the others',
+        );
+      }
+      await delay(this.around.settings.tickMs, undefined, { signal: this.signal });
+    }
+  }
+
+  /** Runs `release` after the replica has stopped. The last one added runs first. */
+  atClose(release: () => unknown): void {
+    this.releases.unshift(release);
+  }
+
+  close(): Promise<void> {
+    this.closed ??= this.closeOnce();
+    return this.closed;
+  }
+
+  private async closeOnce(): Promise<void> {
+    this.closing.abort();
+    // The caller of `open` gets the reason for a failure.
+    const running = this.driver ?? (await this.openingReplica?.catch(() => undefined));
+    this.driver = undefined;
+    this.replica = undefined;
+    if (running !== undefined) await new Promise<void>((resolve) => running.stop(resolve));
+    for (const release of this.releases) await release();
+  }
+
+  private async tellCluster(command: GroupCommand): Promise<GroupRecord> {
+    const result = await this.insist(this.around.cluster.service, command);
+    assert(result.kind === 'groupKnown', 'a command about a group gives its record');
+    return result.group;
+  }
+}

@@ -1,0 +1,88 @@
+/** Runs state modules in a group: a store, a state machine and a service of the same kind as those of group 0. */
+import { EventEmitter, once } from 'node:events';
+import {
+  AgreedTransport,
+  BASE_MODULES,
+  ConnectedOutputs,
+  CoordinationMember,
+  callsWithoutState,
+  createMachine,
+  MEMBER_CALLER,
+  NO_CORRUPTION_CHECKS,
+  NOTHING_MEASURED,
+  StateModules,
+} from '@synod/coordination';
+import { forgetAwaitedState, isStateAwaited } from '../storage/replaced-state.ts';
+import type { GroupSurroundings } from './group-surroundings.ts';
+import type { GroupState, GroupStateOptions } from './groups-api.ts';
+import { driverOf, type GroupDriver, type HostedGroup } from './hosted-group.ts';
+
+export async function openStateGroup(
+  group: HostedGroup,
+  options: GroupStateOptions,
+  around: GroupSurroundings,
+): Promise<GroupState> {
+  const { name, directory, transport, signal } = group;
+  const backend = around.openBackend(directory);
+  group.atClose(() => backend.close());
+  const modules = new StateModules([...BASE_MODULES, ...options.modules]);
+  const outputs = new ConnectedOutputs();
+  const machine = createMachine({ backend, outputs, modules, founders: [] });
+  const awaitsState = isStateAwaited(directory) && machine.appliedIndex === 0;
+  const agreedTransport = new AgreedTransport(transport);
+  const events = new EventEmitter();
+  const replica = await group.open(
+    { name, machine, awaitsState, observe: ({ kind }) => events.emit(kind) },
+    agreedTransport,
+  );
+  if (awaitsState) {
+    group.run(
+      driverOf(
+        replica,
+        callsWithoutState(modules.version, (to, bytes) => transport.send(to, 'call', bytes)),
+      ),
+    );
+    await once(events, 'stateRegained', { signal });
+  }
+  if (isStateAwaited(directory)) forgetAwaitedState(directory);
+  const member = new CoordinationMember({
+    ...around.settings,
+    replica,
+    machine,
+    backend,
+    transport,
+    agreedTransport,
+    autoCompaction: undefined,
+    corruptionChecks: NO_CORRUPTION_CHECKS,
+    measurements: NOTHING_MEASURED,
+    observe: around.reportMember(group.log),
+  });
+  outputs.connect(member);
+  events.on('roleChanged', () => member.roleChanged());
+  group.run(memberDriver(member, around.cluster));
+  member.begin();
+  // All members understand the version of group 0, so a new group need not wait for one that is down. With this entry
+  // applied, the member also has everything that was committed before.
+  const version = Math.min(modules.version, around.cluster.machine.clusterVersion);
+  await group.insist(member.service, { module: 'versions', kind: 'raise', version });
+  return { service: member.service, machine };
+}
+
+function memberDriver(member: CoordinationMember, cluster: CoordinationMember): GroupDriver {
+  return {
+    tick() {
+      member.tick();
+      if (member.knownLeader === member.service.memberId) clearAlarmsOfRemoved(member, cluster);
+    },
+    receive: (from, lane, bytes) => member.receive(from, lane, bytes),
+    peerUnreachable: (peer) => member.peerUnreachable(peer),
+    stop: (done) => member.stop(done),
+  };
+}
+
+/** A member clears its own alarm when it has space again. A removed one never will. */
+function clearAlarmsOfRemoved({ machine, service }: CoordinationMember, cluster: CoordinationMember): void {
+  for (const alarm of machine.alarms())
+    if (cluster.machine.directory.standing(alarm.member) === 'gone')
+      service.submit({ module: 'alarms', kind: 'clear', alarm }, { complete: () => {} }, MEMBER_CALLER);
+}

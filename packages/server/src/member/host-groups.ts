@@ -1,0 +1,69 @@
+/** Connects a member's other groups to its files, links, log and metrics. */
+import { join } from 'node:path';
+import { JOURNAL_DIRECTORY, type ReplicaStatus, type Transport } from '@synod/consensus';
+import type { CoordinationMember, CoordinationMemberParts } from '@synod/coordination';
+import { HostedGroups } from '../groups/hosted-groups.ts';
+import type { Log } from '../log/log.ts';
+import type { MemberMetrics } from '../metrics/member-metrics.ts';
+import { memberObserver, replicaObserver } from './events.ts';
+import { openGroupReplica, type ReplicaOwner } from './open-member-replica.ts';
+import type { PeerBook } from './peer-book.ts';
+import { openBackend } from './storage.ts';
+
+export interface GroupHostParts extends ReplicaOwner {
+  readonly peers: PeerBook;
+  readonly log: Log;
+  readonly metrics: MemberMetrics;
+  readonly transport: Transport;
+  readonly failed: (reason: string) => void;
+}
+
+export function hostGroups(
+  parts: GroupHostParts,
+  cluster: CoordinationMember,
+  settings: CoordinationMemberParts,
+): HostedGroups {
+  const { config, log, metrics, transport, failed } = parts;
+  const react = { onFatal: failed, onMalformed: (from: string) => metrics.peers.receiveFailed(from) };
+  const opened = new Set<number>();
+  const groups = new HostedGroups({
+    cluster,
+    settings,
+    transport,
+    dataDirectory: config.dataDirectory,
+    journalDirectory: config.journalDirectory ?? join(config.dataDirectory, JOURNAL_DIRECTORY),
+    log,
+    openReplica(request) {
+      // When a group is opened again, members may have joined since it was forced.
+      const isForced = config.forceNewCluster && !opened.has(request.group);
+      opened.add(request.group);
+      return openGroupReplica(parts, request, isForced);
+    },
+    openBackend: (directory) => openBackend({ directory }, (warning) => log.warn(warning)),
+    reportReplica: (to) =>
+      replicaObserver(to, { ...react, onSynced: () => {}, onSnapshot: () => {} }).observe,
+    reportMember: (to) => memberObserver(to, parts.peers, react),
+    failed,
+  });
+  const gauge = (name: string, help: string, read: (status: ReplicaStatus) => number | boolean): void =>
+    metrics.families.gauges(name, help, () =>
+      groups
+        .list()
+        .flatMap(({ name: group, status }) =>
+          status === undefined ? [] : [[{ group }, Number(read(status))] as const],
+        ),
+    );
+  gauge('synod_group_has_leader', 'Whether a group has a leader.', ({ leader }) => leader !== undefined);
+  gauge('synod_group_is_leader', 'Whether this member leads a group.', ({ role }) => role === 'leader');
+  gauge(
+    'synod_group_committed_index',
+    'The last committed entry of a group.',
+    ({ commitIndex }) => commitIndex,
+  );
+  gauge(
+    'synod_group_applied_index',
+    'The last applied entry of a group.',
+    ({ appliedIndex }) => appliedIndex,
+  );
+  return groups;
+}

@@ -1,0 +1,151 @@
+/**
+ * Connections between members that carry a protocol's own bytes. Unlike links, they have back-pressure and drop nothing.
+ * A stream begins with a request, which the other side answers as it answers a hello.
+ *
+ *     "SYNODSTREAM1\n" · name, filled with spaces to 16 bytes · hello
+ */
+import type { Socket } from 'node:net';
+import { assert, type MemberId } from '@synod/consensus';
+import { firstSuccess } from '@synod/network/sockets/first-success.ts';
+import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
+import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
+import { dialPeer } from './dial-peer.ts';
+import { decodedOr } from './frames.ts';
+import {
+  ANSWER_BYTES,
+  type Answer,
+  decodeAnswer,
+  decodeHello,
+  describeRefusal,
+  encodeAnswer,
+  encodeHello,
+  type ForeignHello,
+  HELLO_BYTES,
+  type Hello,
+} from './handshake.ts';
+
+const MAGIC = 'SYNODSTREAM1\n';
+const NAME_BYTES = 16;
+export const STREAM_REQUEST_BYTES = MAGIC.length + NAME_BYTES + HELLO_BYTES;
+/** The delay before the next address of a peer is tried as well. */
+const ADDRESS_STAGGER_MS = 250;
+
+export function mayBeStreamRequest(bytes: Buffer): boolean {
+  return MAGIC.startsWith(bytes.toString('latin1', 0, MAGIC.length));
+}
+
+export interface PeerStreamsParts {
+  /** Undefined: the peer is not known. */
+  readonly routeTo: (peer: MemberId) => StreamRoute | undefined;
+  readonly judge: (hello: Hello | ForeignHello) => Answer;
+  readonly dialer: SecureDialer | undefined;
+  readonly handshakeTimeoutMs: number;
+}
+
+export interface StreamRoute {
+  readonly hello: Hello;
+  readonly addresses: readonly SocketAddress[];
+}
+
+type AcceptStream = (stream: Socket, from: MemberId) => void;
+
+export class PeerStreams {
+  private readonly parts: PeerStreamsParts;
+  private readonly served = new Map<string, AcceptStream>();
+  /** Open streams of both directions, with their peers. */
+  private readonly peers = new Map<Socket, string>();
+  private readonly closing = new AbortController();
+
+  constructor(parts: PeerStreamsParts) {
+    this.parts = parts;
+  }
+
+  serve(name: string, accept: AcceptStream): void {
+    assert(
+      name.length <= NAME_BYTES && !this.served.has(name),
+      `the stream name ${name} is short and unique`,
+    );
+    this.served.set(name, accept);
+  }
+
+  async open(peer: MemberId, name: string): Promise<Socket> {
+    const { routeTo, dialer, handshakeTimeoutMs } = this.parts;
+    const route = routeTo(peer);
+    if (route === undefined || route.addresses.length === 0)
+      throw new Error(`member ${peer} has no known address`);
+    const signal = AbortSignal.any([this.closing.signal, AbortSignal.timeout(handshakeTimeoutMs)]);
+    const first = await firstSuccess(
+      route.addresses.map((address) => (calledOff) => dialPeer(address, dialer, calledOff)),
+      { staggerMs: ADDRESS_STAGGER_MS, signal, discard: (late) => late.destroy() },
+    );
+    if (first.kind !== 'success')
+      throw new Error(`member ${peer} cannot be reached`, { cause: first.errors[0] });
+    const socket = first.result;
+    this.keep(socket, peer);
+    socket.write(
+      Buffer.concat([Buffer.from(MAGIC + name.padEnd(NAME_BYTES), 'latin1'), encodeHello(route.hello)]),
+    );
+    const answer = await answerOn(socket, handshakeTimeoutMs);
+    if (answer?.kind === 'welcome') return socket;
+    socket.destroy();
+    throw new Error(
+      answer === undefined
+        ? `member ${peer} does not serve ${name}, or does not answer`
+        : describeRefusal(answer, route.hello.clusterId),
+    );
+  }
+
+  /** Takes over a connection that has sent a request. The peer sends nothing more before it has the answer. */
+  requested(socket: Socket, request: Buffer): void {
+    const helloAt = MAGIC.length + NAME_BYTES;
+    const accept = this.served.get(request.toString('latin1', MAGIC.length, helloAt).trimEnd());
+    const hello = decodedOr(() => decodeHello(request.subarray(helloAt)));
+    if (accept === undefined || hello === undefined || request.length !== STREAM_REQUEST_BYTES) {
+      socket.destroy();
+      return;
+    }
+    const answer = this.parts.judge(hello);
+    socket.write(encodeAnswer(answer));
+    if (answer.kind !== 'welcome' || 'version' in hello) {
+      socket.destroySoon();
+      return;
+    }
+    this.keep(socket, hello.from);
+    accept(socket, hello.from as MemberId);
+  }
+
+  /** Streams have no pings, so they end when the link to their peer breaks. */
+  destroyAllOf(peer: MemberId): void {
+    for (const [socket, other] of this.peers) if (other === peer) socket.destroy();
+  }
+
+  close(): void {
+    this.closing.abort();
+    for (const socket of this.peers.keys()) socket.destroy();
+  }
+
+  private keep(socket: Socket, peer: string): void {
+    this.peers.set(socket, peer);
+    // The `close` event follows.
+    socket.on('error', () => {});
+    socket.on('close', () => this.peers.delete(socket));
+  }
+}
+
+/** Reads the answer and leaves what follows it in the socket. Undefined: no valid answer came in time. */
+function answerOn(socket: Socket, timeoutMs: number): Promise<Answer | undefined> {
+  return new Promise((resolve) => {
+    const end = (answer?: Answer): void => {
+      clearTimeout(timer);
+      socket.off('readable', read).off('close', giveUp).pause();
+      resolve(answer);
+    };
+    const giveUp = (): void => end();
+    const read = (): void => {
+      const bytes = socket.read(ANSWER_BYTES) as Buffer | null;
+      if (bytes !== null) end(decodedOr(() => decodeAnswer(bytes)));
+    };
+    const timer = setTimeout(giveUp, timeoutMs);
+    socket.on('readable', read).on('close', giveUp);
+  });
+}

@@ -1,0 +1,179 @@
+/** Groups beside group 0 in real members: founding, restarts, changes of members, lost files, and streams. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, type TestContext, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { memberId } from '@synod/consensus';
+import { counterModule } from '../../../simulator/test/toy-module/counter-module.ts';
+import { rebuild } from '../../src/cli/rebuild.ts';
+import type { GroupState } from '../../src/groups/groups-api.ts';
+import { etcd } from '../../src/protocols/etcd/etcd.ts';
+import type { Protocol, ProtocolHost } from '../../src/protocols/protocol.ts';
+import { type ClusterOptions, PROTOCOLS, TestCluster, type TestMember } from '../member/test-cluster.ts';
+
+const LIMIT = { timeout: 300_000 };
+const IDLE: Protocol = {
+  urls: [],
+  ports: {},
+  listen: async () => {},
+  serve() {},
+  shutDown: async () => {},
+  stop() {},
+};
+
+async function started(t: TestContext, options: ClusterOptions) {
+  const hosts = new Map<string, ProtocolHost>();
+  const create = (host: ProtocolHost): Protocol => {
+    hosts.set(host.service.memberId, host);
+    return IDLE;
+  };
+  const cluster = await TestCluster.started(t, { ...options, wireProtocols: [etcd, { create }] });
+  const hostOf = (member: TestMember) => hosts.get(member.config.memberId)!;
+  const open = async (member: TestMember) =>
+    (await hostOf(member).groups.openState({ name: 'counter', modules: [{ ...counterModule, since: 3 }] }))!;
+  const votersAt = (member: TestMember) => hostOf(member).groups.list()[0]!.status!.membership.voters;
+  return { cluster, hostOf, open, votersAt };
+}
+
+function add({ service }: GroupState, amount: number): Promise<unknown> {
+  return new Promise((resolve) =>
+    service.submitTo(
+      counterModule,
+      { module: 'counter', kind: 'add', amount },
+      {
+        complete: (result) => resolve(result.kind === 'counted' ? result.value : result),
+      },
+    ),
+  );
+}
+
+function journalFiles({ config }: TestMember): string[] {
+  const directory = join(config.dataDirectory, 'journal');
+  return readdirSync(directory)
+    .filter((name) => name.startsWith('0001-'))
+    .map((name) => join(directory, name));
+}
+
+for (const protocol of PROTOCOLS)
+  describe(protocol, { concurrency: true }, () => {
+    test(
+      'a group works with a majority, leaves group 0 alone, and survives a restart of all',
+      LIMIT,
+      async (t) => {
+        const { cluster, hostOf, open } = await started(t, { protocol });
+        const [a, b, c] = cluster.members as [TestMember, TestMember, TestMember];
+        const [atA, atB] = await Promise.all([open(a), open(b)]);
+        const before = hostOf(a).service.status().commitIndex;
+        for (let sum = 1; sum <= 15; sum++) assert.equal(await add(sum % 2 ? atA : atB, 1), sum);
+        assert.ok(hostOf(a).service.status().commitIndex < before + 15);
+        assert.deepEqual(hostOf(a).groups.list()[0]!.missingAt, [c.config.name]);
+        await Promise.all(cluster.members.map((member) => cluster.stop(member)));
+        await cluster.startAll();
+        for (const { machine } of await Promise.all(cluster.members.map(open)))
+          assert.equal(machine.state(counterModule).value, 15);
+      },
+    );
+
+    test('G1, G3: a group follows the cluster from one member to another', LIMIT, async (t) => {
+      const { cluster, open, votersAt } = await started(t, {
+        protocol,
+        size: 1,
+        electionTimeoutMs: 500,
+        strictReconfiguration: false,
+      });
+      const first = cluster.members[0]!;
+      assert.equal(await add(await open(first), 7), 7);
+      const second = await cluster.add(first);
+      await (await cluster.start(second)).ready;
+      await cluster.removeMember(first, first);
+      // The group has its only copy at the first member, so that member must stay until the second one has it.
+      assert.equal(
+        await Promise.race([first.running!.removed, delay(3_000, 'still needed')]),
+        'still needed',
+      );
+      const atSecond = await open(second);
+      await first.running!.removed;
+      await cluster.stop(first);
+      assert.deepEqual(votersAt(second), [second.config.memberId]);
+      assert.equal(await add(atSecond, 1), 8);
+    });
+
+    test('a group is rebuilt from the others, and forced to go on alone', LIMIT, async (t) => {
+      const { cluster, open } = await started(t, { protocol });
+      const [group] = await Promise.all(cluster.members.map(open));
+      assert.equal(await add(group!, 7), 7);
+      const member = cluster.members[0]!;
+      await cluster.stop(member);
+      assert.equal(await rebuild({ dataDir: member.config.dataDirectory, group: 'counter', yes: true }), 0);
+      await cluster.start(member);
+      assert.equal(await add(await open(member), 1), 8);
+      assert.ok(member.lines.all.some((line) => line.startsWith('took the state of another member')));
+      await Promise.all(cluster.members.map((each) => cluster.stop(each)));
+      Object.assign(member.config, { forceNewCluster: true });
+      await cluster.start(member);
+      assert.equal(await add(await open(member), 1), 9);
+    });
+  });
+
+test(
+  'G2: a member whose journal of a group is an old copy or missing does not take part',
+  LIMIT,
+  async (t) => {
+    const { cluster, open } = await started(t, { size: 1 });
+    const member = cluster.members[0]!;
+    await open(member);
+    await cluster.stop(member);
+    const copies = journalFiles(member).map((path) => [path, readFileSync(path)] as const);
+    await cluster.start(member);
+    await open(member);
+    const refusal = async (harm: () => void): Promise<string> => {
+      await cluster.stop(member);
+      rmSync(join(member.config.dataDirectory, 'groups'), { recursive: true });
+      harm();
+      const { failed } = await cluster.start(member);
+      assert.equal(await open(member), undefined);
+      return failed;
+    };
+    const putBack = (): void => {
+      for (const [path, bytes] of copies) writeFileSync(path, bytes);
+    };
+    const remove = (): void => {
+      for (const path of journalFiles(member)) rmSync(path);
+    };
+    assert.match(await refusal(putBack), /group counter .* an old copy/);
+    assert.match(await refusal(() => {}), /an old copy/, 'starting again does not make the copy current');
+    assert.match(await refusal(remove), /group counter .* is missing/);
+  },
+);
+
+test('a member stops while it waits for a group', LIMIT, async (t) => {
+  const { cluster, hostOf, open } = await started(t, {});
+  const member = cluster.members[0]!;
+  const opening = open(member);
+  while (hostOf(member).groups.list()[0]?.status === undefined) await delay(10);
+  await cluster.stop(member);
+  assert.equal(await opening, undefined);
+});
+
+test('a stream carries bytes both ways, and ends with its peer', LIMIT, async (t) => {
+  const { cluster, hostOf } = await started(t, { size: 2 });
+  const [a, b] = cluster.members as [TestMember, TestMember];
+  hostOf(b).streams.serve('echo', (stream, from) => {
+    stream.write(from);
+    stream.pipe(stream);
+  });
+  const open = (name: string) => hostOf(a).streams.open(memberId(b.config.memberId), name);
+  await assert.rejects(open('other'), /does not serve other/);
+  const stream = await open('echo');
+  const sent = randomBytes(4 * 1024 * 1024);
+  const expected = Buffer.concat([Buffer.from(a.config.memberId), sent]);
+  stream.write(sent);
+  let received = Buffer.alloc(0);
+  stream.on('data', (chunk: Buffer) => (received = Buffer.concat([received, chunk]))).resume();
+  while (received.length < expected.length) await once(stream, 'data');
+  assert.ok(received.equals(expected));
+  await Promise.all([new Promise((resolve) => stream.on('close', resolve)), cluster.stop(b)]);
+});
