@@ -84,6 +84,7 @@ export class KeyspaceModel {
       case 'members':
       case 'tree':
       case 'catalogue':
+      case 'groups':
         throw new Error('not a part of this model');
       case 'leases': {
         if (command.kind === 'checkpoint') throw new Error('not a part of this model');
