@@ -1,5 +1,5 @@
 /**
- * The Disk port over files. Uses positioned writes and fdatasync on the thread pool, and syncs directories to make
+ * The Disk port over files. Uses positioned writes, and fdatasync on the thread pool. It syncs directories to make
  * names durable. Operations on one file run in the order of the calls. Nothing is retried (pitfall 26).
  */
 import * as fs from 'node:fs';
@@ -9,6 +9,12 @@ import { toDiskError } from './disk-error.ts';
 
 /** Zeros are written in pieces of this size, each synced, so that no other sync has to wait for all of them. */
 const ZERO_PIECE_BYTES = 4 * 1024 * 1024;
+
+/** Copying this much to the page cache takes less time than a trip through the thread pool. */
+const DIRECT_WRITE_BYTES_MAX = 64 * 1024;
+/** A direct write that takes this long has waited for the disk. Then the pool writes for a while, to keep the loop free. */
+const DIRECT_WRITE_MS_MAX = 20;
+const DIRECT_WRITE_PAUSE_MS = 10_000;
 
 /** Called with the durations of writing and syncing for each durable write. */
 export type WriteTimes = (path: string, writeMs: number, syncMs: number) => void;
@@ -28,6 +34,7 @@ export class NodeDisk implements Disk {
   /** Files open for writing. Closed when they are renamed or removed, or when the disk is closed. */
   private readonly descriptors = new Map<string, number>();
   private readonly queues = new Map<string, PathQueue>();
+  private writesDirectlyFromMs = 0;
 
   /**
    * `root` must exist; see lockDataDirectory.
@@ -98,7 +105,7 @@ export class NodeDisk implements Disk {
     this.enqueue(path, done, (finish) => {
       this.withDescriptor(path, finish, (descriptor) => {
         const startedMs = performance.now();
-        writeFully(descriptor, chunks, offset, (error) => {
+        this.writeSoon(descriptor, chunks, offset, (error) => {
           if (error !== null) return finish(error);
           const writtenMs = performance.now();
           fs.fdatasync(descriptor, (syncError) => {
@@ -154,6 +161,25 @@ export class NodeDisk implements Disk {
         else finish(error.code === 'ENOENT' ? null : error);
       });
     });
+  }
+
+  /** As `writeFully`, but small writes are made directly. */
+  private writeSoon(descriptor: number, chunks: readonly Uint8Array[], offset: number, finish: Finish): void {
+    const startedMs = performance.now();
+    const isSmall = chunks.length === 1 && chunks[0]!.length <= DIRECT_WRITE_BYTES_MAX;
+    let written = 0;
+    if (isSmall && startedMs >= this.writesDirectlyFromMs) {
+      try {
+        written = fs.writevSync(descriptor, chunks, offset);
+      } catch (error) {
+        setImmediate(finish, error as NodeJS.ErrnoException);
+        return;
+      }
+      const endedMs = performance.now();
+      if (endedMs - startedMs > DIRECT_WRITE_MS_MAX)
+        this.writesDirectlyFromMs = endedMs + DIRECT_WRITE_PAUSE_MS;
+    }
+    writeFully(descriptor, unwritten(chunks, written), offset + written, finish);
   }
 
   private absolute(path: string): string {
