@@ -85,7 +85,8 @@ async function requests(clusters: ComparedClusters): Promise<void> {
       record({ title: `${title}: generator's CPU`, unit: 'µs' }, figures.generatorMicroseconds);
     });
   await clusters.inRounds(async (cluster, record) => {
-    const { clients, command } = puts(100, 4000);
+    // The first put of each client waits for its connection. These must be fewer than 1 % of all.
+    const { clients, command } = puts(100, 15_000);
     const figures = await generateLoad(cluster, { clients, command: `${command} --rate=1000` });
     record({ title: '1,000 puts a second: CPU', unit: 'µs', isInPicture: true }, figures.serverMicroseconds);
     record({ title: '1,000 puts a second: p99', unit: 'ms', isInPicture: true }, figures.p99Ms);
