@@ -28,8 +28,23 @@ export function writeHexId(writer: ByteWriter, id: string): void {
   if (!sound) assert(false, `an id is 16 lower-case hex digits, not ${JSON.stringify(id)}`);
 }
 
+/** The id that was read last. Entries come in runs from one member, and a map finds a string faster that it has seen. */
+const last = { first: 0, second: 0, id: '0'.repeat(2 * HEX_ID_BYTES) };
+
 export function readHexId(reader: ByteReader): string {
-  let id = '';
-  for (let i = 0; i < HEX_ID_BYTES; i++) id += HEX_OF_BYTE[reader.u8()];
-  return id;
+  const first = reader.u32();
+  const second = reader.u32();
+  if (first !== last.first || second !== last.second) {
+    last.first = first;
+    last.second = second;
+    last.id = hexOf(first) + hexOf(second);
+  }
+  return last.id;
+}
+
+/** The four bytes of a little-endian number, in their order in memory. */
+function hexOf(word: number): string {
+  let hex = '';
+  for (let shift = 0; shift < 32; shift += 8) hex += HEX_OF_BYTE[(word >>> shift) & 0xff];
+  return hex;
 }

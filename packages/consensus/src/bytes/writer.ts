@@ -19,13 +19,18 @@ let blockTaken = 0;
 
 export class ByteWriter {
   /** A shared block, or this writer's own. */
-  private buffer: Uint8Array;
+  private buffer: Uint8Array = block;
   /** This writer's part of the buffer: its first byte, the next byte to write, and its end. */
-  private start: number;
-  private position: number;
-  private end: number;
+  private start = 0;
+  private position = 0;
+  private end = 0;
 
   constructor(capacityBytes: number = FIRST_CAPACITY_BYTES) {
+    this.allocate(capacityBytes);
+  }
+
+  /** Continues in new, empty memory. */
+  private allocate(capacityBytes: number): void {
     if (capacityBytes > SHARED_CAPACITY_BYTES_MAX) {
       this.buffer = new Uint8Array(capacityBytes);
       this.start = 0;
@@ -49,14 +54,15 @@ export class ByteWriter {
 
   /** Makes room for `more` bytes. */
   private reserve(more: number): void {
-    if (this.position + more <= this.end) return;
-    const { length } = this;
-    const grown = new Uint8Array(Math.max(length + more, length * 2));
-    grown.set(this.buffer.subarray(this.start, this.position));
-    this.buffer = grown;
-    this.start = 0;
-    this.position = length;
-    this.end = grown.length;
+    if (this.position + more > this.end) this.grow(more);
+  }
+
+  private grow(more: number): void {
+    const written = this.finish();
+    // With room to spare, the few bytes that follow a large value do not copy it again.
+    this.allocate(Math.max(written.length + more + FIRST_CAPACITY_BYTES, written.length * 2));
+    this.buffer.set(written, this.start);
+    this.position += written.length;
   }
 
   u8(value: number): void {
@@ -77,7 +83,7 @@ export class ByteWriter {
       assert(false, `a varint is a safe integer from 0, not ${value}`);
     this.reserve(8);
     while (value >= 0x80) {
-      this.buffer[this.position++] = (value % 0x80) | 0x80;
+      this.buffer[this.position++] = (value & 0x7f) | 0x80;
       value = Math.floor(value / 0x80);
     }
     this.buffer[this.position++] = value;

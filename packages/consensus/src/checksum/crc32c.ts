@@ -1,12 +1,15 @@
 /**
- * CRC-32C (Castagnoli, RFC 3720 appendix B.4), the checksum of everything on disk. Processes eight bytes a step with
- * eight tables of 256 entries ("slicing by 8"), because pure packages have no native implementation.
+ * CRC-32C (Castagnoli, RFC 3720 appendix B.4), the checksum of everything on disk. Processes 16 bytes a step with
+ * 16 tables of 256 entries ("slicing by 16"), because pure packages have no native implementation.
  */
 
 /** The polynomial 0x1edc6f41 with its bits reversed. */
 const REVERSED_POLYNOMIAL = 0x82f63b78;
 
-const SLICES = 8;
+const SLICES = 16;
+
+/** For fewer bytes, a view costs more than it saves. */
+const SLICED_BYTES_MIN = 96;
 
 /** TABLES[256 * k + b]: the effect of byte b when k further bytes follow it. */
 const TABLES = makeTables();
@@ -31,25 +34,28 @@ function makeTables(): Int32Array {
  * that a long run can be summed in pieces: crc32c(b, 0, n, crc32c(a)) is the checksum of a followed by b.
  */
 export function crc32c(bytes: Uint8Array, from = 0, to: number = bytes.length, previous = 0): number {
-  const tables = TABLES;
   let sum = ~previous;
   let at = from;
-  const lastStep = to - SLICES;
-  while (at <= lastStep) {
-    sum =
-      tables[1792 + ((sum ^ bytes[at]!) & 0xff)]! ^
-      tables[1536 + (((sum >>> 8) ^ bytes[at + 1]!) & 0xff)]! ^
-      tables[1280 + (((sum >>> 16) ^ bytes[at + 2]!) & 0xff)]! ^
-      tables[1024 + ((sum >>> 24) ^ bytes[at + 3]!)]! ^
-      tables[768 + bytes[at + 4]!]! ^
-      tables[512 + bytes[at + 5]!]! ^
-      tables[256 + bytes[at + 6]!]! ^
-      tables[bytes[at + 7]!]!;
-    at += SLICES;
+  if (to - from >= SLICED_BYTES_MIN) {
+    const words = new DataView(bytes.buffer, bytes.byteOffset, to);
+    for (; at + SLICES <= to; at += SLICES)
+      sum =
+        effectOf(sum ^ words.getInt32(at, true), 12) ^
+        effectOf(words.getInt32(at + 4, true), 8) ^
+        effectOf(words.getInt32(at + 8, true), 4) ^
+        effectOf(words.getInt32(at + 12, true), 0);
   }
-  while (at < to) {
-    sum = (sum >>> 8) ^ tables[(sum ^ bytes[at]!) & 0xff]!;
-    at++;
-  }
+  for (; at < to; at++) sum = (sum >>> 8) ^ TABLES[(sum ^ bytes[at]!) & 0xff]!;
   return ~sum >>> 0;
+}
+
+/** The effect of four bytes when `following` further bytes come after them. */
+function effectOf(word: number, following: number): number {
+  const table = 256 * following;
+  return (
+    TABLES[table + 768 + (word & 0xff)]! ^
+    TABLES[table + 512 + ((word >>> 8) & 0xff)]! ^
+    TABLES[table + 256 + ((word >>> 16) & 0xff)]! ^
+    TABLES[table + (word >>> 24)]!
+  );
 }

@@ -145,9 +145,13 @@ const FORWARD_VERSION = 1;
  * the leader would send it back and forth.
  */
 const FORWARD_HOPS_MAX = 1;
+/** Room for a count or a length. */
+const FIELD_BYTES_MAX = 8;
 
 export function encodeForward(payloads: readonly Uint8Array[]): Uint8Array {
-  const writer = new ByteWriter();
+  const writer = new ByteWriter(
+    payloads.reduce((sum, { length }) => sum + length + FIELD_BYTES_MAX, 2 * FIELD_BYTES_MAX),
+  );
   writer.u8(FORWARD_VERSION);
   writer.u8(FORWARD_HOPS_MAX);
   writer.varint(payloads.length);

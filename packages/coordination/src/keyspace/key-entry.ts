@@ -11,6 +11,8 @@ import type { Key } from '../state/values.ts';
 
 /** Numbers in `past` for each change. */
 const STRIDE = 3;
+/** A push reserves room for at least 16 more numbers, so a short past is copied instead. */
+const EXACT_PAST_MAX = 4 * STRIDE;
 
 export interface ChangePlace {
   readonly revision: number;
@@ -50,8 +52,9 @@ export class KeyEntry {
 
   /** Adds a change after all others. */
   change(revision: number, sub: number, version: number, createRevision: number): void {
-    // A push to an empty array would reserve room for twenty numbers.
     if (this.past === undefined) this.past = [this.revision, this.sub, this.version];
+    else if (this.past.length < EXACT_PAST_MAX)
+      this.past = this.past.concat([this.revision, this.sub, this.version]);
     else this.past.push(this.revision, this.sub, this.version);
     this.revision = revision;
     this.sub = sub;

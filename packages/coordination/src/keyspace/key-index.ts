@@ -9,7 +9,7 @@
 import { ALL_AFTER, type Key, type KeySpan } from '../state/values.ts';
 import { KeyEntry } from './key-entry.ts';
 
-const BLOCK_ENTRIES_MAX = 512;
+const BLOCK_ENTRIES_MAX = 128;
 
 interface Block {
   /** In key order. */

@@ -102,8 +102,8 @@ export class LmdbEnvironment implements BackendReader {
     try {
       await this.database.batch(() => {
         for (const { table, key, value } of writes) {
-          if (value === REMOVED) void this.database.remove(prefixed(table, key));
-          else void this.database.put(prefixed(table, key), value);
+          if (value === REMOVED) void this.database.remove(borrowedKey(table, key));
+          else void this.database.put(borrowedKey(table, key), value);
         }
       });
       await this.database.flushed;
@@ -290,6 +290,18 @@ function* copied(rows: Iterable<Row>): Generator<Row> {
 }
 
 const NO_BYTES = new Uint8Array(0);
+
+/** One array for each length of key. */
+const BORROWED_KEYS: Uint8Array[] = [];
+
+/** As `prefixed`, valid until the next call. The binding copies a key before `put` or `remove` returns. */
+function borrowedKey(table: Table, key: string): Uint8Array {
+  BORROWED_KEYS[key.length] ??= new Uint8Array(key.length + 1);
+  const bytes = BORROWED_KEYS[key.length]!;
+  bytes[0] = table;
+  for (let i = 0; i < key.length; i++) bytes[i + 1] = key.charCodeAt(i);
+  return bytes;
+}
 
 function prefixed(table: Table, key: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(key.length + 1);

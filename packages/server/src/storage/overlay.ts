@@ -2,7 +2,7 @@
  * Rows that are not in the file yet, by table. Keys are latin1 strings internally. New keys usually sort last in their
  * table, since revisions rise. So keys are only sorted after one arrived out of order.
  */
-import { latin1Decode, latin1Encode } from '@synod/consensus';
+import { latin1Decode } from '@synod/consensus';
 import type { ScanOptions, Table } from '@synod/coordination';
 
 /** Stands for the value of a removed row. */
@@ -15,10 +15,8 @@ export interface OverlayRow {
 }
 
 /** A row as the file should have it. */
-export interface OverlayWrite {
+export interface OverlayWrite extends OverlayRow {
   readonly table: Table;
-  readonly key: Uint8Array;
-  readonly value: Written;
 }
 
 class TableRows {
@@ -28,11 +26,10 @@ class TableRows {
   private isSorted = true;
 
   put(key: string, value: Written): void {
-    if (!this.rows.has(key)) {
-      if (this.keys.length > 0 && key < this.keys.at(-1)!) this.isSorted = false;
-      this.keys.push(key);
-    }
     this.rows.set(key, value);
+    if (this.rows.size === this.keys.length) return;
+    if (this.keys.length > 0 && key < this.keys.at(-1)!) this.isSorted = false;
+    this.keys.push(key);
   }
 
   copy(): TableRows {
@@ -106,8 +103,7 @@ export class Overlay {
 
   /** All rows of one table. Do not write to it meanwhile. */
   *writesOf(table: Table): Generator<OverlayWrite> {
-    for (const [key, value] of this.tables.get(table)?.rows ?? [])
-      yield { table, key: latin1Encode(key), value };
+    for (const [key, value] of this.tables.get(table)?.rows ?? []) yield { table, key, value };
   }
 }
 

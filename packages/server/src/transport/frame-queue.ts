@@ -4,6 +4,9 @@ import type { GroupNumber, Lane } from '@synod/consensus';
 import { type FrameLane, frameHead, isFrameSize } from './frames.ts';
 import { LANE_QUEUE_BYTES_MAX } from './limits.ts';
 
+/** Pieces that are smaller on average are copied into one buffer. Larger ones are cheaper to pass on as they are. */
+const JOINED_PIECE_BYTES_MAX = 2048;
+
 export class FrameQueue {
   private readonly socket: Socket;
   /** Frames of the current turn. */
@@ -41,11 +44,17 @@ export class FrameQueue {
   flush(): void {
     this.flushScheduled = false;
     if (this.pending.length === 0 || this.socket.destroyed) return;
-    const chunk = Buffer.concat(this.pending, this.pendingBytes);
+    const { socket, pending, pendingBytes } = this;
     this.pending = [];
     this.pendingBytes = 0;
-    this.bytesSent += chunk.length;
-    this.socket.write(chunk);
+    this.bytesSent += pendingBytes;
+    if (pendingBytes < pending.length * JOINED_PIECE_BYTES_MAX) {
+      socket.write(Buffer.concat(pending, pendingBytes));
+      return;
+    }
+    socket.cork();
+    for (const piece of pending) socket.write(piece);
+    socket.uncork();
   }
 
   /** Sends queued frames if that takes less than `timeoutMs`. Resolves when the connection is closed. */

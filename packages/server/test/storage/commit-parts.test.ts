@@ -13,7 +13,7 @@ function partsOf(overlay: Overlay, rowsMax: number): string[] {
   return [...commitParts(overlay, rowsMax)].map((part) =>
     Array.from(
       part,
-      ({ table, key, value }) => `${value === REMOVED ? '-' : ''}${nameOf(table)}${key[0]}`,
+      ({ table, key, value }) => `${value === REMOVED ? '-' : ''}${nameOf(table)}${key.charCodeAt(0)}`,
     ).join(' '),
   );
 }
