@@ -13,6 +13,8 @@ const STEPS: readonly (readonly [title: string, command: string, ...args: string
   ['types: coordination tests', bin('tsc'), '-p', 'packages/coordination/test'],
   ['types: simulator', bin('tsc'), '-p', 'packages/simulator'],
   ['types: simulator tests', bin('tsc'), '-p', 'packages/simulator/test'],
+  ['types: playground', bin('tsc'), '-p', 'packages/playground'],
+  ['types: playground tests', bin('tsc'), '-p', 'packages/playground/test'],
   ['types: network', bin('tsc'), '-p', 'packages/network'],
   ['types: client', bin('tsc'), '-p', 'packages/client'],
   ['types: SDK', bin('tsc'), '-p', 'packages/sdk'],

@@ -21,6 +21,7 @@ const ORDER = [
   'packages/consensus/test/**/*.test.ts',
   'packages/coordination/test/**/*.test.ts',
   'packages/simulator/test/**/*.test.ts',
+  'packages/playground/test/**/*.test.ts',
   'packages/network/test/**/*.test.ts',
   'packages/client/test/**/*.test.ts',
   'packages/sdk/test/**/*.test.ts',

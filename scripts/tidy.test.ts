@@ -33,7 +33,7 @@ function sourceFiles(pattern: string): SourceFile[] {
 const shipped = sourceFiles('packages/*/src/**/*.{ts,tsx}');
 const everything = [
   ...shipped,
-  ...sourceFiles('packages/*/{test,bench,interop}/**/*.ts'),
+  ...sourceFiles('packages/*/{test,bench,interop,site}/**/*.ts'),
   ...sourceFiles('scripts/*.ts'),
 ];
 
@@ -47,6 +47,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   consensus: [],
   coordination: ['consensus'],
   simulator: ['consensus', 'coordination'],
+  playground: ['consensus', 'coordination', 'simulator', 'theme'],
   network: [],
   theme: [],
   client: ['consensus', 'coordination', 'network'],
@@ -242,6 +243,8 @@ const NAMES_PROTOCOLS: Readonly<Record<string, string>> = {
   'sdk/src/': "works with every server of etcd's API",
   'coordination/src/tree/': "the tree's built-in znodes have ZooKeeper's names",
   'simulator/src/model/reference-tree.ts': "the tree's built-in znodes have ZooKeeper's names",
+  'playground/src/pages/compare-page.tsx': "names the command that measures with etcd's load generator",
+  'playground/src/stories/': 'one story is about a bug of etcd',
   'simulator/src/compare/': 'compares with the real etcd',
 };
 

@@ -18,6 +18,7 @@ export * from './model/simulated-module.ts';
 export * from './mutants/catalogue.ts';
 export * from './run/connectivity.ts';
 export * from './run/connectivity-cases.ts';
+export * from './run/replay.ts';
 export * from './run/run-seed.ts';
 export * from './run/run-side-by-side.ts';
 export * from './run/shrink.ts';

@@ -57,10 +57,18 @@ export interface Surroundings {
   /** The initial list of members. Empty if the world changes the membership at the core. */
   readonly listedFounders: readonly MemberFacts[];
   readonly mutant: Mutant | undefined;
+  readonly onlooker?: MemberOnlooker | undefined;
   readonly modules: StateModules;
   /** Called when a member's copy of the list of members changes. */
   readonly listChanged: (member: SimulatedMember) => void;
   readonly lifeEnded: (member: SimulatedMember) => void;
+}
+
+/** Sees what members do, in order to show it. Must change nothing. */
+export interface MemberOnlooker {
+  began(place: number, core: ConsensusCore): void;
+  reported(place: number, event: ReplicaEvent): void;
+  ended(place: number): void;
 }
 
 /** The ports of one life. */
@@ -93,6 +101,8 @@ export class SimulatedMember {
   isDamaged = false;
   /** A fault made its disk fail or fill up, so it may stop by itself. */
   mayStop = false;
+  /** Set by `pause`, until `resume` or the end of the life. */
+  isPaused = false;
   starts = 0;
   /** The state modules from the next start on. Tests change them to simulate another release. */
   modules: StateModules;
@@ -103,7 +113,6 @@ export class SimulatedMember {
   private backend: MemoryBackend;
   /** Rises with each start and each end. Jobs planned under another number do nothing. */
   private lifeNumber = 0;
-  private isPaused = false;
   private backlog: (() => void)[] = [];
   private tickOwed = false;
 
@@ -185,6 +194,7 @@ export class SimulatedMember {
           const core = around.protocol.createCore(options);
           mutant?.core?.(core);
           this.core = core;
+          around.onlooker?.began(this.place, core);
           const watcher = around.checker.beginLife(this.place, core, found);
           return new WatchedCore(core, watcher, (entries) => around.commandLog.applies(this.place, entries));
         },
@@ -322,6 +332,7 @@ export class SimulatedMember {
     this.backlog = [];
     this.tickOwed = false;
     this.backend.crash();
+    this.around.onlooker?.ended(this.place);
     this.around.lifeEnded(this);
   }
 
@@ -360,7 +371,8 @@ export class SimulatedMember {
   }
 
   private observe(event: ReplicaEvent): void {
-    const { trace } = this.around;
+    const { trace, onlooker } = this.around;
+    onlooker?.reported(this.place, event);
     switch (event.kind) {
       case 'roleChanged':
         trace.note(`m${this.place} ${event.role} ${event.epoch} ${event.leader ?? '-'}`);
@@ -377,7 +389,7 @@ export class SimulatedMember {
       case 'synced':
         return;
       default:
-        if (trace.hasListener) trace.note(`m${this.place} ${JSON.stringify(event)}`);
+        if (trace.hasListener) trace.say(`m${this.place} ${JSON.stringify(event)}`);
     }
   }
 }

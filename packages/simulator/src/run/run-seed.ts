@@ -82,7 +82,7 @@ export function runSeed(seed: number, options: RunOptions): SeedReport {
   };
 }
 
-function describeFailure(error: unknown): SeedFailure {
+export function describeFailure(error: unknown): SeedFailure {
   if (!(error instanceof Error)) return { rule: 'exception', message: String(error), stack: '' };
   const stack = error.stack ?? '';
   if (error instanceof RuleBroken) return { rule: error.rule, message: error.message, stack };

@@ -34,10 +34,8 @@ export function runSideBySide(
   options: Omit<RunOptions, 'protocol'>,
 ): SideBySideReport {
   const reports: SeedReport[] = [];
-  const planted = protocolOfMutant(options.mutant, protocols);
-  for (const protocol of protocols) {
-    const mutant = protocol === planted ? options.mutant : undefined;
-    const report = runSeed(seed, { ...options, protocol, mutant, errands: protocols.length > 1 });
+  for (const side of optionsOfSides(protocols, options)) {
+    const report = runSeed(seed, side);
     reports.push(report);
     if (report.failure !== undefined) return reportOf(seed, reports, report.failure, 0);
   }
@@ -50,6 +48,20 @@ export function runSideBySide(
       return reportOf(seed, reports, { rule: SAME_TO_CLIENTS, message, stack: message }, compared);
   }
   return reportOf(seed, reports, undefined, compared);
+}
+
+/** The options of each protocol's world. */
+export function optionsOfSides(
+  protocols: readonly ProtocolUnderTest[],
+  options: Omit<RunOptions, 'protocol'>,
+): RunOptions[] {
+  const planted = protocolOfMutant(options.mutant, protocols);
+  return protocols.map((protocol) => ({
+    ...options,
+    protocol,
+    mutant: protocol === planted ? options.mutant : undefined,
+    errands: protocols.length > 1,
+  }));
 }
 
 function reportOf(

@@ -17,7 +17,7 @@ import { CLOCK_DRIFT_MAX, drawFaults } from '../faults/swarm.ts';
 import { checkHistory } from '../linearizability/checker.ts';
 import type { HistoryOperation } from '../linearizability/history.ts';
 import type { Mutant } from '../members/mutant.ts';
-import { SimulatedMember, type Surroundings } from '../members/simulated-member.ts';
+import { type MemberOnlooker, SimulatedMember, type Surroundings } from '../members/simulated-member.ts';
 import { CommandLog } from '../model/command-log.ts';
 import { ReferenceMachine } from '../model/reference-machine.ts';
 import { require } from '../model/rule-broken.ts';
@@ -55,7 +55,13 @@ export interface WorldOptions {
   /** State modules in addition to the shipped ones. Each gets a client of its own. */
   readonly modules?: readonly SimulatedModule[] | undefined;
   readonly listener?: TraceListener | undefined;
+  readonly onlooker?: MemberOnlooker | undefined;
+  /** False: a member that is down stays down until the caller starts it. */
+  readonly isSupervised?: boolean | undefined;
 }
+
+/** Yields times. The world must have run until each of them before the course continues. */
+export type WorldCourse = Generator<number, void, void>;
 
 /** Faults that change the membership. */
 const CHANGES_MEMBERS: ReadonlySet<FaultKind> = new Set(['membership', 'rot', 'misdirect', 'wipe']);
@@ -149,23 +155,28 @@ export class World {
 
   /** Runs the world from the first start to the last check. @throws RuleBroken for the first rule that breaks */
   run(): void {
+    for (const untilMs of this.course()) this.runUntil(untilMs);
+  }
+
+  /** The same as `run`, for a caller that lets the time pass itself, in pieces of any size. */
+  *course(): WorldCourse {
     for (const member of this.members) member.start();
     for (const client of this.clients) client.start();
     for (const errand of this.errands) errand.start();
     for (const client of this.moduleClients) client.start();
     this.injector.plan(this.faults);
-    this.runUntil(this.shape.faultsMs);
+    yield this.shape.faultsMs;
     this.heal();
-    this.demandLeader();
+    yield* this.demandLeader();
     // Clients go on for a while without faults.
-    this.runUntil(this.queue.nowMs + 2_000);
+    yield this.queue.nowMs + 2_000;
     for (const client of this.clients) client.stop();
     for (const client of this.moduleClients) client.stop();
-    this.demandConvergence();
-    this.concludeErrands();
+    yield* this.demandConvergence();
+    yield* this.concludeErrands();
     // The leases of errands outlive the world on purpose.
-    if (this.shape.outlivesLeases && this.errands.length === 0) this.demandLeasesEnd();
-    this.checkAtRest();
+    if (this.shape.outlivesLeases && this.errands.length === 0) yield* this.demandLeasesEnd();
+    yield* this.checkAtRest();
   }
 
   /** The clients' operations on registers, for the linearizability checker. */
@@ -224,6 +235,7 @@ export class World {
       founders: Array.from({ length: shape.members }, (_, place) => idOf(place)),
       listedFounders,
       mutant: options.mutant,
+      onlooker: options.onlooker,
       modules: withModules(options.modules ?? []),
       listChanged: (member) => {
         if (this.administrator instanceof ListAdministrator) this.administrator.listChanged(member);
@@ -286,6 +298,7 @@ export class World {
   private lifeEnded(member: SimulatedMember): void {
     for (const client of this.clients) client.memberEnded(member.place);
     for (const errand of this.errands) errand.memberEnded(member.place);
+    if (this.options.isSupervised === false) return;
     const waitMs = Math.max(
       SUPERVISOR_RESTART_MS * this.random.next(),
       (this.injector.downUntilMs[member.place] ?? 0) - this.queue.nowMs,
@@ -300,27 +313,27 @@ export class World {
     for (const errand of this.errands) errand.hurry();
   }
 
-  private demandLeader(): void {
+  private *demandLeader(): WorldCourse {
     const { electionTimeoutTicks, tickMs } = this.shape;
     const deadline = this.queue.nowMs + LEADER_ELECTION_TIMEOUTS * electionTimeoutTicks * tickMs;
-    this.runWhile(() => this.leader() === undefined, deadline);
+    yield* this.runWhile(() => this.leader() === undefined, deadline);
     require(this.leader() !== undefined, 'R21', () => 'no leader after everything healed');
   }
 
-  private demandConvergence(): void {
+  private *demandConvergence(): WorldCourse {
     const missing = (): string | undefined => {
       if (this.administrator.isBusy) return 'a replacement or a change of the membership is not finished';
       if (this.clients.some(({ isIdle }) => !isIdle)) return 'a client still waits for an answer';
       if (this.errands.some(({ isDone }) => !isDone)) return 'an errand is not done';
       return whyNotConverged(this.members) ?? this.watchesMissing();
     };
-    this.runWhile(() => missing() !== undefined, this.queue.nowMs + CONVERGENCE_MS);
+    yield* this.runWhile(() => missing() !== undefined, this.queue.nowMs + CONVERGENCE_MS);
     const what = missing();
     require(what === undefined, 'R21', () => `after everything healed: ${what}`);
   }
 
   /** The other half of C19: a lease without keep-alives ends, with its keys, however often the leader changed. */
-  private demandLeasesEnd(): void {
+  private *demandLeasesEnd(): WorldCourse {
     const { leases } = this.reference.leases;
     const { electionTimeoutTicks, tickMs, paces } = this.shape;
     // A new leader restarts every lease with its whole TTL, so all may expire together; each tick ends a limited number.
@@ -329,9 +342,9 @@ export class World {
       LEASE_SECONDS_MAX * 1000 + electionTimeoutTicks * tickMs + queuedMs + LEASE_EXPIRY_SLACK_MS;
     // A keep-alive that was sent before the healing may arrive only now, and it counts.
     const lastRenewalMs = Math.max(this.queue.nowMs, this.network.allArrivedMs);
-    this.runWhile(() => leases.size > 0, lastRenewalMs + longestMs);
+    yield* this.runWhile(() => leases.size > 0, lastRenewalMs + longestMs);
     require(leases.size === 0, 'C19', () => `lease ${[...leases.keys()][0]} does not end`);
-    this.demandConvergence();
+    yield* this.demandConvergence();
   }
 
   /** C17: every watch on a member of the cluster gets every change. */
@@ -347,20 +360,20 @@ export class World {
     return undefined;
   }
 
-  private concludeErrands(): void {
+  private *concludeErrands(): WorldCourse {
     for (const errand of this.errands) errand.conclude();
     const areConcluded = (): boolean => this.errands.every(({ isConcluded }) => isConcluded);
-    this.runWhile(() => !areConcluded(), this.queue.nowMs + CONVERGENCE_MS);
+    yield* this.runWhile(() => !areConcluded(), this.queue.nowMs + CONVERGENCE_MS);
     require(areConcluded(), 'R21', () => 'a client with an errand cannot read its final state');
   }
 
-  private checkAtRest(): void {
-    this.runUntil(this.queue.nowMs + 1_000);
+  private *checkAtRest(): WorldCourse {
+    yield this.queue.nowMs + 1_000;
     const cores = this.members.flatMap(({ core, life }) =>
       core === undefined || life === undefined ? [] : [core],
     );
     // Leases still expire, so a message may be in flight at this very moment.
-    this.runWhile(() => this.checker.unrest(cores) !== undefined, this.queue.nowMs + 2_000);
+    yield* this.runWhile(() => this.checker.unrest(cores) !== undefined, this.queue.nowMs + 2_000);
     const unrest = this.checker.unrest(cores);
     require(unrest === undefined, 'R19', () => `at rest ${unrest}`);
     this.checkRegisters();
@@ -381,13 +394,14 @@ export class World {
         `the history of key ${verdict.kind === 'notLinearizable' ? verdict.key : ''} is not linearizable`);
   }
 
-  private runUntil(untilMs: number): void {
+  /** Runs all events up to this time. @throws RuleBroken */
+  runUntil(untilMs: number): void {
     while (this.queue.runNext(untilMs));
     require(this.queue.count < EVENTS_MAX, 'R19', () => 'the world hangs: too many events');
   }
 
-  private runWhile(condition: () => boolean, untilMs: number): void {
-    while (this.queue.nowMs < untilMs && condition()) this.runUntil(Math.min(untilMs, this.queue.nowMs + 20));
+  private *runWhile(condition: () => boolean, untilMs: number): WorldCourse {
+    while (this.queue.nowMs < untilMs && condition()) yield Math.min(untilMs, this.queue.nowMs + 20);
   }
 }
 

@@ -38,9 +38,19 @@ interface Packet {
   readonly bytes: Uint8Array;
 }
 
+/** A message as it leaves its sender. */
+export interface SentPacket extends Packet {
+  readonly from: number;
+  readonly to: number;
+  /** Undefined if it is lost at once. It is also lost if its link is cut at this time. */
+  readonly arrivalMs: number | undefined;
+}
+
 interface Link {
   /** Number of faults that cut the link now. */
   cuts: number;
+  /** Added to the delay of every message. */
+  lagMs: number;
   /** Nothing arrives before this time. */
   cloggedUntilMs: number;
   /** Arrival time of the last message sent in order. */
@@ -63,6 +73,8 @@ export class Network {
   lost = 0;
   /** By this time every message sent so far has arrived or is lost. Never falls. */
   allArrivedMs = 0;
+  /** Sees every message, in order to show it. Must change nothing. */
+  tap: ((packet: SentPacket) => void) | undefined;
   private readonly queue: EventQueue;
   private readonly random: SeededRandom;
   private readonly trace: Trace;
@@ -101,6 +113,17 @@ export class Network {
     return this.links[from]![to]!.cuts > 0;
   }
 
+  setLag(from: number, to: number, lagMs: number): void {
+    const link = this.links[from]![to]!;
+    link.lagMs = lagMs;
+    // New messages need not wait for those that left with the earlier lag.
+    link.lastArrivalMs = 0;
+  }
+
+  lagMs(from: number, to: number): number {
+    return this.links[from]![to]!.lagMs;
+  }
+
   /** The other members, with the state of the links as the member at this place knows it. */
   peersOf(place: number): { readonly peer: MemberId; readonly connectedSinceMs: number | undefined }[] {
     const peers: { readonly peer: MemberId; readonly connectedSinceMs: number | undefined }[] = [];
@@ -120,6 +143,7 @@ export class Network {
     for (const row of this.links)
       for (const link of row) {
         link.cuts = 0;
+        link.lagMs = 0;
         link.cloggedUntilMs = 0;
         // New messages need not wait for late ones that are still under way.
         link.lastArrivalMs = 0;
@@ -138,6 +162,7 @@ export class Network {
     if (this.trace.hasListener) this.trace.say(`m${from} → m${place} ${lane} ${bytes.length} bytes`);
     if (link.cuts > 0 || (conditions.lossProbability > 0 && random.chance(conditions.lossProbability))) {
       this.lost++;
+      this.tap?.({ from, to: place, lane, bytes, arrivalMs: undefined });
       return;
     }
     const packet: Packet = { lane, bytes };
@@ -157,6 +182,7 @@ export class Network {
     const isLate = conditions.lateProbability > 0 && random.chance(conditions.lateProbability);
     let arrivalMs =
       queue.nowMs +
+      link.lagMs +
       random.between(conditions.delayMinMs, isLate ? conditions.lateMaxMs : conditions.delayMaxMs);
     if (arrivalMs < link.cloggedUntilMs) arrivalMs = link.cloggedUntilMs;
     const mayOvertake = conditions.reorderProbability > 0 && random.chance(conditions.reorderProbability);
@@ -165,6 +191,7 @@ export class Network {
       link.lastArrivalMs = arrivalMs;
     }
     if (arrivalMs > this.allArrivedMs) this.allArrivedMs = arrivalMs;
+    this.tap?.({ from, to, ...packet, arrivalMs });
     queue.after(Math.max(arrivalMs - queue.nowMs, 0.001), () => {
       if (link.cuts > 0) this.lost++;
       else this.deliver(from, to, packet.lane, packet.bytes);
@@ -173,5 +200,5 @@ export class Network {
 }
 
 function newLink(): Link {
-  return { cuts: 0, cloggedUntilMs: 0, lastArrivalMs: 0, memory: [] };
+  return { cuts: 0, lagMs: 0, cloggedUntilMs: 0, lastArrivalMs: 0, memory: [] };
 }

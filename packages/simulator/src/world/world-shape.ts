@@ -46,6 +46,9 @@ export interface ShapeOptions {
   readonly timing: TimingModel | undefined;
 }
 
+/** The most founding members that a user may ask for. */
+export const WORLD_MEMBERS_MAX = 9;
+
 const MEMBER_COUNTS = [3, 3, 3, 3, 5, 5, 1, 2, 4, 7] as const;
 
 export function drawShape(random: SeededRandom, options: ShapeOptions): WorldShape {

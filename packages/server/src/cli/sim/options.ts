@@ -9,6 +9,7 @@ import {
   paxosUnderTest,
   raftUnderTest,
   type TimingModel,
+  WORLD_MEMBERS_MAX,
 } from '@synod/simulator';
 import { closestWord } from '../../config/closest-word.ts';
 
@@ -68,7 +69,6 @@ const TIMINGS: ReadonlyMap<string, TimingModel> = new Map([
   ['partial', 'partial'],
   ['asynchronous', 'asynchronous'],
 ]);
-const MEMBERS_MAX = 9;
 const JOBS_MAX = 64;
 const SEED_MAX = Number.MAX_SAFE_INTEGER;
 const SEEDS_DEFAULT = 100;
@@ -100,7 +100,8 @@ export function readSimOptions(options: SimOptions): SimPlan {
   const plan: SimPlan = {
     protocol: options.protocol,
     protocols,
-    members: options.members === undefined ? undefined : whole('--members', options.members, 1, MEMBERS_MAX),
+    members:
+      options.members === undefined ? undefined : whole('--members', options.members, 1, WORLD_MEMBERS_MAX),
     firstSeed,
     lastSeed,
     minutes: options.minutes === undefined ? undefined : minutesOf(options.minutes),

@@ -1,8 +1,11 @@
-/** Reports a failing seed: the broken rule, the command that replays it, and the shortest schedule of faults that still fails. */
+/** Reports a failing seed: the broken rule, the ways to replay it, and the shortest schedule of faults that still fails. */
 import {
   describeFault,
-  FAULT_KINDS,
+  PLAYGROUND_PORT,
+  replayCommand,
+  replayFragment,
   runSideBySide,
+  type SeedReplay,
   type Shrunk,
   type SideBySideReport,
   shrink,
@@ -20,7 +23,7 @@ export function reportFailure(failing: SideBySideReport, plan: SimPlan): void {
   process.stdout.write(
     `Seed ${seed} broke ${failure!.rule}${where} after ${(failing.simulatedMs / 1000).toFixed(1)} simulated seconds. Again:\n`,
   );
-  process.stdout.write(`  ${replayCommand(seed, plan, plan.keep)}\n`);
+  process.stdout.write(waysToReplay({ ...plan, seed }));
   if (plan.keep === undefined && failing.schedule.length > 0) reportShortest(failing, plan);
 }
 
@@ -37,16 +40,10 @@ function reportShortest(failing: SideBySideReport, plan: SimPlan): void {
     `\nOf ${failing.schedule.length} faults ${schedule.length} are needed (found in ${shrunk.runs} runs):\n`,
   );
   for (const fault of schedule) process.stdout.write(`  ${describeFault(fault)}\n`);
-  process.stdout.write(`${failure!.message}\n  ${replayCommand(seed, plan, shrunk.keep)}\n`);
+  process.stdout.write(`${failure!.message}\n${waysToReplay({ ...plan, seed, keep: shrunk.keep })}`);
 }
 
-function replayCommand(seed: number, plan: SimPlan, keep: readonly number[] | undefined): string {
-  const words = [`npm run sim -- --protocol ${plan.protocol} --seed ${seed}`];
-  if (plan.members !== undefined) words.push(`--members ${plan.members}`);
-  if (plan.timing !== undefined) words.push(`--timing ${plan.timing}`);
-  if (plan.faults.length < FAULT_KINDS.length)
-    words.push(`--faults ${plan.faults.length === 0 ? 'none' : plan.faults.join(',')}`);
-  if (plan.mutant !== undefined) words.push(`--mutant ${plan.mutant.name}`);
-  if (keep !== undefined) words.push(`--keep ${keep.length === 0 ? 'none' : keep.join(',')}`);
-  return words.join(' ');
+function waysToReplay(replay: SeedReplay): string {
+  const link = `http://127.0.0.1:${PLAYGROUND_PORT}/${replayFragment(replay)}`;
+  return `  ${replayCommand(replay)}\nTo watch it, start \`npm run playground\` in a clone and open:\n  ${link}\n`;
 }

@@ -1,0 +1,62 @@
+/** Where members and links lie in the picture of a cluster. */
+
+export interface RingPoint {
+  readonly x: number;
+  readonly y: number;
+}
+
+export const RING_WIDTH = 400;
+export const RING_HEIGHT = 330;
+export const RING_VIEW_BOX = `0 0 ${RING_WIDTH} ${RING_HEIGHT}`;
+
+const RADIUS_X = 146;
+/** The centres of the highest and the lowest member are so far from the edge. */
+const MARGIN_Y = 56;
+/** Links begin so far from a member's centre. */
+const CLEARANCE = 37;
+/** The two directions of a link run beside each other, like the lanes of a road. */
+const LANE_OFFSET = 4;
+
+/** So many members fit at full size. The worlds of seeds may have more. */
+const FULL_SEATS_MAX = 7;
+
+export function seatScale(members: number): number {
+  return Math.min(1, FULL_SEATS_MAX / members);
+}
+
+export function seatOf(place: number, members: number): RingPoint {
+  if (members === 1) return { x: RING_WIDTH / 2, y: RING_HEIGHT / 2 };
+  const angleOf = (at: number): number => (2 * Math.PI * at) / members;
+  const depthOf = (at: number): number => 1 - Math.cos(angleOf(at));
+  return {
+    x: RING_WIDTH / 2 + RADIUS_X * Math.sin(angleOf(place)),
+    y: MARGIN_Y + ((RING_HEIGHT - 2 * MARGIN_Y) * depthOf(place)) / depthOf(Math.floor(members / 2)),
+  };
+}
+
+/** @returns the point at a share of the way, from 0 to 1 */
+export function laneOf(
+  link: { readonly from: number; readonly to: number },
+  members: number,
+): (share: number) => RingPoint {
+  const start = seatOf(link.from, members);
+  const end = seatOf(link.to, members);
+  const length = Math.hypot(end.x - start.x, end.y - start.y);
+  const unitX = (end.x - start.x) / length;
+  const unitY = (end.y - start.y) / length;
+  const clearance = CLEARANCE * seatScale(members);
+  return (share) => {
+    const along = clearance + share * (length - 2 * clearance);
+    return {
+      x: start.x + unitX * along - unitY * LANE_OFFSET,
+      y: start.y + unitY * along + unitX * LANE_OFFSET,
+    };
+  };
+}
+
+export function pathThrough(...points: readonly RingPoint[]): string {
+  return `M${points.map(({ x, y }) => `${x.toFixed(1)} ${y.toFixed(1)}`).join('L')}`;
+}
+
+/** Where a cut link is marked, and where its messages vanish. */
+export const CUT_SHARE = 0.18;

@@ -1,0 +1,114 @@
+/** The picture of a cluster: members in a ring, the links between them, and their messages. */
+import type { Player } from '../engine/player.ts';
+import type { ShownCluster, ShownMember } from '../engine/shown-cluster.ts';
+import { FlightLayer } from './flight-layer.tsx';
+import { roundStyle, standingOf } from './format.ts';
+import {
+  CUT_SHARE,
+  laneOf,
+  pathThrough,
+  RING_HEIGHT,
+  RING_VIEW_BOX,
+  RING_WIDTH,
+  seatOf,
+  seatScale,
+} from './geometry.ts';
+
+/** Makes the members of a picture selectable. */
+export interface MemberSelection {
+  readonly place: number;
+  readonly select: (place: number) => void;
+}
+
+export interface ClusterProps {
+  readonly cluster: ShownCluster;
+  readonly player: Player;
+  readonly selection: MemberSelection | undefined;
+}
+
+export function Ring({ cluster, player, selection }: ClusterProps) {
+  const { members } = cluster;
+  const links = members.flatMap(({ place: from }) =>
+    members.filter(({ place }) => place !== from).map(({ place: to }) => ({ from, to })),
+  );
+  const description = members.map((member) => `m${member.place} ${standingOf(member)}`).join(', ');
+  return (
+    <div class="ring">
+      <svg viewBox={RING_VIEW_BOX} role="img" aria-label={description}>
+        {links.map((link) => (
+          <Lane key={`${link.from} ${link.to}`} cluster={cluster} {...link} />
+        ))}
+        {members.map((member) => (
+          <Seat key={member.place} cluster={cluster} member={member} />
+        ))}
+      </svg>
+      <FlightLayer cluster={cluster} player={player} />
+      {selection &&
+        members.map(({ place }) => {
+          const { x, y } = seatOf(place, members.length);
+          const style = { left: `${(100 * x) / RING_WIDTH}%`, top: `${(100 * y) / RING_HEIGHT}%` };
+          return (
+            <button
+              key={place}
+              type="button"
+              style={style}
+              aria-label={`Select m${place}`}
+              aria-pressed={place === selection.place}
+              onClick={() => selection.select(place)}
+            />
+          );
+        })}
+    </div>
+  );
+}
+
+function Lane({ cluster, from, to }: { cluster: ShownCluster; from: number; to: number }) {
+  const condition = cluster.link(from, to);
+  const lane = laneOf({ from, to }, cluster.world.members.length);
+  const isIdle = [from, to].some((place) => cluster.world.members[place]!.life === undefined);
+  const end = lane(condition === 'cut' ? CUT_SHARE : 1);
+  return (
+    <g class="lane" data-condition={condition} data-idle={isIdle}>
+      <path d={pathThrough(lane(0), end)} />
+      {condition === 'cut' && <path class="cross" d={`${pathThrough(end)}m-3 -3l6 6m0 -6l-6 6`} />}
+    </g>
+  );
+}
+
+function Seat({ cluster, member }: { cluster: ShownCluster; member: ShownMember }) {
+  const { place, condition, role, round, timerShare, clockPercent } = member;
+  const { x, y } = seatOf(place, cluster.world.members.length);
+  const hasTimer = condition !== 'down' && role !== 'leader';
+  const captionY = y < RING_HEIGHT / 2 ? -41 : 49;
+  return (
+    <g
+      class="seat"
+      data-condition={condition}
+      data-role={role}
+      style={roundStyle(round)}
+      transform={`translate(${x} ${y}) scale(${seatScale(cluster.world.members.length)})`}
+    >
+      <circle class="track" r="31" />
+      {hasTimer && (
+        <circle
+          class="timer"
+          r="31"
+          pathLength="1"
+          stroke-dasharray={`${timerShare} 1`}
+          transform="rotate(-90)"
+        />
+      )}
+      <circle class="body" r="27" />
+      <text class="name" y="-1">
+        m{place}
+      </text>
+      <text class="round" y="12">
+        {cluster.words.epoch} {round}
+      </text>
+      <text class="standing" y={captionY}>
+        {standingOf(member)}
+        {clockPercent !== 100 && ` · ${clockPercent / 100}×`}
+      </text>
+    </g>
+  );
+}
