@@ -31,10 +31,11 @@ function bitByBit(bytes: Uint8Array): number {
 
 test('the table version equals the definition, at every alignment and in pieces', () => {
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 80 }), fc.nat(80), fc.nat(80), (bytes, a, b) => {
+    fc.property(fc.uint8Array({ maxLength: 400, size: 'max' }), fc.nat(400), fc.nat(400), (bytes, a, b) => {
       const from = Math.min(a, b, bytes.length);
       const to = Math.min(Math.max(a, b), bytes.length);
       assert.equal(crc32c(bytes, from, to), bitByBit(bytes.subarray(from, to)));
+      assert.equal(crc32c(bytes.subarray(from, to)), bitByBit(bytes.subarray(from, to)));
       assert.equal(crc32c(bytes, from, bytes.length, crc32c(bytes, 0, from)), bitByBit(bytes));
     }),
     { seed: 1, numRuns: 500 },
