@@ -35,6 +35,8 @@ export interface EtcdClientOptions extends MemberConnectionOptions {
 export interface EtcdCallOptions {
   /** No deadline instead of the command's timeout. Streams never have one by default. */
   readonly isPatient?: boolean;
+  /** How long the member may wait by design. It extends the command's timeout. */
+  readonly waitMs?: number | undefined;
   /** The deadline of a whole stream. */
   readonly timeoutMs?: number | undefined;
   /** The call fails if the member has no leader, instead of waiting for one. */
@@ -121,7 +123,7 @@ export class EtcdClient {
     request: PartialMessage<Request>,
     options: EtcdCallOptions,
   ): Promise<Response> {
-    const deadline = options.isPatient === true ? undefined : this.deadline();
+    const deadline = options.isPatient === true ? undefined : this.deadline() + (options.waitMs ?? 0);
     const message = this.encode(rpc, request);
     // If there are other members, one of them may know a leader, so the next one is tried at once. A single member
     // may wait for the next leader.

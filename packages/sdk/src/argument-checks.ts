@@ -56,3 +56,9 @@ function lostInJson(value: unknown): string | undefined {
   const tag = value[Symbol.toStringTag];
   return EMPTY_IN_JSON.has(tag) ? `a ${tag}` : undefined;
 }
+
+/** Undefined passes, because it stands for the default. @throws InvalidError */
+export function checkWhole(name: string, given: number | undefined, min: number, max: number): void {
+  if (given !== undefined && !(Number.isInteger(given) && given >= min && given <= max))
+    throw new InvalidError(`\`${name}\` is ${given}`, `Give a whole number from ${min} to ${max}.`);
+}

@@ -75,11 +75,12 @@ export function mayPass(error: unknown): boolean {
 /** A write is never sent a second time when the first may have taken effect. */
 export class OutcomeUnknownError extends SynodError {
   override readonly name = 'OutcomeUnknownError';
-  constructor(what: string, options?: ErrorOptions) {
+  constructor(what: string, options?: ErrorOptions & { readonly remedy?: string }) {
     super(
       'OUTCOME_UNKNOWN',
       `The write was sent but not answered (${what}). It may have taken effect`,
-      'Read the key before you write again, or write in a transaction that compares its revision.',
+      options?.remedy ??
+        'Read the key before you write again, or write in a transaction that compares its revision.',
       options,
     );
   }

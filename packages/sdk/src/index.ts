@@ -33,6 +33,10 @@ export {
   type PutOptions,
   type PutResult,
 } from './operations.ts';
+export type { PeekedMessage, Queue, QueueCounts, SendOptions } from './queue.ts';
+export type { QueueOptions } from './queue-calls.ts';
+export type { QueueMessage, ReceiveOptions } from './queue-message.ts';
+export type { QueueHandler, QueueWorker, WorkOptions } from './queue-worker.ts';
 export type { CallEvent, Cancellable } from './requests.ts';
 export type { Job, Run, RunRecord, Schedule, ScheduleClock, ScheduleOptions } from './schedule.ts';
 export type { Instance, Registration, RegistrationOptions, Service } from './services.ts';

@@ -71,12 +71,13 @@ export class Requests {
     rpc: Rpc<Request, Response>,
     request: PartialMessage<Request>,
     { signal }: Cancellable = {},
+    waitMs?: number,
   ): Promise<Response> {
     const send = async (): Promise<Response> => {
       signal?.throwIfAborted();
       if (this.closed.aborted) throw new ClosedError();
       try {
-        return await orAborted(this.client.call(rpc, request, { signal }), signal);
+        return await orAborted(this.client.call(rpc, request, { signal, waitMs }), signal);
       } catch (error) {
         signal?.throwIfAborted();
         const failure = errorOf(error, rpc);

@@ -12,6 +12,8 @@ import { count, get, type ListOptions, list, put, type ReadOptions, remove } fro
 import { LEASE_OPTIONS, type Lease, LeaseKeeper, type LeaseOptions } from './lease.ts';
 import { type Lock, type LockOptions, Locks } from './lock.ts';
 import type { DeleteOptions, DeleteResult, PutOptions, PutResult } from './operations.ts';
+import { Queue } from './queue.ts';
+import type { QueueOptions } from './queue-calls.ts';
 import type { Cancellable, Requests } from './requests.ts';
 import type { Job, Schedule, ScheduleOptions } from './schedule.ts';
 import type { Instance, Registration, RegistrationOptions, Service } from './services.ts';
@@ -175,6 +177,11 @@ export class Synod implements AsyncDisposable {
   async service(name: string, options: Cancellable = {}): Promise<Service> {
     const { Service: Opened } = await import('./services.ts');
     return await Opened.open(this.requests, name, options);
+  }
+
+  /** A durable work queue, which is created at its first use. A name that ends with `.fifo` keeps each group in order. Not on etcd. */
+  queue<Payload = unknown>(name: string, options: QueueOptions = {}): Queue<Payload> {
+    return new Queue(this.requests, name, options);
   }
 
   /** Releases all leases and closes the connection. */

@@ -30,6 +30,8 @@ export function tokenAt(token: string, logIndex: number): string {
 export class AuthState implements ModuleState<AuthCommand, AuthResult> {
   /** Decides for every module what a caller may do. */
   readonly rights: Rights;
+  /** Called inside the command that deletes a user. For modules whose rows belong to users. */
+  readonly atUserDeleted: ((name: string) => void)[] = [];
   private readonly accounts: AccountStore;
   private readonly changed: (change: AuthChange) => void;
 
@@ -163,6 +165,7 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
     if (this.isEnabled && name === ROOT) return { code: 'authManagementInvalid' };
     if (this.accounts.user(name) === undefined) return { code: 'userNotFound' };
     this.accounts.removeUser(name);
+    for (const forget of this.atUserDeleted) forget(name);
     this.changed({ kind: 'signedOut', user: name });
     return this.raiseRevision();
   }

@@ -17,6 +17,11 @@ export function keyOfName({ kind, name }: GuardedName): Key {
   return key(`//${kind}/${plain(name).replace(/[^\0-\x7f]+/gu, utf8Of)}`);
 }
 
+/** Names of queues are ASCII, and their case counts. */
+export function keyOfQueue(name: string): Key {
+  return key(`//queue/${name}`);
+}
+
 /** One character for each byte. Half of a surrogate pair has no encoding, so it counts as the replacement character. */
 function utf8Of(text: string): string {
   return encodeURIComponent(text.replace(/\p{Cs}/gu, '\ufffd')).replace(/%(..)/g, (_, digits: string) =>

@@ -1,5 +1,7 @@
 /** The list of modules that make up the replicated state. Add a new module here and nowhere else. */
+
 import { assert, MalformedBytes } from '@synod/consensus';
+import { accessKeysModule } from '../access-keys/access-keys-module.ts';
 import { alarmsModule } from '../alarms/alarms-module.ts';
 import { authModule } from '../auth/auth-module.ts';
 import { TABLE, type Table } from '../backend/backend.ts';
@@ -9,6 +11,8 @@ import { groupsModule } from '../groups/groups-module.ts';
 import { keyspaceModule } from '../keyspace/keyspace-module.ts';
 import { leasesModule } from '../leases/leases-module.ts';
 import { membersModule } from '../members/members-module.ts';
+import { queueDirectoryModule } from '../queues/queue-directory.ts';
+import { queuesModule } from '../queues/queues-module.ts';
 import { sessionsModule } from '../sessions/sessions-module.ts';
 import type { StateCommand, StateModule, StateTable } from '../state/state-module.ts';
 import { treeModule } from '../tree/tree-module.ts';
@@ -32,6 +36,9 @@ export const MODULES = [
   treeModule,
   catalogueModule,
   groupsModule,
+  accessKeysModule,
+  queueDirectoryModule,
+  queuesModule,
 ] as const;
 
 /** The machine's own tables: the meta row, and which proposals were applied. */

@@ -2,7 +2,7 @@
  * Records as bytes: a codec for each field, put together by the record's type. New fields go to the end of a record of a new row
  * version, because the bytes have no names.
  */
-import { type ByteReader, type ByteWriter, MalformedBytes } from '@synod/consensus';
+import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
 import { readText, writeText } from './text-codec.ts';
 
 export interface FieldCodec<Value> {
@@ -22,6 +22,18 @@ export const COUNT: FieldCodec<number> = {
 export const FLAG: FieldCodec<boolean> = {
   write: (writer, value) => writer.u8(value ? 1 : 0),
   read: (reader) => reader.u8() === 1,
+};
+
+/** Reading gives a view of the reader's bytes. */
+export const BYTES: FieldCodec<Uint8Array> = {
+  write: (writer, value) => writer.bytes(value),
+  read: (reader) => reader.bytes(),
+};
+
+/** A text with one character for each byte. */
+export const LATIN1: FieldCodec<string> = {
+  write: (writer, value) => writer.latin1(value),
+  read: (reader) => reader.latin1(),
 };
 
 export function listOf<Item>(item: FieldCodec<Item>): FieldCodec<readonly Item[]> {
@@ -70,6 +82,34 @@ export function fieldsOf<Fields extends object>(
     write(writer, value) {
       for (const [name, codec] of fields) codec.write(writer, value[name]);
     },
-    read: (reader) => Object.fromEntries(fields.map(([name, codec]) => [name, codec.read(reader)])) as Fields,
+    read(reader) {
+      const value = {} as Record<keyof Fields, unknown>;
+      for (const [name, codec] of fields) value[name] = codec.read(reader);
+      return value as Fields;
+    },
+  };
+}
+
+export interface RowCodec<Value> {
+  encode(value: Value): Uint8Array;
+  /** @throws MalformedBytes */
+  decode(row: Uint8Array): Value;
+}
+
+/** The value of a row, which begins with the version of its format. */
+export function rowOf<Value>(version: number, codec: FieldCodec<Value>): RowCodec<Value> {
+  return {
+    encode(value) {
+      const writer = new ByteWriter();
+      writer.u8(version);
+      codec.write(writer, value);
+      return writer.finish();
+    },
+    decode(row) {
+      const reader = new ByteReader(row);
+      const found = reader.u8();
+      if (found !== version) throw new MalformedBytes(`a row of version ${found}, not ${version}`);
+      return codec.read(reader);
+    },
   };
 }

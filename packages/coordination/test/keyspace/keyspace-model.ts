@@ -85,6 +85,9 @@ export class KeyspaceModel {
       case 'tree':
       case 'catalogue':
       case 'groups':
+      case 'accessKeys':
+      case 'queueDirectory':
+      case 'queues':
         throw new Error('not a part of this model');
       case 'leases': {
         if (command.kind === 'checkpoint') throw new Error('not a part of this model');

@@ -80,7 +80,7 @@ Exit codes: 0 success, 1 failure (the last line says why), 2 invalid command lin
 const DEV_HELP_END = `
 Member i, counted from 0, listens on BASE + 10 i for clients and on BASE + 10 i + 1 for peers.
 With --with zookeeper it serves ZooKeeper clients on BASE + 10 i + 2, and with --with consul
-Consul's clients on BASE + 10 i + 3.
+Consul's clients on BASE + 10 i + 3. With --with queues it serves SQS clients on BASE + 10 i + 7.
 
 Examples:
   synod dev                                            clients on 2379, 2389, 2399, data in .synod

@@ -195,6 +195,62 @@ export const CLIENT_COMMANDS: Readonly<Record<string, ListedCommand>> = {
     summary: 'take a permission from a role',
     load: async () => (await import('./client/commands/role.ts')).roleRevokePermission,
   },
+  'queue create': {
+    summary: 'create a queue',
+    load: async () => (await import('./client/commands/queue.ts')).queueCreate,
+  },
+  'queue list': {
+    summary: 'list the queues, with the counts of their messages',
+    load: async () => (await import('./client/commands/queue.ts')).queueList,
+  },
+  'queue get': {
+    summary: 'show the attributes of a queue',
+    load: async () => (await import('./client/commands/queue.ts')).queueGet,
+  },
+  'queue set': {
+    summary: 'change the attributes of a queue',
+    load: async () => (await import('./client/commands/queue.ts')).queueSet,
+  },
+  'queue send': {
+    summary: 'send a message',
+    load: async () => (await import('./client/commands/queue-messages.ts')).queueSend,
+  },
+  'queue receive': {
+    summary: 'receive messages',
+    load: async () => (await import('./client/commands/queue-messages.ts')).queueReceive,
+  },
+  'queue ack': {
+    summary: 'delete a received message',
+    load: async () => (await import('./client/commands/queue-messages.ts')).queueAck,
+  },
+  'queue peek': {
+    summary: 'show messages without receiving them',
+    load: async () => (await import('./client/commands/queue-messages.ts')).queuePeek,
+  },
+  'queue redrive': {
+    summary: 'move dead letters back to their queues',
+    load: async () => (await import('./client/commands/queue.ts')).queueRedrive,
+  },
+  'queue purge': {
+    summary: 'delete all messages of a queue',
+    load: async () => (await import('./client/commands/queue.ts')).queuePurge,
+  },
+  'queue delete': {
+    summary: 'delete a queue with its messages',
+    load: async () => (await import('./client/commands/queue.ts')).queueDelete,
+  },
+  'access-key add': {
+    summary: 'make credentials with which a user signs requests',
+    load: async () => (await import('./client/commands/access-key.ts')).accessKeyAdd,
+  },
+  'access-key list': {
+    summary: 'list the access keys',
+    load: async () => (await import('./client/commands/access-key.ts')).accessKeyList,
+  },
+  'access-key delete': {
+    summary: 'delete an access key',
+    load: async () => (await import('./client/commands/access-key.ts')).accessKeyDelete,
+  },
   'make-mirror': {
     summary: 'copy all keys and later changes to another cluster',
     load: async () => (await import('./client/commands/make-mirror.ts')).makeMirror,

@@ -39,6 +39,25 @@ export const FLAGS = {
     '',
     'addresses for HTTP/1.1 only; if given, listen-client-urls serve gRPC only',
   ),
+  'listen-sqs-urls': works('urls', '', 'addresses to listen on for clients of Amazon SQS; empty: none'),
+  'sqs-region': works('string', 'us-east-1', 'the region in the ARNs of queues'),
+  'sqs-account': works('string', '000000000000', 'the account in the URLs and ARNs of queues'),
+  'sqs-allow-unsigned': works(
+    'boolean',
+    'false',
+    'serve SQS clients on other machines although the cluster has no access keys',
+  ),
+  'sqs-cooldowns': works(
+    'boolean',
+    'false',
+    'as AWS, refuse a second purge, or the name of a deleted queue, for 60 seconds',
+  ),
+  'queue-groups': works('count', '2', 'how many replicated logs new queues are spread over'),
+  'access-key-file': works(
+    'string',
+    '',
+    'file with the passphrase that encrypts access keys, the same at every member',
+  ),
   'listen-consul-urls': works('urls', '', 'addresses to listen on for Consul’s clients; empty: none'),
   'consul-datacenter': works('string', 'dc1', 'the datacenter that Consul’s clients are told'),
   'consul-kv-prefix': works(

@@ -7,6 +7,7 @@ import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { LogConfig } from '../log/open-log.ts';
 import type { SlowRequestBounds } from '../log/slow-requests.ts';
 import type { DnsConfig } from '../protocols/consul/dns/consul-dns.ts';
+import type { SqsSettings } from '../protocols/sqs/model/settings.ts';
 import type { ZooKeeperSettings } from '../protocols/zookeeper/settings/settings.ts';
 import type { TokenOptions } from '../tokens/web-token-options.ts';
 import type { DiscoveryConfig } from './discovery-service.ts';
@@ -30,6 +31,9 @@ export interface MemberConfig {
   readonly listenClientHttpUrls: readonly string[];
   /** Extra addresses for metrics and health only; usually empty. */
   readonly listenMetricsUrls: readonly string[];
+  readonly sqs: SqsSettings;
+  /** Secret. The first one encrypts new access keys. Empty: this member can neither make nor check any. */
+  readonly accessKeyPassphrases: readonly string[];
   /** Undefined: do not serve Consul's clients. */
   readonly consul?: {
     readonly listenUrls: readonly string[];

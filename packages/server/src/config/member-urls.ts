@@ -7,6 +7,7 @@ import { dnsSettings } from './dns-flags.ts';
 import { listenUrlsOf, urlsOf, type Values } from './flag-values.ts';
 import { FLAGS, type WorkingFlagName } from './flags.ts';
 import type { MemberConfig } from './member-config.ts';
+import { sqsSettings } from './sqs-flags.ts';
 
 type MemberUrls = Pick<
   MemberConfig,
@@ -18,6 +19,7 @@ type MemberUrls = Pick<
   | 'advertiseClientUrls'
   | 'consul'
   | 'dns'
+  | 'sqs'
   | 'listenExtraUrls'
 >;
 
@@ -45,11 +47,13 @@ export function memberUrls(values: Values, { isFromFile, defaultHost, zookeeper 
   if (both !== undefined)
     refuse(`cannot bind both --listen-client-urls and --listen-client-http-urls on the same url ${both}`);
   const consulUrls = listedUrls('listen-consul-urls');
+  const sqs = sqsSettings(values, listedUrls('listen-sqs-urls'));
   const dns = dnsSettings(values);
   return {
     ...(dns === undefined ? {} : { dns }),
     ...(consulUrls.length === 0 ? {} : { consul: consulSettings(values, consulUrls) }),
-    listenExtraUrls: [...consulUrls, ...(zookeeper?.listenUrls ?? [])],
+    sqs,
+    listenExtraUrls: [...sqs.listenUrls, ...consulUrls, ...(zookeeper?.listenUrls ?? [])],
     listenPeerUrls,
     listenClientUrls,
     listenClientHttpUrls: httpUrls,

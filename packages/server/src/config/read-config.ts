@@ -1,6 +1,8 @@
 /** Turns flags, environment and file into a checked configuration, by etcd's rules. */
+
 import { join, resolve } from 'node:path';
 import { isSecureUrl } from '@synod/network/sockets/socket-url.ts';
+import { accessKeyPassphrases } from './access-key-file.ts';
 import { authConfig } from './auth-flags.ts';
 import { clientLimits, webAccess } from './client-access-flags.ts';
 import { ConfigFailure, type ConfigProblem, refuse } from './config-problem.ts';
@@ -139,6 +141,7 @@ function memberConfig(
     keepalive: keepalive(values),
     watchProgressIntervalMs: watchProgressIntervalMs(values),
     auth: authConfig(values, warn),
+    accessKeyPassphrases: accessKeyPassphrases(values, sources),
     jsonGateway: booleanOf(values.of('enable-grpc-gateway')),
     webAccess: webAccess(flagValue),
     timesCalls: timesCalls(values, warn),

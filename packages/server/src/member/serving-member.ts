@@ -1,4 +1,5 @@
 /** A member from its first tick to its last answer: its service, its wire protocols, and its time. */
+
 import { type Duplex, duplexPair } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { assert, type MemberId, type Replica, successorOf, memberId as toMemberId } from '@synod/consensus';
@@ -20,6 +21,7 @@ import { RefusalLog } from '../log/refusal-log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import { PasswordHasher } from '../passwords/password-hasher.ts';
 import { HttpRoutes } from '../protocols/http/http-routes.ts';
+import { OwnCalls } from '../protocols/own-calls.ts';
 import type { Protocol, ProtocolHost, ProtocolPlugin } from '../protocols/protocol.ts';
 import { SimpleTokenKind } from '../tokens/simple-token-kind.ts';
 import { type WebTokenKeys, WebTokenKind } from '../tokens/web-token-kind.ts';
@@ -116,6 +118,11 @@ export class ServingMember {
   private protocolHost(): ProtocolHost {
     const { config, log, metrics, webTokenKeys } = this.parts;
     const { service, simpleTokens } = this.member;
+    const calls = new OwnCalls();
+    calls.serve('access-keys', async (call) => {
+      const { answerAccessKeyCall } = await import('../access-keys/access-key-calls.ts');
+      return await answerAccessKeyCall(service, config.accessKeyPassphrases, call);
+    });
     return {
       service,
       groups: this.groups,
@@ -124,6 +131,7 @@ export class ServingMember {
       metrics: metrics.families,
       metricsPage: metrics.page,
       routes: new HttpRoutes(),
+      calls,
       connections: new ConnectionBudget(config, this.logRefusedConnections()),
       passwords: this.passwords,
       tokens:

@@ -2,6 +2,7 @@
  * What a wire protocol is to the member that serves it. A protocol lives in a folder of its own beside this file, and is listed in
  * `member/protocol-list.ts`. Knows no protocol.
  */
+
 import type { Duplex } from 'node:stream';
 import type { RangeQuery } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
@@ -13,6 +14,7 @@ import type { MetricsPage } from '../metrics/metrics-page.ts';
 import type { PasswordHasher } from '../passwords/password-hasher.ts';
 import type { Tokens } from '../tokens/tokens.ts';
 import type { HttpRoutes } from './http/http-routes.ts';
+import type { OwnCalls } from './own-calls.ts';
 
 /** What a member gives to each of its protocols. */
 export interface ProtocolHost {
@@ -26,6 +28,8 @@ export interface ProtocolHost {
   readonly metricsPage: MetricsPage;
   /** The HTTP/1.1 routes on the addresses for clients. Every protocol may add some while it is created. */
   readonly routes: HttpRoutes;
+  /** What protocols offer to the SDK, the command line and each other. */
+  readonly calls: OwnCalls;
   /** The limit on clients' connections, over all protocols. */
   readonly connections: ConnectionBudget;
   readonly passwords: PasswordHasher;

@@ -73,7 +73,7 @@ test('a member loads only what it needs, and later starts are faster than the fi
   assert.ok(!second.modules.includes('node:http2'), 'Node’s HTTP/2, which only clients need');
   assert.ok(!second.modules.includes('node:http'), 'importing it loads Node’s fetch');
   assert.deepEqual(
-    second.modules.filter((url) => /\/(consul|zookeeper)\.ts$/.test(url)),
+    second.modules.filter((url) => /\/(queue-server|consul|zookeeper)\.ts$/.test(url)),
     [],
   );
   assert.ok(ownFiles(second) <= 600, `${ownFiles(second)} files of ours`);

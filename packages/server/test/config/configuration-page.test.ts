@@ -43,6 +43,13 @@ test('lists the flags that etcd’s table lacks', () => {
       .filter(([name, { status }]) => !known.has(name) && status !== 'older' && status !== 'gone')
       .map(([name]) => name),
     [
+      'listen-sqs-urls',
+      'sqs-region',
+      'sqs-account',
+      'sqs-allow-unsigned',
+      'sqs-cooldowns',
+      'queue-groups',
+      'access-key-file',
       'listen-consul-urls',
       'consul-datacenter',
       'consul-kv-prefix',

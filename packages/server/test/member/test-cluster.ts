@@ -45,6 +45,7 @@ export interface ClusterOptions {
   readonly httpUrls?: readonly string[];
   readonly metricsUrls?: readonly string[];
   readonly consul?: MemberConfig['consul'] & {};
+  readonly sqs?: Partial<MemberConfig['sqs']>;
   readonly dns?: MemberConfig['dns'] & {};
   readonly strictReconfiguration?: boolean;
   readonly connectionsMax?: number;
@@ -283,6 +284,16 @@ function configOf(
     listenMetricsUrls: options.metricsUrls ?? [],
     ...(options.consul === undefined ? {} : { consul: options.consul }),
     ...(options.dns === undefined ? {} : { dns: options.dns }),
+    sqs: {
+      listenUrls: [],
+      region: 'us-east-1',
+      account: '000000000000',
+      groups: 2,
+      allowsUnsigned: false,
+      hasCooldowns: false,
+      ...options.sqs,
+    },
+    accessKeyPassphrases: ['a passphrase that only the tests use'],
     ...tls,
     advertisePeerUrls: peerUrls,
     advertiseClientUrls: [`http://${name}.test:2379`],

@@ -15,6 +15,11 @@ export const DEV_PROTOCOLS = {
     flag: 'listen-consul-urls',
     tryIt: ([endpoint]) => `curl -X PUT -d hello http://${endpoint}/v1/kv/greeting`,
   },
+  queues: {
+    portOffset: 7,
+    flag: 'listen-sqs-urls',
+    tryIt: ([endpoint]) => `curl -d 'Action=CreateQueue&QueueName=mail' http://${endpoint}`,
+  },
   zookeeper: {
     portOffset: 2,
     flag: 'listen-zookeeper-urls',

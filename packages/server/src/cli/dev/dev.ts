@@ -4,6 +4,7 @@ import { EXIT_FAILED, EXIT_OK } from '../process/exit-codes.ts';
 import { tellSystemd } from '../process/notify-parent.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
 import { stopAsked } from '../process/stop-asked.ts';
+import { accessKeyFlags } from './dev-access-keys.ts';
 import { DevMember, type MemberEnd, RestartDelays } from './dev-member.ts';
 import { devObstacle } from './dev-obstacles.ts';
 import { type DevMemberSpec, type DevOptions, memberSpecs, startFlags } from './dev-options.ts';
@@ -71,14 +72,17 @@ class DevCluster {
   private member(spec: DevMemberSpec, all: readonly DevMemberSpec[]): DevMember {
     const delays = new RestartDelays();
     const { name } = spec;
-    const member = new DevMember(startFlags(spec, all, this.options), {
-      ready: () => {
-        delays.served();
-        this.ready(name);
+    const member = new DevMember(
+      [...startFlags(spec, all, this.options), ...accessKeyFlags(spec, this.options)],
+      {
+        ready: () => {
+          delays.served();
+          this.ready(name);
+        },
+        line: (line) => this.line(name, line),
+        died: (end) => this.died(name, end, () => delays.next(), member),
       },
-      line: (line) => this.line(name, line),
-      died: (end) => this.died(name, end, () => delays.next(), member),
-    });
+    );
     return member;
   }
 

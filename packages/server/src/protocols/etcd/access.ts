@@ -3,6 +3,7 @@
  * keys are checked later, by the service for reads and by the state machine for commands. A call without a line in this table needs
  * the root role, so a new call is closed until it gets one.
  */
+import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import type { Caller } from '@synod/coordination';
 import type { AccessLevel } from '@synod/coordination/service/service-api.ts';
@@ -114,7 +115,8 @@ export function guarded(
 }
 
 function guardedMethod(path: string, method: ServedMethod, context: EtcdContext, tokens: Tokens): RpcMethod {
-  const access = ACCESS.get(path) ?? 'root';
+  // The services behind Synod's own call check the rights of the user.
+  const access = path === OWN_CALL.path ? 'user' : (ACCESS.get(path) ?? 'root');
   const { service } = context;
   if (method.kind === 'unary') {
     const { handler } = method;

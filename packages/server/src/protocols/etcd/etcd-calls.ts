@@ -1,4 +1,5 @@
 /** All calls of etcd's API as a table, for gRPC and the JSON gateway. */
+
 import type { PieceQueue } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { PasswordHasher } from '../../passwords/password-hasher.ts';
@@ -15,6 +16,7 @@ import { LeaderRequirement } from './services/leader-requirement.ts';
 import { leaseHandlers } from './services/lease.ts';
 import { lockHandlers } from './services/lock.ts';
 import { maintenanceHandlers } from './services/maintenance.ts';
+import { ownCallHandlers } from './services/own-call.ts';
 import { WatchProgress, watchHandlers } from './services/watch.ts';
 
 export interface EtcdCalls {
@@ -50,6 +52,7 @@ export function etcdCalls(
         ...maintenanceHandlers(context),
         ...lockHandlers(context),
         ...electionHandlers(context, leaders),
+        ...ownCallHandlers(context),
         ...healthHandlers(context),
         ...authHandlers(context, passwords, tokens),
       ]),

@@ -1,8 +1,10 @@
 /** etcd's protocol as a member serves it: gRPC, the JSON gateway, health checks and metrics, on the addresses for clients. */
+
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
+import { OWN_CALL } from '@synod/client/own-calls.ts';
 import type { StatusCode } from '@synod/network/grpc/status.ts';
 import type { WebAccess } from '@synod/network/http1/web-access.ts';
 import { HttpListener } from '../http/http-listener.ts';
@@ -78,9 +80,10 @@ class Etcd implements Protocol {
       readPeerUrls: host.readPeerUrls,
       randomBytes: () => randomBytes(8),
       observer: this.metrics,
+      ownCalls: host.calls,
     };
     this.calls = etcdCalls(host.service, options, host);
-    callMetrics.serves(this.calls.methods.keys());
+    callMetrics.serves([...this.calls.methods.keys()].filter((path) => path !== OWN_CALL.path));
     this.startGate = new StartGate(host.service, config);
     this.methods = this.startGate.guard(this.calls.methods);
     host.routes.add(

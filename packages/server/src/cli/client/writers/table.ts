@@ -24,7 +24,7 @@ export const tableWriter: Writer = {
   endpointHash: (rows) => table(HASH_TITLES, hashRows(rows)),
 };
 
-function table(titles: readonly string[], rows: readonly (readonly string[])[]): string {
+export function table(titles: readonly string[], rows: readonly (readonly string[])[]): string {
   const widths = titles.map((title, column) =>
     Math.max(width(title), ...rows.map((row) => width(row[column]!))),
   );

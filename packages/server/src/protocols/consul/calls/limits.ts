@@ -15,12 +15,6 @@ export const WAIT_JITTER_SHARE = 1 / 16;
 /** Blocking reads that are woken in one turn of the event loop. The others follow, so that heartbeats get through in between. */
 export const WAKES_A_TURN_MAX = 200;
 
-/** The body of a request must be complete within this time. Otherwise it is answered with 408. */
-export const BODY_TIMEOUT_MS = 60_000;
-
-/** Bytes of all bodies that are still arriving at a member. Past it, requests are answered with 429. */
-export const UNFINISHED_BODY_BYTES_MAX = 256 * 1024 * 1024;
-
 /** How often a write that takes a lock is tried again because of another session's end, before it is answered with an error. */
 export const LOCK_TRIES_MAX = 10;
 

@@ -8,6 +8,7 @@ import { pipeline } from 'node:stream';
 import type { Caller } from '@synod/coordination';
 import { sendWhole, TEXT_TYPE } from '@synod/network/http1/text-answers.ts';
 import { answersForAccess, type WebAccess } from '@synod/network/http1/web-access.ts';
+import { type ArrivingBodies, receiveWholeBody } from '../../http/whole-body.ts';
 import type { ConsulAnswer } from '../calls/answer.ts';
 import { ConsulCall } from '../calls/consul-call.ts';
 import { badRequest, ConsulError, permissionDenied } from '../calls/consul-error.ts';
@@ -19,7 +20,6 @@ import { CallerOutdated } from '../calls/refusal-error.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 import type { CallerFinder } from './callers.ts';
 import type { LeaderContact } from './leader-contact.ts';
-import { type ArrivingBodies, receiveBody } from './request-body.ts';
 import type { RouteTable } from './route-table.ts';
 
 export interface FrontParts {
@@ -44,6 +44,8 @@ const ROOT_TEXT =
   'Consul Agent: UI disabled. This is a member of a Synod cluster, which serves the API below /v1/.\n';
 const CACHEABLE = /^\/v1\/(catalog|health)\//;
 const NOT_PRINTABLE = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u;
+
+const BODY_STATUS = { tooLarge: 413, busy: 429, incomplete: 400, late: 408 } as const;
 
 export class ConsulFront {
   private readonly parts: FrontParts;
@@ -109,12 +111,14 @@ export class ConsulFront {
       isCacheable: CACHEABLE.test(route.path),
       cacheControl: headers['cache-control'] ?? '',
     });
-    const body = await receiveBody(request, this.unfinished, {
+    const body = await receiveWholeBody(request, this.unfinished, {
       bytesMax: BODY_BYTES_MAX,
-      refusal: (bytes) =>
+      errorOf: ({ kind, message, bytes }) =>
         new ConsulError(
-          413,
-          route.bodyTooLarge?.(bytes) ?? `Request body too large, max size: ${BODY_BYTES_MAX} bytes`,
+          BODY_STATUS[kind],
+          kind === 'tooLarge'
+            ? (route.bodyTooLarge?.(bytes) ?? `Request body too large, max size: ${BODY_BYTES_MAX} bytes`)
+            : message,
         ),
     });
     // The start of the member, and a blocking read, may take minutes.

@@ -2,6 +2,7 @@
  * What all etcd calls of one member share: the service behind them, the protobuf reader and writer, the options, and the rules that
  * etcd applies to every call.
  */
+
 import { ProtobufReader } from '@synod/client/protobuf/reader.ts';
 import { ProtobufWriter } from '@synod/client/protobuf/writer.ts';
 import { MalformedBytes } from '@synod/consensus/bytes/malformed.ts';
@@ -9,6 +10,7 @@ import { type Caller, type Failure, PieceQueue } from '@synod/coordination';
 import { CallerService } from '@synod/coordination/recipes/caller-service.ts';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
+import type { OwnCalls } from '../../own-calls.ts';
 import { ResponseHeaders } from '../messages/response-header.ts';
 import { ETCD_ERRORS, type EtcdErrorCode, wireErrorOf } from './error-table.ts';
 import { type EtcdObserver, UNOBSERVED } from './etcd-observer.ts';
@@ -29,6 +31,8 @@ export interface EtcdOptions {
   /** Eight random bytes. */
   readonly randomBytes: () => Uint8Array;
   readonly observer?: EtcdObserver;
+  /** Default: the member has only etcd's calls and stored keys. */
+  readonly ownCalls?: OwnCalls;
   /** Default: the system's. */
   readonly clock?: TimerClock;
 }

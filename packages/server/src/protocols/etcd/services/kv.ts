@@ -1,4 +1,5 @@
 /** etcdserverpb.KV: Range, Put, DeleteRange, Txn and Compact. RangeStream has its own file. */
+
 import { RPC } from '@synod/client/rpc.ts';
 import type {
   Caller,
@@ -32,6 +33,7 @@ import {
   transactionCommandOf,
   writeTransactionBody,
 } from '../messages/transaction.ts';
+import { answerWith, refusesComputed } from './own-call.ts';
 import { openRangeStream } from './range-stream.ts';
 
 type Handler = (context: EtcdContext, call: UnaryCall, caller: Caller | undefined) => void;
@@ -63,6 +65,11 @@ function range(context: EtcdContext, call: UnaryCall, caller: Caller | undefined
     return;
   }
   const query = rangeQueryOf(request);
+  const computed = context.options.ownCalls?.keys;
+  if (computed !== undefined && query.span.from.startsWith(computed.prefix)) {
+    answerWith(context, call, computed.range(query, caller), new RangeAnswer(context, call, query));
+    return;
+  }
   const linearizable = !request.serializable;
   if (isBounded(query)) {
     context.service.range(query, linearizable, new RangeAnswer(context, call, query), caller);
@@ -85,7 +92,8 @@ function put(context: EtcdContext, call: UnaryCall, caller: Caller | undefined):
   if (request === undefined || context.refuses(call, false)) return;
   const error = checkPut(request) ?? context.sizeError(call.message);
   if (error !== undefined) context.fail(call, error);
-  else context.service.submit(putCommandOf(request), new CommandAnswer(context, call), caller);
+  else if (!refusesComputed(context, call, request.key))
+    context.service.submit(putCommandOf(request), new CommandAnswer(context, call), caller);
 }
 
 function deleteRange(context: EtcdContext, call: UnaryCall, caller: Caller | undefined): void {
@@ -93,7 +101,8 @@ function deleteRange(context: EtcdContext, call: UnaryCall, caller: Caller | und
   if (request === undefined || context.refuses(call, false)) return;
   const error = checkDeleteRange(request) ?? context.sizeError(call.message);
   if (error !== undefined) context.fail(call, error);
-  else context.service.submit(deleteRangeCommandOf(request), new CommandAnswer(context, call), caller);
+  else if (!refusesComputed(context, call, request.key))
+    context.service.submit(deleteRangeCommandOf(request), new CommandAnswer(context, call), caller);
 }
 
 function transaction(context: EtcdContext, call: UnaryCall, caller: Caller | undefined): void {
@@ -107,6 +116,11 @@ function transaction(context: EtcdContext, call: UnaryCall, caller: Caller | und
   }
   const command = transactionCommandOf(request);
   const answer = new CommandAnswer(context, call);
+  const computed = context.options.ownCalls?.keys?.transact(command, caller);
+  if (computed !== undefined) {
+    answerWith(context, call, computed, answer);
+    return;
+  }
   const operations = [...request.success, ...request.failure];
   const ranges = operations.flatMap((operation) => (operation.kind === 'range' ? [operation.request] : []));
   if (ranges.length < operations.length) {

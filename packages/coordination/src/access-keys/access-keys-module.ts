@@ -1,0 +1,99 @@
+/**
+ * Access keys: an id and a secret with which a user signs requests. Checking a signature needs the secret itself, so
+ * the server encrypts it before it enters the log. A key ends with its user.
+ */
+import { latin1Encode } from '@synod/consensus';
+import { authModule } from '../auth/auth-module.ts';
+import type { AuthState } from '../auth/auth-state.ts';
+import type { Backend } from '../backend/backend.ts';
+import type { Caller, Refusal } from '../state/caller.ts';
+import { commandTable } from '../state/command-table.ts';
+import { COUNT, fieldsOf, LATIN1, rowOf, TEXT } from '../state/field-codec.ts';
+import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
+import type { Revision } from '../state/values.ts';
+
+export interface AccessKey {
+  readonly id: string;
+  readonly user: string;
+  readonly sealedSecret: string;
+  /** Since 1970. */
+  readonly createdMs: number;
+}
+
+export type AccessKeyCommand = { readonly module: 'accessKeys' } & (
+  | { readonly kind: 'addAccessKey'; readonly key: AccessKey }
+  | { readonly kind: 'deleteAccessKey'; readonly id: string }
+);
+
+export interface AccessKeyResult {
+  readonly kind: 'accessKeysChanged';
+  readonly outcome: 'done' | 'userUnknown' | 'keyExists' | 'keyUnknown';
+  readonly revision: Revision;
+}
+
+const ACCESS_KEYS_TABLE = 55;
+/** About what a key takes in the store. */
+const KEY_BYTES = 256;
+const KEY = fieldsOf<AccessKey>({ id: LATIN1, user: TEXT, sealedSecret: LATIN1, createdMs: COUNT });
+const KEY_ROW = rowOf(1, KEY);
+
+export const accessKeysModule: StateModule<AccessKeyCommand, AccessKeyResult, AccessKeys> = {
+  ...commandTable<AccessKeyCommand>('accessKeys', {
+    addAccessKey: [222, { key: KEY }],
+    deleteAccessKey: [223, { id: LATIN1 }],
+  }),
+  tables: [{ number: ACCESS_KEYS_TABLE, inNewCluster: 'kept' }],
+  since: 3,
+  spaceOf: ({ kind }) => (kind === 'addAccessKey' ? KEY_BYTES : 0),
+  changesKeys: () => false,
+  open: ({ backend, state }) => new AccessKeys(backend, state(authModule)),
+};
+
+export class AccessKeys implements ModuleState<AccessKeyCommand, AccessKeyResult> {
+  private readonly backend: Backend;
+  private readonly auth: AuthState;
+  private readonly keys = new Map<string, AccessKey>();
+
+  constructor(backend: Backend, auth: AuthState) {
+    this.backend = backend;
+    this.auth = auth;
+    auth.atUserDeleted.push((name) => {
+      for (const { id, user } of this.keys.values()) if (user === name) this.remove(id);
+    });
+  }
+
+  get byId(): ReadonlyMap<string, AccessKey> {
+    return this.keys;
+  }
+
+  load(): void {
+    this.keys.clear();
+    for (const { value } of this.backend.scan(ACCESS_KEYS_TABLE, {})) {
+      const key = KEY_ROW.decode(value);
+      this.keys.set(key.id, key);
+    }
+  }
+
+  apply(entry: EntryInProgress, command: AccessKeyCommand): AccessKeyResult {
+    const outcome = command.kind === 'addAccessKey' ? this.add(command.key) : this.remove(command.id);
+    return { kind: 'accessKeysChanged', outcome, revision: entry.current };
+  }
+
+  refusal(caller: Caller | undefined): Refusal | undefined {
+    return this.auth.rights.refusalOfRoot(caller);
+  }
+
+  private add(key: AccessKey): AccessKeyResult['outcome'] {
+    if (this.auth.user(key.user) === undefined) return 'userUnknown';
+    if (this.keys.has(key.id)) return 'keyExists';
+    this.keys.set(key.id, key);
+    this.backend.put(ACCESS_KEYS_TABLE, latin1Encode(key.id), KEY_ROW.encode(key));
+    return 'done';
+  }
+
+  private remove(id: string): AccessKeyResult['outcome'] {
+    if (!this.keys.delete(id)) return 'keyUnknown';
+    this.backend.remove(ACCESS_KEYS_TABLE, latin1Encode(id));
+    return 'done';
+  }
+}

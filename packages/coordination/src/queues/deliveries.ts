@@ -1,0 +1,261 @@
+/** The rules of sending, receiving and acknowledging messages (docs/spec/queues.md). */
+import { ByteReader, ByteWriter, latin1Decode, latin1Encode, unreachable } from '@synod/consensus';
+import { DEAD_LETTER_ROUNDS_MAX, HIDDEN_MS_MAX, IN_FLIGHT_MAX } from './limits.ts';
+import type { MessageState } from './message-state.ts';
+import {
+  type AcceptedMessage,
+  type Letter,
+  MESSAGE_ID_BYTES,
+  type MessageMove,
+  type NewMessage,
+  type PartAddress,
+  type PartCommand,
+  type QueueHide,
+  type QueueOutcome,
+  type QueueSend,
+  type QueueTake,
+  type Receipt,
+  type ReceiptDemand,
+  type ReceiptOutcome,
+  type TakenMessage,
+} from './queue-commands.ts';
+import type { QueuePart } from './queue-part.ts';
+import type { QueueStore } from './queue-store.ts';
+
+type History = Pick<Letter, 'receives' | 'firstReceivedMs' | 'ageMs' | 'source'>;
+const NO_HISTORY: History = { receives: 0, firstReceivedMs: 0, ageMs: 0, source: 0 };
+
+export class Deliveries {
+  private readonly store: QueueStore;
+
+  constructor(store: QueueStore) {
+    this.store = store;
+  }
+
+  apply(part: QueuePart, command: PartCommand): QueueOutcome {
+    switch (command.kind) {
+      case 'send':
+        return this.send(part, command);
+      case 'take':
+        return {
+          kind: 'queueTaken',
+          messages: (this.repeat(part, command) ?? this.take(part, command)).map(takenOf),
+        };
+      case 'settle':
+        return {
+          kind: 'queueReceipts',
+          outcomes: command.receipts.map((receipt) => this.settle(part, receipt, command.demand)),
+        };
+      case 'hide':
+        return {
+          kind: 'queueReceipts',
+          outcomes: command.receipts.map((receipt) => this.hide(part, receipt, command.demand)),
+        };
+      case 'giveBack':
+        for (const receipt of command.receipts) this.giveBack(part, receipt);
+        return { kind: 'queueDone' };
+      case 'purge':
+        if (this.isFirstAttempt(command.invocation)) this.store.purge(part);
+        return { kind: 'queueDone' };
+      case 'move':
+        return { kind: 'queueMoved', count: command.moves.filter((move) => this.move(part, move)).length };
+      default:
+        return unreachable(command);
+    }
+  }
+
+  /** The message of a receipt, or why the receipt does not count. */
+  find(part: QueuePart, { number, fence }: Receipt, demand: ReceiptDemand): MessageState | 'gone' | 'stale' {
+    const message = part.shelf.get(number);
+    if (message === undefined || fence > message.fence) return 'gone';
+    if (demand !== 'any' && fence < message.fence) return 'stale';
+    return demand === 'held' && message.status !== 'inFlight' ? 'stale' : message;
+  }
+
+  settle(part: QueuePart, receipt: Receipt, demand: ReceiptDemand): ReceiptOutcome {
+    const message = this.find(part, receipt, demand);
+    if (typeof message === 'string') return message;
+    part.remove(message);
+    part.facts.deleted++;
+    return 'done';
+  }
+
+  /** The messages of an earlier take with this id. Undefined if there was none, or one of them has changed (Q28). */
+  takenBy(part: QueuePart, attempt: string): MessageState[] | undefined {
+    const remembered = this.store.attempts.get(attempt);
+    if (remembered === undefined) return undefined;
+    const [fence, ...numbers] = unpack(remembered);
+    const messages = numbers.flatMap((number) => part.shelf.get(number) ?? []);
+    const isUntouched = (message: MessageState): boolean =>
+      message.fence === fence && message.since !== 'changed';
+    return messages.length === numbers.length && messages.every(isUntouched) ? messages : undefined;
+  }
+
+  private get stamp(): number {
+    return this.store.clock.stamp;
+  }
+
+  private isFirstAttempt(invocation: string): boolean {
+    if (invocation === '') return true;
+    if (this.store.invocations.get(invocation) !== undefined) return false;
+    this.store.invocations.remember({ stamp: this.stamp, id: invocation, value: '' });
+    return true;
+  }
+
+  private send(part: QueuePart, { invocation, messages }: QueueSend): QueueOutcome {
+    const window = part.facts.settings.isOrdered ? this.store.deduplications : this.store.invocations;
+    if (window.isFull) return { kind: 'queueBusy' };
+    const fresh = this.isFirstAttempt(invocation) ? messages : [];
+    return { kind: 'queueSent', messages: fresh.map((message) => this.accept(part, message)) };
+  }
+
+  private accept(part: QueuePart, message: NewMessage): AcceptedMessage {
+    if (message.deduplication === '') return this.add(part, message);
+    // With the shelf, so that a purge forgets the ids (Q19).
+    const id = pack([part.shelf.id], latin1Encode(message.deduplication));
+    const first = this.store.deduplications.get(id);
+    if (first !== undefined) {
+      const reader = new ByteReader(latin1Encode(first));
+      return { number: reader.varint(), firstId: first.slice(reader.offset) };
+    }
+    const accepted = this.add(part, message);
+    const value = pack([accepted.number], message.content.subarray(0, MESSAGE_ID_BYTES));
+    this.store.deduplications.remember({ stamp: this.stamp, id, value });
+    return accepted;
+  }
+
+  private add(part: QueuePart, { content, strand, priority, delayMs }: NewMessage): AcceptedMessage {
+    const { queue, settings } = part.facts;
+    part.facts.sent++;
+    const letter = { queue, content, strand, priority, receives: 0, firstReceivedMs: 0, ageMs: 0, source: 0 };
+    return { number: part.add(letter, this.stamp, settings.isOrdered ? 0 : delayMs), firstId: undefined };
+  }
+
+  private repeat(part: QueuePart, { attempt, hiddenMs }: QueueTake): MessageState[] | undefined {
+    const messages = this.takenBy(part, attempt);
+    for (const message of messages ?? []) {
+      message.since = 'repeated';
+      part.hide(message, { hiddenMs, stamp: this.stamp });
+    }
+    return messages;
+  }
+
+  private take(part: QueuePart, command: QueueTake): MessageState[] {
+    const { stamp } = this;
+    const { attempt, hiddenMs, wallMs } = command;
+    const messages = this.nextAlive(part, command);
+    for (const message of messages) {
+      message.receives++;
+      message.fence = stamp;
+      message.since = 'taken';
+      message.takenMs = 0;
+      message.firstReceivedMs ||= wallMs;
+      part.hide(message, { hiddenMs, stamp });
+      part.facts.servedTurn = Math.max(part.facts.servedTurn, message.turn);
+    }
+    part.facts.received += messages.length;
+    if (attempt !== '' && messages.length > 0 && !this.store.attempts.isFull)
+      this.store.attempts.remember({
+        stamp,
+        id: attempt,
+        value: pack([stamp, ...messages.map(({ number }) => number)]),
+      });
+    return messages;
+  }
+
+  /** The next messages, after those that were received too often have left for the dead-letter queue (Q20). */
+  private nextAlive(part: QueuePart, { count, deadLetters }: QueueTake): MessageState[] {
+    const room = Math.min(count, IN_FLIGHT_MAX - part.counts.inFlight);
+    if (deadLetters === undefined || !this.reaches(deadLetters.to)) return part.order.next(room);
+    for (let round = 0; round < DEAD_LETTER_ROUNDS_MAX; round++) {
+      const messages = part.order.next(room);
+      // Each queue delivers a message once, or it would circle between two queues that name each other.
+      const dead = messages.filter(
+        ({ receives, fence }) => fence !== 0 && receives >= deadLetters.receivesMax,
+      );
+      if (dead.length === 0) return messages;
+      for (const message of dead) this.forward(part, message, deadLetters.to, this.historyOf(part, message));
+      part.facts.deadLettered += dead.length;
+    }
+    return [];
+  }
+
+  /** A dead letter keeps its age, except in an ordered queue (Q21). */
+  private historyOf(
+    { facts }: QueuePart,
+    { receives, firstReceivedMs, bornMs, broughtAgeMs }: MessageState,
+  ): History {
+    const ageMs = broughtAgeMs + (bornMs === 0 ? 0 : this.store.clock.nowMs - bornMs);
+    return { receives, firstReceivedMs, ageMs: facts.settings.isOrdered ? 0 : ageMs, source: facts.queue };
+  }
+
+  private hide(
+    part: QueuePart,
+    receipt: QueueHide['receipts'][number],
+    demand: ReceiptDemand,
+  ): ReceiptOutcome {
+    const message = this.find(part, receipt, demand);
+    if (typeof message === 'string') return message;
+    if (message.status !== 'inFlight') return 'done';
+    const heldMs = message.takenMs === 0 ? 0 : this.store.clock.nowMs - message.takenMs;
+    // Clients count in whole seconds.
+    if (heldMs - (heldMs % 1000) + receipt.hiddenMs > HIDDEN_MS_MAX) return 'tooLong';
+    message.since = 'changed';
+    part.hide(message, { hiddenMs: receipt.hiddenMs, stamp: this.stamp });
+    return 'done';
+  }
+
+  private giveBack(part: QueuePart, receipt: Receipt): void {
+    const message = this.find(part, receipt, 'latest');
+    // After a repetition, another connection of the client may have the message.
+    if (typeof message === 'string' || message.since !== 'taken') return;
+    message.since = 'changed';
+    if (--message.receives === 0) message.firstReceivedMs = 0;
+    part.makeReady(message);
+  }
+
+  private move(part: QueuePart, { number, to }: MessageMove): boolean {
+    const message = part.shelf.get(number);
+    if (message?.status !== 'ready' || !this.reaches(to)) return false;
+    this.forward(part, message, to, NO_HISTORY);
+    return true;
+  }
+
+  private reaches({ queue, group }: PartAddress): boolean {
+    return group !== undefined || this.store.parts.has(queue);
+  }
+
+  private forward(
+    part: QueuePart,
+    message: MessageState,
+    { queue, group }: PartAddress,
+    history: History,
+  ): void {
+    const { number, strand, priority } = message;
+    const letter = { queue, content: part.shelf.content(number)!, strand, priority, ...history };
+    part.remove(message);
+    if (group === undefined) this.store.edit(queue)!.add(letter, this.stamp);
+    else this.store.outbox.post(group, letter);
+  }
+}
+
+function takenOf({ number, fence, receives, firstReceivedMs, source }: MessageState): TakenMessage {
+  return { number, fence, receives, firstReceivedMs, source };
+}
+
+const packer = new ByteWriter();
+
+/** Numbers and bytes as one text, which is how ids and their values are remembered. */
+function pack(numbers: readonly number[], bytes?: Uint8Array): string {
+  packer.reset();
+  for (const number of numbers) packer.varint(number);
+  if (bytes !== undefined) packer.raw(bytes);
+  return latin1Decode(packer.finish());
+}
+
+function unpack(text: string): number[] {
+  const reader = new ByteReader(latin1Encode(text));
+  const numbers: number[] = [];
+  while (reader.remaining > 0) numbers.push(reader.varint());
+  return numbers;
+}

@@ -1,0 +1,75 @@
+/** Everything that the state knows of a message besides its content, and its bytes. All of it is durable. */
+import { type FieldCodec, oneOf } from '../state/field-codec.ts';
+
+export type MessageStatus = 'delayed' | 'ready' | 'inFlight';
+
+export interface MessageState {
+  /** Rises with each message of a part. */
+  readonly number: number;
+  /** A hash of the id of its message group. 0: it has none. */
+  readonly strand: number;
+  readonly priority: number;
+  /** Among messages of one priority, lower turns are received first. */
+  readonly turn: number;
+  /** The queue in which it became a dead letter. 0: it is none. */
+  readonly source: number;
+  /** The age with which it came from another queue. */
+  readonly broughtAgeMs: number;
+  status: MessageStatus;
+  /** What happened since the latest take: nothing, it was repeated, or the timeout was changed. */
+  since: 'taken' | 'repeated' | 'changed';
+  receives: number;
+  /** The stamp of the latest take. 0: there was none. Only rises. */
+  fence: number;
+  /** Since 1970. 0: never. */
+  firstReceivedMs: number;
+  /** The stamp of a command whose time no tick has told yet. 0: none. */
+  awaits: number;
+  /** When it becomes ready, in queue time. While `awaits` is set: how long after that command. */
+  dueMs: number;
+  /** From when its age counts, in queue time. 0: not known yet. */
+  bornMs: number;
+  /** When it was last taken, in queue time. 0: not known yet. */
+  takenMs: number;
+}
+
+const STATUS = oneOf<MessageStatus>('delayed', 'ready', 'inFlight');
+const SINCE = oneOf<MessageState['since']>('taken', 'repeated', 'changed');
+
+/** Written out, because a table of fields would take several times as long for each message. */
+export const MESSAGE_STATE: FieldCodec<MessageState> = {
+  write(writer, message) {
+    writer.varint(message.number);
+    writer.varint(message.strand);
+    writer.varint(message.priority);
+    writer.varint(message.turn);
+    writer.varint(message.source);
+    writer.varint(message.broughtAgeMs);
+    STATUS.write(writer, message.status);
+    SINCE.write(writer, message.since);
+    writer.varint(message.receives);
+    writer.varint(message.fence);
+    writer.varint(message.firstReceivedMs);
+    writer.varint(message.awaits);
+    writer.varint(message.dueMs);
+    writer.varint(message.bornMs);
+    writer.varint(message.takenMs);
+  },
+  read: (reader) => ({
+    number: reader.varint(),
+    strand: reader.varint(),
+    priority: reader.varint(),
+    turn: reader.varint(),
+    source: reader.varint(),
+    broughtAgeMs: reader.varint(),
+    status: STATUS.read(reader),
+    since: SINCE.read(reader),
+    receives: reader.varint(),
+    fence: reader.varint(),
+    firstReceivedMs: reader.varint(),
+    awaits: reader.varint(),
+    dueMs: reader.varint(),
+    bornMs: reader.varint(),
+    takenMs: reader.varint(),
+  }),
+};

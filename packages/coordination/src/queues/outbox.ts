@@ -1,0 +1,95 @@
+/**
+ * Letters between groups. A letter stays in the outbox of its group until the other group has adopted it. That group
+ * remembers the last sequence number, so a letter that is brought twice arrives once.
+ */
+import type { Backend } from '../backend/backend.ts';
+import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
+import type { Letter, NumberedLetter } from './queue-commands.ts';
+import {
+  ADOPTED_TABLE,
+  FACTS_TABLE,
+  NUMBERED_LETTER,
+  OUTBOX_TABLE,
+  rowKey,
+  rowsOf,
+  SECTION,
+  secondOf,
+} from './queue-rows.ts';
+
+/** The last sequence numbers for one other group. Durable, and they only rise. */
+interface Route {
+  readonly posted: number;
+  readonly handedOver: number;
+}
+
+const ROUTE_ROW = rowOf(1, fieldsOf<Route>({ posted: COUNT, handedOver: COUNT }));
+const LETTER_ROW = rowOf(1, NUMBERED_LETTER);
+const SEQUENCE_ROW = rowOf(1, COUNT);
+
+export class QueueOutbox {
+  private readonly backend: Backend;
+  private readonly routes = new Map<number, Route>();
+
+  constructor(backend: Backend) {
+    this.backend = backend;
+  }
+
+  /** The groups for which letters wait. */
+  get targets(): number[] {
+    return [...this.routes].filter(([, route]) => route.posted > route.handedOver).map(([group]) => group);
+  }
+
+  load(): void {
+    this.routes.clear();
+    for (const { key, value } of this.backend.scan(FACTS_TABLE, rowsOf(SECTION.outbox)))
+      this.routes.set(secondOf(key), ROUTE_ROW.decode(value));
+  }
+
+  post(group: number, letter: Letter): void {
+    const route = this.routeTo(group);
+    const sequence = route.posted + 1;
+    this.backend.put(OUTBOX_TABLE, rowKey(group, sequence), LETTER_ROW.encode({ sequence, letter }));
+    this.keep(group, { ...route, posted: sequence });
+  }
+
+  /** The oldest letters for a group: the first one, and more while they fit into `bytesMax`. */
+  lettersTo(group: number, bytesMax: number): NumberedLetter[] {
+    const { posted, handedOver } = this.routeTo(group);
+    const letters: NumberedLetter[] = [];
+    let bytes = 0;
+    for (let sequence = handedOver + 1; sequence <= posted; sequence++) {
+      const row = this.backend.get(OUTBOX_TABLE, rowKey(group, sequence))!;
+      bytes += row.length;
+      if (bytes > bytesMax && letters.length > 0) break;
+      letters.push(LETTER_ROW.decode(row));
+    }
+    return letters;
+  }
+
+  handedOver(group: number, through: number): void {
+    const { posted, handedOver } = this.routeTo(group);
+    if (through <= handedOver || through > posted) return;
+    for (let sequence = handedOver + 1; sequence <= through; sequence++)
+      this.backend.remove(OUTBOX_TABLE, rowKey(group, sequence));
+    this.keep(group, { posted, handedOver: through });
+  }
+
+  /** Notes that letters have come from a group. @returns those that never came before */
+  adopt(group: number, letters: readonly NumberedLetter[]): Letter[] {
+    const key = rowKey(group, 0);
+    const row = this.backend.get(ADOPTED_TABLE, key);
+    const last = row === undefined ? 0 : SEQUENCE_ROW.decode(row);
+    const fresh = letters.filter(({ sequence }) => sequence > last);
+    this.backend.put(ADOPTED_TABLE, key, SEQUENCE_ROW.encode(fresh.at(-1)?.sequence ?? last));
+    return fresh.map(({ letter }) => letter);
+  }
+
+  private routeTo(group: number): Route {
+    return this.routes.get(group) ?? { posted: 0, handedOver: 0 };
+  }
+
+  private keep(group: number, route: Route): void {
+    this.routes.set(group, route);
+    this.backend.put(FACTS_TABLE, rowKey(SECTION.outbox, group), ROUTE_ROW.encode(route));
+  }
+}

@@ -1,0 +1,172 @@
+/** The commands of queues and their results (docs/spec/queues.md). A queue is named by its id in the directory. */
+import type { KeyspaceResult, TransactionCommand } from '../keyspace/keyspace-commands.ts';
+import type { Revision } from '../state/values.ts';
+
+export type QueueCommand = { readonly module: 'queues' } & (
+  | PartCommand
+  | QueueTick
+  | QueueCommit
+  /** Creates the queue's part in this group, or gives it newer settings. */
+  | { readonly kind: 'configure'; readonly queue: number; readonly settings: PartSettings }
+  /** Deletes the part for good: a late `configure` does not bring it back. */
+  | { readonly kind: 'drop'; readonly queue: number }
+  /** Takes letters from the outbox of another group, except those that were taken before. */
+  | { readonly kind: 'adopt'; readonly fromGroup: number; readonly letters: readonly NumberedLetter[] }
+  /** Removes the letters from the outbox that another group has adopted. */
+  | { readonly kind: 'handedOver'; readonly toGroup: number; readonly through: number }
+);
+
+export type PartCommand =
+  | QueueSend
+  | QueueTake
+  | QueueSettle
+  | QueueHide
+  /** Undoes a take whose client never got the messages (Q10). */
+  | { readonly kind: 'giveBack'; readonly queue: number; readonly receipts: readonly Receipt[] }
+  | { readonly kind: 'purge'; readonly queue: number; readonly invocation: string }
+  /** Moves ready messages to other queues, where they begin again. */
+  | { readonly kind: 'move'; readonly queue: number; readonly moves: readonly MessageMove[] };
+
+export interface PartSettings {
+  /** The version of the queue in the directory. Only rises. */
+  readonly version: number;
+  /** Whether the messages of a message group are received in order. Never changes. */
+  readonly isOrdered: boolean;
+  readonly retentionMs: number;
+  /** For ordered queues, where a change affects the messages that are still delayed (Q16). */
+  readonly delayMs: number;
+}
+
+export interface QueueSend {
+  readonly kind: 'send';
+  readonly queue: number;
+  /** Equal in all attempts of one call (Q29). Empty: the client has no such id. */
+  readonly invocation: string;
+  readonly messages: readonly NewMessage[];
+}
+
+/** The content of a message begins with an id of this length. The module reads no more of it. */
+export const MESSAGE_ID_BYTES = 16;
+
+export interface NewMessage {
+  readonly content: Uint8Array;
+  /** A hash of the id of its message group. 0: it has none. */
+  readonly strand: number;
+  readonly priority: number;
+  /** Ordered queues ignore it. */
+  readonly delayMs: number;
+  /** Empty: the message is never a duplicate. */
+  readonly deduplication: string;
+}
+
+export interface QueueTake {
+  readonly kind: 'take';
+  readonly queue: number;
+  /** A take with the same id gets the same messages and receipts (Q28, Q29). Empty: none. */
+  readonly attempt: string;
+  readonly count: number;
+  readonly hiddenMs: number;
+  /** Since 1970. Only for the timestamp that clients see. */
+  readonly wallMs: number;
+  readonly deadLetters: { readonly receivesMax: number; readonly to: PartAddress } | undefined;
+}
+
+export interface PartAddress {
+  readonly queue: number;
+  /** Undefined: this group. */
+  readonly group: number | undefined;
+}
+
+export interface MessageMove {
+  readonly number: number;
+  readonly to: PartAddress;
+}
+
+export interface Receipt {
+  readonly number: number;
+  /** The stamp of the take. A later take in the same group has a higher one. */
+  readonly fence: number;
+}
+
+/** Which receipts count: all, that of the latest receive, or that one only until its timeout ends. */
+export type ReceiptDemand = 'any' | 'latest' | 'held';
+
+export interface QueueSettle {
+  readonly kind: 'settle';
+  readonly queue: number;
+  readonly demand: ReceiptDemand;
+  readonly receipts: readonly Receipt[];
+}
+
+export interface QueueHide {
+  readonly kind: 'hide';
+  readonly queue: number;
+  readonly demand: ReceiptDemand;
+  readonly receipts: readonly (Receipt & { readonly hiddenMs: number })[];
+}
+
+/** A transaction of keys with one more condition: all receipts are the latest. If it succeeds, `settles` are deleted. */
+export interface QueueCommit {
+  readonly kind: 'commit';
+  readonly receipts: readonly (Receipt & { readonly queue: number; readonly settles: boolean })[];
+  readonly transaction: TransactionCommand;
+}
+
+/** Advances queue time. Only a leader writes it. */
+export interface QueueTick {
+  readonly kind: 'tick';
+  /** The number of ticks before this one. If the state has another number, the tick is void. */
+  readonly follows: number;
+  /** At least this much time has passed since the last tick was made. */
+  readonly elapsedMs: number;
+  /** The leader had applied all commands up to this stamp, `seenAgoMs` before it made the tick. */
+  readonly seen: number;
+  readonly seenAgoMs: number;
+}
+
+/** A message on its way to another queue. */
+export interface Letter {
+  readonly queue: number;
+  readonly content: Uint8Array;
+  readonly strand: number;
+  readonly priority: number;
+  readonly receives: number;
+  readonly firstReceivedMs: number;
+  readonly ageMs: number;
+  /** The queue in which it became a dead letter. 0: it is none. */
+  readonly source: number;
+}
+
+export interface NumberedLetter {
+  /** Rises by one with each letter from one group to another. */
+  readonly sequence: number;
+  readonly letter: Letter;
+}
+
+export interface TakenMessage extends Receipt {
+  readonly receives: number;
+  readonly firstReceivedMs: number;
+  readonly source: number;
+}
+
+export interface AcceptedMessage {
+  readonly number: number;
+  /** For a duplicate: the id of the first message, one character for each byte. */
+  readonly firstId: string | undefined;
+}
+
+export type ReceiptOutcome = 'done' | 'gone' | 'stale' | 'tooLong';
+
+export type QueueOutcome =
+  | { readonly kind: 'queueDone' }
+  | { readonly kind: 'queueGone' }
+  /** Too many ids are remembered. Nothing was sent. */
+  | { readonly kind: 'queueBusy' }
+  /** `messages` is empty for a repeated invocation. */
+  | { readonly kind: 'queueSent'; readonly messages: readonly AcceptedMessage[] }
+  | { readonly kind: 'queueTaken'; readonly messages: readonly TakenMessage[] }
+  | { readonly kind: 'queueReceipts'; readonly outcomes: readonly ReceiptOutcome[] }
+  | { readonly kind: 'queueMoved'; readonly count: number }
+  | { readonly kind: 'queueTickVoid' };
+
+export type QueueResult = (QueueOutcome & { readonly revision: Revision }) | KeyspaceResult;

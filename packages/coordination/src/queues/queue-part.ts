@@ -1,0 +1,236 @@
+/** The messages of one queue in one group, and how they change: delayed, ready, in flight, and gone. */
+import type { Backend } from '../backend/backend.ts';
+import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
+import { IN_FLIGHT_MAX } from './limits.ts';
+import { MessageOrder } from './message-order.ts';
+import { MessageShelf } from './message-shelf.ts';
+import type { MessageState, MessageStatus } from './message-state.ts';
+import type { Letter, PartSettings } from './queue-commands.ts';
+import { FACTS_TABLE, rowKey, SECTION, SETTINGS } from './queue-rows.ts';
+import { SortedPairs } from './sorted-pairs.ts';
+
+/** Durable. The numbers only rise. */
+export interface PartFacts {
+  readonly queue: number;
+  readonly shelf: number;
+  settings: PartSettings;
+  lastNumber: number;
+  /** The turn of the last message without a strand, and the highest turn that was received. */
+  lastTurn: number;
+  servedTurn: number;
+  /** Totals of messages, for metrics. */
+  sent: number;
+  received: number;
+  deleted: number;
+  deadLettered: number;
+  expired: number;
+}
+
+export const PART_ROW = rowOf(
+  1,
+  fieldsOf<PartFacts>({
+    queue: COUNT,
+    shelf: COUNT,
+    settings: SETTINGS,
+    lastNumber: COUNT,
+    lastTurn: COUNT,
+    servedTurn: COUNT,
+    sent: COUNT,
+    received: COUNT,
+    deleted: COUNT,
+    deadLettered: COUNT,
+    expired: COUNT,
+  }),
+);
+
+/** The time of a command, as a tick tells it. */
+export interface StampTime {
+  /** All commands up to this stamp were applied by `atMs` in queue time. */
+  readonly seen: number;
+  readonly atMs: number;
+}
+
+export class QueuePart {
+  readonly facts: PartFacts;
+  readonly shelf: MessageShelf;
+  readonly order: MessageOrder;
+  readonly counts: Record<MessageStatus, number> = { delayed: 0, ready: 0, inFlight: 0 };
+  private readonly backend: Backend;
+  /** The numbers of messages that await a tick. */
+  private readonly awaiting = new Set<number>();
+  /** The other hidden messages, by `dueMs`. */
+  private readonly deadlines = { delayed: new SortedPairs(), inFlight: new SortedPairs() };
+  /** By the time at which their age was 0. */
+  private readonly births = new SortedPairs();
+
+  /** Loads the messages of the shelf. */
+  constructor(backend: Backend, facts: PartFacts) {
+    this.backend = backend;
+    this.facts = facts;
+    this.shelf = new MessageShelf(backend, facts.shelf);
+    this.order = new MessageOrder(this.shelf, facts.settings.isOrdered);
+    for (const message of this.shelf.from(0)) this.index(message);
+  }
+
+  /** How many receives of one message each would succeed. */
+  get available(): number {
+    return Math.min(this.order.offeredCount, IN_FLIGHT_MAX - this.counts.inFlight);
+  }
+
+  get awaitsTick(): boolean {
+    return this.awaiting.size > 0;
+  }
+
+  /** When the next hidden message becomes ready, in queue time. */
+  get nextReadyMs(): number {
+    const { delayed, inFlight } = this.deadlines;
+    return Math.min(firstRank(delayed) + this.sharedDelayMs, firstRank(inFlight));
+  }
+
+  /** When the next message is too old, in queue time. */
+  get nextExpiryMs(): number {
+    return firstRank(this.births) + this.facts.settings.retentionMs;
+  }
+
+  /** The delay that is not part of `dueMs`, so that a change affects all delayed messages at once (Q16). */
+  get sharedDelayMs(): number {
+    const { isOrdered, delayMs } = this.facts.settings;
+    return isOrdered ? delayMs : 0;
+  }
+
+  /** Undefined if there are only delayed messages, or ones that came since the last tick. */
+  get oldest(): MessageState | undefined {
+    const first = this.births.first();
+    const message = first && this.shelf.get(first.number);
+    return message?.status === 'delayed' ? undefined : message;
+  }
+
+  /** @param delayMs besides the shared delay. Undefined: the message is ready at once @returns its number */
+  add(letter: Letter, stamp: number, delayMs?: number): number {
+    const message: MessageState = {
+      number: ++this.facts.lastNumber,
+      strand: letter.strand,
+      priority: letter.priority,
+      turn: this.nextTurn(letter.strand),
+      source: letter.source,
+      broughtAgeMs: letter.ageMs,
+      status: delayMs !== undefined && delayMs + this.sharedDelayMs > 0 ? 'delayed' : 'ready',
+      since: 'changed',
+      receives: letter.receives,
+      fence: 0,
+      firstReceivedMs: letter.firstReceivedMs,
+      awaits: stamp,
+      dueMs: delayMs ?? 0,
+      bornMs: 0,
+      takenMs: 0,
+    };
+    this.shelf.add(message, letter.content);
+    this.index(message);
+    return message.number;
+  }
+
+  remove(message: MessageState): void {
+    this.forgetDeadline(message);
+    this.awaiting.delete(message.number);
+    if (message.bornMs !== 0) this.births.delete(birthOf(message), message.number);
+    this.counts[message.status]--;
+    this.order.removed(message);
+    this.shelf.remove(message.number);
+  }
+
+  /** Hides a message for a time that counts from the command with this stamp. 0 makes it ready (Q6). */
+  hide(
+    message: MessageState,
+    { hiddenMs, stamp }: { readonly hiddenMs: number; readonly stamp: number },
+  ): void {
+    if (hiddenMs === 0) {
+      this.makeReady(message);
+      return;
+    }
+    this.changeStatus(message, 'inFlight');
+    message.awaits = stamp;
+    message.dueMs = hiddenMs;
+    this.awaiting.add(message.number);
+    this.shelf.save(message);
+  }
+
+  makeReady(message: MessageState): void {
+    this.changeStatus(message, 'ready');
+    this.shelf.save(message);
+  }
+
+  /** Begins the delays, timeouts and ages that await this time. */
+  learnTime({ seen, atMs }: StampTime): void {
+    for (const number of this.awaiting) {
+      const message = this.shelf.get(number)!;
+      if (message.awaits > seen) continue;
+      this.awaiting.delete(number);
+      message.awaits = 0;
+      message.dueMs += atMs;
+      if (message.status !== 'ready') this.deadlines[message.status].add(message.dueMs, number);
+      if (message.status === 'inFlight' && message.takenMs === 0) message.takenMs = atMs;
+      if (message.bornMs === 0) {
+        // A message does not age during its own delay, which may be longer than the retention.
+        message.bornMs = message.status === 'delayed' ? message.dueMs : atMs;
+        this.births.add(birthOf(message), number);
+      }
+      this.shelf.save(message);
+    }
+  }
+
+  /** Makes due messages ready, and removes those that are too old (Q22). @returns how many, at most `countMax` */
+  passTime(nowMs: number, countMax: number): number {
+    const due = this.deadlines.inFlight.numbers(countMax, { to: nowMs });
+    due.push(...this.deadlines.delayed.numbers(countMax - due.length, { to: nowMs - this.sharedDelayMs }));
+    for (const number of due) this.makeReady(this.shelf.get(number)!);
+    const old = this.births.numbers(countMax - due.length, { to: nowMs - this.facts.settings.retentionMs });
+    for (const number of old) this.remove(this.shelf.get(number)!);
+    this.facts.expired += old.length;
+    return due.length + old.length;
+  }
+
+  store(): void {
+    this.shelf.store();
+    this.backend.put(FACTS_TABLE, rowKey(SECTION.parts, this.facts.queue), PART_ROW.encode(this.facts));
+  }
+
+  /** In a queue without order, strands take turns: the backlog of one does not delay the others. */
+  private nextTurn(strand: number): number {
+    const { facts } = this;
+    if (facts.settings.isOrdered) return 0;
+    const turn =
+      Math.max(facts.servedTurn, strand === 0 ? facts.lastTurn : this.order.lastTurnOf(strand)) + 1;
+    if (strand === 0) facts.lastTurn = turn;
+    return turn;
+  }
+
+  private index(message: MessageState): void {
+    this.counts[message.status]++;
+    this.order.added(message);
+    if (message.bornMs !== 0) this.births.add(birthOf(message), message.number);
+    if (message.awaits !== 0) this.awaiting.add(message.number);
+    else if (message.status !== 'ready') this.deadlines[message.status].add(message.dueMs, message.number);
+  }
+
+  private changeStatus(message: MessageState, status: MessageStatus): void {
+    this.forgetDeadline(message);
+    if (message.status === status) return;
+    if (message.status === 'ready') this.order.withdraw(message);
+    this.counts[message.status]--;
+    message.status = status;
+    this.counts[status]++;
+    if (status === 'ready') this.order.offer(message);
+  }
+
+  private forgetDeadline({ status, awaits, dueMs, number }: MessageState): void {
+    if (status !== 'ready' && awaits === 0) this.deadlines[status].delete(dueMs, number);
+  }
+}
+
+function birthOf({ bornMs, broughtAgeMs }: MessageState): number {
+  return bornMs - broughtAgeMs;
+}
+
+function firstRank(pairs: SortedPairs): number {
+  return pairs.first()?.rank ?? Number.POSITIVE_INFINITY;
+}

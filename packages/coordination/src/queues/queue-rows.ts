@@ -1,0 +1,72 @@
+/** The tables of queues, and the keys and shared fields of their rows. All numbers are part of the store's format. */
+import type { ScanOptions } from '../backend/backend.ts';
+import { BYTES, COUNT, FLAG, fieldsOf } from '../state/field-codec.ts';
+import type { Letter, NumberedLetter, PartSettings } from './queue-commands.ts';
+
+export const DIRECTORY_TABLE = 48;
+/** By SECTION and a number. */
+export const FACTS_TABLE = 49;
+/** By shelf and page: the states of messages. */
+export const PAGES_TABLE = 50;
+/** By shelf and number. Written once. */
+export const CONTENTS_TABLE = 51;
+/** By target group and sequence. */
+export const OUTBOX_TABLE = 52;
+/** By source group: the last sequence that was adopted. */
+export const ADOPTED_TABLE = 53;
+
+export const SECTION = {
+  clock: 0,
+  parts: 1,
+  dropped: 2,
+  garbage: 3,
+  outbox: 4,
+  invocations: 5,
+  deduplications: 6,
+  attempts: 7,
+} as const;
+
+const FIRST_BYTES = 4;
+const KEY_BYTES = 10;
+
+/** Two numbers, below 2^32 and 2^48, as bytes that sort like them. */
+export function rowKey(first: number, second: number): Uint8Array {
+  const key = new Uint8Array(KEY_BYTES);
+  writeNumber(key, first, FIRST_BYTES);
+  writeNumber(key, second, KEY_BYTES);
+  return key;
+}
+
+function writeNumber(key: Uint8Array, number: number, end: number): void {
+  for (let at = end - 1, rest = number; rest > 0; at--, rest = Math.floor(rest / 256)) key[at] = rest % 256;
+}
+
+export function secondOf(key: Uint8Array): number {
+  return key.subarray(FIRST_BYTES).reduce((number, byte) => number * 256 + byte, 0);
+}
+
+/** The rows with this first number, from a second one on. */
+export function rowsOf(first: number, from = 0): ScanOptions {
+  return { from: rowKey(first, from), to: rowKey(first + 1, 0) };
+}
+
+export const SETTINGS = fieldsOf<PartSettings>({
+  version: COUNT,
+  isOrdered: FLAG,
+  retentionMs: COUNT,
+  delayMs: COUNT,
+});
+
+export const NUMBERED_LETTER = fieldsOf<NumberedLetter>({
+  sequence: COUNT,
+  letter: fieldsOf<Letter>({
+    queue: COUNT,
+    content: BYTES,
+    strand: COUNT,
+    priority: COUNT,
+    receives: COUNT,
+    firstReceivedMs: COUNT,
+    ageMs: COUNT,
+    source: COUNT,
+  }),
+});

@@ -1,0 +1,192 @@
+/** All parts of queues in one group, with what they share: the clock, remembered ids, the outbox, and old shelves. */
+import type { Backend } from '../backend/backend.ts';
+import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
+import { DEDUPLICATION_WINDOW_MS, INVOCATION_WINDOW_MS, MESSAGES_A_TICK_MAX } from './limits.ts';
+import { MessageShelf } from './message-shelf.ts';
+import { QueueOutbox } from './outbox.ts';
+import type { PartSettings, QueueTick } from './queue-commands.ts';
+import { PART_ROW, type PartFacts, QueuePart } from './queue-part.ts';
+import { FACTS_TABLE, rowKey, rowsOf, SECTION, secondOf } from './queue-rows.ts';
+import { RecentIds } from './recent-ids.ts';
+
+/** Durable. All numbers only rise. */
+export interface QueueClock {
+  /** Numbers the commands: the log index of the last one, or more in a cluster that was restored from a backup. */
+  stamp: number;
+  /** Queue time. It begins at 1, because 0 stands for a time that is not known yet. */
+  nowMs: number;
+  ticks: number;
+  lastShelf: number;
+}
+
+const FIRST_CLOCK: Readonly<QueueClock> = { stamp: 0, nowMs: 1, ticks: 0, lastShelf: 0 };
+const CLOCK_ROW = rowOf(
+  1,
+  fieldsOf<QueueClock>({ stamp: COUNT, nowMs: COUNT, ticks: COUNT, lastShelf: COUNT }),
+);
+const NUMBER_ROW = rowOf(1, COUNT);
+const NEW_PART = {
+  lastNumber: 0,
+  lastTurn: 0,
+  servedTurn: 0,
+  sent: 0,
+  received: 0,
+  deleted: 0,
+  deadLettered: 0,
+  expired: 0,
+};
+
+export class QueueStore {
+  clock: QueueClock = { ...FIRST_CLOCK };
+  /** By queue. The order differs between members. */
+  readonly parts = new Map<number, QueuePart>();
+  readonly outbox: QueueOutbox;
+  readonly invocations: RecentIds;
+  readonly deduplications: RecentIds;
+  readonly attempts: RecentIds;
+  readonly windows: readonly RecentIds[];
+  /** The queues that the current command has touched. */
+  readonly touched = new Set<number>();
+  private readonly backend: Backend;
+  /** The parts that have changed since the last commit. */
+  private readonly changed = new Set<QueuePart>();
+  /** Shelves of purged and deleted parts that still have rows, lowest first. */
+  private oldShelves: number[] = [];
+  private storedStamp = 0;
+
+  constructor(backend: Backend) {
+    this.backend = backend;
+    this.outbox = new QueueOutbox(backend);
+    this.invocations = new RecentIds(backend, {
+      section: SECTION.invocations,
+      windowMs: INVOCATION_WINDOW_MS,
+    });
+    this.deduplications = new RecentIds(backend, {
+      section: SECTION.deduplications,
+      windowMs: DEDUPLICATION_WINDOW_MS,
+    });
+    this.attempts = new RecentIds(backend, { section: SECTION.attempts, windowMs: DEDUPLICATION_WINDOW_MS });
+    this.windows = [this.invocations, this.deduplications, this.attempts];
+  }
+
+  get hasOldShelves(): boolean {
+    return this.oldShelves.length > 0;
+  }
+
+  load(): void {
+    const { backend } = this;
+    const clock = backend.get(FACTS_TABLE, rowKey(SECTION.clock, 0));
+    this.clock = clock === undefined ? { ...FIRST_CLOCK } : CLOCK_ROW.decode(clock);
+    this.storedStamp = this.clock.stamp;
+    this.changed.clear();
+    this.parts.clear();
+    const parts = Array.from(backend.scan(FACTS_TABLE, rowsOf(SECTION.parts)), ({ value }) =>
+      PART_ROW.decode(value),
+    );
+    for (const facts of parts) this.parts.set(facts.queue, new QueuePart(backend, facts));
+    this.oldShelves = Array.from(backend.scan(FACTS_TABLE, rowsOf(SECTION.garbage)), ({ key }) =>
+      secondOf(key),
+    );
+    this.outbox.load();
+    for (const window of this.windows) window.load();
+  }
+
+  /** Writes nothing before the first command, so a cluster without queues has the rows of older releases. */
+  store(): void {
+    if (this.storedStamp === this.clock.stamp) return;
+    this.storedStamp = this.clock.stamp;
+    this.backend.put(FACTS_TABLE, rowKey(SECTION.clock, 0), CLOCK_ROW.encode(this.clock));
+    for (const part of this.changed) part.store();
+    this.changed.clear();
+    for (const window of this.windows) window.store();
+  }
+
+  /** The part of a queue, for a command that may change it. */
+  edit(queue: number): QueuePart | undefined {
+    const part = this.parts.get(queue);
+    if (part === undefined) return undefined;
+    this.changed.add(part);
+    this.touched.add(queue);
+    return part;
+  }
+
+  /** @returns false if the queue was deleted */
+  configure(queue: number, settings: PartSettings): boolean {
+    if (this.backend.get(FACTS_TABLE, rowKey(SECTION.dropped, queue)) !== undefined) return false;
+    const facts = this.edit(queue)?.facts;
+    if (facts === undefined) this.openPart({ ...NEW_PART, queue, settings });
+    else if (settings.version > facts.settings.version)
+      facts.settings = { ...settings, isOrdered: facts.settings.isOrdered };
+    return true;
+  }
+
+  /** Takes the same time however many messages there are. Their numbers are not used again. */
+  purge(part: QueuePart): void {
+    this.closePart(part);
+    this.openPart(part.facts);
+  }
+
+  drop(queue: number): void {
+    const part = this.edit(queue);
+    if (part !== undefined) this.closePart(part);
+    this.backend.remove(FACTS_TABLE, rowKey(SECTION.parts, queue));
+    this.backend.put(FACTS_TABLE, rowKey(SECTION.dropped, queue), NUMBER_ROW.encode(this.clock.stamp));
+  }
+
+  /** @returns how many messages it made ready or removed */
+  tick({ elapsedMs, seen, seenAgoMs }: QueueTick): number {
+    this.clock.ticks++;
+    this.clock.nowMs += elapsedMs;
+    const { nowMs } = this.clock;
+    const time = { seen, atMs: nowMs - Math.min(seenAgoMs, elapsedMs) };
+    for (const window of this.windows) {
+      window.learnTime(time);
+      window.passTime(nowMs, MESSAGES_A_TICK_MAX);
+    }
+    const busy = [...this.parts.values()].filter(
+      (part) => part.awaitsTick || Math.min(part.nextReadyMs, part.nextExpiryMs) <= nowMs,
+    );
+    // Equal shares: a queue with many due messages does not delay the others, and the order of parts does not matter.
+    const share = Math.ceil(MESSAGES_A_TICK_MAX / busy.length);
+    let count = this.sweep();
+    for (const part of busy) {
+      this.edit(part.facts.queue);
+      part.learnTime(time);
+      count += part.passTime(nowMs, share);
+    }
+    return count;
+  }
+
+  private openPart(facts: Omit<PartFacts, 'shelf'>): void {
+    this.parts.set(facts.queue, new QueuePart(this.backend, { ...facts, shelf: ++this.clock.lastShelf }));
+    this.edit(facts.queue);
+  }
+
+  private closePart(part: QueuePart): void {
+    const { shelf, counts } = part;
+    shelf.store();
+    this.changed.delete(part);
+    this.parts.delete(part.facts.queue);
+    if (counts.delayed + counts.ready + counts.inFlight === 0) return;
+    this.oldShelves = [...this.oldShelves, shelf.id].sort((one, other) => one - other);
+    this.backend.put(FACTS_TABLE, rowKey(SECTION.garbage, shelf.id), NUMBER_ROW.encode(0));
+  }
+
+  /** Removes messages from the first old shelf. Its row says where to go on. @returns how many */
+  private sweep(): number {
+    const [id] = this.oldShelves;
+    if (id === undefined) return 0;
+    const key = rowKey(SECTION.garbage, id);
+    const shelf = new MessageShelf(this.backend, id);
+    const messages = shelf.list(NUMBER_ROW.decode(this.backend.get(FACTS_TABLE, key)!), MESSAGES_A_TICK_MAX);
+    for (const { number } of messages) shelf.remove(number);
+    shelf.store();
+    if (messages.length === MESSAGES_A_TICK_MAX)
+      this.backend.put(FACTS_TABLE, key, NUMBER_ROW.encode(messages.at(-1)!.number));
+    else {
+      this.backend.remove(FACTS_TABLE, key);
+      this.oldShelves.shift();
+    }
+    return messages.length;
+  }
+}

@@ -1,0 +1,107 @@
+/** Queues as a module of the state, and their commands as bytes in the log. It runs in group 0 and in groups of its own. */
+import { MalformedBytes } from '@synod/consensus';
+import { authModule } from '../auth/auth-module.ts';
+import type { TransactionCommand } from '../keyspace/keyspace-commands.ts';
+import { keyspaceModule } from '../keyspace/keyspace-module.ts';
+import { commandTable } from '../state/command-table.ts';
+import {
+  BYTES,
+  COUNT,
+  type FieldCodec,
+  FLAG,
+  fieldsOf,
+  LATIN1,
+  listOf,
+  oneOf,
+  optional,
+} from '../state/field-codec.ts';
+import type { StateModule } from '../state/state-module.ts';
+import type {
+  MessageMove,
+  NewMessage,
+  PartAddress,
+  QueueCommand,
+  QueueResult,
+  Receipt,
+  ReceiptDemand,
+} from './queue-commands.ts';
+import { NUMBERED_LETTER, SETTINGS } from './queue-rows.ts';
+import { QueueTimekeeper } from './queue-timekeeper.ts';
+import { QUEUE_TABLES, Queues } from './queues.ts';
+
+/** About what a message takes in the store besides its content. */
+const MESSAGE_BYTES = 96;
+
+const RECEIPT_FIELDS = { number: COUNT, fence: COUNT };
+const RECEIPTS = listOf(fieldsOf<Receipt>(RECEIPT_FIELDS));
+const DEMAND = oneOf<ReceiptDemand>('any', 'latest', 'held');
+const ADDRESS = fieldsOf<PartAddress>({ queue: COUNT, group: optional(COUNT) });
+const NEW_MESSAGE = fieldsOf<NewMessage>({
+  content: BYTES,
+  strand: COUNT,
+  priority: COUNT,
+  delayMs: COUNT,
+  deduplication: LATIN1,
+});
+const TRANSACTION: FieldCodec<TransactionCommand> = {
+  write: keyspaceModule.write,
+  read(reader) {
+    const command = keyspaceModule.read(reader, reader.u8());
+    if (command.kind !== 'transaction') throw new MalformedBytes(`a commit with a ${command.kind}`);
+    return command;
+  },
+};
+
+export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
+  ...commandTable<QueueCommand>('queues', {
+    send: [208, { queue: COUNT, invocation: LATIN1, messages: listOf(NEW_MESSAGE) }],
+    take: [
+      209,
+      {
+        queue: COUNT,
+        attempt: LATIN1,
+        count: COUNT,
+        hiddenMs: COUNT,
+        wallMs: COUNT,
+        deadLetters: optional(fieldsOf({ receivesMax: COUNT, to: ADDRESS })),
+      },
+    ],
+    settle: [210, { queue: COUNT, demand: DEMAND, receipts: RECEIPTS }],
+    hide: [
+      211,
+      { queue: COUNT, demand: DEMAND, receipts: listOf(fieldsOf({ ...RECEIPT_FIELDS, hiddenMs: COUNT })) },
+    ],
+    giveBack: [212, { queue: COUNT, receipts: RECEIPTS }],
+    tick: [213, { follows: COUNT, elapsedMs: COUNT, seen: COUNT, seenAgoMs: COUNT }],
+    configure: [214, { queue: COUNT, settings: SETTINGS }],
+    purge: [215, { queue: COUNT, invocation: LATIN1 }],
+    drop: [216, { queue: COUNT }],
+    move: [217, { queue: COUNT, moves: listOf(fieldsOf<MessageMove>({ number: COUNT, to: ADDRESS })) }],
+    adopt: [218, { fromGroup: COUNT, letters: listOf(NUMBERED_LETTER) }],
+    handedOver: [219, { toGroup: COUNT, through: COUNT }],
+    commit: [
+      220,
+      {
+        receipts: listOf(fieldsOf({ ...RECEIPT_FIELDS, queue: COUNT, settles: FLAG })),
+        transaction: TRANSACTION,
+      },
+    ],
+  }),
+  tables: QUEUE_TABLES,
+  since: 3,
+  spaceOf,
+  changesKeys: ({ kind }) => kind === 'commit',
+  open: ({ backend, state }) => new Queues(backend, state(keyspaceModule), state(authModule).rights),
+  lead: (queues, leader) => new QueueTimekeeper(queues, leader),
+};
+
+/** Receiving and deleting need no space, so that workers can empty a full store. */
+function spaceOf(command: QueueCommand): number {
+  if (command.kind === 'commit') return keyspaceModule.spaceOf(command.transaction);
+  if (command.kind === 'adopt') return bytesOf(command.letters.map(({ letter }) => letter));
+  return command.kind === 'send' ? bytesOf(command.messages) : 0;
+}
+
+function bytesOf(messages: readonly { readonly content: Uint8Array }[]): number {
+  return messages.reduce((bytes, { content }) => bytes + content.length + MESSAGE_BYTES, 0);
+}

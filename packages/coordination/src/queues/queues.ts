@@ -1,0 +1,133 @@
+/** The queues of one group as replicated state: applies their commands, and tells listeners what changed. */
+import type { Rights } from '../auth/rights.ts';
+import type { Backend } from '../backend/backend.ts';
+import type { Keyspace } from '../keyspace/keyspace.ts';
+import type { Caller, Refusal } from '../state/caller.ts';
+import type { StateHash } from '../state/state-hash.ts';
+import type { EntryInProgress, ModuleState, StateTable } from '../state/state-module.ts';
+import { Deliveries } from './deliveries.ts';
+import type { QueueCommand, QueueCommit, QueueOutcome, QueueResult } from './queue-commands.ts';
+import { ADOPTED_TABLE, CONTENTS_TABLE, FACTS_TABLE, OUTBOX_TABLE, PAGES_TABLE } from './queue-rows.ts';
+import { QueueStore } from './queue-store.ts';
+
+export const QUEUE_TABLES: readonly StateTable[] = [
+  { number: FACTS_TABLE, inNewCluster: 'kept' },
+  { number: PAGES_TABLE, inNewCluster: 'kept' },
+  { number: CONTENTS_TABLE, inNewCluster: 'kept' },
+  { number: OUTBOX_TABLE, inNewCluster: 'kept' },
+  // The other groups of a new cluster number their letters from the start.
+  { number: ADOPTED_TABLE, inNewCluster: 'dropped' },
+];
+
+export class Queues implements ModuleState<QueueCommand, QueueResult> {
+  readonly store: QueueStore;
+  readonly deliveries: Deliveries;
+  /** Called inside the apply after each command, with the queues that it touched. They may only take note. */
+  readonly listeners = new Set<(queues: ReadonlySet<number>) => void>();
+  private readonly backend: Backend;
+  private readonly keyspace: Keyspace;
+  private readonly rights: Rights;
+
+  constructor(backend: Backend, keyspace: Keyspace, rights: Rights) {
+    this.backend = backend;
+    this.keyspace = keyspace;
+    this.rights = rights;
+    this.store = new QueueStore(backend);
+    this.deliveries = new Deliveries(this.store);
+  }
+
+  load(): void {
+    this.store.load();
+    for (const queue of this.store.parts.keys()) this.store.touched.add(queue);
+    this.finish();
+  }
+
+  beforeCommit(): void {
+    this.store.store();
+  }
+
+  hashInto(hash: StateHash): void {
+    this.store.store();
+    for (const { number } of QUEUE_TABLES) hash.rows(this.backend, number);
+  }
+
+  /** A member checks the rights to a queue before it submits, because other groups know no users. */
+  refusal(caller: Caller | undefined, command: QueueCommand): Refusal | undefined {
+    return command.kind === 'commit'
+      ? this.keyspace.refusal(caller, command.transaction)
+      : this.rights.refusalOfRoot(caller);
+  }
+
+  apply(entry: EntryInProgress, command: QueueCommand): QueueResult {
+    this.begin(entry);
+    const outcome = this.outcomeOf(entry, command);
+    this.finish();
+    return Object.assign(outcome, { revision: entry.current });
+  }
+
+  applyInSteps(entry: EntryInProgress, command: QueueCommand): Generator<void, QueueResult> | undefined {
+    return command.kind === 'commit' ? this.commit(entry, command) : undefined;
+  }
+
+  private outcomeOf({ meter }: EntryInProgress, command: QueueCommand): QueueOutcome {
+    const { store } = this;
+    switch (command.kind) {
+      case 'configure':
+        return { kind: store.configure(command.queue, command.settings) ? 'queueDone' : 'queueGone' };
+      case 'drop':
+        store.drop(command.queue);
+        return { kind: 'queueDone' };
+      case 'tick':
+        if (command.follows !== store.clock.ticks) return { kind: 'queueTickVoid' };
+        meter.spend(store.tick(command));
+        return { kind: 'queueDone' };
+      case 'adopt':
+        // A letter for a deleted queue ends with that queue.
+        for (const letter of store.outbox.adopt(command.fromGroup, command.letters))
+          store.edit(letter.queue)?.add(letter, store.clock.stamp);
+        meter.spend(command.letters.length);
+        return { kind: 'queueDone' };
+      case 'handedOver':
+        store.outbox.handedOver(command.toGroup, command.through);
+        return { kind: 'queueDone' };
+      case 'commit':
+        throw new Error('a commit is applied in steps');
+      default: {
+        const part = store.edit(command.queue);
+        return part === undefined ? { kind: 'queueGone' } : this.deliveries.apply(part, command);
+      }
+    }
+  }
+
+  private *commit(
+    entry: EntryInProgress,
+    { receipts, transaction }: QueueCommit,
+  ): Generator<void, QueueResult> {
+    const areLatest = receipts.every((receipt) => {
+      const part = this.store.parts.get(receipt.queue);
+      return part !== undefined && typeof this.deliveries.find(part, receipt, 'latest') !== 'string';
+    });
+    const chosen = areLatest ? transaction : { ...transaction, compares: [], success: transaction.failure };
+    const result = yield* this.keyspace.applyInSteps(entry, chosen)!;
+    if (result.kind !== 'transaction') return result;
+    if (!areLatest || !result.succeeded) return { ...result, succeeded: false };
+    this.begin(entry);
+    for (const receipt of receipts)
+      if (receipt.settles) this.deliveries.settle(this.store.edit(receipt.queue)!, receipt, 'latest');
+    this.finish();
+    return result;
+  }
+
+  private begin({ index, meter }: EntryInProgress): void {
+    const { clock } = this.store;
+    clock.stamp = Math.max(clock.stamp + 1, index);
+    meter.spend(1);
+  }
+
+  private finish(): void {
+    const { touched, parts } = this.store;
+    for (const queue of touched) parts.get(queue)?.shelf.trim();
+    for (const listener of this.listeners) listener(touched);
+    touched.clear();
+  }
+}

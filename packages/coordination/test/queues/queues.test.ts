@@ -1,0 +1,209 @@
+/** The module of queues in a machine: exact times, large queues, and the same state after a restart or a snapshot. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { MESSAGES_A_TICK_MAX, QUEUES_MAX } from '../../src/queues/limits.ts';
+import type { NewMessage, QueueCommand, TakenMessage } from '../../src/queues/queue-commands.ts';
+import { CONTENTS_TABLE, PAGES_TABLE } from '../../src/queues/queue-rows.ts';
+import { queuesModule } from '../../src/queues/queues-module.ts';
+import { MachineUnderTest } from '../machine/machine-under-test.ts';
+
+const QUEUES = { module: 'queues', queue: 1 } as const;
+const SETTINGS = { version: 1, isOrdered: false, retentionMs: 1_000_000, delayMs: 0 };
+const MESSAGE: NewMessage = {
+  content: new Uint8Array(20),
+  strand: 0,
+  priority: 0,
+  delayMs: 0,
+  deduplication: '',
+};
+
+class QueueMachine extends MachineUnderTest {
+  constructor() {
+    super();
+    this.run({ module: 'versions', kind: 'raise', version: 3 });
+    this.run({ ...QUEUES, kind: 'configure', settings: SETTINGS });
+  }
+
+  get store() {
+    return this.machine.state(queuesModule).store;
+  }
+
+  get ready(): number {
+    return this.store.parts.get(1)!.counts.ready;
+  }
+
+  tickOf(elapsedMs: number): QueueCommand {
+    const { ticks, stamp } = this.store.clock;
+    return { module: 'queues', kind: 'tick', follows: ticks, elapsedMs, seen: stamp, seenAgoMs: elapsedMs };
+  }
+
+  pass(elapsedMs: number): void {
+    this.run(this.tickOf(elapsedMs));
+  }
+
+  send(message: Partial<NewMessage> = {}, { count = 1, invocation = '' } = {}): void {
+    this.run({
+      ...QUEUES,
+      kind: 'send',
+      invocation,
+      messages: new Array(count).fill({ ...MESSAGE, ...message }),
+    });
+  }
+
+  take(hiddenMs: number): readonly TakenMessage[] {
+    const [result] = this.run({
+      ...QUEUES,
+      kind: 'take',
+      attempt: '',
+      count: 1,
+      hiddenMs,
+      wallMs: 1,
+      deadLetters: undefined,
+    });
+    assert.equal(result?.kind, 'queueTaken');
+    return result.messages;
+  }
+}
+
+test('U4 a delay, a timeout and the retention each end at their millisecond', () => {
+  const queues = new QueueMachine();
+  const readyAround = (ms: number): number[] =>
+    [ms - 1, 1].map((elapsedMs) => {
+      queues.pass(elapsedMs);
+      return queues.ready;
+    });
+  queues.send({ delayMs: 5_000_000 });
+  assert.deepEqual(readyAround(5_000_000), [0, 1]);
+  queues.take(700);
+  assert.deepEqual(readyAround(700), [0, 1]);
+  assert.deepEqual(readyAround(SETTINGS.retentionMs - 700), [1, 0]);
+});
+
+test('U4 a tick does not count for a command that it had not seen, nor a second time', () => {
+  const queues = new QueueMachine();
+  const tick = queues.tickOf(9_000);
+  queues.send({ delayMs: 1_000 });
+  queues.run(tick);
+  queues.pass(999);
+  assert.equal(queues.run(tick)[0]?.kind, 'queueTickVoid');
+  assert.equal(queues.ready, 0);
+});
+
+for (const [windowMs, deduplication, invocation] of [
+  [120_000, '', 'a'],
+  [300_000, 'a', ''],
+] as const)
+  test(`U3 an id is remembered for exactly ${windowMs} ms from its first send`, () => {
+    const queues = new QueueMachine();
+    const counts = [0, windowMs - 1, 1].map((elapsedMs) => {
+      queues.pass(elapsedMs);
+      queues.send({ deduplication }, { invocation });
+      return queues.ready;
+    });
+    assert.deepEqual(counts, [1, 1, 2]);
+  });
+
+test('a purge hides everything at once, and ticks remove the rows in portions, also after a snapshot', () => {
+  const queues = new QueueMachine();
+  const rows = (table: number): number => [...queues.backend.scan(table, {})].length;
+  queues.send({}, { count: MESSAGES_A_TICK_MAX + 7 });
+  queues.run({ ...QUEUES, kind: 'purge', invocation: '' });
+  assert.deepEqual(queues.take(1), []);
+  queues.pass(1);
+  assert.equal(rows(CONTENTS_TABLE), 7);
+  queues.moveByImage(1000);
+  queues.pass(1);
+  assert.deepEqual([rows(CONTENTS_TABLE), rows(PAGES_TABLE), queues.store.hasOldShelves], [0, 0, false]);
+});
+
+test('U1 a member that has not heard of a deletion cannot bring the queue back', () => {
+  const queues = new QueueMachine();
+  queues.run({ ...QUEUES, kind: 'drop' });
+  queues.run({ ...QUEUES, kind: 'configure', settings: SETTINGS });
+  assert.equal(
+    queues.run({ ...QUEUES, kind: 'send', invocation: '', messages: [MESSAGE] })[0]?.kind,
+    'queueGone',
+  );
+});
+
+test('the directory takes queues up to its limit', () => {
+  const definition = {
+    module: 'queueDirectory',
+    kind: 'defineQueue',
+    id: 0,
+    version: 0,
+    definition: '',
+    wallMs: 0,
+  } as const;
+  const results = new QueueMachine().run(
+    ...Array.from({ length: QUEUES_MAX + 1 }, (_, at) => ({ ...definition, name: `q${at}` })),
+  );
+  assert.deepEqual(
+    results.slice(-2).map((result) => result.kind === 'queueDefined' && result.outcome),
+    ['done', 'tooManyQueues'],
+  );
+});
+
+test('U6 any commands give the same results and hash, however often the state is loaded again', () => {
+  const queue = fc.integer({ min: 1, max: 3 });
+  const ms = fc.constantFrom(0, 10, 500, 200_000);
+  const id = fc.constantFrom('', '', 'a', 'b');
+  const to = fc.record({ queue, group: fc.constantFrom(undefined, 2) });
+  const receipts = fc.array(fc.record({ number: fc.nat(12), fence: fc.nat(30), hiddenMs: ms }));
+  const message = fc.record({
+    content: fc.uint8Array(),
+    strand: fc.nat(2),
+    priority: fc.nat(1),
+    delayMs: ms,
+    deduplication: id,
+  });
+  const step = fc.record({
+    kind: fc.constantFrom(
+      'send',
+      'send',
+      'send',
+      'take',
+      'take',
+      'take',
+      'tick',
+      'tick',
+      'settle',
+      'hide',
+      'giveBack',
+      'configure',
+      'move',
+      'purge',
+    ),
+    queue,
+    invocation: id,
+    attempt: id,
+    messages: fc.array(message, { maxLength: 4 }),
+    count: fc.nat(5),
+    hiddenMs: ms,
+    deadLetters: fc.option(fc.record({ receivesMax: fc.nat(2), to }), { nil: undefined }),
+    demand: fc.constantFrom('any', 'latest', 'held'),
+    receipts,
+    moves: fc.array(fc.record({ number: fc.nat(12), to })),
+    settings: fc.record({
+      version: fc.nat(9),
+      isOrdered: fc.boolean(),
+      retentionMs: fc.constantFrom(600, 900_000),
+      delayMs: ms,
+    }),
+    reloads: fc.boolean(),
+  });
+  const property = fc.property(fc.array(step, { minLength: 80, maxLength: 80 }), (steps) => {
+    const [steady, reloaded] = [new QueueMachine(), new QueueMachine()];
+    for (const one of steps) {
+      const command =
+        one.kind === 'tick'
+          ? steady.tickOf(one.hiddenMs)
+          : ({ ...one, module: 'queues', wallMs: 1 } as QueueCommand);
+      assert.deepEqual(reloaded.run(command), steady.run(command));
+      if (one.reloads) reloaded.moveByImage(10_000);
+    }
+    assert.equal(reloaded.machine.stateHash(), steady.machine.stateHash());
+  });
+  fc.assert(property, { seed: 1, numRuns: Number(process.env['SEEDS'] ?? 12) });
+});

@@ -1,0 +1,174 @@
+/** Messages that were received, and the ways to end the work on one. */
+import { ALL_ATTRIBUTES, type AnsweredMessage } from '@synod/client/queue-messages.ts';
+import { checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
+import { InvalidError, LeaseLostError } from './errors.ts';
+import { op } from './operations.ts';
+import { isRefusal, type QueueCalls, VISIBILITY_SECONDS_MAX } from './queue-calls.ts';
+import type { Cancellable } from './requests.ts';
+import { type Operations, type Transaction, type TransactionResult, transact } from './transaction.ts';
+
+/** What `queue.receive()` takes. */
+export interface ReceiveOptions extends Cancellable {
+  /** The most messages to receive, up to 10. 1 by default. */
+  readonly count?: number;
+  /** How long to wait for the first one, up to 20. Default: the queue's setting, which is 0. */
+  readonly waitSeconds?: number;
+  /** Default: the queue's. */
+  readonly visibilitySeconds?: number;
+}
+
+const OPTIONS: OptionNames<ReceiveOptions> = {
+  count: true,
+  waitSeconds: true,
+  visibilitySeconds: true,
+  signal: true,
+};
+export const BATCH_MESSAGES_MAX = 10;
+export const WAIT_SECONDS_MAX = 20;
+
+/** A received message. It comes back after its timeout unless it is acknowledged. */
+export class QueueMessage<Payload> {
+  /** The same in all attempts, and in the dead-letter queue. */
+  readonly id: string;
+  readonly body: string;
+  /** From 1. */
+  readonly attempt: number;
+  /** Higher in each later receive of this message, or of its group in a FIFO queue. Other stores can refuse lower ones. */
+  readonly fence: number;
+  readonly sentAt: Date;
+  readonly group: string | undefined;
+  /** Binary values of other senders are in Base64. */
+  readonly attributes: Readonly<Record<string, string>>;
+  /** @internal Whether it was acknowledged or given back, or a call for that is under way. */
+  isSettled = false;
+  readonly #calls: QueueCalls;
+  readonly #handle: string;
+  #parsed: { readonly data: Payload } | undefined;
+
+  /** @internal */
+  constructor(
+    calls: QueueCalls,
+    { MessageId, Body, ReceiptHandle, Attributes, MessageAttributes = {} }: AnsweredMessage,
+  ) {
+    this.#calls = calls;
+    this.#handle = ReceiptHandle;
+    this.id = MessageId;
+    this.body = Body;
+    this.attempt = Number(Attributes.ApproximateReceiveCount);
+    this.fence = Number(Attributes.SynodFence);
+    this.sentAt = new Date(Number(Attributes.SentTimestamp));
+    this.group = Attributes.MessageGroupId;
+    this.attributes = Object.fromEntries(
+      Object.entries(MessageAttributes).map(([name, value]) => [
+        name,
+        value.StringValue ?? value.BinaryValue!,
+      ]),
+    );
+  }
+
+  /** What was sent. Throws InvalidError if the body is not JSON, so that only this message fails. */
+  get data(): Payload {
+    try {
+      this.#parsed ??= { data: this.#calls.options.format === 'text' ? this.body : JSON.parse(this.body) };
+      return this.#parsed.data;
+    } catch (cause) {
+      throw new InvalidError(
+        `The message ${this.id} is not JSON`,
+        "Read its `body`, or give the queue `format: 'text'`.",
+        { cause },
+      );
+    }
+  }
+
+  /** Deletes the message. Rejects with LeaseLostError if another receiver has it by now. */
+  ack(): Promise<void> {
+    return this.settle(this.call('DeleteMessage', { SynodReceipt: 'latest' }));
+  }
+
+  /** Gives the message back, to be received again after the delay. */
+  retry(delaySeconds = 0): Promise<void> {
+    return this.settle(this.hide(delaySeconds, 'latest'));
+  }
+
+  /** Keeps the message hidden for this long from now. Rejects with LeaseLostError if its timeout has ended. */
+  extend(seconds: number): Promise<void> {
+    return this.hide(seconds, 'held');
+  }
+
+  /**
+   * Runs a transaction and deletes the message in one commit, so its writes happen once for each message. It does not
+   * succeed if the message was deleted or received again. The queue needs `withKeys`.
+   */
+  async commit<const Do extends Operations = [], const Else extends Operations = []>(
+    transaction: Transaction<Do, Else>,
+  ): Promise<TransactionResult<Do, Else>> {
+    const operations = [op.delete(`/synod.queues/${this.#handle}`), ...(transaction.do ?? [])];
+    const result = await this.settle(transact(this.#calls.requests, { ...transaction, do: operations }));
+    this.isSettled = result.succeeded;
+    return {
+      ...result,
+      results: result.results.slice(result.succeeded ? 1 : 0),
+    } as unknown as TransactionResult<Do, Else>;
+  }
+
+  private async settle<Result>(call: Promise<Result>): Promise<Result> {
+    this.isSettled = true;
+    try {
+      return await call;
+    } catch (error) {
+      this.isSettled = false;
+      throw error;
+    }
+  }
+
+  private async hide(seconds: number, SynodReceipt: 'latest' | 'held'): Promise<void> {
+    checkWhole('seconds', seconds, 0, VISIBILITY_SECONDS_MAX);
+    await this.call('ChangeMessageVisibility', { VisibilityTimeout: seconds, SynodReceipt });
+  }
+
+  private async call(action: string, input: object): Promise<void> {
+    try {
+      await this.#calls.callOnce(action, { ReceiptHandle: this.#handle, ...input });
+    } catch (cause) {
+      if (
+        !['InvalidParameterValue', 'QueueDoesNotExist', 'ReceiptHandleIsInvalid'].some((name) =>
+          isRefusal(cause, name),
+        )
+      )
+        throw cause;
+      throw new LeaseLostError(`The message ${this.id} is no longer held by this receiver`, { cause });
+    }
+  }
+}
+
+export async function receiveMessages<Payload>(
+  calls: QueueCalls,
+  options: ReceiveOptions,
+): Promise<QueueMessage<Payload>[]> {
+  checkOptions('receive()', options, OPTIONS);
+  const { count, waitSeconds, visibilitySeconds, signal } = options;
+  checkWhole('count', count, 1, BATCH_MESSAGES_MAX);
+  checkWhole('waitSeconds', waitSeconds, 0, WAIT_SECONDS_MAX);
+  checkWhole('visibilitySeconds', visibilitySeconds, 0, VISIBILITY_SECONDS_MAX);
+  const input = {
+    MaxNumberOfMessages: count,
+    WaitTimeSeconds: waitSeconds,
+    VisibilityTimeout: visibilitySeconds,
+    ...ALL_ATTRIBUTES,
+  };
+  const invocation = crypto.randomUUID();
+  // A call that moves to another member begins its wait again.
+  const waitMs = 2 * (waitSeconds ?? WAIT_SECONDS_MAX) * 1000;
+  try {
+    const { Messages = [] } = await calls.call<{ Messages?: AnsweredMessage[] }>('ReceiveMessage', input, {
+      signal,
+      invocation,
+      waitMs,
+    });
+    return Messages.map((message) => new QueueMessage(calls, message));
+  } catch (error) {
+    // The answer may have been on its way. If this fails too, its messages come back after their timeout.
+    if (signal?.aborted) await calls.callOnce('CancelReceive', {}, { invocation }).catch(() => undefined);
+    throw error;
+  }
+}

@@ -1,0 +1,188 @@
+/** Receives messages and runs a handler for each, with a limit on concurrency, heartbeats, retries and a clean stop. */
+import { checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
+import { ClosedError, InvalidError } from './errors.ts';
+import { notify } from './listeners.ts';
+import type { QueueCalls } from './queue-calls.ts';
+import { MessageHeartbeat } from './queue-heartbeat.ts';
+import { BATCH_MESSAGES_MAX, type QueueMessage, receiveMessages, WAIT_SECONDS_MAX } from './queue-message.ts';
+import { atAbort, type Cancellable, orAborted } from './requests.ts';
+
+/** The message is deleted if this returns, and retried if it throws. The signal fires when another worker may get the message. */
+export type QueueHandler<Payload> = (message: QueueMessage<Payload>, signal: AbortSignal) => unknown;
+
+/** What `queue.work()` takes. Its signal stops the worker. */
+export interface WorkOptions<Payload> extends Cancellable {
+  /** How many handlers run at once. 1 by default. */
+  readonly concurrency?: number;
+  /** The delay after a failed attempt, which counts from 1. Default: 1, 2, 4 … seconds, up to 15 minutes. */
+  readonly backoffSeconds?: (attempt: number) => number;
+  /** Called when a handler or a call fails. The worker goes on. Default: emits a process warning. */
+  readonly onError?: (error: unknown, message: QueueMessage<Payload> | undefined) => void;
+}
+
+const OPTIONS: OptionNames<WorkOptions<unknown>> = {
+  concurrency: true,
+  backoffSeconds: true,
+  onError: true,
+  signal: true,
+};
+const CONCURRENCY_MAX = 100_000;
+const BACKOFF_SECONDS_MAX = 900;
+const RECEIVE_RETRY_MS = 1_000;
+
+/** A running worker, made by `queue.work()`. */
+export class QueueWorker<Payload> implements AsyncDisposable {
+  private readonly calls: QueueCalls;
+  private readonly handler: QueueHandler<Payload>;
+  private readonly options: WorkOptions<Payload>;
+  private readonly visibilitySeconds: number;
+  private readonly stopping = new AbortController();
+  /** One for each message in work. Aborting it ends the wait for the handler. */
+  private readonly running = new Set<AbortController>();
+  private readonly ended: Promise<void>;
+  private onFinished: (() => void) | undefined;
+
+  private constructor(
+    calls: QueueCalls,
+    handler: QueueHandler<Payload>,
+    options: WorkOptions<Payload>,
+    visibilitySeconds: number,
+  ) {
+    this.calls = calls;
+    this.handler = handler;
+    this.options = options;
+    this.visibilitySeconds = visibilitySeconds;
+    const forgetSignal = atAbort([options.signal], () => this.stopping.abort());
+    const forgetClose = atAbort([calls.requests.closed], () => this.abandon(new ClosedError()));
+    this.ended = this.run().finally(forgetSignal).finally(forgetClose);
+  }
+
+  /** @internal */
+  static async open<Payload>(
+    calls: QueueCalls,
+    handler: QueueHandler<Payload>,
+    options: WorkOptions<Payload>,
+  ): Promise<QueueWorker<Payload>> {
+    checkOptions('work()', options, OPTIONS);
+    checkWhole('concurrency', options.concurrency, 1, CONCURRENCY_MAX);
+    for (const [name, given] of Object.entries({
+      handler,
+      backoffSeconds: options.backoffSeconds ?? doubling,
+    }))
+      if (typeof given !== 'function')
+        throw new InvalidError(`\`${name}\` is of type ${typeof given}`, 'Give a function.');
+    const input = { AttributeNames: ['VisibilityTimeout'] };
+    const { Attributes } = await calls.call<{ Attributes: { VisibilityTimeout: string } }>(
+      'GetQueueAttributes',
+      input,
+      options,
+    );
+    return new QueueWorker(calls, handler, options, Math.max(1, Number(Attributes.VisibilityTimeout)));
+  }
+
+  /**
+   * Receives no more, and waits for the handlers that run. After `graceMs`, if it is given, their signals fire and their
+   * messages go back to the queue.
+   */
+  async stop(options: { readonly graceMs?: number } = {}): Promise<void> {
+    checkOptions('stop()', options, { graceMs: true });
+    const { graceMs } = options;
+    checkWhole('graceMs', graceMs, 0, Number.MAX_SAFE_INTEGER);
+    const { clock } = this.calls.requests;
+    this.stopping.abort();
+    const late = (): void =>
+      this.abandon(new ClosedError('The worker was stopped', 'Another worker gets the message.'));
+    const timer = graceMs === undefined ? undefined : clock.setTimeout(late, graceMs);
+    await this.ended;
+    clock.clear(timer);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  private async run(): Promise<void> {
+    const { concurrency = 1 } = this.options;
+    // One receive could give several messages of a group, which must not run at the same time.
+    const countMax = this.calls.name.endsWith('.fifo') ? 1 : BATCH_MESSAGES_MAX;
+    while (!this.stopping.signal.aborted || this.running.size > 0) {
+      const free = this.stopping.signal.aborted ? 0 : concurrency - this.running.size;
+      if (free > 0)
+        for (const message of await this.receive(Math.min(free, countMax))) void this.attend(message);
+      else
+        await new Promise<void>((resolve) => {
+          this.onFinished = resolve;
+        });
+    }
+  }
+
+  private async receive(count: number): Promise<QueueMessage<Payload>[]> {
+    const { calls, visibilitySeconds } = this;
+    const { signal } = this.stopping;
+    try {
+      return await receiveMessages(calls, {
+        count,
+        waitSeconds: WAIT_SECONDS_MAX,
+        visibilitySeconds,
+        signal,
+      });
+    } catch (error) {
+      if (!signal.aborted) this.report(error, undefined);
+      await calls.requests.clock.pause(RECEIVE_RETRY_MS, signal);
+      return [];
+    }
+  }
+
+  private async attend(message: QueueMessage<Payload>): Promise<void> {
+    const abandoned = new AbortController();
+    this.running.add(abandoned);
+    try {
+      const delaySeconds = await this.handle(message, abandoned.signal);
+      if (!message.isSettled)
+        await (delaySeconds === undefined ? message.ack() : message.retry(delaySeconds));
+    } catch (error) {
+      if (!this.calls.requests.closed.aborted) this.report(error, message);
+    }
+    this.running.delete(abandoned);
+    this.onFinished?.();
+  }
+
+  /** @returns the seconds until the next attempt, or undefined if the message is done */
+  private async handle(message: QueueMessage<Payload>, abandoned: AbortSignal): Promise<number | undefined> {
+    const heartbeat = new MessageHeartbeat(message, this.visibilitySeconds, this.calls.requests.clock);
+    const { signal } = heartbeat.lost;
+    atAbort([abandoned], () => heartbeat.lost.abort(abandoned.reason));
+    try {
+      await orAborted(Promise.resolve(this.handler(message, signal)), abandoned);
+      // A handler that returns after its signal may have left its work undone.
+      signal.throwIfAborted();
+      return undefined;
+    } catch (error) {
+      if (abandoned.aborted) return 0;
+      this.report(error, message);
+      return Math.ceil((this.options.backoffSeconds ?? doubling)(message.attempt));
+    } finally {
+      await heartbeat.stop();
+    }
+  }
+
+  private abandon(reason: Error): void {
+    this.stopping.abort();
+    for (const work of this.running) work.abort(reason);
+  }
+
+  private report(error: unknown, message: QueueMessage<Payload> | undefined): void {
+    const { onError } = this.options;
+    const what =
+      message === undefined ? 'A receive' : `Attempt ${message.attempt} of the message ${message.id}`;
+    if (onError !== undefined) notify([() => onError(error, message)], undefined);
+    else
+      process.emitWarning(
+        `${what} in the queue '${this.calls.name}' failed: ${error instanceof Error ? error.message : String(error)}`,
+      );
+  }
+}
+
+function doubling(attempt: number): number {
+  return Math.min(BACKOFF_SECONDS_MAX, 2 ** (attempt - 1));
+}

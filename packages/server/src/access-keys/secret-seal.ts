@@ -1,0 +1,49 @@
+/**
+ * Encrypts the secrets of access keys with AES-256-GCM, so that journals, stores and backups do not reveal them. The
+ * passphrases come from a file that every member has. The first one encrypts, and all of them decrypt.
+ */
+import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
+import type { AccessKey } from '@synod/coordination/access-keys/access-keys-module.ts';
+
+/** A sealed secret is the format, the nonce, the ciphertext and the tag, joined by dots. */
+const FORMAT = 'v1';
+const CIPHER = 'aes-256-gcm';
+const KEY_BYTES = 32;
+const NONCE_BYTES = 12;
+const TAG_BYTES = 16;
+
+type Owner = Pick<AccessKey, 'id' | 'user'>;
+
+export function sealSecret(passphrase: string, owner: Owner, secret: string): string {
+  const nonce = randomBytes(NONCE_BYTES);
+  const cipher = createCipheriv(CIPHER, keyOf(passphrase), nonce).setAAD(bytesOf(owner));
+  const sealed = Buffer.concat([cipher.update(secret), cipher.final()]);
+  return [FORMAT, ...[nonce, sealed, cipher.getAuthTag()].map((part) => part.toString('base64url'))].join(
+    '.',
+  );
+}
+
+/** Undefined: none of the passphrases sealed it. */
+export function openSecret(passphrases: readonly string[], key: AccessKey): string | undefined {
+  const [format, ...parts] = key.sealedSecret.split('.');
+  const [nonce, sealed, tag] = parts.map((part) => Buffer.from(part, 'base64url'));
+  if (format !== FORMAT || nonce === undefined || sealed === undefined || tag === undefined) return undefined;
+  for (const passphrase of passphrases) {
+    const decipher = createDecipheriv(CIPHER, keyOf(passphrase), nonce, { authTagLength: TAG_BYTES });
+    decipher.setAAD(bytesOf(key)).setAuthTag(tag);
+    try {
+      return Buffer.concat([decipher.update(sealed), decipher.final()]).toString();
+    } catch {
+      // The tag does not match, so it is another passphrase.
+    }
+  }
+  return undefined;
+}
+
+function keyOf(passphrase: string): Buffer {
+  return Buffer.from(hkdfSync('sha256', passphrase, '', 'synod access keys', KEY_BYTES));
+}
+
+function bytesOf({ id, user }: Owner): Buffer {
+  return Buffer.from(`${id}/${user}`);
+}

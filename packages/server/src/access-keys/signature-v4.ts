@@ -1,0 +1,126 @@
+/** AWS Signature Version 4: reads the signature of a request, and computes what it must be. Knows no user and no service. */
+import { createHmac, hash, timingSafeEqual } from 'node:crypto';
+
+export interface SignedRequest {
+  readonly method: string;
+  /** Path and query as in the request line. */
+  readonly target: string;
+  /** All values by lower-case name. */
+  readonly headers: Readonly<Record<string, readonly string[] | undefined>>;
+  /** The SHA-256 of the body in hex, or what the service allows in its place. */
+  readonly payloadHash: string;
+}
+
+export interface RequestSignature {
+  readonly keyId: string;
+  /** `DATE/REGION/SERVICE/aws4_request` */
+  readonly scope: string;
+  readonly service: string;
+  /** As in `20260131T235959Z`. */
+  readonly time: string;
+  readonly timeMs: number;
+  /** For a signature in a URL: how long after its time it is valid. */
+  readonly lifetimeMs: number | undefined;
+  readonly signedHeaders: readonly string[];
+  readonly hex: string;
+}
+
+const ALGORITHM = 'AWS4-HMAC-SHA256';
+const CREDENTIAL = /^([^/]{1,128})\/((\d{8})\/[^/]{0,64}\/([^/]{1,64})\/aws4_request)$/;
+const TIME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
+const URL_LIFETIME_MS_MAX = 7 * 24 * 60 * 60 * 1000;
+
+/** Undefined: the request has no complete signature of this version. */
+export function readSignature(request: SignedRequest): RequestSignature | undefined {
+  const fields = fieldsOfHeaders(request) ?? fieldsOfQuery(request);
+  const [, keyId, scope = '', date = '', service = ''] =
+    CREDENTIAL.exec(fields.get('Credential') ?? '') ?? [];
+  const time = fields.get('Date') ?? '';
+  const timeMs = TIME.test(time) ? Date.parse(time.replace(TIME, '$1-$2-$3T$4:$5:$6Z')) : Number.NaN;
+  const lifetimeMs = fields.has('Expires') ? Number(fields.get('Expires')) * 1000 : undefined;
+  const signedHeaders = fields.get('SignedHeaders')?.split(';') ?? [];
+  const hex = fields.get('Signature') ?? '';
+  const isTimed = !Number.isNaN(timeMs) && time.startsWith(date) && (lifetimeMs ?? 0) <= URL_LIFETIME_MS_MAX;
+  if (keyId === undefined || fields.get('Algorithm') !== ALGORITHM || !isTimed) return undefined;
+  if (!signedHeaders.includes('host') || !/^[\da-f]{64}$/.test(hex)) return undefined;
+  return { keyId, scope, service, time, timeMs, lifetimeMs, signedHeaders, hex };
+}
+
+/** The key for all signatures of one secret and scope. */
+export function signingKey(secret: string, scope: string): Buffer {
+  return scope.split('/').reduce(hmac, Buffer.from(`AWS4${secret}`));
+}
+
+export function isSignedWith(key: Buffer, request: SignedRequest, signature: RequestSignature): boolean {
+  // Node reads the bytes of headers as latin1.
+  const digest = hash('sha256', Buffer.from(canonicalRequest(request, signature), 'latin1'));
+  const expected = hmac(key, [ALGORITHM, signature.time, signature.scope, digest].join('\n'));
+  return timingSafeEqual(expected, Buffer.from(signature.hex, 'hex'));
+}
+
+function fieldsOfHeaders({ headers }: SignedRequest): Map<string, string> | undefined {
+  const authorization = headers['authorization']?.[0];
+  if (authorization === undefined) return undefined;
+  const fields = new Map([
+    ['Algorithm', authorization.split(' ', 1)[0]!],
+    ['Date', headers['x-amz-date']?.[0] ?? ''],
+  ]);
+  for (const [, name, value] of authorization.matchAll(/(Credential|SignedHeaders|Signature)=([^,\s]*)/g))
+    fields.set(name!, value!);
+  return fields;
+}
+
+function fieldsOfQuery({ target }: SignedRequest): Map<string, string> {
+  const prefix = 'X-Amz-';
+  return new Map(
+    queryOf(target)
+      .filter(([name]) => name.startsWith(prefix))
+      .map(([name, value]) => [name.slice(prefix.length), value]),
+  );
+}
+
+function canonicalRequest(
+  { method, target, headers, payloadHash }: SignedRequest,
+  { service, signedHeaders }: RequestSignature,
+): string {
+  const path = target.split('?', 1)[0]!;
+  // No encoded name has a space, and it sorts before all of their characters.
+  const query = queryOf(target)
+    .filter(([name]) => name !== 'X-Amz-Signature')
+    .map(([name, value]) => `${encode(name)} ${encode(value)}`)
+    .sort()
+    .map((pair) => pair.replace(' ', '='));
+  const valuesOf = (name: string): readonly string[] => (Object.hasOwn(headers, name) ? headers[name]! : []);
+  return [
+    method,
+    // Every other service encodes the path a second time.
+    service === 's3' ? path : path.split(/\/+/).map(encode).join('/'),
+    query.join('&'),
+    ...signedHeaders.map(
+      (name) =>
+        `${name}:${valuesOf(name)
+          .join(',')
+          .replace(/[ \t]+/g, ' ')}`,
+    ),
+    '',
+    signedHeaders.join(';'),
+    payloadHash,
+  ].join('\n');
+}
+
+function queryOf(target: string): [string, string][] {
+  const at = target.indexOf('?');
+  return at < 0 ? [] : [...new URLSearchParams(target.slice(at))];
+}
+
+/** Everything but the unreserved characters of RFC 3986. */
+function encode(text: string): string {
+  return encodeURIComponent(text).replace(
+    /[!'()*]/g,
+    (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+}
+
+function hmac(key: Buffer, text: string): Buffer {
+  return createHmac('sha256', key).update(text).digest();
+}

@@ -1,0 +1,44 @@
+/** `synod access-key add|list|delete`. */
+import { clientCommand } from '../client-command.ts';
+import { callAccessKeys, columns, firstWord, report } from '../own-commands.ts';
+
+export const accessKeyAdd = clientCommand({
+  usage: '<user>',
+  description: 'The secret is shown only once. From the first key on, SQS clients must sign with one.',
+  flags: {},
+  examples: ['synod access-key add mailer', 'export $(synod access-key add mailer)'],
+  async run(context) {
+    const key = await callAccessKeys<{ id: string; secret: string }>(context, 'add', {
+      user: firstWord(context, 'the name of a user'),
+    });
+    return report(context, key, [`AWS_ACCESS_KEY_ID=${key.id}`, `AWS_SECRET_ACCESS_KEY=${key.secret}`]);
+  },
+});
+
+export const accessKeyList = clientCommand({
+  usage: '',
+  description: '',
+  flags: {},
+  examples: ['synod access-key list'],
+  async run(context) {
+    firstWord(context, 'no argument', { min: 0, max: 0 });
+    const output = await callAccessKeys<{ keys: { id: string; user: string; created: string }[] }>(
+      context,
+      'list',
+      {},
+    );
+    const rows = output.keys.map(({ id, user, created }) => [id, user, created]);
+    return report(context, output, columns(context, ['ID', 'User', 'Created'], rows));
+  },
+});
+
+export const accessKeyDelete = clientCommand({
+  usage: '<id>',
+  description: '',
+  flags: {},
+  examples: ['synod access-key delete SYND0123456789ABCDEF'],
+  async run(context) {
+    const id = firstWord(context, 'the id of an access key');
+    return report(context, await callAccessKeys(context, 'delete', { id }), [`Access key ${id} deleted`]);
+  },
+});

@@ -1,0 +1,70 @@
+/** What the commands for queues and access keys share: their call, their arguments and their output. */
+import { randomUUID } from 'node:crypto';
+import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { EXIT_OK } from '../process/exit-codes.ts';
+import type { CommandContext } from './client-command.ts';
+import { badArguments } from './command-failure.ts';
+import { table } from './writers/table.ts';
+
+export type OwnContext = Pick<CommandContext, 'client' | 'globals' | 'words' | 'say'>;
+
+/** A member answers within this time even if it has to found a group first. */
+const FOUNDING_MS = 5_000;
+
+export async function callQueues<Output extends object>(
+  context: OwnContext,
+  action: string,
+  input: object,
+  waitMs = FOUNDING_MS,
+): Promise<Output> {
+  checkFormat(context);
+  const request = { service: 'queues', action, input: JSON.stringify(input), invocation: randomUUID() };
+  return JSON.parse((await context.client.call(OWN_CALL, request, { waitMs })).output);
+}
+
+export async function callAccessKeys<Output extends object>(
+  context: OwnContext,
+  action: string,
+  input: object,
+): Promise<Output> {
+  checkFormat(context);
+  const rpc = { ...OWN_CALL, isRepeatable: action === 'list' };
+  return JSON.parse(
+    (await context.client.call(rpc, { service: 'access-keys', action, input: JSON.stringify(input) })).output,
+  );
+}
+
+/** The first argument, if there are as many as the command takes. */
+export function firstWord({ words }: OwnContext, needs: string, { min = 1, max = 1 } = {}): string {
+  if (words.length < min || words.length > max) throw badArguments(`this command needs ${needs}`);
+  return words[0] ?? '';
+}
+
+/** Prints the output for `-w json`, and otherwise the lines. @returns the exit code */
+export function report({ globals, say }: OwnContext, output: object, lines: readonly string[]): number {
+  for (const line of globals['write-out'] === 'json' ? [JSON.stringify(output)] : lines) say(`${line}\n`);
+  return EXIT_OK;
+}
+
+/** A table for `-w table`, and otherwise aligned columns. */
+export function columns(
+  { globals }: OwnContext,
+  titles: readonly string[],
+  rows: readonly (readonly string[])[],
+): string[] {
+  if (globals['write-out'] === 'table')
+    return [Buffer.from(table(titles, rows), 'latin1').toString().trimEnd()];
+  const all = [titles.map((title) => title.toUpperCase()), ...rows];
+  const widths = titles.map((_, at) => Math.max(...all.map((row) => row[at]!.length)));
+  return all.map((row) =>
+    row
+      .map((cell, at) => cell.padEnd(widths[at]!))
+      .join('  ')
+      .trimEnd(),
+  );
+}
+
+function checkFormat({ globals }: OwnContext): void {
+  if (!['simple', 'json', 'table'].includes(globals['write-out']))
+    throw badArguments('this command writes the formats simple, json and table');
+}

@@ -1,0 +1,67 @@
+/** Receives the whole body of a request, with limits on its size and time. */
+import type { IncomingMessage } from 'node:http';
+
+/** The body of a request must be complete within this time. */
+const BODY_TIMEOUT_MS = 60_000;
+/** Bytes of all bodies of a protocol that are still arriving at a member. */
+const UNFINISHED_BODY_BYTES_MAX = 256 * 1024 * 1024;
+
+export interface BodyProblem {
+  readonly kind: 'tooLarge' | 'busy' | 'incomplete' | 'late';
+  readonly message: string;
+  /** As the request announced it, or as many as came. */
+  readonly bytes: number;
+}
+
+/** The bytes of all bodies of a member that are still arriving. */
+export interface ArrivingBodies {
+  bytes: number;
+}
+
+export interface BodyLimit {
+  readonly bytesMax: number;
+  readonly errorOf: (problem: BodyProblem) => Error;
+}
+
+/** Rejects with the protocol's error. The rest of the body is then not kept. */
+export function receiveWholeBody(
+  request: IncomingMessage,
+  unfinished: ArrivingBodies,
+  { bytesMax, errorOf }: BodyLimit,
+): Promise<Buffer> {
+  const tooLarge = `the body has more than ${bytesMax} bytes`;
+  const announced = Number(request.headers['content-length'] ?? 0);
+  if (announced > bytesMax)
+    return Promise.reject(errorOf({ kind: 'tooLarge', message: tooLarge, bytes: announced }));
+  return new Promise((resolve, reject) => {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    const stop = (): void => {
+      clearTimeout(timer);
+      unfinished.bytes -= bytes;
+      request.off('data', onData).off('end', onEnd).off('close', onClose);
+    };
+    const refuse = (kind: BodyProblem['kind'], message: string): void => {
+      stop();
+      reject(errorOf({ kind, message, bytes }));
+    };
+    const onData = (chunk: Buffer): void => {
+      bytes += chunk.length;
+      unfinished.bytes += chunk.length;
+      chunks.push(chunk);
+      if (bytes > bytesMax) refuse('tooLarge', tooLarge);
+      else if (unfinished.bytes > UNFINISHED_BODY_BYTES_MAX)
+        refuse('busy', 'too many bytes of unfinished requests at this member, try again later');
+    };
+    const onEnd = (): void => {
+      stop();
+      resolve(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks));
+    };
+    const onClose = (): void => refuse('incomplete', 'the body of the request is incomplete');
+    const timer = setTimeout(
+      () => refuse('late', `the body did not come within ${BODY_TIMEOUT_MS} ms`),
+      BODY_TIMEOUT_MS,
+    ).unref();
+    request.on('data', onData).on('end', onEnd).on('close', onClose);
+  });
+}

@@ -1,0 +1,54 @@
+/** All actions by name: the 23 of Amazon SQS, and three of Synod. */
+import type { QueueAction } from './action-call.ts';
+import { cancelMessageMoveTask, listMessageMoveTasks, startMessageMoveTask } from './move-tasks.ts';
+import { peekMessages } from './peek.ts';
+import { createQueue, deleteQueue, purgeQueue } from './queue-lifecycle.ts';
+import { describeQueues, getQueueUrl, listDeadLetterSourceQueues, listQueues } from './queue-lists.ts';
+import {
+  addPermission,
+  getQueueAttributes,
+  listQueueTags,
+  removePermission,
+  setQueueAttributes,
+  tagQueue,
+  untagQueue,
+} from './queue-settings.ts';
+import {
+  changeMessageVisibility,
+  changeMessageVisibilityBatch,
+  deleteMessage,
+  deleteMessageBatch,
+} from './receipts.ts';
+import { cancelReceive, receiveMessage } from './receive.ts';
+import { sendMessage, sendMessageBatch } from './send.ts';
+
+export const ACTIONS: ReadonlyMap<string, QueueAction> = new Map(
+  Object.entries({
+    AddPermission: addPermission,
+    CancelMessageMoveTask: cancelMessageMoveTask,
+    ChangeMessageVisibility: changeMessageVisibility,
+    ChangeMessageVisibilityBatch: changeMessageVisibilityBatch,
+    CreateQueue: createQueue,
+    DeleteMessage: deleteMessage,
+    DeleteMessageBatch: deleteMessageBatch,
+    DeleteQueue: deleteQueue,
+    GetQueueAttributes: getQueueAttributes,
+    GetQueueUrl: getQueueUrl,
+    ListDeadLetterSourceQueues: listDeadLetterSourceQueues,
+    ListMessageMoveTasks: listMessageMoveTasks,
+    ListQueueTags: listQueueTags,
+    ListQueues: listQueues,
+    PurgeQueue: purgeQueue,
+    ReceiveMessage: receiveMessage,
+    RemovePermission: removePermission,
+    SendMessage: sendMessage,
+    SendMessageBatch: sendMessageBatch,
+    SetQueueAttributes: setQueueAttributes,
+    StartMessageMoveTask: startMessageMoveTask,
+    TagQueue: tagQueue,
+    UntagQueue: untagQueue,
+    CancelReceive: cancelReceive,
+    DescribeQueues: describeQueues,
+    PeekMessages: peekMessages,
+  }),
+);

@@ -1,0 +1,129 @@
+/** CreateQueue, DeleteQueue and PurgeQueue. */
+import { catchUp } from '../broker/service-calls.ts';
+import { COOLDOWN_MS } from '../model/limits.ts';
+import {
+  initialAttributes,
+  mergeAttributes,
+  type QueueAttributes,
+  readAttributes,
+} from '../model/queue-attributes.ts';
+import type { DefinedQueue, QueueDefinition } from '../model/queue-definition.ts';
+import { checkQueueName, isFifoName } from '../model/queue-names.ts';
+import { changedPlacement, checkTags, groupsAskedFor } from '../model/queue-tags.ts';
+import { SqsError } from '../model/sqs-error.ts';
+import {
+  type ActionCall,
+  demand,
+  invocationOf,
+  permittedName,
+  type QueueMember,
+  urlOf,
+} from './action-call.ts';
+import { deadLetterTarget, warnOfPolicy } from './queue-settings.ts';
+
+interface WantedQueue extends Pick<QueueDefinition, 'attributes' | 'tags'> {
+  readonly name: string;
+}
+
+export async function createQueue(call: ActionCall): Promise<object> {
+  const { broker } = call.member;
+  const wanted = readWanted(call);
+  const { name } = wanted;
+  // Many senders make sure of their queue at every start.
+  demand(call, name, 'read or write');
+  await catchUp(broker.service);
+  while (broker.named(name) === undefined) {
+    demand(call, name, 'readwrite');
+    if (await broker.define({ id: 0, name, version: 0 }, newDefinition(call, wanted)))
+      warnOfPolicy(call, name, wanted.attributes);
+  }
+  const queue = broker.named(name)!;
+  const differing = differenceOf(queue, wanted);
+  if (differing !== undefined)
+    throw new SqsError(
+      'QueueNameExists',
+      `A queue already exists with the same name and a different value for attribute ${differing}.`,
+    );
+  await broker.spread(queue);
+  return { QueueUrl: urlOf(call, name) };
+}
+
+export async function deleteQueue(call: ActionCall): Promise<undefined> {
+  await call.member.broker.change(permittedName(call, 'readwrite'), () => undefined);
+}
+
+export async function purgeQueue(call: ActionCall): Promise<undefined> {
+  const { broker, settings } = call.member;
+  const name = permittedName(call, 'readwrite');
+  if (settings.hasCooldowns)
+    await broker.change(name, ({ definition }) => {
+      if (isRecent(definition.purgedMs ?? 0))
+        throw new SqsError('PurgeQueueInProgress', `The queue ${name} can be purged once in 60 seconds.`);
+      return { ...definition, purgedMs: Date.now() };
+    });
+  const queue = await broker.current(name);
+  // A repeated call must not take the messages that were sent since its first attempt.
+  const command = {
+    kind: 'purge',
+    queue: queue.id,
+    invocation: invocationOf(call, 'purge', queue.id),
+  } as const;
+  await Promise.all((await broker.groupsOf(queue)).map((group) => group.run(queue, command)));
+}
+
+function readWanted({ input }: ActionCall): WantedQueue {
+  const name = input.requiredText('QueueName');
+  const given = input.textPairs('Attributes');
+  const isFifo = given.some(([key, value]) => key === 'FifoQueue' && value.toLowerCase() === 'true');
+  checkQueueName(name, isFifo);
+  const tags = Object.fromEntries([...input.textPairs('tags'), ...input.textPairs('Tags')]);
+  checkTags(tags);
+  return { name, attributes: readAttributes(given, isFifo), tags };
+}
+
+function newDefinition(call: ActionCall, { name, attributes, tags }: WantedQueue): QueueDefinition {
+  const { member } = call;
+  if (
+    member.settings.hasCooldowns &&
+    member.broker.directory.facts.deleted.some((other) => other.name === name && isRecent(other.wallMs))
+  )
+    throw new SqsError(
+      'QueueDeletedRecently',
+      `Wait 60 seconds after deleting ${name} before you create it again.`,
+    );
+  // Beside its dead-letter queue, a message moves in one entry. But no queue joins the keys without asking.
+  const beside = deadLetterTarget(call, name, attributes)?.definition.groups.find((group) => group !== 0);
+  const nowMs = Date.now();
+  return {
+    format: 1,
+    groups: groupsAskedFor(tags, isFifoName(name)) ?? [beside ?? emptiestGroup(member)],
+    deduplicatesByGroup: attributes.DeduplicationScope === 'messageGroup',
+    createdMs: nowMs,
+    modifiedMs: nowMs,
+    attributes: mergeAttributes(initialAttributes(isFifoName(name)), attributes),
+    tags,
+    tasks: [],
+  };
+}
+
+function emptiestGroup({ broker, settings }: QueueMember): number {
+  const used = broker.all().flatMap(({ definition }) => definition.groups);
+  const counts = Array.from(
+    { length: settings.groups },
+    (_, at) => used.filter((group) => group === at + 1).length,
+  );
+  return counts.indexOf(Math.min(...counts)) + 1;
+}
+
+/** Only what the call names is compared, with its present value (Q26). */
+function differenceOf({ definition }: DefinedQueue, { attributes, tags }: WantedQueue): string | undefined {
+  const names = Object.keys(attributes) as (keyof QueueAttributes)[];
+  return (
+    names.find((name) => attributes[name] !== (definition.attributes[name] ?? '')) ??
+    changedPlacement(definition.tags, { ...definition.tags, ...tags })
+  );
+}
+
+function isRecent(wallMs: number): boolean {
+  return Date.now() - wallMs < COOLDOWN_MS;
+}

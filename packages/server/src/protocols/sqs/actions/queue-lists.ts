@@ -1,0 +1,74 @@
+/** The actions that find queues. A list has only those that the caller has a right to. */
+import { byBytes } from '@synod/coordination/state/values.ts';
+import { catchUp } from '../broker/service-calls.ts';
+import { RESULTS_A_LIST } from '../model/limits.ts';
+import type { DefinedQueue } from '../model/queue-definition.ts';
+import { invalidValue } from '../model/sqs-error.ts';
+import { type ActionCall, demand, isPermitted, permittedName, urlOf } from './action-call.ts';
+
+/** A token is this and the last name of its page. */
+const TOKEN_PREFIX = 'after.';
+
+export async function getQueueUrl(call: ActionCall): Promise<object> {
+  const name = call.input.requiredText('QueueName');
+  demand(call, name, 'read or write');
+  await call.member.broker.current(name);
+  return { QueueUrl: urlOf(call, name) };
+}
+
+export async function listQueues(call: ActionCall): Promise<object> {
+  const { urls, NextToken } = pageOf(call, await visibleQueues(call));
+  return urls.length === 0 ? {} : { QueueUrls: urls, NextToken };
+}
+
+export async function listDeadLetterSourceQueues(call: ActionCall): Promise<object> {
+  const { name } = await call.member.broker.current(permittedName(call, 'read or write'));
+  const sources = (await visibleQueues(call)).filter(({ deadLetters }) => deadLetters?.name === name);
+  const { urls, NextToken } = pageOf(call, sources);
+  return { queueUrls: urls, NextToken };
+}
+
+/** Synod's own action: all queues with their counts, in one call. */
+export async function describeQueues(call: ActionCall): Promise<object> {
+  const { broker } = call.member;
+  const queues = await visibleQueues(call);
+  await broker.catchUpWith(queues);
+  return {
+    Queues: queues.map((queue) => ({
+      Name: queue.name,
+      Ready: broker.countOf(queue, 'ready'),
+      InFlight: broker.countOf(queue, 'inFlight'),
+      Delayed: broker.countOf(queue, 'delayed'),
+      OldestAgeMs: broker.oldestAgeMs(queue),
+      DeadLetterQueue: queue.deadLetters?.name,
+      Groups: queue.definition.groups,
+    })),
+  };
+}
+
+/** By name. */
+async function visibleQueues(call: ActionCall): Promise<DefinedQueue[]> {
+  const { broker } = call.member;
+  const prefix = call.input.text('QueueNamePrefix') ?? '';
+  await catchUp(broker.service);
+  return broker
+    .all()
+    .filter(({ name }) => name.startsWith(prefix) && isPermitted(call, name, 'read or write'))
+    .sort((one, other) => byBytes(one.name, other.name));
+}
+
+function pageOf(
+  call: ActionCall,
+  queues: readonly DefinedQueue[],
+): { readonly urls: string[]; readonly NextToken: string | undefined } {
+  const count = call.input.whole('MaxResults', RESULTS_A_LIST);
+  const token = call.input.text('NextToken') || TOKEN_PREFIX;
+  if (!token.startsWith(TOKEN_PREFIX))
+    throw invalidValue('NextToken', token, 'Must be the NextToken of an earlier answer');
+  const rest = queues.filter(({ name }) => name > token.slice(TOKEN_PREFIX.length));
+  const page = rest.slice(0, count ?? RESULTS_A_LIST.max);
+  return {
+    urls: page.map(({ name }) => urlOf(call, name)),
+    NextToken: count !== undefined && rest.length > count ? TOKEN_PREFIX + page.at(-1)!.name : undefined,
+  };
+}

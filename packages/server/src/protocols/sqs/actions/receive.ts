@@ -1,0 +1,51 @@
+/** ReceiveMessage, and the way to undo it. */
+import { MESSAGES_A_RECEIVE, VISIBILITY_SECONDS, WAIT_SECONDS } from '../model/limits.ts';
+import type { DefinedQueue } from '../model/queue-definition.ts';
+import { handleOf } from '../model/receipt-handle.ts';
+import { type ActionCall, demand, digestOf, invocationOf, permittedName } from './action-call.ts';
+import { messageOutput } from './message-output.ts';
+
+export function receiveMessage(call: ActionCall): Promise<object> {
+  return call.member.broker.use(permittedName(call, 'readwrite'), (queue) => receive(call, queue));
+}
+
+/** Synod's own action, with the invocation id of a receive that the client gave up: its answer may have been on the way. */
+export async function cancelReceive(call: ActionCall): Promise<undefined> {
+  const { broker } = call.member;
+  const queue = await broker.current(permittedName(call, 'readwrite'));
+  await broker.catchUpWith([queue]);
+  for (const group of await broker.groupsOf(queue)) {
+    const part = group.partOf(queue);
+    const messages = part && group.state.deliveries.takenBy(part, invocationOf(call, 'receive', queue.id));
+    const receipts = messages?.map(({ number, fence }) => ({ number, fence }));
+    if (receipts !== undefined) await group.run(queue, { kind: 'giveBack', queue: queue.id, receipts });
+  }
+}
+
+async function receive(call: ActionCall, queue: DefinedQueue): Promise<object> {
+  const { input, member, client } = call;
+  const { VisibilityTimeout, ReceiveMessageWaitTimeSeconds } = queue.definition.attributes;
+  const view = {
+    member,
+    queue,
+    systemNames: [...input.texts('AttributeNames'), ...input.texts('MessageSystemAttributeNames')],
+    attributeNames: input.texts('MessageAttributeNames'),
+  };
+  const attemptId = queue.isFifo ? input.token('ReceiveRequestAttemptId') : undefined;
+  const messages = await member.receivers.receive(queue, {
+    count: input.whole('MaxNumberOfMessages', MESSAGES_A_RECEIVE) ?? 1,
+    hiddenMs: (input.whole('VisibilityTimeout', VISIBILITY_SECONDS) ?? Number(VisibilityTimeout)) * 1000,
+    waitMs: (input.whole('WaitTimeSeconds', WAIT_SECONDS) ?? Number(ReceiveMessageWaitTimeSeconds)) * 1000,
+    attempt:
+      attemptId === undefined ? invocationOf(call, 'receive', queue.id) : digestOf(queue.id, attemptId),
+    mayBeRepeated: call.mayBeRepeated || attemptId !== undefined,
+    client,
+    checkRights: () => demand(call, queue.name, 'readwrite'),
+  });
+  if (messages.length === 0) return {};
+  return {
+    Messages: messages.map((message) =>
+      messageOutput(view, message, handleOf(queue, message.group, message.taken)),
+    ),
+  };
+}

@@ -1,0 +1,102 @@
+/** SendMessage and SendMessageBatch. All messages of a call are one log entry. */
+import { hash, randomUUID } from 'node:crypto';
+import { MESSAGE_ID_BYTES, type NewMessage } from '@synod/coordination/queues/queue-commands.ts';
+import { MESSAGE_BYTES_MAX } from '../model/limits.ts';
+import { encodeContent, messageIdOf, sequenceNumberOf } from '../model/message-content.ts';
+import type { DefinedQueue } from '../model/queue-definition.ts';
+import { orError, SqsError } from '../model/sqs-error.ts';
+import { type ActionCall, digestOf, invocationOf } from './action-call.ts';
+import { batchAction, type EntryAnswer, isValid, singleAction } from './batches.ts';
+import { lackOfIds, type OutgoingMessage, readOutgoing } from './outgoing-message.ts';
+
+export const sendMessage = singleAction('write', (call, queue) =>
+  sendValid(call, queue, [readOutgoing(call.input, queue, call.sender)]),
+);
+
+export const sendMessageBatch = batchAction('write', (call, queue, entries) => {
+  for (const entry of entries) {
+    const lack = lackOfIds(entry, queue);
+    if (lack !== undefined) throw new SqsError('InvalidParameterValue', lack.message);
+  }
+  const messages = entries.map((entry) => orError(() => readOutgoing(entry, queue, call.sender)));
+  const bytes = messages.filter(isValid).reduce((sum, message) => sum + message.bytes, 0);
+  if (bytes > MESSAGE_BYTES_MAX)
+    throw new SqsError(
+      'BatchRequestTooLong',
+      `A batch has at most ${MESSAGE_BYTES_MAX} bytes. You have sent ${bytes} bytes.`,
+    );
+  return sendValid(call, queue, messages);
+});
+
+async function sendValid(
+  call: ActionCall,
+  queue: DefinedQueue,
+  given: readonly (OutgoingMessage | SqsError)[],
+): Promise<EntryAnswer[]> {
+  const bytesMax = Number(queue.definition.attributes.MaximumMessageSize);
+  const checked = given.map((message) =>
+    isValid(message) && message.bytes > bytesMax ? tooLarge(message, bytesMax) : message,
+  );
+  const valid = checked.filter(isValid);
+  const answers = valid.length === 0 ? [] : await send(call, queue, valid);
+  return checked.map((message) => (isValid(message) ? answers.shift() : message));
+}
+
+/** The ids of the messages and their part follow from the invocation, so every attempt at any member has the same (Q29). */
+async function send(
+  call: ActionCall,
+  queue: DefinedQueue,
+  outgoing: readonly OutgoingMessage[],
+): Promise<object[]> {
+  // In a FIFO queue, the deduplication ids do this for longer.
+  const invocation = queue.isFifo
+    ? ''
+    : invocationOf(
+        call,
+        'send',
+        queue.id,
+        outgoing.map((message) => [message.md5OfBody, message.md5OfAttributes, message.groupId]),
+      );
+  const seed = invocation || randomUUID();
+  const messages = outgoing.map((message, at) => newMessageOf(queue, message, `${seed}${at}`));
+  const { groups } = queue.definition;
+  const group = await call.member.broker.group(groups[messages[0]!.content[0]! % groups.length]!);
+  const sent = await group.run(queue, { kind: 'send', queue: queue.id, invocation, messages });
+  return outgoing.map((message, at) => {
+    const firstId = sent.messages[at]?.firstId;
+    return {
+      MessageId: messageIdOf(firstId === undefined ? messages[at]!.content : Buffer.from(firstId, 'latin1')),
+      MD5OfMessageBody: message.md5OfBody,
+      MD5OfMessageAttributes: message.md5OfAttributes,
+      MD5OfMessageSystemAttributes: message.md5OfTraceHeader,
+      SequenceNumber: queue.isFifo ? sequenceNumberOf(sent.messages[at]!.number) : undefined,
+    };
+  });
+}
+
+function newMessageOf({ definition }: DefinedQueue, message: OutgoingMessage, seed: string): NewMessage {
+  const { groupId, deduplicationId, priority, delayMs } = message;
+  const id = Buffer.from(hash('sha256', seed, 'binary').slice(0, MESSAGE_ID_BYTES), 'latin1');
+  return {
+    content: encodeContent(id, message),
+    strand: groupId === undefined ? 0 : strandOf(groupId),
+    priority,
+    delayMs,
+    deduplication:
+      deduplicationId === undefined
+        ? ''
+        : digestOf(deduplicationId, definition.deduplicatesByGroup ? groupId : ''),
+  };
+}
+
+/** 52 bits, and never 0. Two message groups with one hash would wait for each other, and each would stay in order. */
+function strandOf(groupId: string): number {
+  return Number.parseInt(hash('sha256', groupId).slice(0, 13), 16) + 1;
+}
+
+function tooLarge({ bytes }: OutgoingMessage, bytesMax: number): SqsError {
+  return new SqsError(
+    'InvalidParameterValue',
+    `Message must be shorter than ${bytesMax} bytes, or as long. MessageBody and attributes have ${bytes} bytes.`,
+  );
+}

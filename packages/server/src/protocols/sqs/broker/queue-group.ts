@@ -1,0 +1,67 @@
+/** One group with parts of queues, as this member sees it. */
+import type { PartCommand, QueueCommand, QueueOutcome } from '@synod/coordination/queues/queue-commands.ts';
+import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
+import type { Queues } from '@synod/coordination/queues/queues.ts';
+import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
+import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { DefinedQueue } from '../model/queue-definition.ts';
+import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
+import { submit } from './service-calls.ts';
+
+type WithoutModule<Command> = Command extends unknown ? Omit<Command, 'module'> : never;
+
+interface OutcomeKinds {
+  send: 'queueSent';
+  take: 'queueTaken';
+  settle: 'queueReceipts';
+  hide: 'queueReceipts';
+  giveBack: 'queueDone';
+  purge: 'queueDone';
+  move: 'queueMoved';
+}
+
+type OutcomeOf<Command extends PartCommand> = Extract<QueueOutcome, { kind: OutcomeKinds[Command['kind']] }>;
+
+export class QueueGroup {
+  readonly number: number;
+  readonly service: CoordinationService;
+  readonly state: Queues;
+
+  constructor(number: number, service: CoordinationService, state: Queues) {
+    this.number = number;
+    this.service = service;
+    this.state = state;
+  }
+
+  /** A purge or a snapshot replaces the object, so do not keep it. */
+  partOf({ id }: DefinedQueue): QueuePart | undefined {
+    return this.state.store.parts.get(id);
+  }
+
+  isConfigured(queue: DefinedQueue): boolean {
+    return (this.partOf(queue)?.facts.settings.version ?? 0) >= queue.version;
+  }
+
+  /** Gives the group the queue's part and settings, unless it has them. @returns false if the queue was deleted */
+  async configure(queue: DefinedQueue): Promise<boolean> {
+    if (this.isConfigured(queue)) return true;
+    const { kind } = await this.submit({ kind: 'configure', queue: queue.id, settings: queue.settings });
+    return kind === 'queueDone';
+  }
+
+  async run<Command extends PartCommand>(queue: DefinedQueue, command: Command): Promise<OutcomeOf<Command>> {
+    if (!this.isConfigured(queue)) await this.configure(queue);
+    const outcome = await this.submit(command);
+    if (outcome.kind === 'queueGone') throw noSuchQueue(queue.name);
+    if (outcome.kind === 'queueBusy')
+      throw new SqsError(
+        'RequestThrottled',
+        'The group of this queue remembers too many recent sends. Send more slowly, or use more groups.',
+      );
+    return outcome as OutcomeOf<Command>;
+  }
+
+  submit(command: WithoutModule<QueueCommand>): Promise<{ readonly kind: string }> {
+    return submit(this.service, queuesModule, { module: 'queues', ...command });
+  }
+}

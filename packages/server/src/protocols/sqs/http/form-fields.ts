@@ -1,0 +1,69 @@
+/** Turns the fields of a form, such as `Attribute.1.Name`, into the input that the same request has in JSON. */
+import { FORM_FIELDS_MAX } from '../model/limits.ts';
+import { SqsError } from '../model/sqs-error.ts';
+
+/** Fields by the parts of their names. */
+interface FieldTree {
+  text?: string;
+  readonly children: Map<string, FieldTree>;
+}
+
+/** No parameter lies deeper. */
+const DEPTH_MAX = 8;
+/** In JSON, most lists and maps have the plural of their name in a form. Some clients use that in forms too. */
+const LIST = /^(AttributeName|MessageAttributeName|MessageSystemAttributeName|AWSAccountId|TagKey)s?$/;
+const MAP = /^(Attribute|MessageAttribute|MessageSystemAttribute|Tag|tag)s?$/;
+
+/** @throws SqsError */
+export function inputOfForm(form: string): Record<string, unknown> {
+  const fields = form.split('&', FORM_FIELDS_MAX + 1);
+  if (fields.length > FORM_FIELDS_MAX)
+    throw new SqsError('InvalidParameterValue', `A request has at most ${FORM_FIELDS_MAX} fields.`);
+  const root: FieldTree = { children: new Map() };
+  for (const field of fields) {
+    const name = field.split('=', 1)[0]!;
+    decode(name).split('.', DEPTH_MAX).reduce(childOf, root).text = decode(field.slice(name.length + 1));
+  }
+  return recordOf(root);
+}
+
+function decode(text: string): string {
+  try {
+    return decodeURIComponent(text.replaceAll('+', ' '));
+  } catch {
+    throw new SqsError('InvalidParameterValue', 'The fields of the request must be percent-encoded UTF-8.');
+  }
+}
+
+function childOf({ children }: FieldTree, name: string): FieldTree {
+  if (!children.has(name)) children.set(name, { children: new Map() });
+  return children.get(name)!;
+}
+
+function recordOf({ children }: FieldTree): Record<string, unknown> {
+  return Object.fromEntries(Array.from(children, ([name, tree]) => parameterOf(name, tree)));
+}
+
+function parameterOf(name: string, tree: FieldTree): [string, unknown] {
+  if (name === 'Entries' || name.endsWith('BatchRequestEntry'))
+    return ['Entries', itemsOf(tree).map(recordOf)];
+  if (name === 'ActionName' || name === 'Actions') return ['Actions', itemsOf(tree).map(contentOf)];
+  if (LIST.test(name)) return [name.replace(LIST, '$1s'), itemsOf(tree).map(contentOf)];
+  if (!MAP.test(name)) return [name, contentOf(tree)];
+  const pairs = itemsOf(tree).map((item) => [
+    (item.children.get('Name') ?? childOf(item, 'Key')).text ?? '',
+    contentOf(childOf(item, 'Value')),
+  ]);
+  return [name.replace(MAP, '$1s'), Object.fromEntries(pairs)];
+}
+
+function contentOf(tree: FieldTree): unknown {
+  return tree.children.size === 0 ? (tree.text ?? '') : recordOf(tree);
+}
+
+/** In the order of their numbers. A single item needs no number, and an empty field is an empty list. */
+function itemsOf(tree: FieldTree): FieldTree[] {
+  const numbered = [...tree.children].filter(([name]) => /^\d+$/.test(name));
+  if (numbered.length === 0) return tree.text === '' ? [] : [tree];
+  return numbered.sort(([one], [other]) => Number(one) - Number(other)).map(([, item]) => item);
+}

@@ -1,0 +1,43 @@
+/** The limits of requests. Past one, a request gets an error that names it. Most are those of Amazon SQS. */
+
+export interface WholeRange {
+  readonly min: number;
+  readonly max: number;
+}
+
+/** Body and attributes of one message, and of all messages in a batch. */
+export const MESSAGE_BYTES_MAX = 1024 * 1024;
+/** A client may escape each byte of a message as six. */
+export const REQUEST_BYTES_MAX = 7 * MESSAGE_BYTES_MAX;
+export const BATCH_ENTRIES_MAX = 10;
+export const MESSAGE_ATTRIBUTES_MAX = 10;
+/** Of the name, and of the type. */
+export const ATTRIBUTE_NAME_LENGTH_MAX = 256;
+export const TRACE_HEADER_LENGTH_MAX = 1024;
+
+export const VISIBILITY_SECONDS: WholeRange = { min: 0, max: 43_200 };
+export const DELAY_SECONDS: WholeRange = { min: 0, max: 900 };
+export const WAIT_SECONDS: WholeRange = { min: 0, max: 20 };
+export const RETENTION_SECONDS: WholeRange = { min: 60, max: 1_209_600 };
+export const KEY_REUSE_SECONDS: WholeRange = { min: 60, max: 86_400 };
+export const MESSAGE_SIZE: WholeRange = { min: 1024, max: MESSAGE_BYTES_MAX };
+export const MESSAGES_A_RECEIVE: WholeRange = { min: 1, max: 10 };
+export const RECEIVES_BEFORE_DEAD: WholeRange = { min: 1, max: 1_000 };
+export const RESULTS_A_LIST: WholeRange = { min: 1, max: 1_000 };
+export const MOVES_A_SECOND: WholeRange = { min: 1, max: 500 };
+/** A queue keeps no more than the most that a list shows. */
+export const TASKS_A_LIST: WholeRange = { min: 1, max: 10 };
+export const ALLOWED_SOURCES_MAX = 10;
+export const TAG_LIMITS = { count: 50, keyLength: 128, valueLength: 256 } as const;
+export const POLICY_LIMITS = { bytes: 8_192, statements: 20, principals: 50, actions: 7 } as const;
+/** With `--sqs-cooldowns`: the time between two purges, and between deleting and creating a name. */
+export const COOLDOWN_MS = 60_000;
+
+/** How far ahead `synod.not-before` may be: ten years. */
+export const LONG_DELAY_MS_MAX = 3_650 * 24 * 60 * 60 * 1000;
+/** A page of messages that are only looked at ends after this many bytes. */
+export const PEEK_BYTES_MAX = 2 * MESSAGE_BYTES_MAX;
+/** How long a request waits for a member to start, a group to open, or a leader to be elected. Past it: 503. */
+export const UNAVAILABLE_AFTER_MS = 5_000;
+/** Fields of a form. A full batch has less than half as many. */
+export const FORM_FIELDS_MAX = 1_000;

@@ -1,0 +1,73 @@
+/** What the directory keeps of a queue, and what follows from it. */
+import type { PartSettings } from '@synod/coordination/queues/queue-commands.ts';
+import type { QueueListing } from '@synod/coordination/queues/queue-directory.ts';
+import { type QueueAttributes, readRedrivePolicy } from './queue-attributes.ts';
+import { isFifoName, nameInArn } from './queue-names.ts';
+
+/** Stored as JSON, so the names of the fields are part of the format. Times count from 1970. */
+export interface QueueDefinition {
+  readonly format: 1;
+  /** Where its parts are: 0 is the group of the keys, and N the group `queues-N`. Never changes. */
+  readonly groups: readonly number[];
+  /** As the queue was created (Q18). */
+  readonly deduplicatesByGroup: boolean;
+  readonly createdMs: number;
+  readonly modifiedMs: number;
+  /** Only kept with `--sqs-cooldowns`. */
+  readonly purgedMs?: number;
+  readonly attributes: QueueAttributes;
+  readonly tags: Readonly<Record<string, string>>;
+  /** Newest first. Only the first one may still run. */
+  readonly tasks: readonly MoveTask[];
+}
+
+export interface MoveTask {
+  readonly id: string;
+  readonly status: 'RUNNING' | 'COMPLETED' | 'CANCELLING' | 'CANCELLED' | 'FAILED';
+  /** Undefined: each message goes back to its source. */
+  readonly destination: string | undefined;
+  /** The ids of the queues that the caller was allowed to send to. Undefined: all. */
+  readonly permitted: readonly number[] | undefined;
+  readonly perSecond: number | undefined;
+  readonly startedMs: number;
+  readonly total: number;
+  readonly moved: number;
+  readonly failure?: string;
+}
+
+export interface DefinedQueue {
+  readonly id: number;
+  readonly name: string;
+  readonly version: number;
+  readonly isFifo: boolean;
+  readonly definition: QueueDefinition;
+  readonly settings: PartSettings;
+  readonly deadLetters: { readonly name: string; readonly receivesMax: number } | undefined;
+}
+
+export function definedQueue({ id, name, version, definition: text }: QueueListing): DefinedQueue {
+  const definition = JSON.parse(text) as QueueDefinition;
+  const { attributes } = definition;
+  const isFifo = isFifoName(name);
+  const settings = {
+    version,
+    isOrdered: isFifo,
+    retentionMs: Number(attributes.MessageRetentionPeriod) * 1000,
+    delayMs: Number(attributes.DelaySeconds) * 1000,
+  };
+  return { id, name, version, isFifo, definition, settings, deadLetters: deadLettersOf(attributes) };
+}
+
+export function deadLettersOf({ RedrivePolicy }: QueueAttributes): DefinedQueue['deadLetters'] {
+  if (!RedrivePolicy) return undefined;
+  const { deadLetterTargetArn, maxReceiveCount } = readRedrivePolicy(RedrivePolicy);
+  return { name: nameInArn(deadLetterTargetArn)!, receivesMax: maxReceiveCount };
+}
+
+export function activeTask({ tasks: [task] }: QueueDefinition): MoveTask | undefined {
+  return task?.status === 'RUNNING' || task?.status === 'CANCELLING' ? task : undefined;
+}
+
+export function withActiveTask(definition: QueueDefinition, task: MoveTask): QueueDefinition {
+  return { ...definition, tasks: definition.tasks.with(0, task) };
+}

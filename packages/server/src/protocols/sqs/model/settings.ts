@@ -1,0 +1,23 @@
+/** How a member is configured for queues. */
+import type { WebAccess } from '@synod/network/http1/web-access.ts';
+import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
+
+export interface SqsSettings {
+  /** Empty: only the SDK and the command line reach the queues through this member. */
+  readonly listenUrls: readonly string[];
+  /** Region and account only appear in URLs and ARNs. Requests may name any. */
+  readonly region: string;
+  readonly account: string;
+  /** New queues are spread over this many groups. */
+  readonly groups: number;
+  /** Whether other machines are served while the cluster has no access keys and no authentication. */
+  readonly allowsUnsigned: boolean;
+  readonly hasCooldowns: boolean;
+}
+
+export interface SqsConfig {
+  readonly sqs: SqsSettings;
+  readonly accessKeyPassphrases: readonly string[];
+  readonly clientTls?: TlsConfig;
+  readonly webAccess: WebAccess;
+}

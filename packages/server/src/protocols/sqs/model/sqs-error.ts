@@ -1,0 +1,100 @@
+/** The errors of the API, each with its HTTP status, its code in the XML form, and its type in JSON. */
+
+interface ErrorForm {
+  readonly status: number;
+  /** Default: the name. */
+  readonly code?: string;
+  readonly type?: string;
+}
+
+const OLD = 'AWS.SimpleQueueService';
+
+const ERRORS = {
+  AccessDenied: { status: 403, type: 'AccessDeniedException' },
+  BatchEntryIdsNotDistinct: { status: 400, code: `${OLD}.BatchEntryIdsNotDistinct` },
+  BatchRequestTooLong: { status: 400, code: `${OLD}.BatchRequestTooLong` },
+  EmptyBatchRequest: { status: 400, code: `${OLD}.EmptyBatchRequest` },
+  InternalFailure: { status: 500 },
+  InvalidAction: { status: 400 },
+  InvalidAddress: { status: 404 },
+  InvalidAttributeName: { status: 400 },
+  InvalidAttributeValue: { status: 400 },
+  InvalidBatchEntryId: { status: 400, code: `${OLD}.InvalidBatchEntryId` },
+  InvalidClientTokenId: { status: 403 },
+  InvalidMessageContents: { status: 400 },
+  InvalidParameterValue: { status: 400, type: 'InvalidParameterValueException' },
+  InvalidSecurity: { status: 403 },
+  MissingParameter: { status: 400, type: 'MissingRequiredParameterException' },
+  OverLimit: { status: 403 },
+  PurgeQueueInProgress: { status: 403, code: `${OLD}.PurgeQueueInProgress` },
+  QueueDeletedRecently: { status: 400, code: `${OLD}.QueueDeletedRecently` },
+  QueueDoesNotExist: { status: 400, code: `${OLD}.NonExistentQueue` },
+  QueueNameExists: { status: 400, code: 'QueueAlreadyExists' },
+  ReceiptHandleIsInvalid: { status: 404 },
+  RequestExpired: { status: 403 },
+  RequestThrottled: { status: 403 },
+  ResourceNotFoundException: { status: 404 },
+  ServiceUnavailable: { status: 503 },
+  SignatureDoesNotMatch: { status: 403 },
+  TooManyEntriesInBatchRequest: { status: 400, code: `${OLD}.TooManyEntriesInBatchRequest` },
+  UnknownOperationException: { status: 404 },
+  UnsupportedOperation: { status: 400, code: `${OLD}.UnsupportedOperation` },
+} as const satisfies Record<string, ErrorForm>;
+
+export type SqsErrorName = keyof typeof ERRORS;
+
+/** A message repeats no more of a client's value. */
+const SHOWN_LENGTH_MAX = 200;
+
+export class SqsError extends Error {
+  override readonly name: SqsErrorName;
+  readonly status: number;
+  readonly code: string;
+  readonly type: string;
+  readonly fault: 'Sender' | 'Receiver';
+
+  constructor(name: SqsErrorName, message: string) {
+    super(message);
+    const { status, code = name, type = name }: ErrorForm = ERRORS[name];
+    this.name = name;
+    this.status = status;
+    this.code = code;
+    this.type = `com.amazonaws.sqs#${type}`;
+    this.fault = status < 500 ? 'Sender' : 'Receiver';
+  }
+}
+
+export function invalidValue(parameter: string, value: unknown, reason: string): SqsError {
+  return new SqsError(
+    'InvalidParameterValue',
+    `Value ${shown(value)} for parameter ${parameter} is invalid. Reason: ${reason}.`,
+  );
+}
+
+export function missing(parameter: string): SqsError {
+  return new SqsError('MissingParameter', `The request must contain the parameter ${parameter}.`);
+}
+
+/** Some clients look for the first sentence. */
+export function noSuchQueue(name: string): SqsError {
+  return new SqsError(
+    'QueueDoesNotExist',
+    `The specified queue does not exist. Create ${shown(name)} first.`,
+  );
+}
+
+export function shown(value: unknown): string {
+  if (typeof value === 'object' && value !== null) return Array.isArray(value) ? '[...]' : '{...}';
+  const text = String(value);
+  return text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}...` : text;
+}
+
+/** The result of a check, or its error as a value: one entry of a batch fails alone. */
+export function orError<Result>(check: () => Result): Result | SqsError {
+  try {
+    return check();
+  } catch (error) {
+    if (error instanceof SqsError) return error;
+    throw error;
+  }
+}

@@ -1,0 +1,149 @@
+/** The SDK's queues and workers, through a member without any port for clients. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { InvalidError, LeaseLostError, op, type QueueOptions } from '@synod/sdk';
+import { openMember } from '../../src/embedded/open-member.ts';
+import { until } from '../protocols/sqs/queue-client.ts';
+
+const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-queues-'));
+const member = await openMember({ dataDirectory, timeoutMs: 30_000, settings: { 'queue-groups': 1 } });
+after(() => member.close().then(() => rmSync(dataDirectory, { recursive: true })));
+const { synod } = member;
+const EMPTY = { ready: 0, inFlight: 0, delayed: 0 };
+
+test('a worker runs as many handlers as it may, and its stop waits for them', async () => {
+  const queue = synod.queue<number>('busy');
+  await Promise.all(Array.from({ length: 20 }, (_, at) => queue.send(at)));
+  const finishers: (() => void)[] = [];
+  const worker = await queue.work(() => new Promise<void>((finish) => finishers.push(finish)), {
+    concurrency: 13,
+  });
+  await until(() => finishers.length === 13);
+  const stopped = worker.stop();
+  assert.deepEqual(await Promise.race([stopped, queue.counts()]), { ...EMPTY, ready: 7, inFlight: 13 });
+  for (const finish of finishers) finish();
+  await stopped;
+  assert.deepEqual(await queue.counts(), { ...EMPTY, ready: 7 });
+});
+
+test('a failing message is retried, then goes to the dead-letter queue, and holds up no other', async () => {
+  await synod.queue('failing', { format: 'text' }).send('not JSON');
+  const queue = synod.queue('failing', { attempts: 3 });
+  await queue.send({ text: '\0\ud800\uffff' });
+  const [done, attempts] = [[] as unknown[], [] as unknown[]];
+  await using _worker = await queue.work(({ data }) => done.push(data), {
+    backoffSeconds: () => 0,
+    onError: (_, message) => attempts.push(message?.attempt),
+  });
+  const [dead] = await synod.queue('failing-dead').receive({ waitSeconds: 20 });
+  await until(() => done.length > 0);
+  assert.deepEqual([dead?.body, attempts, done], ['not JSON', [1, 2, 3], [{ text: '\0\ud800\uffff' }]]);
+});
+
+test('the groups of a FIFO queue stay in order with concurrency and failures', async () => {
+  const queue = synod.queue<number>('orders.fifo');
+  for (const number of [1, 2, 2, 3]) for (const group of 'ab') await queue.send(number, { group });
+  const done: Record<string, number[]> = { a: [], b: [] };
+  await using _worker = await queue.work(
+    ({ data, group, attempt }) => {
+      assert.ok(data !== 1 || attempt > 2);
+      done[group!]!.push(data);
+    },
+    { concurrency: 8, backoffSeconds: () => 0, onError: () => {} },
+  );
+  await until(() => Object.values(done).flat().length === 8);
+  assert.deepEqual(done, { a: [1, 2, 2, 3], b: [1, 2, 2, 3] });
+});
+
+test('heartbeats extend the timeout, and the signal fires when the message is lost', async (context) => {
+  const queue = synod.queue('slow', { visibilitySeconds: 600 });
+  await queue.send(1);
+  const timers = context.mock.method(globalThis, 'setInterval');
+  const started = Promise.withResolvers<{
+    signal: AbortSignal;
+    beats: { calls: { arguments: unknown[]; result?: unknown }[] };
+  }>();
+  await using _worker = await queue.work(
+    (message, signal) => {
+      started.resolve({ signal, beats: context.mock.method(message, 'extend').mock });
+      return once(signal, 'abort');
+    },
+    { onError: () => {} },
+  );
+  const { signal, beats } = await started.promise;
+  const beat = timers.mock.calls.find((call) => Math.round(call.arguments[1]!) === 200_000)!.arguments[0]!;
+  beat();
+  await beats.calls[0]!.result;
+  assert.deepEqual([beats.calls[0]!.arguments, signal.aborted], [[600], false]);
+  await queue.purge();
+  beat();
+  await once(signal, 'abort');
+  assert.ok(signal.reason instanceof LeaseLostError);
+});
+
+test('after its grace, a stop gives the message of a hanging handler back', async () => {
+  const queue = synod.queue('hanging');
+  await queue.send(1);
+  const started = Promise.withResolvers<AbortSignal>();
+  const worker = await queue.work((_, signal) => new Promise(() => started.resolve(signal)));
+  const signal = await started.promise;
+  await worker.stop({ graceMs: 0 });
+  assert.deepEqual([signal.aborted, await queue.counts()], [true, { ...EMPTY, ready: 1 }]);
+});
+
+test('Q10 a receive that is cancelled at any moment keeps no message', async () => {
+  const queue = synod.queue('cancelled', { visibilitySeconds: 600 });
+  for (let turns = 0; turns < 40; turns++) {
+    await queue.send(turns);
+    const cancel = new AbortController();
+    const receive = queue.receive({ signal: cancel.signal }).catch(() => queue.receive({ waitSeconds: 20 }));
+    for (let left = turns; left > 0; left--) await turn();
+    cancel.abort();
+    assert.deepEqual(
+      (await receive).map(({ data, attempt }) => [data, attempt]),
+      [[turns, 1]],
+    );
+  }
+});
+
+test('only the latest receiver commits, and only in a queue with the keys', async () => {
+  const queue = synod.queue('payments', { withKeys: true });
+  await queue.send(1);
+  const [[old], [latest]] = [await queue.receive({ visibilitySeconds: 0 }), await queue.receive()];
+  const pay = { do: [op.put('paid', 'yes'), op.get('paid')] } as const;
+  assert.equal((await old!.commit(pay)).succeeded, false);
+  await assert.rejects(old!.ack(), LeaseLostError);
+  const { results } = await latest!.commit(pay);
+  assert.deepEqual([results[1]?.version, await queue.counts()], [1, EMPTY]);
+  const apart = synod.queue('apart');
+  await apart.send(1);
+  await assert.rejects((await apart.receive())[0]!.commit(pay), /withKeys/);
+  await assert.rejects(synod.queue('apart', { withKeys: true }).send(1), /exists with another/);
+});
+
+test('a deleted queue is created again at its next use', async () => {
+  const queue = synod.queue('again');
+  await queue.send(1);
+  await queue.delete();
+  await queue.send(2, { delayMs: 86_400_000 });
+  assert.deepEqual(await queue.counts(), { ...EMPTY, delayed: 1 });
+});
+
+test('mistakes are refused', async () => {
+  assert.throws(() => synod.queue('a:b'), InvalidError);
+  for (const options of [{ attempts: 0 }, { attempt: 3 }, { deadLetterQueue: 'd' }])
+    assert.throws(() => synod.queue('a', options as QueueOptions), InvalidError);
+  const queue = synod.queue('mistakes');
+  for (const call of [
+    () => queue.send(undefined),
+    () => queue.send(1, { delayMs: Number.NaN }),
+    () => queue.send(1, { deduplicationId: 'a' }),
+    () => queue.work(() => {}, { concurrency: 0 }),
+  ])
+    await assert.rejects(call, InvalidError);
+});

@@ -1,0 +1,45 @@
+/** Queues in a cluster whose members stop and start. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { TestCluster } from '../../member/test-cluster.ts';
+import { invocation, type Refused, TestQueue, until } from './queue-client.ts';
+import { ANY_PORT, clientAt, queueMember } from './queue-member.ts';
+
+test('Q27 groups, counts and ids hold at every member and over a restart; without a majority the answer is 503', async (context) => {
+  const cluster = await TestCluster.started(context, { sqs: ANY_PORT });
+  const { name } = await clientAt(cluster.members[0]!).fifo();
+  const at = (place: number): TestQueue => new TestQueue(clientAt(cluster.members[place]!), name);
+  const poll = at(2).call('ReceiveMessage', { WaitTimeSeconds: 20 }, invocation('poll'));
+  await at(1).sendAll('a1', 'a2');
+  const first = await poll;
+  await Promise.all(cluster.members.map((member) => cluster.stop(member)));
+  await cluster.startAll();
+  await at(0).send('a1');
+  assert.deepEqual([await at(0).bodies(), await at(2).counts()], [[], [1, 1, 0]]);
+  assert.deepEqual(await at(1).call('ReceiveMessage', {}, invocation('poll')), first);
+  await cluster.stop(cluster.members[2]!);
+  await at(0).delete(first.Messages![0]!);
+  assert.deepEqual(await at(1).bodies(), ['a2']);
+  await cluster.stop(cluster.members[1]!);
+  const calls = [
+    at(0).send('b'),
+    at(0).receive(),
+    at(0).client.call('GetQueueUrl', { QueueName: 'unknown' }),
+  ];
+  await Promise.all(
+    calls.map((call) => assert.rejects(call, ({ answer }: Refused) => answer.status === 503)),
+  );
+});
+
+test('a full store refuses sends, leaves keys alone, and takes sends again once it is emptied', async (context) => {
+  const { client, synod } = await queueMember(context, { storeBytesMax: 1_000_000 });
+  const queue = await client.queue();
+  const send = () => queue.send('x'.repeat(100_000));
+  await assert.rejects(
+    until(() => send().then(() => false)),
+    { code: 'RequestThrottled', message: /quota-backend-bytes/ },
+  );
+  assert.equal((await synod('put a 1')).code, 0);
+  for (const message of await queue.receive()) await queue.delete(message);
+  await until(() => send().catch(() => false));
+});

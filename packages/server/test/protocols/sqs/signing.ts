@@ -1,0 +1,25 @@
+/** Signs a call of the JSON form, independently of the code that checks signatures. */
+import { createHmac, hash } from 'node:crypto';
+import type { RequestOptions } from 'node:http';
+
+export interface TestKey {
+  readonly id: string;
+  readonly secret: string;
+}
+
+export function signed(
+  { id, secret }: TestKey,
+  action: string,
+  input: object,
+  atMs = Date.now(),
+): RequestOptions {
+  const time = new Date(atMs).toISOString().replace(/[-:]|\.\d+/g, '');
+  const scope = `${time.slice(0, 8)}/eu-west-1/sqs/aws4_request`;
+  const names = 'host;x-amz-date;x-amz-target';
+  const request = `POST\n/\n\nhost:127.0.0.1\nx-amz-date:${time}\nx-amz-target:AmazonSQS.${action}\n\n${names}\n${hash('sha256', JSON.stringify(input))}`;
+  let key = Buffer.from(`AWS4${secret}`);
+  for (const text of [...scope.split('/'), `AWS4-HMAC-SHA256\n${time}\n${scope}\n${hash('sha256', request)}`])
+    key = createHmac('sha256', key).update(text).digest();
+  const authorization = `AWS4-HMAC-SHA256 Credential=${id}/${scope}, SignedHeaders=${names}, Signature=${key.toString('hex')}`;
+  return { headers: { host: '127.0.0.1', 'x-amz-date': time, authorization } };
+}

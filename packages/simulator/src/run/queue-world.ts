@@ -1,0 +1,76 @@
+/** A world with senders and workers under faults. Afterwards the workers must finish every message that was acknowledged. */
+import { latin1Decode } from '@synod/consensus';
+import type { StateModule } from '@synod/coordination';
+import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
+import type { ProtocolUnderTest } from '../checkers/protocol-under-test.ts';
+import { QueuePromises } from '../checkers/queue-promises.ts';
+import { CLOCK_DRIFT_MAX } from '../faults/swarm.ts';
+import { require } from '../model/rule-broken.ts';
+import type { QueueMutant } from '../mutants/queue-mutants.ts';
+import { SeededRandom } from '../random/seeded-random.ts';
+import { QUEUE, QueueClients } from '../workload/queue-clients.ts';
+import { World } from './world.ts';
+
+const DRAIN_SECONDS_MAX = 120;
+
+/** @throws RuleBroken */
+export function runQueueWorld(
+  seed: number,
+  protocol: ProtocolUnderTest,
+  mutant?: QueueMutant,
+): QueuePromises {
+  const promises = new QueuePromises({
+    fastestMs: () =>
+      world.members.reduce(
+        (sum, { clock }) => sum + clock.jumpedMs,
+        world.queue.nowMs * (1 + CLOCK_DRIFT_MAX),
+      ),
+    orderedQueue: QUEUE.ordered,
+  });
+  // The promises judge the results, so the reference has nothing to compute.
+  const createReference = () => ({ apply: () => ({ kind: 'queueDone' }) });
+  const world: World = new World({
+    seed,
+    protocol,
+    clients: 0,
+    modules: [{ module: watchedModule(promises, mutant), createReference }],
+  });
+  const clients = new QueueClients({
+    events: world.queue,
+    members: world.members,
+    random: new SeededRandom(seed, 'queue clients'),
+    promises,
+  });
+  clients.start();
+  world.queue.after(world.shape.faultsMs, () => {
+    clients.phase = 'resting';
+  });
+  world.run();
+  clients.phase = 'draining';
+  for (let second = 0; second < DRAIN_SECONDS_MAX && promises.open.length > 0; second++) world.advance(1_000);
+  require(promises.open.length === 0, 'U1', () =>
+    `acknowledged and never finished: ${promises.open.join(', ')}`);
+  return promises;
+}
+
+function watchedModule(promises: QueuePromises, mutant: QueueMutant | undefined): StateModule {
+  const open: typeof queuesModule.open = (host) => {
+    const queues = queuesModule.open(host);
+    mutant?.inState?.(queues);
+    const apply = queues.apply.bind(queues);
+    queues.apply = (entry, command) => {
+      const result = apply(entry, mutant?.misread?.(command, queues) ?? command);
+      const shelf = command.kind === 'take' ? queues.store.parts.get(command.queue)?.shelf : undefined;
+      const taken = result.kind === 'queueTaken' ? result.messages : [];
+      promises.applied(
+        entry.index,
+        command,
+        result,
+        taken.map(({ number }) => latin1Decode(shelf!.content(number)!)),
+      );
+      return result;
+    };
+    return queues;
+  };
+  return { ...queuesModule, open } as unknown as StateModule;
+}

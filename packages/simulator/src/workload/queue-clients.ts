@@ -1,0 +1,176 @@
+/** Senders, workers and couriers of queues. Each asks random members, loses some answers, and repeats its calls as SDKs do. */
+import { latin1Encode } from '@synod/consensus';
+import type { QueueCommand, QueueResult, Receipt } from '@synod/coordination/queues/queue-commands.ts';
+import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
+import type { QueuePromises } from '../checkers/queue-promises.ts';
+import type { SimulatedMember } from '../members/simulated-member.ts';
+import type { SeededRandom } from '../random/seeded-random.ts';
+import type { EventQueue } from '../world/event-queue.ts';
+
+export const QUEUE = { standard: 1, ordered: 2, dead: 3 } as const;
+/** A world has one group. Letters to this one come back to it through the couriers. */
+const OTHER_GROUP = 7;
+const RETENTION_MS = 14 * 24 * 60 * 60 * 1000;
+const PATIENCE_MS = 600;
+const HIDDEN_MS_MAX = 2_000;
+const MISHAP_CHANCE = 0.15;
+
+export interface QueueClientParts {
+  readonly events: EventQueue;
+  readonly members: readonly SimulatedMember[];
+  readonly random: SeededRandom;
+  readonly promises: QueuePromises;
+}
+
+export class QueueClients {
+  /** While they drain the queues, nothing new is sent and all work succeeds. */
+  phase: 'busy' | 'resting' | 'draining' = 'busy';
+  private readonly parts: QueueClientParts;
+  private calls = 0;
+
+  constructor(parts: QueueClientParts) {
+    this.parts = parts;
+  }
+
+  start(): void {
+    for (const queue of Object.values(QUEUE)) {
+      const settings = {
+        version: 1,
+        isOrdered: queue === QUEUE.ordered,
+        retentionMs: RETENTION_MS,
+        delayMs: 0,
+      };
+      this.insist({ module: 'queues', kind: 'configure', queue, settings }, () => {
+        if (queue === QUEUE.dead) this.every(300, () => this.carryLetters());
+        else this.every(900, () => this.send(queue));
+        this.every(400, () => this.receive(queue));
+      });
+    }
+  }
+
+  private send(queue: number): void {
+    if (this.phase !== 'busy') return;
+    const { random, promises } = this.parts;
+    const isOrdered = queue === QUEUE.ordered;
+    const call = `send ${++this.calls}`;
+    const names = Array.from({ length: random.whole(1, 3) }, (_, at) => `${call}.${at}`);
+    const messages = names.map((name) => ({
+      content: latin1Encode(name),
+      strand: random.whole(isOrdered ? 1 : 0, 3),
+      priority: random.below(2),
+      delayMs: isOrdered || random.chance(0.7) ? 0 : random.below(HIDDEN_MS_MAX),
+      deduplication: isOrdered ? name : '',
+    }));
+    this.insist(
+      { module: 'queues', kind: 'send', queue, invocation: isOrdered ? '' : call, messages },
+      () => {
+        for (const name of names) promises.sendAcknowledged(name);
+      },
+    );
+  }
+
+  private receive(queue: number): void {
+    const { random } = this.parts;
+    if (!random.pick(this.parts.members).life?.machine.state(queuesModule).store.parts.get(queue)?.available)
+      return;
+    const to = { queue: QUEUE.dead, group: random.chance(0.5) ? OTHER_GROUP : undefined };
+    const take: QueueCommand = {
+      module: 'queues',
+      kind: 'take',
+      queue,
+      attempt: `take ${++this.calls}`,
+      count: random.whole(1, 10),
+      hiddenMs: random.below(HIDDEN_MS_MAX),
+      wallMs: 1,
+      deadLetters: queue === QUEUE.standard ? { receivesMax: random.whole(1, 2), to } : undefined,
+    };
+    this.insist(take, (result) => {
+      if (result.kind === 'queueTaken') for (const receipt of result.messages) this.work(queue, receipt);
+    });
+  }
+
+  /** A worker may die, send a heartbeat, or finish too late. */
+  private work(queue: number, receipt: Receipt): void {
+    const { events, random } = this.parts;
+    if (this.hasMishap()) return;
+    events.after(1 + random.below(this.hasMishap() ? 2 * HIDDEN_MS_MAX : 100), () => {
+      if (this.hasMishap()) {
+        const receipts = [{ ...receipt, hiddenMs: random.below(HIDDEN_MS_MAX) }];
+        this.insist({ module: 'queues', kind: 'hide', queue, demand: 'held', receipts }, () =>
+          this.work(queue, receipt),
+        );
+      } else
+        this.insist({
+          module: 'queues',
+          kind: 'settle',
+          queue,
+          demand: queue === QUEUE.standard ? 'any' : 'held',
+          receipts: [receipt],
+        });
+    });
+  }
+
+  /** Reads any member's outbox, however far it lags. */
+  private carryLetters(): void {
+    const { random, members } = this.parts;
+    const letters =
+      random.pick(members).life?.machine.state(queuesModule).store.outbox.lettersTo(OTHER_GROUP, 100) ?? [];
+    if (letters.length === 0) return;
+    this.insist({ module: 'queues', kind: 'adopt', fromGroup: OTHER_GROUP, letters }, () =>
+      this.insist({
+        module: 'queues',
+        kind: 'handedOver',
+        toGroup: OTHER_GROUP,
+        through: letters.at(-1)!.sequence,
+      }),
+    );
+  }
+
+  /** Repeats a command until one answer arrives. */
+  private insist(command: QueueCommand, done?: (result: QueueResult) => void): void {
+    const { events, random } = this.parts;
+    let isAnswered = false;
+    const attempt = (patienceMs: number): void => {
+      if (isAnswered) return;
+      events.after(patienceMs, () => attempt(Math.min(2 * patienceMs, 8 * PATIENCE_MS)));
+      this.submit(command, (result) => {
+        if (!isAnswered && !this.hasMishap()) {
+          isAnswered = true;
+          done?.(result);
+        } else if (command.kind === 'take' && result.kind === 'queueTaken')
+          // The member notices at some time that the connection is gone.
+          events.after(1 + random.below(2 * PATIENCE_MS), () =>
+            this.submit({
+              module: 'queues',
+              kind: 'giveBack',
+              queue: command.queue,
+              receipts: result.messages,
+            }),
+          );
+      });
+    };
+    attempt(PATIENCE_MS);
+  }
+
+  private submit(command: QueueCommand, done?: (result: QueueResult) => void): void {
+    const { events, random, members } = this.parts;
+    if (this.phase === 'resting') return;
+    random.pick(members).life?.service.submitTo(queuesModule, command, {
+      complete(result) {
+        if (result.kind !== 'failure' && result.kind !== 'serviceFailure')
+          events.after(1, () => done?.(result));
+      },
+    });
+  }
+
+  private every(pauseMsMax: number, job: () => void): void {
+    this.parts.events.after(1 + this.parts.random.below(pauseMsMax), () => {
+      if (this.phase !== 'resting') job();
+      this.every(pauseMsMax, job);
+    });
+  }
+
+  private hasMishap(): boolean {
+    return this.phase === 'busy' && this.parts.random.chance(MISHAP_CHANCE);
+  }
+}
