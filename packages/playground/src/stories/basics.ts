@@ -35,7 +35,7 @@ export const ONE_WRITE: Story = {
     },
   ],
   lesson:
-    'A write is safe when the leader has it on the disks of a majority. Any two majorities share a member, so every later election meets a copy of it.',
+    'A write is safe when the leader that appended it has it on the disks of a majority. Any two majorities share a member, so every later election meets a copy of it.',
 };
 
 export const LEADER_DIES: Story = {

@@ -1,7 +1,7 @@
 /** Measures the frames a second of the sandbox with five members, while writes keep messages in the air. */
 import { openPlayground } from './playground-site.ts';
 
-const MEASURED_MS = 8_000;
+const MEASURED_MS = 6_000;
 const WRITES = Array.from({ length: 120 }, (_, i) => `do=${1_000 + i * 100}.put.${i % 5}.x.${i}`).join('&');
 const COUNT_FRAMES = `new Promise((resolve) => {
   const times = [];
