@@ -6,9 +6,19 @@ import { fileURLToPath } from 'node:url';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 /** Clients from npm. */
-const NPM_CLIENTS = { etcd3: '1.1.2', consul: '2.0.1', 'node-zookeeper-client': '1.1.3' };
+const NPM_CLIENTS = {
+  etcd3: '1.1.2',
+  consul: '2.0.1',
+  'node-zookeeper-client': '1.1.3',
+  '@aws-sdk/client-sqs': '3.1193.0',
+  'sqs-consumer': '15.0.3',
+  'sqs-producer': '8.0.4',
+  // A release that still speaks the XML form of SQS.
+  'aws-sdk': '2.1490.0',
+};
 /** kazoo with its own tests, and what runs them and those of py-consul, which are only in its source package. */
 const PYTHON_CLIENTS = ['pytest==9.2.0', 'requests', 'packaging', 'kazoo==2.11.0'];
+const PYTHON_QUEUE_CLIENTS = ['boto3==1.45.8', 'celery[sqs]==5.7.0', 'kombu==5.7.0'];
 const PY_CONSUL = 'py-consul==1.8.0';
 /** Later ones need a newer Go. */
 const CONSUL_API = 'github.com/hashicorp/consul/api@v1.34.5';
@@ -112,13 +122,21 @@ export function installNpmClients(directory: string): void {
 }
 
 export function installPythonClients(directory: string): void {
-  if (['pytest', 'kazoo'].every((name) => existsSync(join(directory, name)))) return;
+  if (!['pytest', 'kazoo'].every((name) => existsSync(join(directory, name))))
+    installWithPip(directory, PYTHON_CLIENTS);
+}
+
+export function installPythonQueueClients(directory: string): void {
+  if (!existsSync(join(directory, 'celery'))) installWithPip(directory, PYTHON_QUEUE_CLIENTS);
+}
+
+function installWithPip(directory: string, packages: readonly string[]): void {
   const hasPip = succeeds(['python3', '-m', 'pip', '--version']);
   if (!hasPip) installDebianPackages([[false, 'python3-pip']]);
-  process.stderr.write(`Installing Python's ${PYTHON_CLIENTS.join(' and ')} …\n`);
+  process.stderr.write(`Installing Python's ${packages.join(' and ')} …\n`);
   const install = ['python3', '-m', 'pip', 'install', '--quiet', '--disable-pip-version-check'];
-  if (!succeeds([...install, '--target', directory, ...PYTHON_CLIENTS], 'show'))
-    fail(`pip could not install ${PYTHON_CLIENTS.join(' and ')}: see its output above.`);
+  if (!succeeds([...install, '--target', directory, ...packages], 'show'))
+    fail(`pip could not install ${packages.join(' and ')}: see its output above.`);
 }
 
 export function unpackPyConsul(directory: string): void {

@@ -2,7 +2,7 @@
  * `npm run test:interop`: tests a cluster of real processes with existing clients of etcd, Consul and ZooKeeper, and the SDK with
  * existing releases of etcd. First installs what the tests need, and fails if it cannot: etcd 3.4 to 3.7 with etcdctl; Debian's
  * python3-etcd3, systemd-notify and dig; npm's etcd3, consul and node-zookeeper-client; Python's py-consul and kazoo and HashiCorp's Go
- * client, all three with their own tests.
+ * client, all three with their own tests; clients of Amazon SQS from npm, boto3 and Celery.
  *
  * Runs every file on Raft and on Multi-Paxos, then the SDK's tests on each release of etcd. With `--once`, runs each file on only one
  * of the two, alternating, and the SDK's tests on the oldest and the newest release, in half the time.
@@ -21,6 +21,7 @@ import {
   installDebianPackages,
   installNpmClients,
   installPythonClients,
+  installPythonQueueClients,
   isOnPath,
   unpackDebianEtcd,
   unpackDebianProgram,
@@ -80,6 +81,7 @@ function runFiles(): readonly number[] {
   unpackDebianProgram(join(cache, 'prometheus'), { name: 'prometheus', from: 'prometheus' });
   installNpmClients(cache);
   installPythonClients(join(cache, 'python'));
+  installPythonQueueClients(join(cache, 'python-sqs'));
   unpackPyConsul(join(cache, 'py-consul'));
   buildConsulTests(goPrograms);
   const targets = asked === undefined ? TARGETS : [asked];

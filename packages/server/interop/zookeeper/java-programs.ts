@@ -1,4 +1,4 @@
-/** Runs ZooKeeper and programs that use it. Maven downloads each of them at its first use. */
+/** Runs ZooKeeper, programs that use it, and other programs for Java. Maven downloads each of them at its first use. */
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,6 +16,8 @@ const ARTIFACTS = {
     'org.xerial.snappy:snappy-java:1.1.10.5',
   ],
   curator: ['org.apache.curator:curator-recipes:5.9.0', ZOOKEEPER],
+  awsSdk: ['software.amazon.awssdk:sqs:2.59.7'],
+  elasticMq: ['org.elasticmq:elasticmq-server_2.13:1.7.1'],
   kafka: ['org.apache.kafka:kafka_2.13:3.9.1'],
 } as const;
 
