@@ -67,7 +67,9 @@ async function runInGroups<Entry extends PlacedReceipt>(
   { receipts, commandOf, reasons }: ReceiptWork<Entry>,
 ): Promise<EntryAnswer[]> {
   const errors = new Map<Entry, SqsError>();
-  const runIn = async ([number, own]: [number, Entry[]]): Promise<void> => {
+  const runIn = async (number: number): Promise<void> => {
+    const own = receipts.filter(isValid).filter((receipt) => receipt.group === number);
+    if (own.length === 0) return;
     const group = await member.broker.group(number);
     const { outcomes } = await group.run(queue, commandOf(own));
     for (const [at, receipt] of own.entries()) {
@@ -76,12 +78,7 @@ async function runInGroups<Entry extends PlacedReceipt>(
         errors.set(receipt, invalidValue('ReceiptHandle', handleOf(queue, number, receipt), reason));
     }
   };
-  await Promise.all(
-    Array.from(
-      Map.groupBy(receipts.filter(isValid), ({ group }) => group),
-      runIn,
-    ),
-  );
+  await Promise.all(queue.definition.groups.map(runIn));
   return receipts.map((receipt) => (isValid(receipt) ? errors.get(receipt) : receipt));
 }
 
