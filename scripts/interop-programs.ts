@@ -106,8 +106,11 @@ export function unpackDebianProgram(
 }
 
 /** Installs them into their own directory, so that the workspaces and the lock file do not contain them. */
-export function installNpmClients(directory: string): void {
-  const missing = Object.entries(NPM_CLIENTS).filter(
+export function installNpmClients(
+  directory: string,
+  clients: Readonly<Record<string, string>> = NPM_CLIENTS,
+): void {
+  const missing = Object.entries(clients).filter(
     ([name]) => !existsSync(join(directory, 'node_modules', name, 'package.json')),
   );
   if (missing.length === 0) return;
@@ -170,7 +173,11 @@ function asRoot(): readonly string[] {
   return process.getuid?.() === 0 ? [] : ['sudo', '--non-interactive'];
 }
 
-function succeeds(command: readonly string[], output: 'show' | 'hide' = 'hide', cwd: string = root): boolean {
+export function succeeds(
+  command: readonly string[],
+  output: 'show' | 'hide' = 'hide',
+  cwd: string = root,
+): boolean {
   const [name, ...args] = command;
   const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
   return (

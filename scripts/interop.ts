@@ -14,6 +14,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, globSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { installPostgresClients } from './interop-postgres.ts';
 import {
   buildConsulTests,
   buildGoPrograms,
@@ -80,6 +81,8 @@ function runFiles(): readonly number[] {
   ]);
   unpackDebianProgram(join(cache, 'prometheus'), { name: 'prometheus', from: 'prometheus' });
   installNpmClients(cache);
+  if (files.some((file) => file.includes('postgres-clients')))
+    installPostgresClients(join(cache, 'postgres'), { withSuites: !once });
   installPythonClients(join(cache, 'python'));
   installPythonQueueClients(join(cache, 'python-sqs'));
   unpackPyConsul(join(cache, 'py-consul'));

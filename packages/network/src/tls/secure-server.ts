@@ -16,8 +16,8 @@ import type { TlsConfig } from './tls-config.ts';
 
 export interface SecureServerOptions {
   readonly config: TlsConfig;
-  /** Protocols to agree on by ALPN, preferred ones first. Empty: the port does not serve HTTP and uses no ALPN. */
-  readonly protocols: readonly ('http/1.1' | 'h2')[];
+  /** Protocols to agree on by ALPN, preferred ones first. Empty: the port uses no ALPN. */
+  readonly protocols: readonly string[];
   /** @param commonName from a verified certificate, if common names are users */
   readonly onSocket: (socket: TLSSocket, commonName: string | undefined) => void;
   /** `false`: there are too many connections, and this one was closed before its handshake. Undefined: no limit. */

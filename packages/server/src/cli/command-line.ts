@@ -8,6 +8,7 @@ import type { ImportConsulOptions } from './consul/import-consul.ts';
 import type { ServicesOptions } from './consul/services.ts';
 import type { DevOptions } from './dev/dev-options.ts';
 import { DEV_PROTOCOLS } from './dev/dev-protocols.ts';
+import { addPostgres } from './postgres/postgres-commands.ts';
 import { EXIT_OK, EXIT_USAGE } from './process/exit-codes.ts';
 import { definitions, HELP_COLUMNS } from './process/help-layout.ts';
 import type { RebuildOptions } from './rebuild.ts';
@@ -32,6 +33,7 @@ export function commandLineProgram(): Command {
   addSim(program);
   addCheck(program);
   addRebuild(program);
+  addPostgres(program);
   addImportZnodes(program);
   addImportConsul(program);
   addServices(program);
@@ -86,6 +88,7 @@ Examples:
   synod dev                                            clients on 2379, 2389, 2399, data in .synod
   synod dev --base-port 3379 --data-dir /tmp/cluster   a second cluster beside the first
   synod dev --with consul                              for Consul's clients too, on 2382 …
+  synod dev --with postgres                            replicated PostgreSQL too, on 2385 …
   synod dev --with zookeeper                           for ZooKeeper clients too, on 2381 …
   synod dev --no-restart                               then try: kill -9 $(cat .synod/m1/synod.pid)
 `;
@@ -248,6 +251,7 @@ function addDev(program: Command): void {
     .addOption(
       new Option('--with <protocols...>', 'also serve clients of these').choices(Object.keys(DEV_PROTOCOLS)),
     )
+    .option('--postgres-bin <directory>', 'PostgreSQL’s programs (default: installed from npm)')
     .option('--no-restart', 'do not restart members that die')
     .option('--verbose', 'show the complete logs, not only warnings')
     .addHelpText('after', DEV_HELP_END)

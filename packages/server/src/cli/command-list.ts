@@ -279,6 +279,7 @@ export const OTHER_COMMANDS = [
   'sim',
   'check',
   'rebuild',
+  'postgres',
   'import-znodes',
   'import-consul',
   'services',
@@ -293,7 +294,8 @@ const FIRST_WORDS: ReadonlySet<string> = new Set(
 
 /** The first word of the client command that `given` abbreviates, as in etcdctl: `mem` is `member`. */
 export function clientWord(given: string): string | undefined {
-  const word = wholeWord(given, FIRST_WORDS);
+  // In etcdctl, only `put` begins with this letter.
+  const word = given === 'p' ? 'put' : wholeWord(given, FIRST_WORDS);
   return word !== undefined && (OTHER_COMMANDS as readonly string[]).includes(word) ? undefined : word;
 }
 

@@ -50,7 +50,10 @@ function otherCommands(): readonly DescribedCommand[] {
       name,
       summary: command.description(),
       flags: name === 'start' ? startFlags() : command.options.map((option) => programFlag(name, option)),
-      places: command.registeredArguments.map(() => 'file' as const),
+      places:
+        command.commands.length > 0
+          ? [command.commands.map((below) => below.name()), 'file' as const]
+          : command.registeredArguments.map(() => 'file' as const),
     };
   });
 }

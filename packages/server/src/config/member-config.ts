@@ -7,6 +7,7 @@ import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { LogConfig } from '../log/open-log.ts';
 import type { SlowRequestBounds } from '../log/slow-requests.ts';
 import type { DnsConfig } from '../protocols/consul/dns/consul-dns.ts';
+import type { PostgresSettings } from '../protocols/postgres/settings/settings.ts';
 import type { SqsSettings } from '../protocols/sqs/model/settings.ts';
 import type { ZooKeeperSettings } from '../protocols/zookeeper/settings/settings.ts';
 import type { TokenOptions } from '../tokens/web-token-options.ts';
@@ -48,6 +49,8 @@ export interface MemberConfig {
     readonly checkTargets: readonly string[];
     readonly allowsScriptChecks: boolean;
   };
+  /** Undefined: do not run PostgreSQL. */
+  readonly postgres?: PostgresSettings;
   /** Undefined: do not answer DNS. */
   readonly dns?: NonNullable<DnsConfig['dns']>;
   /** The addresses of the protocols that are off by default; also in their own settings. */

@@ -17,6 +17,7 @@ type MemberUrls = Pick<
   | 'listenClientHttpUrls'
   | 'listenMetricsUrls'
   | 'advertiseClientUrls'
+  | 'postgres'
   | 'consul'
   | 'dns'
   | 'sqs'
@@ -27,11 +28,15 @@ interface UrlSources {
   /** With a configuration file, as in etcd, `advertise-client-urls` may be missing beside `listen-client-urls`. */
   readonly isFromFile: boolean;
   readonly defaultHost: () => string | undefined;
+  readonly postgres: MemberConfig['postgres'];
   readonly zookeeper: MemberConfig['zookeeper'];
 }
 
 /** `advertisePeerUrls` are as the flag says; the founding of the cluster may replace them. */
-export function memberUrls(values: Values, { isFromFile, defaultHost, zookeeper }: UrlSources): MemberUrls {
+export function memberUrls(
+  values: Values,
+  { isFromFile, defaultHost, postgres, zookeeper }: UrlSources,
+): MemberUrls {
   const listedUrls = (name: WorkingFlagName): string[] =>
     values.of(name).text === '' ? [] : listenUrlsOf(values.of(name));
   const listenPeerUrls = listenUrlsOf(values.of('listen-peer-urls'));
@@ -53,7 +58,14 @@ export function memberUrls(values: Values, { isFromFile, defaultHost, zookeeper 
     ...(dns === undefined ? {} : { dns }),
     ...(consulUrls.length === 0 ? {} : { consul: consulSettings(values, consulUrls) }),
     sqs,
-    listenExtraUrls: [...sqs.listenUrls, ...consulUrls, ...(zookeeper?.listenUrls ?? [])],
+    ...(postgres === undefined ? {} : { postgres }),
+    listenExtraUrls: [
+      ...(postgres?.listenUrls ?? []),
+      ...(postgres?.listenReadUrls ?? []),
+      ...sqs.listenUrls,
+      ...consulUrls,
+      ...(zookeeper?.listenUrls ?? []),
+    ],
     listenPeerUrls,
     listenClientUrls,
     listenClientHttpUrls: httpUrls,

@@ -16,6 +16,7 @@ import type { GivenFlags, GivenValue } from './given-flags.ts';
 import { logConfig } from './log-flags.ts';
 import type { MemberConfig } from './member-config.ts';
 import { memberUrls } from './member-urls.ts';
+import { postgresSettings } from './postgres-flags.ts';
 import { type TlsConfigs, tlsConfigs } from './tls-flags.ts';
 import { zookeeperConfig } from './zookeeper-flags.ts';
 
@@ -98,7 +99,8 @@ function memberConfig(
     electionTimeoutMs: electionTimeout,
     warn,
   });
-  const urls = memberUrls(values, { isFromFile, defaultHost, zookeeper: zookeeper.zookeeper });
+  const postgres = postgresSettings(values, sources);
+  const urls = memberUrls(values, { isFromFile, defaultHost, postgres, zookeeper: zookeeper.zookeeper });
   const discovery = discoveryService(flagValue, workingDirectory);
   const founding = foundingOf(values, {
     name,

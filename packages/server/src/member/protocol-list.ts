@@ -10,6 +10,7 @@ export async function wireProtocols(config: MemberConfig): Promise<ProtocolPlugi
     etcd,
     sqs,
     config.consul && (await import('../protocols/consul/consul.ts')).consul,
+    config.postgres && (await import('../protocols/postgres/postgres.ts')).postgres,
     config.zookeeper && (await import('../protocols/zookeeper/zookeeper.ts')).zookeeper,
     config.dns && (await import('../protocols/consul/dns/consul-dns.ts')).consulDns,
   ].filter((protocol) => protocol !== undefined);

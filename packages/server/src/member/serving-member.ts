@@ -40,6 +40,7 @@ import {
 import type { PeerBook } from './peer-book.ts';
 import { remindOfRevocations } from './revocation-reminder.ts';
 import type { MemberTuning } from './running-member.ts';
+import { StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
 import { listening } from './take-places.ts';
 
@@ -139,6 +140,7 @@ export class ServingMember {
           ? new SimpleTokenKind(simpleTokens, service)
           : new WebTokenKind({ keys: webTokenKeys, nowMs: Date.now }),
       readPeerUrls,
+      failed: this.parts.failed,
       rangeAnswered: (query, milliseconds, succeeded) =>
         metrics.requests.rangeAnswered(query, milliseconds, succeeded),
     };
@@ -170,6 +172,10 @@ export class ServingMember {
 
   /** Opens the ports for clients. @throws StartFailure, CertificateFailure (as a rejection) */
   async listen(): Promise<void> {
+    for (const protocol of this.protocols)
+      await protocol.prepare?.().catch((cause: Error) => {
+        throw new StartFailure(cause.message, { cause });
+      });
     for (const protocol of this.protocols) await listening('clients', protocol.urls, protocol.listen());
   }
 

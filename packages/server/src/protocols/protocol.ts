@@ -36,6 +36,8 @@ export interface ProtocolHost {
   readonly tokens: Tokens;
   /** Checks the addresses of a member and sorts them; undefined if one of them is not valid. */
   readonly readPeerUrls: (texts: readonly string[]) => string[] | undefined;
+  /** Ends the member, which cannot go on for this reason. */
+  readonly failed: (reason: string) => void;
   /** Reports how long a client waited for a range, for the metrics and the log of slow requests. */
   readonly rangeAnswered: (query: RangeQuery, milliseconds: number, succeeded: boolean) => void;
 }
@@ -46,6 +48,8 @@ export interface Protocol {
   readonly urls: readonly string[];
   /** The ports it listens on, by what they serve; 0 for a Unix socket. Empty until `listen` has resolved. */
   readonly ports: Readonly<Record<string, readonly number[]>>;
+  /** Checks what the protocol needs on this machine. If it rejects, the member does not start and shows the message. */
+  prepare?(): Promise<void>;
   /** Rejects if an address cannot be opened. */
   listen(): Promise<void>;
   /** Serves a client in this process over a stream of bytes. Only the protocol that Synod's own client speaks has it. */

@@ -9,6 +9,7 @@ export interface DevOptions {
   readonly dataDir: string;
   readonly consensus: ProtocolName;
   readonly restart: boolean;
+  readonly postgresBin?: string;
   readonly verbose?: boolean;
   /** Served besides etcd's protocol. */
   readonly with?: readonly DevProtocolName[];

@@ -47,11 +47,11 @@ export class DevOutput {
   }
 
   /** A command for each further protocol. */
-  private otherCommands(): string[] {
+  private otherCommands(dataDirectory: string): string[] {
     const [first] = this.specs;
     return (first?.otherUrls ?? []).map(({ protocol }, at) => {
       const endpoints = this.specs.map(({ otherUrls }) => withoutScheme(otherUrls[at]!.url));
-      return `  ${DEV_PROTOCOLS[protocol].tryIt(endpoints)}`;
+      return `  ${DEV_PROTOCOLS[protocol].tryIt(endpoints, dataDirectory)}`;
     });
   }
 
@@ -75,7 +75,7 @@ export class DevOutput {
         `  export ETCDCTL_ENDPOINTS=${endpoints.join(',')}`,
         '  etcdctl put greeting hello',
         '  etcdctl get greeting',
-        ...this.otherCommands(),
+        ...this.otherCommands(dataDirectory),
         '',
         `Ctrl-C stops the cluster. Its data stays in ${dataDirectory}.`,
         '',

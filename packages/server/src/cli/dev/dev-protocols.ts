@@ -1,4 +1,5 @@
 /** Protocols besides etcd's that the members of `synod dev` serve if `--with` names them. */
+import { devDatabaseUrl } from '../postgres/dev-password.ts';
 
 export interface DevProtocol {
   /** Added to the member's port for etcd's clients. */
@@ -6,7 +7,7 @@ export interface DevProtocol {
   /** The flag of `synod start` for its addresses. */
   readonly flag: string;
   /** A command to try it with. */
-  readonly tryIt: (endpoints: readonly string[]) => string;
+  readonly tryIt: (endpoints: readonly string[], dataDirectory: string) => string;
 }
 
 export const DEV_PROTOCOLS = {
@@ -14,6 +15,11 @@ export const DEV_PROTOCOLS = {
     portOffset: 3,
     flag: 'listen-consul-urls',
     tryIt: ([endpoint]) => `curl -X PUT -d hello http://${endpoint}/v1/kv/greeting`,
+  },
+  postgres: {
+    portOffset: 6,
+    flag: 'listen-postgres-urls',
+    tryIt: ([endpoint], dataDirectory) => `psql ${devDatabaseUrl(endpoint!, dataDirectory)}`,
   },
   queues: {
     portOffset: 7,

@@ -18,7 +18,7 @@ export async function dev(options: DevOptions): Promise<void> {
     sayOnStderr(`synod dev: ${obstacle.message}`);
     process.exit(obstacle.exitCode);
   }
-  const cluster = new DevCluster(options);
+  const cluster = new DevCluster(options, await prepareProtocols(options));
   cluster.start();
   await stopAsked({
     onFirst: () => cluster.output.say('Stopping …'),
@@ -30,9 +30,21 @@ export async function dev(options: DevOptions): Promise<void> {
   await cluster.end(EXIT_OK);
 }
 
+/** Returns further flags for every member. */
+async function prepareProtocols(options: DevOptions): Promise<string[]> {
+  if (options.with?.includes('postgres') !== true) return [];
+  try {
+    return (await import('../postgres/prepare-dev.ts')).prepareDev(options);
+  } catch (error) {
+    sayOnStderr(`synod dev: ${(error as Error).message}`);
+    process.exit(EXIT_FAILED);
+  }
+}
+
 class DevCluster {
   readonly output: DevOutput;
   private readonly options: DevOptions;
+  private readonly moreFlags: readonly string[];
   private readonly members = new Map<string, DevMember>();
   /** Names of members that have not served yet. */
   private readonly awaited: Set<string>;
@@ -40,7 +52,8 @@ class DevCluster {
   private readonly down = new Set<string>();
   private isEnding = false;
 
-  constructor(options: DevOptions) {
+  constructor(options: DevOptions, moreFlags: readonly string[]) {
+    this.moreFlags = moreFlags;
     this.options = options;
     const specs = memberSpecs(options);
     // If the reader of the output goes away, as `head` does, stop the cluster.
@@ -73,7 +86,7 @@ class DevCluster {
     const delays = new RestartDelays();
     const { name } = spec;
     const member = new DevMember(
-      [...startFlags(spec, all, this.options), ...accessKeyFlags(spec, this.options)],
+      [...startFlags(spec, all, this.options), ...accessKeyFlags(spec, this.options), ...this.moreFlags],
       {
         ready: () => {
           delays.served();

@@ -1,0 +1,7 @@
+// Settings of drizzle-kit.
+export default {
+  dialect: 'postgresql',
+  schema: './schema.js',
+  out: './migrations',
+  dbCredentials: { url: process.env.DATABASE_URL },
+};

@@ -1,0 +1,92 @@
+/** Faults for a cluster that serves PostgreSQL. Each is over when it resolves, except that killed members are still down. */
+import { existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  eventually,
+  isAlive,
+  type PostgresCluster,
+  type PostgresMember,
+  valueAt,
+} from './postgres-cluster.ts';
+
+type Fault = (cluster: PostgresCluster, primary: PostgresMember) => Promise<unknown>;
+
+const LONG_RECORD_BYTES = 30_000_000;
+const TAP_DELAY_MS = 500;
+const PROMOTION_WAIT_MS = 60_000;
+
+export const FAULTS: Readonly<Record<string, Fault>> = {
+  'the leader is killed': async (cluster, primary) => {
+    const { postmasterId } = primary;
+    await primary.kill();
+    await eventually('its PostgreSQL ends with it', () => !isAlive(postmasterId));
+    await cluster.settled();
+  },
+  'the leader is paused': (cluster, primary) =>
+    whilePaused([primary.processId], () => cluster.settled(cluster.others(primary))),
+  'the leader is cut off': async (cluster, primary) => {
+    cluster.network.cut(primary.id);
+    await cluster.settled(cluster.others(primary)).finally(() => cluster.network.heal());
+  },
+  'the tap is delayed and cut': async (_, primary) => {
+    const sender = await senderOf(primary);
+    await whilePaused([sender], async () => {
+      await sleep(TAP_DELAY_MS);
+      process.kill(sender, 'SIGTERM');
+    });
+  },
+  'PostgreSQL is killed alone, with commits that the tap has not read': async (_, primary) => {
+    const rebuilds = await primary.metric('rebuilds_total');
+    const sender = await senderOf(primary);
+    process.kill(sender, 'SIGSTOP');
+    await sleep(TAP_DELAY_MS);
+    process.kill(primary.postmasterId, 'SIGKILL');
+    process.kill(sender, 'SIGKILL');
+    await eventually('a rebuild', async () => (await primary.metric('rebuilds_total')) > rebuilds);
+  },
+  'the next leader is killed in its promotion': async (cluster, primary) => {
+    await primary.kill();
+    // PostgreSQL removes this file when it has chosen its timeline, before it writes the first record.
+    const isPromoted = (member: PostgresMember): boolean =>
+      !existsSync(member.pathOf('server/data/standby.signal'));
+    const others = cluster.others(primary);
+    const deadline = performance.now() + PROMOTION_WAIT_MS;
+    while (!others.some(isPromoted) && performance.now() < deadline) await sleep(1);
+    await others.find(isPromoted)!.kill();
+  },
+  'the leader is killed while the log has half of a record': async (_, primary) => {
+    const before = await primary.metric('wal_position_bytes');
+    const writing = valueAt(
+      primary.url,
+      `select pg_logical_emit_message(true, '', repeat('x', ${LONG_RECORD_BYTES}))`,
+    ).catch(() => {});
+    await eventually(
+      'the record begins',
+      async () => (await primary.metric('wal_position_bytes')) > before + LONG_RECORD_BYTES / 20,
+    );
+    await primary.kill();
+    await writing;
+  },
+  'all members are killed at once': (cluster) => cluster.base.killAll(),
+};
+
+/** The process of PostgreSQL that sends WAL to the tap. */
+export function senderOf({ url }: PostgresMember): Promise<number> {
+  return eventually('the tap reads', async () =>
+    Number(
+      await valueAt(url, "select active_pid from pg_replication_slots where slot_name = 'synod_member'"),
+    ),
+  );
+}
+
+export async function whilePaused<Result>(
+  processIds: readonly number[],
+  work: () => Promise<Result>,
+): Promise<Result> {
+  for (const id of processIds) process.kill(id, 'SIGSTOP');
+  try {
+    return await work();
+  } finally {
+    for (const id of processIds.filter(isAlive)) process.kill(id, 'SIGCONT');
+  }
+}

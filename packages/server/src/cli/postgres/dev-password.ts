@@ -1,0 +1,12 @@
+/** The password of the role `postgres` in the cluster of `synod dev`. It is random, since other users can reach the ports. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export function devPasswordFile(dataDirectory: string): string {
+  return join(dataDirectory, 'postgres-password');
+}
+
+export function devDatabaseUrl(endpoint: string, dataDirectory: string): string {
+  const password = readFileSync(devPasswordFile(dataDirectory), 'utf8').trim();
+  return `postgres://postgres:${encodeURIComponent(password)}@${endpoint}/postgres`;
+}

@@ -1,0 +1,145 @@
+/**
+ * An archive as a sequence of records: the format of snapshots and of backups.
+ *
+ *     record = length (4 bytes) · CRC-32 of the rest (4) · version (1) · JSON · bytes
+ *
+ * Pieces of the base copy and of WAL come first. A `state` record says that they are complete up to its position.
+ * A backup that follows the log goes on with more WAL and more states.
+ */
+import { randomUUID } from 'node:crypto';
+import { crc32 } from 'node:zlib';
+import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
+import { MESSAGE_BYTES_MAX, PIECE_BYTES } from '../settings/limits.ts';
+import type { ArchiveFiles, WalPlace } from './archive-files.ts';
+import { type BaseCopy, readJson, readPadded, type WalLogState, writePadded } from './log-state.ts';
+import { segmentStart } from './positions.ts';
+
+/** What one member holds. The state is the same at all members. Each takes its own base copies. */
+export interface ArchiveContent {
+  readonly state: WalLogState;
+  /** The file of the base copy, or of as much of the first one as has arrived. */
+  readonly baseName: string;
+  readonly base?: BaseCopy | undefined;
+  /** The files hold the WAL from here on. */
+  readonly firstLsn: number;
+}
+
+type ImageRecord =
+  | { readonly kind: 'base'; readonly offset: number }
+  | ({ readonly kind: 'wal' } & WalPlace)
+  | { readonly kind: 'state'; readonly state: WalLogState; readonly base?: BaseCopy | undefined }
+  /** Like the last `state`, with another end. */
+  | { readonly kind: 'end'; readonly endLsn: number };
+
+/** A backup file has this line before its records. */
+export const BACKUP_MAGIC = 'SYNOD POSTGRES BACKUP\n';
+
+const IMAGE_VERSION = 1;
+const PREFIX_BYTES = 8;
+
+export function newBaseName(): string {
+  return `${randomUUID()}.base`;
+}
+
+export function* wholeImage(
+  files: ArchiveFiles,
+  { state, base, baseName }: ArchiveContent,
+): Generator<Buffer> {
+  const size = base?.bytes ?? state.seedBytes;
+  for (let offset = 0; offset < size; offset += PIECE_BYTES)
+    yield encodeRecord(
+      { kind: 'base', offset },
+      files.read(baseName, offset, Math.min(PIECE_BYTES, size - offset)),
+    );
+  if (base !== undefined) yield* walRecords(files, state, segmentStart(base.startLsn));
+  yield encodeRecord({ kind: 'state', state, base });
+}
+
+/** Continues an image that ends at `lsn`. */
+export function* continuedImage(
+  files: ArchiveFiles,
+  state: WalLogState,
+  lsn: number,
+  isSameTimeline: boolean,
+): Generator<Buffer> {
+  yield* walRecords(files, state, lsn);
+  if (!isSameTimeline) yield encodeRecord({ kind: 'state', state });
+  else if (lsn < state.endLsn) yield encodeRecord({ kind: 'end', endLsn: state.endLsn });
+}
+
+function* walRecords(
+  files: ArchiveFiles,
+  { database, endLsn }: WalLogState,
+  fromLsn: number,
+): Generator<Buffer> {
+  for (let lsn = fromLsn; lsn < endLsn; ) {
+    const { place, bytes } = files.readWal(database!, lsn, endLsn);
+    yield encodeRecord({ kind: 'wal', ...place }, bytes);
+    lsn += bytes.length;
+  }
+}
+
+function encodeRecord(record: ImageRecord, bytes: Uint8Array = new Uint8Array()): Buffer {
+  const writer = new ByteWriter();
+  writer.u8(IMAGE_VERSION);
+  writer.bytes(Buffer.from(JSON.stringify(record)));
+  writePadded(writer, bytes);
+  const body = writer.finish();
+  const prefix = Buffer.alloc(PREFIX_BYTES);
+  prefix.writeUInt32BE(body.length);
+  prefix.writeUInt32BE(crc32(body), 4);
+  return Buffer.concat([prefix, body]);
+}
+
+/** Writes an image into the files of an archive. */
+export class ArchiveImageReader {
+  private readonly files: ArchiveFiles;
+  private readonly baseName = newBaseName();
+  private rest: Buffer = Buffer.alloc(0);
+  private endsInState = false;
+  /** As of the last complete state. Undefined before the first. */
+  content: ArchiveContent | undefined;
+
+  constructor(files: ArchiveFiles) {
+    this.files = files;
+  }
+
+  /** Whether nothing has come after the last state. */
+  get isComplete(): boolean {
+    return this.endsInState && this.rest.length === 0;
+  }
+
+  /** @throws MalformedBytes, Error of the file system */
+  write(piece: Uint8Array): void {
+    this.rest = Buffer.concat([this.rest, piece]);
+    while (this.rest.length >= PREFIX_BYTES) {
+      const end = PREFIX_BYTES + this.rest.readUInt32BE();
+      if (end > MESSAGE_BYTES_MAX) throw new MalformedBytes('a record has an invalid length');
+      if (end > this.rest.length) return;
+      const body = this.rest.subarray(PREFIX_BYTES, end);
+      if (crc32(body) !== this.rest.readUInt32BE(4))
+        throw new MalformedBytes('a record has a wrong checksum');
+      const reader = new ByteReader(body);
+      if (reader.u8() !== IMAGE_VERSION) throw new MalformedBytes('its format needs a newer Synod');
+      this.take(readJson(reader), readPadded(reader));
+      this.rest = this.rest.subarray(end);
+    }
+  }
+
+  private take(record: ImageRecord, bytes: Uint8Array): void {
+    const { baseName, content } = this;
+    this.endsInState = record.kind === 'state' || record.kind === 'end';
+    if (record.kind === 'base') this.files.write(baseName, record.offset, bytes);
+    else if (
+      record.kind === 'wal' &&
+      [record.founding, record.timeline, record.lsn].every(Number.isSafeInteger)
+    )
+      this.files.writeWal(record, bytes);
+    else if (record.kind === 'state') {
+      const base = record.base ?? content?.base;
+      this.content = { state: record.state, base, baseName, firstLsn: segmentStart(base?.startLsn ?? 0) };
+    } else if (record.kind === 'end' && content !== undefined)
+      this.content = { ...content, state: { ...content.state, endLsn: record.endLsn } };
+    else throw new MalformedBytes('a record is not valid in its place');
+  }
+}

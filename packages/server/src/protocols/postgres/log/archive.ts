@@ -1,0 +1,201 @@
+/**
+ * The state machine of PostgreSQL's group: a base copy and all accepted WAL since. PostgreSQL's own directory is not
+ * part of the state. A member can build it from here at any time, without another member.
+ */
+import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import {
+  type Entry,
+  type LogIndex,
+  MalformedBytes,
+  NO_INDEX,
+  type StateImage,
+  type StateMachine,
+  type StateRestore,
+} from '@synod/consensus';
+import { KEPT_WAL_BYTES } from '../settings/limits.ts';
+import { ArchiveFiles, placeOfWalFile, replaceFile, syncPath } from './archive-files.ts';
+import { type ArchiveContent, ArchiveImageReader, newBaseName, wholeImage } from './archive-image.ts';
+import {
+  type BaseCopy,
+  decodeEntry,
+  EMPTY_STATE,
+  stateAfter,
+  type WalEntry,
+  type WalLogState,
+} from './log-state.ts';
+import { segmentStart } from './positions.ts';
+
+export interface ArchiveEvents {
+  /** The state has changed. `isOnlyWal`: only its end has moved. */
+  changed(isOnlyWal: boolean): void;
+  /** A file could not be used. The archive takes nothing more, and the member must end. */
+  failed(error: Error): void;
+}
+
+const MANIFEST = 'manifest.json';
+const MANIFEST_VERSION = 1;
+
+export class WalArchive implements StateMachine {
+  readonly files: ArchiveFiles;
+  private readonly events: ArchiveEvents;
+  appliedIndex: LogIndex = NO_INDEX;
+  durableIndex: LogIndex = NO_INDEX;
+  /** Replaced as a whole, so a reference to it stays consistent. */
+  content: ArchiveContent = { state: EMPTY_STATE, baseName: '', firstLsn: 0 };
+  /** While there are any, no file is removed. */
+  private readonly pins = new Set<object>();
+  /** The last write of the manifest. They run in turn, and none runs after one has failed. */
+  private saving: Promise<void> = Promise.resolve();
+  private failure: Error | undefined;
+
+  /** @throws Error if the directory cannot be used */
+  constructor(directory: string, events: ArchiveEvents) {
+    this.files = new ArchiveFiles(directory);
+    this.events = events;
+    const path = this.files.pathOf(MANIFEST);
+    if (!existsSync(path)) return;
+    const { version, index, content } = JSON.parse(readFileSync(path, 'utf8'));
+    if (version !== MANIFEST_VERSION)
+      throw new Error(`${path} has version ${version}, which needs a newer Synod`);
+    this.appliedIndex = index;
+    this.durableIndex = index;
+    this.content = content;
+  }
+
+  get state(): WalLogState {
+    return this.content.state;
+  }
+
+  apply(entries: readonly Entry[]): void {
+    if (this.failure !== undefined) return;
+    let isOnlyWal = true;
+    try {
+      for (const { kind, payload, index } of entries) {
+        if (kind === 'command') {
+          const entry = decodeEntry(payload);
+          isOnlyWal &&= entry.command.kind === 'wal';
+          this.accept(entry);
+        }
+        this.appliedIndex = index;
+      }
+    } catch (error) {
+      this.fail(error as Error);
+    }
+    this.events.changed(isOnlyWal);
+  }
+
+  private accept(entry: WalEntry): void {
+    const state = stateAfter(this.state, entry);
+    if (state === undefined) return;
+    const { command, bytes } = entry;
+    let content = { ...this.content, state };
+    if (command.kind === 'takeover' && state.database === undefined)
+      content = { state, baseName: newBaseName(), firstLsn: 0 };
+    else if (command.kind === 'seed') this.files.write(content.baseName, command.offset, bytes);
+    else if (command.kind === 'found') content = { ...content, base: command.base, firstLsn: command.lsn };
+    else if (command.kind === 'wal' || command.kind === 'timeline') {
+      const { founding, timelines } = state.database!;
+      this.files.writeWal({ founding, timeline: timelines.at(-1)!.id, lsn: command.lsn }, bytes);
+    }
+    this.content = content;
+  }
+
+  persist(done: (error: Error | undefined) => void): void {
+    this.save().then(() => done(undefined), done);
+  }
+
+  /** Replaces the base copy by a durable file, whose WAL the log has accepted. */
+  async adoptBase(baseName: string, base: BaseCopy): Promise<void> {
+    const { state, firstLsn } = this.content;
+    // A snapshot has arrived since the copy began.
+    if (base.startLsn < firstLsn) return;
+    const neededLsn = segmentStart(
+      Math.min(base.startLsn, Math.max(firstLsn, state.endLsn - KEPT_WAL_BYTES)),
+    );
+    this.content = { state, base, baseName, firstLsn: neededLsn };
+    await this.save().catch((error) => this.fail(error));
+  }
+
+  /** Keeps all files until the returned function is called. */
+  pin(): () => void {
+    const pin = {};
+    this.pins.add(pin);
+    return () => this.pins.delete(pin);
+  }
+
+  capture(): StateImage {
+    const records = wholeImage(this.files, this.content);
+    return { index: this.appliedIndex, next: () => records.next().value, close: this.pin() };
+  }
+
+  beginRestore(index: LogIndex): StateRestore {
+    const reader = new ArchiveImageReader(this.files);
+    const unpin = this.pin();
+    return {
+      write: (piece) => {
+        try {
+          if (this.failure === undefined) reader.write(piece);
+        } catch (error) {
+          if (error instanceof MalformedBytes) throw error;
+          this.fail(error as Error);
+        }
+      },
+      finish: (done) => {
+        unpin();
+        if (!reader.isComplete) return done(this.failure ?? new Error('the snapshot is incomplete'));
+        this.content = reader.content!;
+        this.appliedIndex = index;
+        this.events.changed(false);
+        this.persist(done);
+      },
+      abort: unpin,
+    };
+  }
+
+  /** Call it after the group is closed. Saving only shortens the next start, so it may fail. */
+  async close(): Promise<void> {
+    await this.save().catch(() => {});
+    this.files.close();
+  }
+
+  private save(): Promise<void> {
+    this.saving = this.saving.then(async () => {
+      const { appliedIndex: index, content, files } = this;
+      await files.sync();
+      if (this.durableIndex === NO_INDEX) await syncPath(dirname(files.directory));
+      await replaceFile(
+        files.pathOf(MANIFEST),
+        JSON.stringify({ version: MANIFEST_VERSION, index, content }),
+      );
+      this.durableIndex = index;
+      if (this.pins.size === 0) await this.removeAllBut([content, this.content]);
+    });
+    return this.saving;
+  }
+
+  private async removeAllBut(contents: readonly ArchiveContent[]): Promise<void> {
+    const { files } = this;
+    const unused = readdirSync(files.directory).filter(
+      (name) => name !== MANIFEST && !contents.some((content) => needs(content, name)),
+    );
+    // Removing takes time, in which a snapshot may bring a file of the same name.
+    for (const name of unused) {
+      files.forget(name);
+      renameSync(files.pathOf(name), files.pathOf(`${name}.old`));
+    }
+    for (const name of unused) await rm(files.pathOf(`${name}.old`), { force: true });
+  }
+
+  private fail(error: Error): void {
+    this.failure = error;
+    this.events.failed(error);
+  }
+}
+
+function needs({ baseName, state, firstLsn }: ArchiveContent, name: string): boolean {
+  const place = placeOfWalFile(name);
+  if (place === undefined) return name === baseName;
+  return place.founding === state.database?.founding && place.lsn >= firstLsn;
+}

@@ -1,0 +1,83 @@
+/** Watches both directions of a session, to know when it is idle and what it needs at another primary. Safety does not depend on it. */
+import { MessageScanner } from '../wire/message-scanner.ts';
+import { ANSWER, AUTHENTICATION, COPY, REQUEST } from '../wire/messages.ts';
+import { type MovedSession, SETS_CUSTOM_PARAMETER } from './session-state.ts';
+
+const WEAKENS_COMMIT = /\bset\s+(local\s+|session\s+)?synchronous_commit\s*(=|to)\s*'?(off|local)/i;
+
+export class SessionTracker {
+  readonly requests = new MessageScanner(
+    [REQUEST.query, REQUEST.parse, REQUEST.password],
+    (type, body, isWhole) => this.requested(type, body, isWhole),
+  );
+  readonly answers = new MessageScanner(
+    [ANSWER.ready, ANSWER.authentication, ANSWER.cancelKey],
+    (type, body) => this.answered(type, body),
+  );
+  /** How many times the server must still say that it is ready. The first time is for the login. */
+  private unanswered = 1;
+  /** The client has sent a part of a request, and no Sync yet. */
+  private isInRequest = false;
+  private isInTransaction = false;
+  private readonly login: string[] = [];
+  private cancelKey = '';
+  private unnamedStatement: Buffer | undefined;
+  private maySetCustomParameter = false;
+  /** The last message of either side explains why the connection ends. */
+  isEndExplained = false;
+  /** The client has asked for commits that do not wait. */
+  hasWeakenedCommit = false;
+
+  get awaitsAnswer(): boolean {
+    return this.unanswered > 0 || this.isInRequest;
+  }
+
+  get isIdle(): boolean {
+    return (
+      !this.awaitsAnswer &&
+      !this.isInTransaction &&
+      this.requests.isBetweenMessages &&
+      this.answers.isBetweenMessages
+    );
+  }
+
+  /** What only the proxy knows of the session. @throws Error if the session cannot be moved */
+  belongings(): Omit<MovedSession, 'state'> {
+    if (this.maySetCustomParameter) throw new Error('it may have set a custom parameter');
+    const [clientFirst = '', serverFirst = '', clientFinal = ''] = this.login;
+    return {
+      login: [clientFirst, serverFirst, clientFinal],
+      cancelKey: this.cancelKey,
+      unnamedStatement: this.unnamedStatement?.toString('base64'),
+    };
+  }
+
+  private requested(type: string, body: Buffer, isWhole: boolean): void {
+    if (type === COPY.data || type === COPY.done || type === REQUEST.copyFail) return;
+    if (type === REQUEST.password) {
+      // The first one begins with the name of the mechanism and a length.
+      const start = this.login.length === 0 ? body.indexOf(0) + 5 : 0;
+      if (this.login.length < 3) this.login.push(body.toString('utf8', start));
+      return;
+    }
+    this.isEndExplained ||= type === REQUEST.terminate;
+    this.isInRequest = type !== REQUEST.query && type !== REQUEST.sync && type !== REQUEST.call;
+    if (!this.isInRequest) this.unanswered++;
+    if (type !== REQUEST.query && type !== REQUEST.parse) return;
+    if (type === REQUEST.query) this.unnamedStatement = undefined;
+    else if (body[0] === 0) this.unnamedStatement = body;
+    const sql = body.toString('latin1');
+    this.maySetCustomParameter ||= !isWhole || SETS_CUSTOM_PARAMETER.test(sql);
+    this.hasWeakenedCommit ||= WEAKENS_COMMIT.test(sql);
+  }
+
+  private answered(type: string, body: Buffer): void {
+    this.isEndExplained = type === ANSWER.error;
+    if (type === ANSWER.ready) {
+      this.unanswered--;
+      this.isInTransaction = body.toString('latin1') !== 'I';
+    } else if (type === ANSWER.cancelKey) this.cancelKey = body.toString('hex');
+    else if (type === ANSWER.authentication && body.readInt32BE() === AUTHENTICATION.saslContinue)
+      this.login.push(body.toString('utf8', 4));
+  }
+}

@@ -1,0 +1,123 @@
+/** A client's session at the member that it has connected to. Passes bytes on, and moves to the next primary in a hand-over. */
+import type { Duplex } from 'node:stream';
+import { cannotMove, captureSession, type MovedSession } from '../moving/session-state.ts';
+import { SessionTracker } from '../moving/session-tracker.ts';
+import { DRAIN_MS } from '../settings/limits.ts';
+import { inTime } from '../waiting/changes.ts';
+import { fatal, report, SQL_STATE, SqlFailure, type StartupRequest } from '../wire/messages.ts';
+import { SqlConnection } from '../wire/sql-connection.ts';
+import { hangUp, type PrimaryRouter, type SessionUpstream } from './router.ts';
+
+const LOST = 'the database server has changed, or no quorum of members confirms its answers';
+const LOST_IN_REQUEST = new SqlFailure(
+  SQL_STATE.outcomeUnknown,
+  `${LOST}. A commit in progress may or may not take effect. Connect again`,
+);
+const LOST_BETWEEN_REQUESTS = new SqlFailure(SQL_STATE.shutdown, `${LOST}. Connect again`);
+const MEMBER_STOPS = new SqlFailure(SQL_STATE.shutdown, 'this member is stopping. Connect to another one');
+const COMMIT_NOTICE = report(
+  'NOTICE',
+  SQL_STATE.success,
+  'Synod answers a commit only when a quorum has it, whatever synchronous_commit says',
+);
+
+export class ProxiedSession {
+  private readonly client: Duplex;
+  private readonly startup: StartupRequest;
+  private readonly router: PrimaryRouter;
+  private readonly tracker = new SessionTracker();
+  /** Undefined while the session moves, and after its end. */
+  private upstream: SessionUpstream | undefined;
+  private isMemberStopping = false;
+  private hasCommitNotice = false;
+
+  constructor(client: Duplex, startup: StartupRequest, router: PrimaryRouter, upstream: SessionUpstream) {
+    this.client = client;
+    this.startup = startup;
+    this.router = router;
+    client.on('data', (chunk: Buffer) => this.requested(chunk));
+    client.once('close', () => this.end());
+    this.attach(upstream);
+  }
+
+  /** Ends the session after its transaction. */
+  endWhenIdle(): void {
+    this.isMemberStopping = true;
+    this.review();
+  }
+
+  /** Called when the log's state or the session's has changed. */
+  review(): void {
+    if (this.upstream === undefined) return;
+    const { reign, phase } = this.router.supervisor.parts.archive.state;
+    const isAtPrimary = this.upstream.reign !== undefined;
+    if (isAtPrimary && this.upstream.reign !== reign) this.lost();
+    else if (this.isMemberStopping && this.tracker.isIdle) this.end(MEMBER_STOPS);
+    else if (isAtPrimary && phase === 'draining' && this.tracker.isIdle)
+      this.move().catch((error) => this.end(error));
+  }
+
+  private attach(upstream: SessionUpstream): void {
+    const { stream } = upstream;
+    this.upstream = upstream;
+    this.client.pipe(stream, { end: false }).pipe(this.client, { end: false });
+    // The `close` event follows an error.
+    stream
+      .on('error', () => {})
+      .on('data', this.answered)
+      .on('close', this.lost);
+    if (this.client.destroyed || stream.destroyed) this.lost();
+    // The streams begin to flow in the next tick, and a move must find them flowing to pause them.
+    else setImmediate(() => this.review());
+  }
+
+  /** The client's further requests wait in its socket. */
+  private detach(): Duplex {
+    const { stream } = this.upstream!;
+    this.upstream = undefined;
+    this.client.unpipe(stream).pause();
+    return stream.unpipe(this.client).off('data', this.answered).off('close', this.lost);
+  }
+
+  private requested(chunk: Buffer): void {
+    const { tracker } = this;
+    tracker.requests.scan(chunk);
+    if (!tracker.hasWeakenedCommit || this.hasCommitNotice || !tracker.answers.isBetweenMessages) return;
+    this.hasCommitNotice = true;
+    this.client.write(COMMIT_NOTICE);
+  }
+
+  private readonly answered = (chunk: Buffer): void => {
+    this.tracker.answers.scan(chunk);
+    this.review();
+  };
+
+  private readonly lost = (): void => {
+    if (this.tracker.isEndExplained) this.end();
+    else this.end(this.tracker.awaitsAnswer ? LOST_IN_REQUEST : LOST_BETWEEN_REQUESTS);
+  };
+
+  private end(reason?: Error): void {
+    if (this.upstream !== undefined) hangUp(this.detach());
+    hangUp(
+      this.client,
+      reason !== undefined && this.tracker.answers.isBetweenMessages ? fatal(reason) : undefined,
+    );
+  }
+
+  private async move(): Promise<void> {
+    const old = new SqlConnection(this.detach());
+    let moved: MovedSession;
+    try {
+      moved = {
+        ...this.tracker.belongings(),
+        state: await inTime(captureSession(old), DRAIN_MS, 'reading its state'),
+      };
+    } catch (error) {
+      throw cannotMove((error as Error).message);
+    } finally {
+      old.close();
+    }
+    this.attach(await this.router.toPrimary(this.client, this.startup, moved));
+  }
+}

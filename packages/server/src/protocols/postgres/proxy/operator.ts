@@ -1,0 +1,219 @@
+/** Answers `synod postgres`. The member's own PostgreSQL checks the password, so the status needs no quorum. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { type MemberId, memberId } from '@synod/consensus';
+import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import { continuedImage, wholeImage } from '../log/archive-image.ts';
+import { lsnText, timelineAfter } from '../log/positions.ts';
+import { catchUp } from '../replication/reign.ts';
+import {
+  HAND_OVER_MS,
+  PRIMARY_WAIT_MS,
+  QUESTION_MS,
+  STALL_MS,
+  STARTUP_BYTES_MAX,
+  STARTUP_TIMEOUT_MS,
+} from '../settings/limits.ts';
+import { MEMBER_NAME } from '../settings/settings.ts';
+import { inTime } from '../waiting/changes.ts';
+import { MessageStream } from '../wire/message-stream.ts';
+import {
+  ANSWER,
+  AUTHENTICATION,
+  COPY,
+  message,
+  OPENING,
+  READY,
+  SQL_STATE,
+  SqlFailure,
+  type StartupRequest,
+} from '../wire/messages.ts';
+import {
+  type BackupPosition,
+  OPERATOR_PARAMETER,
+  OPERATOR_VERSION,
+  type OperatorRequest,
+  type PostgresMemberStatus,
+  type PostgresStatus,
+} from './operator-requests.ts';
+import type { PrimaryRouter } from './router.ts';
+
+const NEEDS_SUPERUSER = new SqlFailure(
+  SQL_STATE.noPrivilege,
+  'this command needs a superuser, such as postgres',
+);
+
+export class OperatorDesk {
+  private readonly router: PrimaryRouter;
+  private readonly service: CoordinationService;
+
+  constructor(router: PrimaryRouter, service: CoordinationService) {
+    this.router = router;
+    this.service = service;
+  }
+
+  /** Rejects when the connection ends or a request fails. */
+  async serve(client: MessageStream, { parameters }: StartupRequest): Promise<void> {
+    if (parameters[OPERATOR_PARAMETER] !== OPERATOR_VERSION)
+      throw new SqlFailure(SQL_STATE.notSupported, 'this command needs a newer member');
+    await this.logIn(client, parameters['user'] ?? '');
+    await client.send(READY);
+    for (;;) {
+      const request = await client.nextJson<OperatorRequest>();
+      if (request.kind === 'status') client.sendJson(await this.status());
+      else if (request.kind === 'handOver') client.sendJson(await this.handOver(request.to));
+      else if (request.kind === 'backup') client.sendJson(await this.backUp(client, request.since));
+      else throw new SqlFailure(SQL_STATE.notSupported, 'this member does not know the request');
+    }
+  }
+
+  async status(): Promise<PostgresStatus> {
+    const { supervisor } = this.router;
+    const { archive, peers, self, replica } = supervisor.parts;
+    const { endLsn, database, primary, phase } = archive.state;
+    const names = await this.names();
+    const describe = async ([id, name]: [MemberId, string]): Promise<PostgresMemberStatus> => {
+      const report = id === self ? supervisor.report() : await peers.report(id, QUESTION_MS);
+      if (report === undefined) return { name, role: 'unreachable' };
+      const { role, version, freeBytes, problem, lsn } = report;
+      return {
+        name,
+        role,
+        version,
+        freeBytes,
+        problem,
+        lagBytes: role === 'standby' ? Math.max(0, endLsn - lsn) : undefined,
+      };
+    };
+    const members = (await Promise.all([...names].map(describe))).sort((one, other) =>
+      one.name.localeCompare(other.name),
+    );
+    const isServing = phase === 'serving' && replica.status().leader !== undefined;
+    return {
+      primary: members.find(
+        ({ name, role }) => isServing && role === 'primary' && name === names.get(primary!),
+      )?.name,
+      timeline: database?.timelines.at(-1)?.id ?? 0,
+      lsn: lsnText(endLsn),
+      members,
+    };
+  }
+
+  private async logIn(client: MessageStream, user: string): Promise<void> {
+    const { supervisor } = this.router;
+    await supervisor.parts.changes.until(
+      () => supervisor.standby !== undefined || client.stream.destroyed,
+      supervisor.patienceMs,
+    );
+    if (supervisor.standby === undefined)
+      throw new Error(
+        `this member's PostgreSQL is ${supervisor.role}, and cannot check the password. See its log, or ask another member`,
+      );
+    const socket = supervisor.standby.server.openSession({
+      version: OPENING.version3,
+      parameters: { user, database: MEMBER_NAME },
+    });
+    try {
+      if (!(await inTime(relayLogin(client, new MessageStream(socket)), STARTUP_TIMEOUT_MS, 'the login')))
+        throw NEEDS_SUPERUSER;
+    } catch (error) {
+      throw error instanceof SqlFailure && error.code === SQL_STATE.noPrivilege ? NEEDS_SUPERUSER : error;
+    } finally {
+      socket.destroy();
+    }
+  }
+
+  private async handOver(name: string | undefined): Promise<string> {
+    const { archive, changes } = this.router.supervisor.parts;
+    const names = await this.names();
+    const to = [...names.keys()].find((id) => names.get(id) === name);
+    if (name !== undefined && to === undefined)
+      throw new Error(`there is no member ${name}. The members are ${[...names.values()].sort().join(', ')}`);
+    await this.needQuorum();
+    const { reign, primary } = archive.state;
+    if (to === primary) return name!;
+    if ((await this.router.askPrimary({ kind: 'handOver', to })) !== true)
+      throw new Error(
+        `${name === undefined ? 'no member is' : `${name} is not`} ready to take over. See "synod postgres status"`,
+      );
+    if (
+      !(await changes.until(
+        () => archive.state.reign > reign && archive.state.phase === 'serving',
+        HAND_OVER_MS + PRIMARY_WAIT_MS,
+      ))
+    )
+      throw new Error('the hand-over has not finished yet. See "synod postgres status"');
+    return names.get(archive.state.primary!) ?? archive.state.primary!;
+  }
+
+  /** Sends everything that was committed before the request. */
+  private async backUp(client: MessageStream, since: BackupPosition | undefined): Promise<BackupPosition> {
+    await this.needQuorum();
+    const { archive } = this.router.supervisor.parts;
+    const { content, files } = archive;
+    const database = { ...content.state.database!, initialPassword: undefined };
+    const state = { ...content.state, database };
+    const position = {
+      database: `${database.systemId}/${database.foundedLsn}`,
+      timeline: database.timelines.at(-1)!.id,
+      lsn: state.endLsn,
+      earliestMs: since?.earliestMs ?? content.base!.takenAtMs,
+    };
+    let records = wholeImage(files, { ...content, state });
+    if (since !== undefined) {
+      const lsn = Math.min(
+        since.lsn,
+        timelineAfter(database.timelines, since.timeline)?.startLsn ?? since.lsn,
+      );
+      if (since.database !== position.database || !(lsn >= content.firstLsn && lsn <= state.endLsn))
+        throw new SqlFailure(
+          SQL_STATE.wrongState,
+          'the member does not have the WAL that continues this backup. Begin a new backup',
+        );
+      records = continuedImage(files, state, lsn, since.timeline === position.timeline);
+    }
+    await sendRecords(client, records).finally(archive.pin());
+    return position;
+  }
+
+  private async needQuorum(): Promise<void> {
+    if (!(await catchUp(this.router.supervisor.parts.replica)))
+      throw new Error('this member reaches no quorum');
+  }
+
+  private names(): Promise<Map<MemberId, string>> {
+    return new Promise((resolve, reject) =>
+      this.service.members(false, {
+        complete: (list) => {
+          if (list.kind === 'memberList')
+            resolve(new Map(list.members.map(({ id, name }) => [memberId(id), name || id])));
+          else reject(new Error(`this member cannot list the members (${list.code})`));
+        },
+      }),
+    );
+  }
+}
+
+/** Resolves to whether the client has logged in as a superuser. */
+async function relayLogin(client: MessageStream, server: MessageStream): Promise<boolean> {
+  let isSuperuser = false;
+  for (;;) {
+    const { type, body } = await server.next();
+    if (type === ANSWER.ready) return isSuperuser;
+    if (type === ANSWER.parameter && body.toString() === 'is_superuser\0on\0') isSuperuser = true;
+    if (type !== ANSWER.authentication) continue;
+    await client.send(message(type, body));
+    const step = body.readInt32BE();
+    if (step !== AUTHENTICATION.sasl && step !== AUTHENTICATION.saslContinue) continue;
+    const reply = await client.nextOfAnyType(STARTUP_BYTES_MAX);
+    await server.send(message(reply.type, reply.body));
+  }
+}
+
+/** A client that stops reading must not keep the archive from removing files. */
+async function sendRecords(client: MessageStream, records: Iterable<Buffer>): Promise<void> {
+  for (const record of records) {
+    await inTime(client.send(message(COPY.data, record)), STALL_MS, 'sending a piece of the backup');
+    await nextTurn();
+  }
+  client.stream.write(message(COPY.done));
+}

@@ -1,0 +1,141 @@
+/** Leads sessions and requests to the primary, in this member or over a stream, and answers those of other members. */
+import type { Duplex } from 'node:stream';
+import { type MemberId, unreachable } from '@synod/consensus';
+import type { MovedSession } from '../moving/session-state.ts';
+import type { PostgresPeerRequest, SqlSessionRequest } from '../roles/peers.ts';
+import type { Supervisor } from '../roles/supervisor.ts';
+import { PRIMARY_WAIT_MS, QUESTION_MS, RETRY_FIRST_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
+import { inTime } from '../waiting/changes.ts';
+import { MessageStream } from '../wire/message-stream.ts';
+import { fatal, SQL_STATE, SqlFailure, type StartupRequest } from '../wire/messages.ts';
+
+export interface SessionUpstream {
+  readonly stream: Duplex;
+  /** Undefined: the stream leads to this member's standby. */
+  readonly reign: number | undefined;
+}
+
+type Question = Exclude<PostgresPeerRequest, SqlSessionRequest>;
+
+export class PrimaryRouter {
+  readonly supervisor: Supervisor;
+
+  constructor(supervisor: Supervisor) {
+    this.supervisor = supervisor;
+  }
+
+  /** Waits for a primary. @throws SqlFailure (as a rejection) */
+  toPrimary(client: Duplex, startup: StartupRequest, moved?: MovedSession): Promise<SessionUpstream> {
+    return this.retry(client, async () => {
+      const { archive, peers, self } = this.supervisor.parts;
+      const { reign, primary = self, phase } = archive.state;
+      if (phase !== 'serving') throw new Error('a primary is being prepared');
+      const request: SqlSessionRequest = { kind: 'session', reign, startup, moved };
+      if (primary === self) return { stream: await this.openHere(request), reign };
+      const [, peer] = await peers.open(
+        primary,
+        request,
+        moved === undefined ? QUESTION_MS : PRIMARY_WAIT_MS,
+      );
+      return { stream: peer.release(), reign };
+    });
+  }
+
+  /** Waits until this member's own server is up. @throws SqlFailure (as a rejection) */
+  toOwnCopy(client: Duplex, startup: StartupRequest): Promise<SessionUpstream> {
+    return this.retry(client, async () => {
+      const { standby, primary, role } = this.supervisor;
+      if (primary !== undefined) return this.toPrimary(client, startup);
+      if (standby === undefined) throw new Error(`this member's PostgreSQL is ${role}`);
+      return { stream: standby.openReader(startup), reign: undefined };
+    });
+  }
+
+  askPrimary(question: Question): Promise<unknown> {
+    const { archive, self } = this.supervisor.parts;
+    return this.ask(archive.state.primary ?? self, question, 2 * QUESTION_MS);
+  }
+
+  ask(member: MemberId, question: Question, timeoutMs: number): Promise<unknown> {
+    const { peers, self } = this.supervisor.parts;
+    return member === self ? this.answer(question) : peers.ask(member, question, timeoutMs);
+  }
+
+  /** Serves a stream that another member has opened. */
+  async accept(stream: Duplex): Promise<void> {
+    const peer = new MessageStream(stream);
+    try {
+      const request = await inTime(peer.nextJson<PostgresPeerRequest>(), STARTUP_TIMEOUT_MS, 'the request');
+      if (request.kind !== 'session') {
+        peer.sendJson(await this.answer(request));
+        hangUp(stream);
+        return;
+      }
+      const session = await this.openHere(request);
+      peer.sendJson(null);
+      join(peer.release(), session);
+    } catch (error) {
+      hangUp(stream, fatal(error as Error));
+    }
+  }
+
+  private async answer(question: Question): Promise<unknown> {
+    switch (question.kind) {
+      case 'report':
+        return this.supervisor.report();
+      case 'cancel':
+        await this.supervisor.primary?.cancel(question.key);
+        return null;
+      case 'handOver':
+        return this.supervisor.handOver(question.to);
+      default:
+        return unreachable(question);
+    }
+  }
+
+  private openHere(request: SqlSessionRequest): Promise<Duplex> {
+    const { primary } = this.supervisor;
+    return primary?.openSession(request) ?? Promise.reject(new Error('the last primary has ended'));
+  }
+
+  private async retry(client: Duplex, attempt: () => Promise<SessionUpstream>): Promise<SessionUpstream> {
+    const { changes, replica } = this.supervisor.parts;
+    const deadline = performance.now() + this.supervisor.patienceMs;
+    for (;;) {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (error instanceof SqlFailure && error.code !== SQL_STATE.cannotConnectNow) throw error;
+        if (client.destroyed || performance.now() > deadline) {
+          const reason =
+            replica.status().leader === undefined
+              ? 'this member reaches no quorum'
+              : (error as Error).message;
+          throw new SqlFailure(
+            SQL_STATE.cannotConnectNow,
+            `the database is not available: ${reason}. Try again, or try another member`,
+          );
+        }
+      }
+      await changes.next(RETRY_FIRST_MS);
+    }
+  }
+}
+
+/** Closes a stream after what was written to it has left. A reader that does not take it loses it. */
+export function hangUp(stream: Duplex, lastBytes?: Buffer): void {
+  if (stream.destroyed) return;
+  const timer = setTimeout(() => stream.destroy(), STARTUP_TIMEOUT_MS).unref();
+  stream.once('close', () => clearTimeout(timer));
+  if (lastBytes !== undefined && stream.writable) stream.write(lastBytes);
+  stream.end(() => stream.destroy());
+}
+
+function join(peer: Duplex, session: Duplex): void {
+  // The `close` event follows.
+  session.on('error', () => {});
+  peer.pipe(session).pipe(peer);
+  peer.once('close', () => hangUp(session));
+  session.once('close', () => hangUp(peer));
+  if (peer.destroyed) session.destroy();
+}

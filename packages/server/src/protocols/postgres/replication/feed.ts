@@ -1,0 +1,151 @@
+/** Serves the archive's WAL to this member's standby, as a primary would. So the standby sees only what the log has accepted. */
+import { once } from 'node:events';
+import { rmSync } from 'node:fs';
+import { createServer, type Socket } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { WalArchive } from '../log/archive.ts';
+import { historyFile, lsnText, parseLsn, timelineAfter } from '../log/positions.ts';
+import type { ServerDirectory } from '../server/server-directory.ts';
+import { FEED_INTERVAL_MS } from '../settings/limits.ts';
+import type { Changes } from '../waiting/changes.ts';
+import { MessageStream } from '../wire/message-stream.ts';
+import {
+  ANSWER,
+  AUTHENTICATION,
+  COPY,
+  int16,
+  int32,
+  int64,
+  message,
+  READY,
+  REQUEST,
+  singleRow,
+} from '../wire/messages.ts';
+
+/** PostgreSQL counts microseconds from here. */
+const EPOCH_MS = Date.UTC(2000, 0, 1);
+
+export class StandbyFeed {
+  private readonly archive: WalArchive;
+  private readonly changes: Changes;
+  private readonly listener = createServer();
+  private readonly sockets = new Set<Socket>();
+  /** The timeline that the standby reads, and how far it has synced it. */
+  private flushed = { timeline: 0, lsn: 0 };
+  /** As the standby last said. */
+  replayedLsn = 0;
+  /** Why the archive cannot serve this standby. Its files must be rebuilt. */
+  failure: Error | undefined;
+
+  constructor(archive: WalArchive, changes: Changes) {
+    this.archive = archive;
+    this.changes = changes;
+  }
+
+  async listen(directory: ServerDirectory): Promise<void> {
+    this.listener.on('connection', (socket) => {
+      this.sockets.add(socket);
+      socket.once('close', () => this.sockets.delete(socket));
+      // The standby connects again.
+      this.converse(new MessageStream(socket), directory.programs.version).catch(() => socket.destroy());
+    });
+    rmSync(directory.feedSocket, { force: true });
+    await once(this.listener.listen(directory.feedSocket), 'listening');
+    this.listener.on('error', () => {});
+    directory.giveToServer(directory.feedSocket);
+  }
+
+  /** Whether the standby is on the last timeline, and has synced it up to `lsn` or to its end. */
+  hasDelivered(lsn: number): boolean {
+    const { database, endLsn } = this.archive.state;
+    return (
+      this.flushed.timeline === database!.timelines.at(-1)!.id && this.flushed.lsn >= Math.min(lsn, endLsn)
+    );
+  }
+
+  close(): void {
+    this.listener.close();
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  private async converse(standby: MessageStream, version: string): Promise<void> {
+    await standby.opening();
+    await standby.send(message(ANSWER.authentication, int32(AUTHENTICATION.ok)));
+    await standby.send(message(ANSWER.parameter, 'server_version', version));
+    for (;;) {
+      await standby.send(READY);
+      const { type, body } = await standby.next();
+      if (type !== REQUEST.query) throw new Error('the standby has left');
+      await standby.send(await this.answer(standby, body.toString('latin1', 0, body.length - 1).split(' ')));
+    }
+  }
+
+  private async answer(standby: MessageStream, [command, ...words]: readonly string[]): Promise<Buffer> {
+    const { database, endLsn } = this.archive.state;
+    const { systemId, timelines } = database!;
+    if (command === 'IDENTIFY_SYSTEM')
+      return singleRow({
+        systemid: systemId,
+        timeline: timelines.at(-1)!.id,
+        xlogpos: lsnText(endLsn),
+        dbname: '',
+      });
+    const timeline = Number(words.at(-1));
+    if (command === 'TIMELINE_HISTORY') return singleRow(historyFile(timelines, timeline));
+    if (command !== 'START_REPLICATION') throw new Error(`the standby has sent ${command}`);
+    const lsn = parseLsn(words[0]!);
+    this.flushed = { timeline, lsn };
+    await standby.send(message(ANSWER.copyBoth, Buffer.of(0), int16(0)));
+    await Promise.all([this.sendTimeline(standby, timeline, lsn), this.readProgress(standby, this.flushed)]);
+    const next = timelineAfter(this.archive.state.database!.timelines, timeline)!;
+    return Buffer.concat([
+      singleRow({ next_tli: next.id, next_tli_startpos: lsnText(next.startLsn) }),
+      message(ANSWER.complete, command),
+    ]);
+  }
+
+  private async sendTimeline(standby: MessageStream, timeline: number, fromLsn: number): Promise<void> {
+    for (let lsn = fromLsn; !standby.stream.destroyed; ) {
+      const { state } = this.archive;
+      const next = timelineAfter(state.database!.timelines, timeline);
+      const endLsn = next?.startLsn ?? state.endLsn;
+      if (lsn >= endLsn && next !== undefined) return standby.send(message(COPY.done));
+      if (lsn < endLsn) {
+        const bytes = this.read(lsn, endLsn);
+        await standby.send(
+          message(
+            COPY.data,
+            Buffer.from('w'),
+            int64(lsn),
+            int64(endLsn),
+            int64(Math.max(0, Date.now() - EPOCH_MS) * 1000),
+            bytes,
+          ),
+        );
+        lsn += bytes.length;
+      }
+      await (lsn < endLsn || next !== undefined ? nextTurn() : this.changes.next(FEED_INTERVAL_MS));
+    }
+  }
+
+  private read(lsn: number, endLsn: number): Buffer {
+    const { files, content } = this.archive;
+    try {
+      if (lsn < content.firstLsn) throw new Error('the standby is further behind than the archive reaches');
+      return files.readWal(content.state.database!, lsn, endLsn).bytes;
+    } catch (error) {
+      this.failure = error as Error;
+      throw error;
+    }
+  }
+
+  private async readProgress(standby: MessageStream, flushed: { lsn: number }): Promise<void> {
+    for (;;) {
+      const { type, body } = await standby.next();
+      if (type === COPY.done) return;
+      if (body.toString('latin1', 0, 1) !== 'r') continue;
+      flushed.lsn = Number(body.readBigUInt64BE(9));
+      this.replayedLsn = Number(body.readBigUInt64BE(17));
+    }
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * The rule that carries the promise: bytes from the primary go to a client only after
+ *
+ * 1. the log has accepted every commit that was visible when they arrived, and
+ * 2. a quorum has shown since then that no other member has taken over.
+ *
+ * The rule does not look at SQL. So it holds for cancelled commits, for any `synchronous_commit`, for notifications and
+ * for errors that betray a row. All bytes that arrive during one probe share the next round.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { QUORUM_WAIT_MS, RETRY_FIRST_MS } from '../settings/limits.ts';
+import type { Reign } from './reign.ts';
+
+/** False: the bytes must never leave. */
+type Verdict = (mayPass: boolean) => void;
+
+export type GateReign = Pick<Reign, 'acceptedLsn' | 'proposedLsn' | 'onAccepted' | 'confirm'>;
+
+interface Round {
+  readonly verdicts: Verdict[];
+  /** What the log must have accepted. Infinite until the probe has answered. */
+  lsn: number;
+  isConfirmed: boolean;
+}
+
+export class AnswerGate {
+  private readonly reign: GateReign;
+  private readonly probe: () => Promise<number>;
+  /** Those that wait for the next probe. */
+  private gathered: Verdict[] = [];
+  /** In the order in which they began, and in which they pass. */
+  private readonly rounds: Round[] = [];
+  private isProbing = false;
+  private isClosed = false;
+  /** When the oldest round last came closer to passing. */
+  private progressAtMs = 0;
+  /** When PostgreSQL last answered a probe, and with which position. */
+  lastProbe = { atMs: performance.now(), lsn: 0 };
+
+  constructor(reign: GateReign, probe: () => Promise<number>) {
+    this.reign = reign;
+    this.probe = probe;
+    reign.onAccepted.add(() => {
+      if (Number.isFinite(this.rounds[0]?.lsn)) this.progressAtMs = performance.now();
+      this.release();
+    });
+  }
+
+  /** Verdicts come in the order of the calls. */
+  hold(verdict: Verdict): void {
+    if (this.isClosed) {
+      verdict(false);
+      return;
+    }
+    if (this.isEmpty) this.progressAtMs = performance.now();
+    this.gathered.push(verdict);
+    if (this.isProbing) return;
+    this.isProbing = true;
+    setImmediate(() => this.runRounds());
+  }
+
+  /** Refuses all that wait if nothing has moved for too long. Returns whether it did. */
+  expire(nowMs: number): boolean {
+    if (this.isEmpty || nowMs - this.progressAtMs < QUORUM_WAIT_MS) return false;
+    this.refuseAll();
+    return true;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.refuseAll();
+  }
+
+  private get isEmpty(): boolean {
+    return this.rounds.length === 0 && this.gathered.length === 0;
+  }
+
+  private async runRounds(): Promise<void> {
+    while (this.gathered.length > 0) {
+      const round: Round = { verdicts: this.gathered, lsn: Number.POSITIVE_INFINITY, isConfirmed: false };
+      this.gathered = [];
+      this.rounds.push(round);
+      const proposedBefore = this.reign.proposedLsn;
+      round.lsn = await this.measure();
+      // An entry that is proposed after the round began, and accepted, proves the reign as well as a question does.
+      round.isConfirmed = round.lsn > proposedBefore;
+      if (round.isConfirmed) this.release();
+      else this.confirm(round);
+    }
+    this.isProbing = false;
+  }
+
+  private async measure(): Promise<number> {
+    while (!this.isClosed) {
+      try {
+        const lsn = await this.probe();
+        this.lastProbe = { atMs: performance.now(), lsn };
+        return lsn;
+      } catch {
+        // The primary gives up if `lastProbe` gets too old.
+        await delay(RETRY_FIRST_MS);
+      }
+    }
+    return Number.POSITIVE_INFINITY;
+  }
+
+  private confirm(round: Round): void {
+    if (!this.rounds.includes(round)) return;
+    this.reign.confirm((isConfirmed) => {
+      round.isConfirmed = isConfirmed;
+      if (isConfirmed) this.release();
+      else setTimeout(() => this.confirm(round), RETRY_FIRST_MS);
+    });
+  }
+
+  /** A round that may pass takes the earlier ones with it, because it began after them. */
+  private release(): void {
+    const count =
+      this.rounds.findLastIndex(({ isConfirmed, lsn }) => isConfirmed && lsn <= this.reign.acceptedLsn) + 1;
+    if (count > 0) this.progressAtMs = performance.now();
+    for (const { verdicts } of this.rounds.splice(0, count)) for (const verdict of verdicts) verdict(true);
+  }
+
+  private refuseAll(): void {
+    const verdicts = [
+      ...this.rounds.splice(0).flatMap((round) => round.verdicts),
+      ...this.gathered.splice(0),
+    ];
+    for (const verdict of verdicts) verdict(false);
+  }
+}

@@ -1,0 +1,88 @@
+/** Reads the primary's WAL as its synchronous standby and proposes it. Reports as flushed only what the log has accepted. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { lsnText, type WalTimeline } from '../log/positions.ts';
+import { REPLICATION } from '../server/base-copy.ts';
+import type { ServerProcess } from '../server/server-process.ts';
+import { RETRY_FIRST_MS } from '../settings/limits.ts';
+import { MEMBER_NAME } from '../settings/settings.ts';
+import { ANSWER, COPY, int64, message, REQUEST } from '../wire/messages.ts';
+import type { SqlConnection } from '../wire/sql-connection.ts';
+import type { Reign } from './reign.ts';
+
+export interface TapOptions {
+  readonly server: ServerProcess;
+  readonly reign: Reign;
+  readonly timeline: WalTimeline;
+  readonly fromLsn: number;
+  readonly broke: (error: Error) => void;
+}
+
+/** Its kind, the position of its bytes, the end of the WAL, and a time. */
+const WAL_HEADER_BYTES = 25;
+
+/** The slot keeps a checkpoint from removing WAL that the tap has not read. */
+export const CREATE_SLOT = `select pg_create_physical_replication_slot('${MEMBER_NAME}', true)`;
+/** The slots of an earlier run have no reader, and would keep WAL for ever. */
+export const DROP_SLOTS = 'select pg_drop_replication_slot(slot_name) from pg_replication_slots';
+
+/**
+ * Runs until the server or the reign ends, and connects again if the connection breaks.
+ * @returns whether the server has shut down and the log has all of its WAL
+ */
+export async function runTap(options: TapOptions): Promise<boolean> {
+  const { server, reign, broke } = options;
+  let lastReason = '';
+  while (server.isRunning && reign.isCurrent) {
+    try {
+      await server.withConnection((connection) => stream(connection, options), REPLICATION);
+      return reign.acceptedLsn === reign.proposedLsn;
+    } catch (error) {
+      await delay(RETRY_FIRST_MS);
+      const reason = (error as Error).message;
+      if (server.isRunning && reign.isCurrent && reason !== lastReason) broke(error as Error);
+      lastReason = reason;
+    }
+  }
+  return false;
+}
+
+async function stream(
+  connection: SqlConnection,
+  { server, reign, timeline, fromLsn }: TapOptions,
+): Promise<void> {
+  const nextLsn = (): number => Math.max(fromLsn, reign.proposedLsn);
+  const acknowledge = (): void => {
+    const accepted = int64(reign.acceptedLsn);
+    connection.stream.write(
+      message(COPY.data, Buffer.from('r'), accepted, accepted, accepted, int64(0), Buffer.of(0)),
+    );
+  };
+  await connection.send(
+    message(
+      REQUEST.query,
+      `START_REPLICATION SLOT ${MEMBER_NAME} PHYSICAL ${lsnText(nextLsn())} TIMELINE ${timeline.id}`,
+    ),
+  );
+  reign.onAccepted.add(acknowledge);
+  try {
+    for (;;) {
+      const { type, body } = await connection.next();
+      // The server says this after its last checkpoint is acknowledged.
+      if (type === ANSWER.complete) return;
+      if (type !== COPY.data || body.toString('latin1', 0, 1) !== 'w') {
+        acknowledge();
+        continue;
+      }
+      const lsn = Number(body.readBigUInt64BE(1));
+      if (lsn !== nextLsn())
+        throw new Error(`the WAL goes on at ${lsnText(lsn)} instead of ${lsnText(nextLsn())}`);
+      const bytes = body.subarray(WAL_HEADER_BYTES);
+      if (lsn === timeline.startLsn)
+        reign.proposeWal({ kind: 'timeline', id: timeline.id, lsn, capacities: server.capacities }, bytes);
+      else reign.proposeWal({ kind: 'wal', lsn }, bytes);
+      await reign.room();
+    }
+  } finally {
+    reign.onAccepted.delete(acknowledge);
+  }
+}

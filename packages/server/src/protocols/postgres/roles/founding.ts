@@ -1,0 +1,149 @@
+/** Puts the first base copy into the log: of a new database, or of one that `synod postgres restore` has prepared. */
+import { randomBytes } from 'node:crypto';
+import { createReadStream, existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { replaceFile } from '../log/archive-files.ts';
+import type { DatabaseFacts } from '../log/log-state.ts';
+import { segmentStart } from '../log/positions.ts';
+import type { Reign } from '../replication/reign.ts';
+import { CREATE_SLOT, DROP_SLOTS, runTap } from '../replication/tap.ts';
+import { identify, takeBaseCopy } from '../server/base-copy.ts';
+import { PLATFORM } from '../server/programs.ts';
+import { RESTORED_DIRECTORY } from '../server/restore-backup.ts';
+import { quoted, ServerDirectory } from '../server/server-directory.ts';
+import { ServerProcess } from '../server/server-process.ts';
+import { PIECE_BYTES, POLL_MS } from '../settings/limits.ts';
+import { INITIAL_PASSWORD_FILE, MEMBER_NAME } from '../settings/settings.ts';
+import { printTo, type RoleParts } from './role-parts.ts';
+
+const FOUNDING_DIRECTORY = 'founding';
+
+export function hasRestored({ home }: RoleParts): boolean {
+  return existsSync(join(home, RESTORED_DIRECTORY));
+}
+
+/** No client reaches this server. Afterwards the founder builds its own from the log, like all members. */
+export async function found(parts: RoleParts, reign: Reign): Promise<void> {
+  const { home, settings, log, stopped } = parts;
+  const isRestored = hasRestored(parts);
+  log.info(isRestored ? 'copies the restored database to all members' : 'creates the PostgreSQL database');
+  const directory = new ServerDirectory(
+    join(home, isRestored ? RESTORED_DIRECTORY : FOUNDING_DIRECTORY),
+    parts.directory.programs,
+  );
+  let server: ServerProcess | undefined;
+  const abandon = (): void => {
+    reign.end();
+    void server?.kill();
+  };
+  stopped.addEventListener('abort', abandon);
+  try {
+    await directory.endOrphan();
+    if (!isRestored) await initialize(directory);
+    server = new ServerProcess(directory, { parameters: settings.parameters, printed: printTo(log) });
+    await server.untilStarted(() => reign.check());
+    const initialPassword =
+      isRestored || settings.password !== undefined ? undefined : randomBytes(16).toString('hex');
+    if (!isRestored) await createRoleAndDatabase(server, settings.password ?? initialPassword!);
+    await copyIntoLog(parts, server, reign, { isRestored, initialPassword });
+  } finally {
+    stopped.removeEventListener('abort', abandon);
+    await server?.kill();
+    directory.close();
+  }
+}
+
+/** What each member does once the log has a database. */
+export async function finishFounding(
+  parts: RoleParts,
+  { isRestored, initialPassword }: DatabaseFacts,
+): Promise<void> {
+  const { home, log } = parts;
+  await rm(join(home, FOUNDING_DIRECTORY), { recursive: true, force: true });
+  if (isRestored) await rm(join(home, RESTORED_DIRECTORY), { recursive: true, force: true });
+  if (hasRestored(parts))
+    log.error(
+      `the cluster has created an empty database, and ignores ${join(home, RESTORED_DIRECTORY)}. Restore on every member before the first start`,
+    );
+  const path = join(home, INITIAL_PASSWORD_FILE);
+  if (initialPassword === undefined || existsSync(path)) return;
+  await replaceFile(path, `${initialPassword}\n`);
+  log.info(`the first password of the role postgres is in ${path}`);
+}
+
+async function initialize(directory: ServerDirectory): Promise<void> {
+  await directory.emptyData();
+  // The order of text must not depend on a member's C library, or its indexes would be wrong at the others.
+  const locale =
+    directory.programs.major >= 17 ? ['--locale-provider=builtin', '--builtin-locale=C.UTF-8'] : [];
+  const characters = process.platform === 'linux' ? 'C.UTF-8' : 'UTF-8';
+  await directory.run('initdb', [
+    `--pgdata=${directory.inside}/data`,
+    `--username=${MEMBER_NAME}`,
+    '--auth=reject',
+    '--encoding=UTF8',
+    '--locale=C',
+    `--lc-ctype=${characters}`,
+    ...locale,
+    '--data-checksums',
+    '--no-sync',
+  ]);
+}
+
+function createRoleAndDatabase(server: ServerProcess, password: string): Promise<void> {
+  const statements = [
+    `create role postgres superuser createdb createrole replication bypassrls login password E${quoted(password)}`,
+    'alter database postgres owner to postgres',
+    // A template cannot be dropped, and most tools leave it out.
+    `create database ${MEMBER_NAME} is_template true`,
+    `revoke all on database ${MEMBER_NAME} from public`,
+  ];
+  return server.withConnection(
+    async (connection) => {
+      for (const statement of statements) await connection.query(statement);
+    },
+    { database: 'postgres' },
+  );
+}
+
+async function copyIntoLog(
+  parts: RoleParts,
+  server: ServerProcess,
+  reign: Reign,
+  origin: Pick<DatabaseFacts, 'isRestored' | 'initialPassword'>,
+): Promise<void> {
+  await server.withConnection((connection) => connection.query(`${DROP_SLOTS}; ${CREATE_SLOT}`));
+  const path = join(server.directory.path, 'first.base');
+  const base = await takeBaseCopy(server, path);
+  let offset = 0;
+  for await (const piece of createReadStream(path, { highWaterMark: PIECE_BYTES })) {
+    const end = offset + piece.length;
+    reign.propose({ kind: 'seed', offset }, ({ seedBytes }) => seedBytes >= end, piece);
+    offset = end;
+    await reign.room();
+  }
+  const database: DatabaseFacts = {
+    ...origin,
+    ...(await identify(server)),
+    founding: reign.number,
+    major: server.directory.programs.major,
+    platform: PLATFORM,
+    foundedLsn: base.endLsn,
+    capacities: server.capacities,
+  };
+  const fromLsn = segmentStart(base.startLsn);
+  reign.propose({ kind: 'found', database, base, lsn: fromLsn }, (state) => state.database !== undefined);
+  void runTap({
+    server,
+    reign,
+    timeline: database.timelines.at(-1)!,
+    fromLsn,
+    broke: ({ message }) => parts.log.warn(`cannot read PostgreSQL's first WAL: ${message}`),
+  });
+  while (reign.acceptedLsn < base.endLsn) {
+    reign.check();
+    server.checkRunning();
+    await parts.changes.next(POLL_MS);
+  }
+}

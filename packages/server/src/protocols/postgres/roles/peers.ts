@@ -1,0 +1,100 @@
+/** What members ask each other about PostgreSQL. Each request has a stream of its own, and gets JSON or an error. */
+import type { MemberId } from '@synod/consensus';
+import type { MemberStreams } from '../../../groups/groups-api.ts';
+import type { MovedSession } from '../moving/session-state.ts';
+import { inTime } from '../waiting/changes.ts';
+import { MessageStream } from '../wire/message-stream.ts';
+import type { StartupRequest } from '../wire/messages.ts';
+
+/** The number is the version of the requests. */
+export const STREAM_NAME = 'postgres/1';
+
+export interface SqlSessionRequest {
+  readonly kind: 'session';
+  readonly reign: number;
+  readonly startup: StartupRequest;
+  readonly moved?: MovedSession | undefined;
+}
+
+export type PostgresPeerRequest =
+  | { readonly kind: 'report' }
+  | { readonly kind: 'cancel'; readonly key: string }
+  | { readonly kind: 'handOver'; readonly to: MemberId | undefined }
+  /** After the answer, the stream carries the session. */
+  | SqlSessionRequest;
+
+export const ROLES = [
+  'waiting',
+  'founding',
+  'rebuilding',
+  'starting',
+  'standby',
+  'promoting',
+  'primary',
+] as const;
+
+export interface PostgresReport {
+  readonly role: (typeof ROLES)[number];
+  readonly version: string;
+  /** Whether it is a good choice for the next primary. */
+  readonly isFit: boolean;
+  readonly isStopping: boolean;
+  /** Whether `synod postgres restore` has left a database here. */
+  readonly hasRestored: boolean;
+  /** How far its PostgreSQL has come in the WAL. */
+  readonly lsn: number;
+  readonly freeBytes: number;
+  readonly problem: string | undefined;
+}
+
+export class PostgresPeers {
+  private readonly streams: MemberStreams;
+
+  constructor(streams: MemberStreams) {
+    this.streams = streams;
+  }
+
+  /** The caller closes the stream. */
+  async open<Answer>(
+    member: MemberId,
+    request: PostgresPeerRequest,
+    timeoutMs: number,
+  ): Promise<[Answer, MessageStream]> {
+    const opening = this.streams.open(member, STREAM_NAME);
+    const answering = opening.then(async (socket): Promise<[Answer, MessageStream]> => {
+      const peer = new MessageStream(socket);
+      peer.sendJson(request);
+      return [await peer.nextJson(), peer];
+    });
+    try {
+      return await inTime(answering, timeoutMs, `asking member ${member}`);
+    } catch (error) {
+      opening.then(
+        (socket) => socket.destroy(),
+        () => {},
+      );
+      throw error;
+    }
+  }
+
+  async ask<Answer>(member: MemberId, request: PostgresPeerRequest, timeoutMs: number): Promise<Answer> {
+    const [answer, peer] = await this.open<Answer>(member, request, timeoutMs);
+    peer.stream.destroy();
+    return answer;
+  }
+
+  /** Undefined: no answer in time. */
+  report(member: MemberId, timeoutMs: number): Promise<PostgresReport | undefined> {
+    return this.ask<PostgresReport>(member, { kind: 'report' }, timeoutMs).catch(() => undefined);
+  }
+
+  /** The members whose report passes a test, in the given order. */
+  async select(
+    members: readonly MemberId[],
+    test: (report: PostgresReport) => boolean,
+    timeoutMs: number,
+  ): Promise<MemberId[]> {
+    const reports = await Promise.all(members.map((member) => this.report(member, timeoutMs)));
+    return members.filter((_, at) => reports[at] !== undefined && test(reports[at]));
+  }
+}

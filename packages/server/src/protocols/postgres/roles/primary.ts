@@ -1,0 +1,144 @@
+/** A member's PostgreSQL while it takes writes: its tap, its gate and its sessions. */
+import type { Duplex } from 'node:stream';
+import type { MemberId } from '@synod/consensus';
+import type { WalTimeline } from '../log/positions.ts';
+import { cannotMove, type MovedSession, restoreSession } from '../moving/session-state.ts';
+import { CommitProbe } from '../replication/commit-probe.ts';
+import { AnswerGate } from '../replication/gate.ts';
+import { GatedStream } from '../replication/gated-stream.ts';
+import type { Reign } from '../replication/reign.ts';
+import { runTap } from '../replication/tap.ts';
+import { refuseMemberRole, type ServerProcess } from '../server/server-process.ts';
+import { CLEAN_STOP_MS, DRAIN_MS, QUESTION_MS, STALL_MS } from '../settings/limits.ts';
+import { inTime } from '../waiting/changes.ts';
+import type { StartupRequest } from '../wire/messages.ts';
+import { provenSecret } from '../wire/scram.ts';
+import { SqlConnection } from '../wire/sql-connection.ts';
+import type { SqlSessionRequest } from './peers.ts';
+import type { RoleParts } from './role-parts.ts';
+
+export class Primary {
+  readonly reign: Reign;
+  private readonly parts: RoleParts;
+  private readonly server: ServerProcess;
+  private readonly gate: AnswerGate;
+  private readonly tap: Promise<boolean>;
+  private readonly sessions = new Set<Duplex>();
+  /** For moved sessions: the key that the client has, and the one that this server knows. */
+  private readonly cancelKeys = new Map<string, string>();
+  /** The stored passwords by role, read once for all sessions that move here. */
+  private verifiers: Promise<Map<string, string>> | undefined;
+  /** When the tap last had nothing to read, or a reason not to read. */
+  private tapSeen = { lsn: 0, atMs: performance.now() };
+  private isReadOnly = false;
+
+  constructor(parts: RoleParts, server: ServerProcess, reign: Reign, timeline: WalTimeline) {
+    this.parts = parts;
+    this.server = server;
+    this.reign = reign;
+    const probe = new CommitProbe(server);
+    this.gate = new AnswerGate(reign, () => probe.measure());
+    const broke = ({ message }: Error): void =>
+      parts.log.warn(`reads PostgreSQL's WAL again after an error: ${message}`);
+    this.tap = runTap({ server, reign, timeline, fromLsn: timeline.startLsn, broke });
+    this.gate.hold(() => {});
+  }
+
+  /** Call it regularly. @throws Error if the server has failed */
+  watch(): void {
+    const { gate, reign } = this;
+    const nowMs = performance.now();
+    this.server.checkRunning();
+    if (gate.expire(nowMs))
+      this.parts.log.warn(
+        "no quorum confirms PostgreSQL's answers: closed the connections that waited. Start or reconnect the other members",
+      );
+    if (nowMs - gate.lastProbe.atMs > QUESTION_MS) gate.hold(() => {});
+    if (nowMs - gate.lastProbe.atMs > STALL_MS) throw new Error('PostgreSQL does not answer');
+    const isTapDue = gate.lastProbe.lsn > reign.proposedLsn && reign.acceptedLsn === reign.proposedLsn;
+    if (!isTapDue || reign.proposedLsn !== this.tapSeen.lsn)
+      this.tapSeen = { lsn: reign.proposedLsn, atMs: nowMs };
+    if (nowMs - this.tapSeen.atMs > STALL_MS) throw new Error('PostgreSQL does not send its WAL');
+  }
+
+  setReadOnly(isReadOnly: boolean): void {
+    if (isReadOnly !== this.isReadOnly)
+      this.server.reload(isReadOnly ? { default_transaction_read_only: 'on' } : {});
+    this.isReadOnly = isReadOnly;
+  }
+
+  /** Resolves to whether the log has all that the server has flushed by now. */
+  isInLog(): Promise<boolean> {
+    return new Promise((resolve) => this.gate.hold(resolve));
+  }
+
+  async openSession({ reign, startup, moved }: SqlSessionRequest): Promise<Duplex> {
+    if (reign !== this.reign.number || this.parts.archive.state.phase !== 'serving')
+      throw new Error('the primary is changing');
+    const socket = moved === undefined ? this.server.openSession(startup) : await this.resume(startup, moved);
+    const session = new GatedStream(socket, this.gate);
+    this.sessions.add(session);
+    return session.once('close', () => this.sessions.delete(session));
+  }
+
+  cancel(key: string): Promise<void> {
+    return this.server.cancel(this.cancelKeys.get(key) ?? key);
+  }
+
+  /**
+   * Lets the sessions move away, and stops the server.
+   * @returns whether the log has all of its WAL, so that its files may serve a standby
+   */
+  async stepDown(successor: MemberId | undefined): Promise<boolean> {
+    const { server, reign } = this;
+    const { changes, archive } = this.parts;
+    // Clients do not wait for this checkpoint, and it leaves little for the last one.
+    await inTime(
+      server.withConnection((connection) => connection.query('checkpoint')),
+      CLEAN_STOP_MS,
+      'a checkpoint',
+    ).catch(() => {});
+    reign.propose({ kind: 'drain', successor }, ({ phase }) => phase === 'draining');
+    if (!(await changes.until(() => archive.state.phase === 'draining', QUESTION_MS))) return false;
+    await changes.until(() => this.sessions.size === 0, DRAIN_MS);
+    this.close();
+    return (await server.stop()) && inTime(this.tap, QUESTION_MS, 'the last WAL').catch(() => false);
+  }
+
+  close(): void {
+    this.gate.close();
+    for (const session of this.sessions) session.destroy();
+  }
+
+  private async resume(startup: StartupRequest, moved: MovedSession): Promise<Duplex> {
+    refuseMemberRole(startup);
+    const verifier = await this.verifierOf(
+      Buffer.from(startup.parameters['user'] ?? '', 'latin1').toString(),
+    );
+    const socket = this.server.directory.connect();
+    try {
+      const connection = await SqlConnection.open(socket, startup, provenSecret(moved.login, verifier));
+      await restoreSession(connection, moved);
+      this.cancelKeys.set(moved.cancelKey, connection.cancelKey);
+      return connection.release().once('close', () => {
+        if (this.cancelKeys.get(moved.cancelKey) === connection.cancelKey)
+          this.cancelKeys.delete(moved.cancelKey);
+      });
+    } catch (error) {
+      socket.destroy();
+      throw cannotMove((await this.isInLog()) ? (error as Error).message : 'there is no quorum');
+    }
+  }
+
+  private async verifierOf(role: string): Promise<string> {
+    this.verifiers ??= this.server
+      .withConnection((connection) => connection.query('select rolname, rolpassword from pg_authid'))
+      .then((rows) => new Map(rows as [string, string][]));
+    try {
+      return (await this.verifiers).get(role) ?? '';
+    } catch (error) {
+      this.verifiers = undefined;
+      throw error;
+    }
+  }
+}

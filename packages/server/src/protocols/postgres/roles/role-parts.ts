@@ -1,0 +1,33 @@
+/** What all roles of a member's PostgreSQL work with. */
+import type { MemberId } from '@synod/consensus';
+import type { GroupLog } from '../../../groups/groups-api.ts';
+import type { Log } from '../../../log/log.ts';
+import type { WalArchive } from '../log/archive.ts';
+import type { ReignPorts } from '../replication/reign.ts';
+import type { ServerDirectory } from '../server/server-directory.ts';
+import type { PostgresSettings } from '../settings/settings.ts';
+import type { Changes } from '../waiting/changes.ts';
+import type { PostgresPeers } from './peers.ts';
+
+export interface RoleParts extends ReignPorts {
+  readonly replica: GroupLog['replica'];
+  readonly archive: WalArchive;
+  /** The group's directory. */
+  readonly home: string;
+  readonly directory: ServerDirectory;
+  readonly settings: PostgresSettings;
+  readonly peers: PostgresPeers;
+  /** Notified when a role, the leader or the log's state changes, except by more WAL. */
+  readonly changes: Changes;
+  readonly log: Log;
+  readonly stopped: AbortSignal;
+}
+
+export function otherVoters({ replica, self }: RoleParts): MemberId[] {
+  return replica.status().membership.voters.filter((id) => id !== self);
+}
+
+/** Passes PostgreSQL's own log on. */
+export function printTo(log: Log): (line: string) => void {
+  return (line) => log[line.startsWith('PANIC:') ? 'error' : 'info'](`PostgreSQL: ${line}`);
+}

@@ -1,0 +1,145 @@
+/** A member's PostgreSQL while it replays the log, and its promotion. */
+import { symlink, unlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { lsnText, type WalTimeline } from '../log/positions.ts';
+import { isUnfinishedRecord } from '../log/wal-tail.ts';
+import type { StandbyFeed } from '../replication/feed.ts';
+import type { Reign } from '../replication/reign.ts';
+import { CREATE_SLOT, DROP_SLOTS } from '../replication/tap.ts';
+import { identify } from '../server/base-copy.ts';
+import { quoted } from '../server/server-directory.ts';
+import { ServerProcess } from '../server/server-process.ts';
+import { POLL_MS, STALL_MS } from '../settings/limits.ts';
+import { MEMBER_NAME } from '../settings/settings.ts';
+import { inTime } from '../waiting/changes.ts';
+import type { StartupRequest } from '../wire/messages.ts';
+import type { SqlConnection } from '../wire/sql-connection.ts';
+import { printTo, type RoleParts } from './role-parts.ts';
+
+const PROMOTION_FILE = 'promote';
+const END_READERS = `select pg_terminate_backend(pid) from pg_stat_activity
+  where backend_type in ('client backend', 'walsender') and pid <> pg_backend_pid()`;
+const HAS_REPLAYED_ALL = `select wait_event = 'RecoveryWalStream' or pg_last_wal_replay_lsn() >= $1
+  from pg_stat_activity where backend_type = 'startup'`;
+
+export class Standby {
+  readonly server: ServerProcess;
+  readonly feed: StandbyFeed;
+  private readonly parts: RoleParts;
+  private readonly readers = new Set<Duplex>();
+  /** When the replay last moved, or had nothing to do. */
+  private replaySeen = { lsn: 0, atMs: performance.now() };
+  /** From here on the server may hold what the log lacks. */
+  isPromoted = false;
+
+  constructor(parts: RoleParts, feed: StandbyFeed) {
+    const { directory, settings, archive, log, changes } = parts;
+    this.parts = parts;
+    this.feed = feed;
+    directory.writeFile('data/standby.signal', '');
+    this.server = new ServerProcess(directory, {
+      parameters: {
+        ...settings.parameters,
+        primary_conninfo: `host=${quoted(directory.inside)} port=5432 user=${MEMBER_NAME}`,
+      },
+      capacitiesMin: archive.state.database!.capacities,
+      printed: printTo(log),
+    });
+    void this.server.ended.then(changes.notify);
+  }
+
+  /** @throws Error if this run of the server cannot go on */
+  readonly check = (): void => {
+    this.parts.stopped.throwIfAborted();
+    if (this.feed.failure !== undefined) throw this.feed.failure;
+    this.server.checkRunning();
+    for (const [name, value] of Object.entries(this.parts.archive.state.database!.capacities))
+      if (value > this.server.capacities[name]!)
+        throw new Error(`the primary has raised ${name} to ${value}`);
+  };
+
+  /** Call it regularly. A standby that has stopped replaying must not look healthy. */
+  replayProblem(): string | undefined {
+    const lsn = this.feed.replayedLsn;
+    const nowMs = performance.now();
+    if (lsn !== this.replaySeen.lsn || lsn >= this.parts.archive.state.endLsn)
+      this.replaySeen = { lsn, atMs: nowMs };
+    return nowMs - this.replaySeen.atMs > STALL_MS ? `the replay stands at ${lsnText(lsn)}` : undefined;
+  }
+
+  /** Waits until the server has replayed what the log has now, so that reads here do not go back in time. */
+  async catchUp(): Promise<void> {
+    const { endLsn } = this.parts.archive.state;
+    await this.server.untilStarted(this.check);
+    // A link to itself cannot be written, so a client's pg_promote fails. PostgreSQL removes it at each start.
+    await symlink(PROMOTION_FILE, join(this.parts.directory.data, PROMOTION_FILE));
+    await this.server.withConnection(async (connection) => {
+      await connection.query(DROP_SLOTS);
+      await this.whileReplaying(
+        connection,
+        async () =>
+          this.feed.hasDelivered(endLsn) &&
+          (await connection.value(HAS_REPLAYED_ALL, lsnText(endLsn))) === 't',
+      );
+    });
+  }
+
+  /** A client's session for reads. It needs no gate, and so must end before a promotion. */
+  openReader(startup: StartupRequest): Duplex {
+    if (this.isPromoted) throw new Error('this member is becoming the primary');
+    const socket = this.server.openSession(startup);
+    this.readers.add(socket);
+    return socket.once('close', () => this.readers.delete(socket));
+  }
+
+  /** Makes the server a primary that has all of the log. The reign's takeover has fixed the log's end. */
+  async promote(reign: Reign): Promise<WalTimeline> {
+    const { archive, directory } = this.parts;
+    const { database, endLsn } = archive.state;
+    this.isPromoted = true;
+    for (const reader of this.readers) reader.destroy();
+    await this.server.withConnection(async (connection) => {
+      const ask = (sql: string): Promise<string> => inTime(connection.value(sql), STALL_MS, 'the promotion');
+      await ask(`${END_READERS}; select pg_wal_replay_resume(); ${CREATE_SLOT}`);
+      await this.whileReplaying(connection, async () => !reign.isCurrent || this.feed.hasDelivered(endLsn));
+      reign.check();
+      await directory.distrust();
+      await unlink(join(directory.data, PROMOTION_FILE));
+      // A session that waits inside pg_promote can hold up the replay that it waits for.
+      await ask('select pg_promote(false)');
+      await this.whileReplaying(
+        connection,
+        async () => (await connection.value('select pg_is_in_recovery()')) === 'f',
+      );
+    });
+    const { timelines } = await identify(this.server);
+    const timeline = timelines.at(-1)!;
+    const read = (lsn: number): Buffer => archive.files.readWal(database!, lsn, lsn + 4).bytes;
+    if (
+      timelines.at(-2)?.id !== database!.timelines.at(-1)!.id ||
+      !isUnfinishedRecord(read, { fromLsn: timeline.startLsn, endLsn })
+    )
+      throw new Error(
+        `PostgreSQL has replayed the WAL only to ${lsnText(timeline.startLsn)} of ${lsnText(endLsn)}. If this happens again, this member's copy is damaged: replace the member`,
+      );
+    return timeline;
+  }
+
+  /** Waits for a condition as long as the replay makes progress. */
+  private async whileReplaying(connection: SqlConnection, isDone: () => Promise<boolean>): Promise<void> {
+    let last = { position: '', atMs: 0 };
+    while (!(await inTime(isDone(), STALL_MS, 'a question to the standby'))) {
+      this.check();
+      const position = await inTime(
+        connection.value('select pg_last_wal_replay_lsn()'),
+        STALL_MS,
+        'a question to the standby',
+      );
+      if (position !== last.position) last = { position, atMs: performance.now() };
+      if (performance.now() - last.atMs > STALL_MS)
+        throw new Error(`the replay does not get beyond ${position}`);
+      await this.parts.changes.next(POLL_MS);
+    }
+  }
+}

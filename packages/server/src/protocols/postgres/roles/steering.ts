@@ -1,0 +1,55 @@
+/**
+ * The group's leader decides who becomes the primary. A wrong choice costs time, never data: the takeover in the log
+ * fences the old primary in any case.
+ */
+import type { MemberId } from '@synod/consensus';
+import { foundedDatabase } from '../log/log-state.ts';
+import { catchUp } from '../replication/reign.ts';
+import { QUESTION_MS, SIGN_OF_LIFE_MS } from '../settings/limits.ts';
+import type { PostgresReport } from './peers.ts';
+import { otherVoters, type RoleParts } from './role-parts.ts';
+
+export function reigns(role: PostgresReport['role'] | undefined): boolean {
+  return role === 'primary' || role === 'promoting' || role === 'founding';
+}
+
+/**
+ * Gives leadership to the member that is or should become the primary.
+ * @returns the reign that this member should end by a takeover; undefined if it should not
+ */
+export async function steer(parts: RoleParts, own: PostgresReport): Promise<number | undefined> {
+  const { replica, archive, peers, self } = parts;
+  const { role, transferring } = replica.status();
+  if (role !== 'leader' || transferring || reigns(own.role) || !(await catchUp(replica))) return undefined;
+  const { reign, primary = self, phase } = archive.state;
+  // An election alone is no reason to end all sessions.
+  if (otherVoters(parts).includes(primary) && reigns((await peers.report(primary, SIGN_OF_LIFE_MS))?.role)) {
+    if (phase !== 'draining') replica.transferLeadership(primary);
+    return undefined;
+  }
+  const better = await betterChoice(parts, own);
+  if (better === undefined) return own.isStopping ? undefined : reign;
+  replica.transferLeadership(better);
+  return undefined;
+}
+
+async function betterChoice(parts: RoleParts, own: PostgresReport): Promise<MemberId | undefined> {
+  const { archive, peers } = parts;
+  const others = otherVoters(parts);
+  if (foundedDatabase(archive.state) === undefined) {
+    if (own.hasRestored) return undefined;
+    const isBetter = (other: PostgresReport): boolean =>
+      other.hasRestored || (own.problem !== undefined && other.problem === undefined);
+    return (await peers.select(others, isBetter, QUESTION_MS))[0];
+  }
+  const [successor] = await peers.select(
+    others.filter((id) => id === archive.state.successor),
+    ({ isFit }) => isFit,
+    QUESTION_MS,
+  );
+  if (successor !== undefined || own.isFit) return successor;
+  const canServe = ({ role, isStopping }: PostgresReport): boolean => role === 'standby' && !isStopping;
+  return (
+    await peers.select(others, (other) => other.isFit || (canServe(other) && !canServe(own)), SIGN_OF_LIFE_MS)
+  )[0];
+}

@@ -1,0 +1,265 @@
+/**
+ * Leads a member's PostgreSQL through its roles. Every run of the server begins as a standby. Files that a primary has
+ * used are rebuilt from the archive, unless the log has all of its WAL up to a clean stop.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { MemberId } from '@synod/consensus';
+import { type DatabaseFacts, foundedDatabase } from '../log/log-state.ts';
+import { StandbyFeed } from '../replication/feed.ts';
+import { catchUp, Reign } from '../replication/reign.ts';
+import { unpackBaseCopy } from '../server/base-copy.ts';
+import { checkFits } from '../server/programs.ts';
+import {
+  FIRST_PRIMARY_WAIT_MS,
+  HAND_OVER_MS,
+  POLL_MS,
+  PRIMARY_WAIT_MS,
+  QUESTION_MS,
+  RETRY_FIRST_MS,
+  RETRY_LAST_MS,
+  SIGN_OF_LIFE_MS,
+  TAKEOVER_LAG_BYTES_MAX,
+  WATCH_MS,
+} from '../settings/limits.ts';
+import { DiskKeeper } from './disk-keeper.ts';
+import { finishFounding, found, hasRestored } from './founding.ts';
+import type { PostgresReport } from './peers.ts';
+import { Primary } from './primary.ts';
+import { otherVoters, type RoleParts } from './role-parts.ts';
+import { Standby } from './standby.ts';
+import { reigns, steer } from './steering.ts';
+
+/** After this many failures in a row, the server's files are suspect. */
+const FAILURES_BEFORE_REBUILD = 3;
+
+export class Supervisor {
+  readonly parts: RoleParts;
+  readonly disk: DiskKeeper;
+  /** Resolves after `parts.stopped`, when the server has ended. */
+  readonly ended: Promise<unknown>;
+  role: PostgresReport['role'] = 'waiting';
+  /** The current run of the server once it has caught up. It stays through a promotion. */
+  standby: Standby | undefined;
+  primary: Primary | undefined;
+  /** Since the member started. */
+  rebuilds = 0;
+  /** Since the server last caught up. */
+  private failures = 0;
+  private problem: string | undefined;
+  /** The reign that this member should end, as steering last decided. */
+  private takeoverAfter: number | undefined;
+  /** The member that the primary should hand over to. */
+  private successor: MemberId | undefined;
+  private isStopping = false;
+
+  constructor(parts: RoleParts) {
+    this.parts = parts;
+    this.disk = new DiskKeeper(parts);
+    this.ended = Promise.all([this.keepRunning(), this.keepSteering()]);
+  }
+
+  /** How long a client that connects now may wait for a server. */
+  get patienceMs(): number {
+    const { database } = this.parts.archive.state;
+    const hasServed = database !== undefined && database.timelines.at(-1)!.startLsn >= database.foundedLsn;
+    return hasServed ? PRIMARY_WAIT_MS : FIRST_PRIMARY_WAIT_MS;
+  }
+
+  report(): PostgresReport {
+    const { role, isStopping, disk, parts } = this;
+    const lsn = this.primary?.reign.acceptedLsn ?? this.standby?.feed.replayedLsn ?? 0;
+    const problem = this.problem ?? disk.shortage;
+    const isClose = parts.archive.state.endLsn - lsn < TAKEOVER_LAG_BYTES_MAX;
+    return {
+      role,
+      version: parts.directory.programs.version,
+      isFit: role === 'standby' && isClose && !isStopping && problem === undefined,
+      isStopping,
+      hasRestored: role === 'waiting' && hasRestored(parts),
+      lsn,
+      freeBytes: disk.freeBytes,
+      problem,
+    };
+  }
+
+  /** Begins to hand over to this member, or to any. Resolves to false if none is ready. */
+  async handOver(to?: MemberId): Promise<boolean> {
+    const { primary, parts } = this;
+    const candidates = otherVoters(parts).filter((id) => id === (to ?? id));
+    const [successor] = await parts.peers.select(candidates, ({ isFit }) => isFit, QUESTION_MS);
+    if (successor === undefined || primary === undefined || primary !== this.primary) return false;
+    this.successor = successor;
+    parts.changes.notify();
+    return true;
+  }
+
+  /** Before the member stops: a primary steps down. Another member waits for a primary that is stopping too and needs its vote. */
+  async leave(): Promise<void> {
+    const { changes, archive, peers, self, replica } = this.parts;
+    this.isStopping = true;
+    changes.notify();
+    const deadline = performance.now() + HAND_OVER_MS;
+    await changes.until(() => this.role === 'founding' || !reigns(this.role), HAND_OVER_MS);
+    await changes.next(POLL_MS);
+    const { primary = self } = archive.state;
+    while (primary !== self && performance.now() < deadline) {
+      const report = await peers.report(primary, SIGN_OF_LIFE_MS);
+      if (report?.role !== 'primary' || !report.isStopping) break;
+      await changes.next(RETRY_FIRST_MS);
+    }
+    await changes.until(() => !replica.status().transferring, QUESTION_MS);
+  }
+
+  private become(role: PostgresReport['role']): void {
+    if (role === this.role) return;
+    this.role = role;
+    this.takeoverAfter = undefined;
+    this.parts.changes.notify();
+  }
+
+  private async keepSteering(): Promise<void> {
+    const { stopped, changes, archive } = this.parts;
+    while (!stopped.aborted) {
+      const { role } = this;
+      const decision = await steer(this.parts, this.report());
+      if (role !== this.role) continue;
+      this.takeoverAfter = decision;
+      if (decision !== undefined) changes.notify();
+      await changes.next(archive.state.phase === 'serving' ? WATCH_MS : RETRY_FIRST_MS);
+    }
+  }
+
+  private async keepRunning(): Promise<void> {
+    const { stopped, log, directory } = this.parts;
+    while (!stopped.aborted && !this.isStopping) {
+      try {
+        if (this.failures >= FAILURES_BEFORE_REBUILD) await directory.distrust();
+        await this.runOnce();
+      } catch (error) {
+        if (stopped.aborted) break;
+        this.problem = (error as Error).message;
+        this.become('waiting');
+        log.warn(`starts PostgreSQL again: ${this.problem}`);
+        await delay(Math.min(RETRY_FIRST_MS * 2 ** this.failures++, RETRY_LAST_MS), undefined, {
+          signal: stopped,
+        }).catch(() => {});
+      }
+    }
+    await this.disk.copying;
+  }
+
+  private async runOnce(): Promise<void> {
+    const { parts } = this;
+    await this.disk.measure();
+    // After a power cut the server's files may be ahead of the archive, until the journal is applied again.
+    const isCurrent = await catchUp(parts.replica);
+    const database = foundedDatabase(parts.archive.state);
+    if (isCurrent && database !== undefined) {
+      checkFits(database, parts.directory.programs);
+      await finishFounding(parts, database);
+      await this.prepareFiles(database);
+      return this.runServer(database);
+    }
+    const reign = database === undefined ? await this.claim('founding') : undefined;
+    if (reign === undefined) return parts.changes.next(WATCH_MS);
+    try {
+      if (parts.archive.state.database === undefined) await found(parts, reign);
+    } finally {
+      reign.end();
+      this.become('waiting');
+    }
+  }
+
+  /** Takes over in this role, if steering says so. */
+  private async claim(role: 'founding' | 'promoting'): Promise<Reign | undefined> {
+    const { takeoverAfter, role: before } = this;
+    if (takeoverAfter === undefined || this.isStopping) return undefined;
+    this.become(role);
+    const reign = await Reign.claim(this.parts, takeoverAfter);
+    if (reign === undefined) this.become(before);
+    return reign;
+  }
+
+  private async prepareFiles({ systemId }: DatabaseFacts): Promise<void> {
+    const { directory, archive, log, stopped } = this.parts;
+    await directory.endOrphan();
+    if (directory.isTrusted(systemId)) return;
+    this.become('rebuilding');
+    this.rebuilds++;
+    log.info("builds PostgreSQL's files from the base copy and the log");
+    const unpin = archive.pin();
+    await unpackBaseCopy(directory, archive.files, archive.content, () => stopped.throwIfAborted()).finally(
+      unpin,
+    );
+  }
+
+  private async runServer({ systemId }: DatabaseFacts): Promise<void> {
+    const { directory, archive, changes } = this.parts;
+    this.become('starting');
+    const feed = new StandbyFeed(archive, changes);
+    let standby: Standby | undefined;
+    try {
+      await feed.listen(directory);
+      standby = new Standby(this.parts, feed);
+      await standby.catchUp();
+      await directory.trust(systemId);
+      const reign = await this.follow(standby);
+      if (reign === undefined) await standby.server.stop();
+      else if (await this.lead(standby, reign).finally(() => reign.end())) await directory.trust(systemId);
+    } finally {
+      this.standby = undefined;
+      this.become('waiting');
+      await standby?.server.kill();
+      feed.close();
+      if (feed.failure !== undefined) await directory.distrust();
+    }
+  }
+
+  /** Resolves when this member has taken over, or to undefined when it stops. */
+  private async follow(standby: Standby): Promise<Reign | undefined> {
+    const { stopped, changes, log } = this.parts;
+    this.standby = standby;
+    this.failures = 0;
+    this.problem = undefined;
+    this.become('standby');
+    log.info('PostgreSQL is a standby');
+    while (!stopped.aborted) {
+      standby.check();
+      this.problem = standby.replayProblem();
+      await this.disk.measure();
+      const reign = await this.claim('promoting');
+      if (reign !== undefined) return reign;
+      this.disk.copyIfDue(standby.server, async () => !standby.isPromoted);
+      await changes.next(WATCH_MS);
+    }
+    return undefined;
+  }
+
+  /** Resolves to whether the server has stopped with all of its WAL in the log. */
+  private async lead(standby: Standby, reign: Reign): Promise<boolean> {
+    const { parts, disk } = this;
+    const timeline = await standby.promote(reign);
+    parts.log.info('PostgreSQL is the primary', { timeline: timeline.id });
+    const primary = new Primary(parts, standby.server, reign, timeline);
+    this.primary = primary;
+    this.successor = undefined;
+    this.problem = undefined;
+    this.become('primary');
+    try {
+      while (this.successor === undefined && !this.isStopping) {
+        parts.stopped.throwIfAborted();
+        reign.check();
+        primary.watch();
+        primary.setReadOnly(disk.shortage !== undefined);
+        disk.copyIfDue(standby.server, () => primary.isInLog());
+        if (disk.shortage !== undefined && (await this.handOver())) break;
+        await Promise.all([disk.measure(), parts.changes.next(WATCH_MS)]);
+      }
+      parts.log.info('PostgreSQL steps down as the primary');
+      return await primary.stepDown(this.successor);
+    } finally {
+      this.primary = undefined;
+      primary.close();
+    }
+  }
+}

@@ -1,0 +1,118 @@
+/** Takes a copy of a running server's files, as a compressed tar file, and makes a data directory from one. */
+import { createReadStream, createWriteStream } from 'node:fs';
+import { chmod, open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { constants, createGunzip, createGzip } from 'node:zlib';
+import type { ArchiveFiles } from '../log/archive-files.ts';
+import type { ArchiveContent } from '../log/archive-image.ts';
+import type { BaseCopy } from '../log/log-state.ts';
+import { historyFile, parseHistory, parseLsn, type WalTimeline } from '../log/positions.ts';
+import { PIECE_BYTES } from '../settings/limits.ts';
+import { MessageStream } from '../wire/message-stream.ts';
+import { ANSWER, COPY, message, REQUEST, readRow } from '../wire/messages.ts';
+import type { SqlConnection } from '../wire/sql-connection.ts';
+import type { ServerDirectory } from './server-directory.ts';
+import type { ServerProcess } from './server-process.ts';
+
+export const REPLICATION = { replication: 'true' };
+const BLOCK_BYTES = 512;
+const UNPACKED_BYTES = 8 * PIECE_BYTES;
+
+/** Which database a server has, and how it came to its timeline. */
+export function identify(server: ServerProcess): Promise<{ systemId: string; timelines: WalTimeline[] }> {
+  return server.withConnection(async (connection) => {
+    const [systemId, timeline] = (await connection.query('IDENTIFY_SYSTEM'))[0]!;
+    const history = timeline === '1' ? '' : (await connection.query(`TIMELINE_HISTORY ${timeline}`))[0]![1]!;
+    return { systemId: systemId!, timelines: parseHistory(history, Number(timeline)) };
+  }, REPLICATION);
+}
+
+/** The file is durable when this resolves. PostgreSQL verifies the checksum of each page that it copies. */
+export function takeBaseCopy(server: ServerProcess, path: string): Promise<BaseCopy> {
+  return server.withConnection(async (connection) => {
+    const rows: string[][] = [];
+    const file = createWriteStream(path, { mode: 0o600, flush: true });
+    await pipeline(
+      tarPieces(connection, rows),
+      createGzip({ level: constants.Z_BEST_SPEED, chunkSize: PIECE_BYTES }),
+      file,
+    );
+    const [start, timeline] = rows[0]!;
+    const [end] = rows.at(-1)!;
+    return {
+      bytes: file.bytesWritten,
+      timeline: Number(timeline),
+      startLsn: parseLsn(start!),
+      endLsn: parseLsn(end!),
+      takenAtMs: Date.now(),
+    };
+  }, REPLICATION);
+}
+
+/** `rows` gets the position of the start, a row for each tablespace, and the position of the end. */
+async function* tarPieces(connection: SqlConnection, rows: string[][]): AsyncGenerator<Buffer> {
+  await connection.send(message(REQUEST.query, "BASE_BACKUP (CHECKPOINT 'fast', WAIT false)"));
+  for (;;) {
+    const { type, body } = await connection.next();
+    if (type === ANSWER.ready) return;
+    if (type === ANSWER.row) rows.push(readRow(body));
+    if (type !== COPY.data) continue;
+    if (rows.length > 2) throw new Error('the database has a tablespace, which Synod does not support');
+    if (body.toString('latin1', 0, 1) === 'd') yield body.subarray(1);
+  }
+}
+
+/** Replaces the server's files. PostgreSQL syncs them when it starts. `check` ends the work by throwing. */
+export async function unpackBaseCopy(
+  directory: ServerDirectory,
+  files: ArchiveFiles,
+  { base, baseName, state }: ArchiveContent,
+  check: () => void,
+): Promise<void> {
+  await directory.emptyData();
+  const tar = new MessageStream(createGunzip({ chunkSize: UNPACKED_BYTES }));
+  const source = createReadStream(files.pathOf(baseName)).on('error', (error) => tar.stream.destroy(error));
+  source.pipe(tar.stream);
+  try {
+    while (await unpackEntry(tar, directory)) check();
+    // The checksum of the whole file is verified at its end.
+    await tar.release().toArray();
+  } finally {
+    source.destroy();
+    tar.stream.destroy();
+  }
+  const { timelines } = state.database!;
+  for (const { id } of timelines.filter(({ id }) => id > 1 && id >= base!.timeline)) {
+    const { filename, content } = historyFile(timelines, id);
+    directory.writeFile(`data/pg_wal/${filename}`, content);
+  }
+  // CREATE TABLESPACE now fails. Otherwise it would stop every standby that lacks the tablespace's directory.
+  await chmod(join(directory.data, 'pg_tblspc'), 0o500);
+}
+
+/** PostgreSQL writes plain ustar. Resolves to false at the end. */
+async function unpackEntry(tar: MessageStream, directory: ServerDirectory): Promise<boolean> {
+  const header = await tar.take(BLOCK_BYTES);
+  const name = header.toString('utf8', 0, 100).split('\0')[0]!;
+  if (name === '') return false;
+  const size = Number.parseInt(header.toString('latin1', 124, 136), 8);
+  const kind = { '0': 'file', '5': 'directory' }[header.toString('latin1', 156, 157)];
+  if (kind === undefined || !(size >= 0) || name.split('/').includes('..'))
+    throw new Error(`the base copy has the invalid entry ${JSON.stringify(name)}`);
+  const path = join(directory.data, name);
+  if (kind === 'directory') {
+    directory.makeDirectory(path);
+    return true;
+  }
+  const file = await open(path, 'w', 0o600);
+  try {
+    directory.giveToServer(path);
+    for (let left = size; left > 0; left -= UNPACKED_BYTES)
+      await file.writeFile(await tar.take(Math.min(left, UNPACKED_BYTES)));
+  } finally {
+    await file.close();
+  }
+  await tar.take((BLOCK_BYTES - (size % BLOCK_BYTES)) % BLOCK_BYTES);
+  return true;
+}

@@ -1,0 +1,180 @@
+/**
+ * The directory of one PostgreSQL server: its files in `data`, its configuration, and its sockets. It lies in the
+ * member's private directory, and the server has no port, so the proxy is the only way in.
+ *
+ * On Linux both sides name the directory by a descriptor. So a server that runs as another user needs no access to
+ * the directories above, and the path of a socket is always short enough.
+ */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  chmodSync,
+  closeSync,
+  existsSync,
+  lchownSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { readFile, readlink, realpath, rm } from 'node:fs/promises';
+import { connect, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { SOCKET_PATH_BYTES_MAX } from '@synod/network/sockets/socket-address.ts';
+import { replaceFile, syncPath } from '../log/archive-files.ts';
+import { POLL_MS, STALL_MS } from '../settings/limits.ts';
+import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
+import type { PostgresPrograms } from './programs.ts';
+
+const SOCKET = '.s.PGSQL.5432';
+/** While this file exists, `data` holds nothing that the log lacks. It names the database. */
+const TRUST_MARK = 'trusted';
+const HAS_DESCRIPTOR_PATHS = process.platform === 'linux';
+
+/** The proxy refuses the members' role to clients. */
+const ACCESS_RULES = `local all,replication ${MEMBER_NAME} trust\nlocal all,replication all scram-sha-256\n`;
+
+export class ServerDirectory {
+  readonly path: string;
+  readonly data: string;
+  readonly programs: PostgresPrograms;
+  /** The directory as the server names it. */
+  readonly inside: string;
+  private readonly shortPath: string;
+  private readonly descriptor: number;
+
+  constructor(path: string, programs: PostgresPrograms) {
+    if (!HAS_DESCRIPTOR_PATHS && Buffer.byteLength(join(path, 'run', SOCKET)) > SOCKET_PATH_BYTES_MAX)
+      throw new Error(`${path} is too long for PostgreSQL's socket. Choose a shorter --data-dir`);
+    this.path = path;
+    this.data = join(path, 'data');
+    this.programs = programs;
+    this.makeDirectory(join(path, 'run'));
+    chmodSync(path, 0o755);
+    this.descriptor = openSync(path, 'r');
+    this.inside = HAS_DESCRIPTOR_PATHS ? '/proc/self/fd/3' : path;
+    this.shortPath = HAS_DESCRIPTOR_PATHS ? `/proc/self/fd/${this.descriptor}` : path;
+  }
+
+  /** Where a standby asks the member for WAL. */
+  get feedSocket(): string {
+    return join(this.shortPath, SOCKET);
+  }
+
+  connect(): Socket {
+    return connect(join(this.shortPath, 'run', SOCKET));
+  }
+
+  isTrusted(systemId: string): boolean {
+    const mark = join(this.path, TRUST_MARK);
+    return existsSync(mark) && readFileSync(mark, 'utf8') === systemId;
+  }
+
+  trust(systemId: string): Promise<void> {
+    return replaceFile(join(this.path, TRUST_MARK), systemId);
+  }
+
+  /** Durable when it resolves. */
+  async distrust(): Promise<void> {
+    await rm(join(this.path, TRUST_MARK), { force: true });
+    await syncPath(this.path);
+  }
+
+  async emptyData(): Promise<void> {
+    await this.distrust();
+    // The last processes of a killed server may still create files.
+    await rm(this.data, { recursive: true, force: true, maxRetries: 5 });
+    this.makeDirectory(this.data);
+  }
+
+  makeDirectory(path: string): void {
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+    this.giveToServer(path);
+  }
+
+  /** Does not follow a link that stands in the file's place. */
+  writeFile(name: string, content: string | Uint8Array): void {
+    const aside = join(this.path, 'written');
+    rmSync(aside, { force: true });
+    writeFileSync(aside, content, { mode: 0o600 });
+    this.giveToServer(aside);
+    renameSync(aside, join(this.path, name));
+  }
+
+  giveToServer(path: string): void {
+    const { account } = this.programs;
+    if (account !== undefined) lchownSync(path, account.uid, account.gid);
+  }
+
+  configure(parameters: ServerParameters): void {
+    const all = {
+      ...DEFAULT_PARAMETERS,
+      ...parameters,
+      data_directory: `${this.inside}/data`,
+      unix_socket_directories: `"${this.inside}/run"`,
+    };
+    const lines = Object.entries(all).map(([name, value]) => `${name} = ${quoted(value)}\n`);
+    this.writeFile(
+      'postgresql.conf',
+      `# Synod writes this file. Use --postgres-settings.\n${lines.join('')}`,
+    );
+    this.writeFile('pg_hba.conf', ACCESS_RULES);
+    this.writeFile('pg_ident.conf', '');
+  }
+
+  /** The program gets none of the member's environment, and no signal from its terminal. */
+  spawn(program: string, args: readonly string[]): ChildProcess {
+    const { directory, account } = this.programs;
+    return spawn(join(directory, program), args, {
+      cwd: '/',
+      env: { LC_ALL: 'C', PATH: '/usr/bin:/bin', LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'] },
+      stdio: ['ignore', 'ignore', 'pipe', this.descriptor],
+      detached: true,
+      uid: account?.uid,
+      gid: account?.gid,
+    });
+  }
+
+  /** Runs a program to its end. Rejects with what it has printed. */
+  async run(program: string, args: readonly string[]): Promise<void> {
+    const child = this.spawn(program, args);
+    const [printed, [code]] = await Promise.all([child.stderr!.toArray(), once(child, 'close')]);
+    if (code !== 0) throw new Error(`${program} failed: ${printed.join('').trim().replace(/\s+/g, ' ')}`);
+  }
+
+  /**
+   * Ends a server that an earlier member has left here, and removes its locks. Its process id may have gone to another
+   * process since, so the working directory must match. Other systems than Linux rely on PostgreSQL's own check.
+   */
+  async endOrphan(): Promise<void> {
+    if (!HAS_DESCRIPTOR_PATHS) return;
+    const lock = join(this.data, 'postmaster.pid');
+    const id = Number.parseInt(await readFile(lock, 'utf8').catch(() => ''), 10);
+    const data = join(await realpath(this.path), 'data');
+    const deadline = performance.now() + STALL_MS;
+    while ((await readlink(`/proc/${id}/cwd`).catch(() => '')) === data) {
+      if (performance.now() > deadline) throw new Error(`process ${id} still uses ${data}. End it`);
+      try {
+        process.kill(id, 'SIGQUIT');
+        process.kill(id, 'SIGCONT');
+      } catch {
+        // It has just ended.
+      }
+      await delay(POLL_MS);
+    }
+    await rm(lock, { force: true });
+    await rm(join(this.path, 'run', `${SOCKET}.lock`), { force: true });
+  }
+
+  close(): void {
+    closeSync(this.descriptor);
+  }
+}
+
+/** A value in postgresql.conf or in a connection string. */
+export function quoted(value: string): string {
+  return `'${value.replace(/['\\]/g, '\\$&').replaceAll('\n', '\\n')}'`;
+}

@@ -1,0 +1,194 @@
+/** One run of a PostgreSQL server, as a child of this process. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { createInterface } from 'node:readline';
+import { setTimeout as delay } from 'node:timers/promises';
+import { CLEAN_STOP_MS, POLL_MS, STALL_MS } from '../settings/limits.ts';
+import { CAPACITIES, FIXED_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
+import { inTime } from '../waiting/changes.ts';
+import {
+  int32,
+  message,
+  OPENING,
+  SQL_STATE,
+  SqlFailure,
+  type StartupRequest,
+  startupMessage,
+} from '../wire/messages.ts';
+import { SqlConnection } from '../wire/sql-connection.ts';
+import type { ServerDirectory } from './server-directory.ts';
+
+export interface ServerRunOptions {
+  readonly parameters: ServerParameters;
+  /** Those of the database's earlier primaries. */
+  readonly capacitiesMin?: Readonly<Record<string, number>>;
+  readonly printed: (line: string) => void;
+}
+
+/** The member's own sessions must work whatever is set for all roles. */
+const MEMBER_SESSION = {
+  user: MEMBER_NAME,
+  database: MEMBER_NAME,
+  application_name: MEMBER_NAME,
+  client_encoding: 'UTF8',
+  search_path: 'pg_catalog',
+  synchronous_commit: 'local',
+  default_transaction_read_only: 'off',
+  default_transaction_isolation: 'read committed',
+  statement_timeout: '0',
+  idle_session_timeout: '0',
+  wal_sender_timeout: '0',
+  log_statement: 'none',
+  log_min_duration_statement: '-1',
+  log_min_error_statement: 'panic',
+};
+
+export class ServerProcess {
+  readonly directory: ServerDirectory;
+  readonly capacities: Readonly<Record<string, number>>;
+  /** Resolves to whether the server ended without an error. */
+  readonly ended: Promise<boolean>;
+  private readonly parameters: ServerParameters;
+  private readonly child: ChildProcess;
+  private readonly connections = new Set<{ destroy(): void }>();
+  /** How the process ended. Undefined while it runs. */
+  private ending: string | undefined;
+  private lastComplaint = '';
+  private takesConnections = false;
+
+  constructor(directory: ServerDirectory, { parameters, capacitiesMin = {}, printed }: ServerRunOptions) {
+    this.directory = directory;
+    this.parameters = parameters;
+    this.capacities = Object.fromEntries(
+      Object.entries(CAPACITIES).map(([name, usual]) => [
+        name,
+        Math.max(Number(parameters[name] ?? usual), capacitiesMin[name] ?? 0),
+      ]),
+    );
+    directory.configure(parameters);
+    // ALTER SYSTEM would change one member only, until its files are rebuilt.
+    directory.writeFile('data/postgresql.auto.conf', '');
+    const fixed = {
+      ...FIXED_PARAMETERS,
+      ...this.capacities,
+      ...(directory.programs.major >= 17 && { allow_alter_system: 'off' }),
+    };
+    this.child = directory.spawn('postgres', [
+      '-D',
+      directory.inside,
+      ...Object.entries(fixed).map(([name, value]) => `--${name}=${value}`),
+    ]);
+    createInterface({ input: this.child.stderr! }).on('line', (line) => {
+      if (/^(FATAL|PANIC):(?! +(the database system is|terminating))/.test(line))
+        this.lastComplaint = `: ${line}`;
+      this.takesConnections ||= line.includes('ready to accept');
+      printed(line);
+    });
+    const watchdog = endWithThisProcess(this.child);
+    this.ended = new Promise((resolve) => {
+      const end = (how: string): void => {
+        watchdog?.kill('SIGKILL');
+        this.ending = how;
+        resolve(this.child.exitCode === 0);
+      };
+      this.child.on('error', (error) => end(error.message));
+      this.child.on('exit', (code, signal) => end(signal ?? `exit code ${code}`));
+    });
+  }
+
+  get isRunning(): boolean {
+    return this.ending === undefined;
+  }
+
+  /** @throws Error with the reason if the server has ended */
+  checkRunning(): void {
+    if (!this.isRunning) throw new Error(`PostgreSQL has ended (${this.ending})${this.lastComplaint}`);
+  }
+
+  /** Waits until the server takes connections, however long its recovery takes. `check` ends the wait by throwing. */
+  async untilStarted(check: () => void): Promise<void> {
+    while (!this.takesConnections) {
+      check();
+      this.checkRunning();
+      await delay(POLL_MS);
+    }
+  }
+
+  /** Connects as the member. */
+  connect(parameters: ServerParameters = {}): Promise<SqlConnection> {
+    this.checkRunning();
+    const socket = this.directory.connect();
+    this.connections.add(socket);
+    socket.once('close', () => this.connections.delete(socket));
+    const startup = { version: OPENING.version3, parameters: { ...MEMBER_SESSION, ...parameters } };
+    return inTime(SqlConnection.open(socket, startup), STALL_MS, 'connecting to PostgreSQL');
+  }
+
+  async withConnection<Result>(
+    work: (connection: SqlConnection) => Promise<Result>,
+    parameters?: ServerParameters,
+  ): Promise<Result> {
+    const connection = await this.connect(parameters);
+    return work(connection).finally(() => connection.close());
+  }
+
+  /** Begins a client's session. The client must still log in. */
+  openSession(startup: StartupRequest): Socket {
+    refuseMemberRole(startup);
+    // The `close` event follows an error.
+    const socket = this.directory.connect().on('error', () => {});
+    socket.write(startupMessage(startup));
+    return socket;
+  }
+
+  /** Passes on a request to cancel a statement. PostgreSQL closes the connection when it has acted. */
+  cancel(key: string): Promise<void> {
+    const socket = this.directory.connect().on('error', () => {});
+    socket.resume().write(message('', int32(OPENING.cancel), Buffer.from(key, 'hex')));
+    return new Promise((resolve) => socket.once('close', () => resolve()));
+  }
+
+  /** Runs on with these parameters over those of its start. */
+  reload(overrides: ServerParameters): void {
+    this.directory.configure({ ...this.parameters, ...overrides });
+    this.child.kill('SIGHUP');
+  }
+
+  /** Stops with a checkpoint. Resolves to false if the server had to be ended without one. */
+  async stop(timeoutMs = CLEAN_STOP_MS): Promise<boolean> {
+    this.child.kill('SIGINT');
+    const isClean = await inTime(this.ended, timeoutMs, 'stopping').catch(() => false);
+    if (!isClean) await this.kill();
+    return isClean;
+  }
+
+  async kill(): Promise<void> {
+    this.child.kill('SIGQUIT');
+    this.child.kill('SIGCONT');
+    for (const connection of this.connections) connection.destroy();
+    // After five seconds the server kills those of its processes that do not react.
+    await inTime(this.ended, 2 * CLEAN_STOP_MS, 'ending').catch(() => this.child.kill('SIGKILL'));
+    await this.ended;
+  }
+}
+
+/** The members' role needs no password. @throws SqlFailure */
+export function refuseMemberRole({ parameters }: StartupRequest): void {
+  if (parameters['user'] === MEMBER_NAME)
+    throw new SqlFailure(
+      SQL_STATE.notAuthorized,
+      `the role "${MEMBER_NAME}" is for Synod itself. Connect as another one`,
+    );
+}
+
+/** A shell waits on a pipe from this process. The pipe closes however this process ends, even by SIGKILL. */
+function endWithThisProcess({ pid }: ChildProcess): ChildProcess | undefined {
+  if (pid === undefined) return undefined;
+  const script = 'read line; kill -QUIT "$1"; kill -CONT "$1"';
+  const shell = spawn('/bin/sh', ['-c', script, 'synod-watchdog', String(pid)], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
+  });
+  // Without it, the member's next start ends the server.
+  return shell.on('error', () => {});
+}

@@ -1,0 +1,64 @@
+/** Limits and intervals of replicated PostgreSQL. */
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+/** Bytes of a base copy or of WAL that are read or sent at once. */
+export const PIECE_BYTES = 64 * KIB;
+/** Bytes that are proposed and not accepted yet. Beyond this the tap stops reading. */
+export const PROPOSED_BYTES_MAX = 2 * MIB;
+/** Entries are proposed again if none was accepted for this time. */
+export const PROPOSE_AGAIN_MS = 300;
+/** A standby gets new WAL this often. It syncs each time, so a shorter interval costs the journal's disk more. */
+export const FEED_INTERVAL_MS = 50;
+
+/** A new base copy is due after this much WAL, or as much as the old copy has if that is more. */
+export const REBASE_WAL_BYTES = 128 * MIB;
+/** It is also due after this many timelines, because a standby fetches a whole segment for each. */
+export const REBASE_TIMELINES = 8;
+/** The pause after a base copy has failed. */
+export const REBASE_RETRY_MS = 30_000;
+/** WAL that is kept even if the base copy does not need it, for backups that follow the log. */
+export const KEPT_WAL_BYTES = 128 * MIB;
+/** A standby that has more to replay lets another one take over. */
+export const TAKEOVER_LAG_BYTES_MAX = 64 * MIB;
+
+/** Bytes of answers that one session holds back. Beyond this it stops reading from PostgreSQL. */
+export const HELD_BYTES_MAX = 2 * MIB;
+/** PostgreSQL's own limit for the first message of a connection. */
+export const STARTUP_BYTES_MAX = 10_000;
+/** Bytes of a message that a member or a command reads whole. */
+export const MESSAGE_BYTES_MAX = 64 * MIB;
+/** Bytes at the beginning of a forwarded message that the proxy looks at. */
+export const INSPECTED_BYTES_MAX = 256 * KIB;
+
+/** A client must send its first message within this time. */
+export const STARTUP_TIMEOUT_MS = 10_000;
+/** A connection waits this long for a primary. */
+export const PRIMARY_WAIT_MS = 15_000;
+/** It waits longer while a new database is created. */
+export const FIRST_PRIMARY_WAIT_MS = 120_000;
+/** Answers wait this long for a log that does not move. Then their connections end. */
+export const QUORUM_WAIT_MS = 10_000;
+/** A PostgreSQL that neither answers nor makes progress for this time counts as failed. */
+export const STALL_MS = 30_000;
+/** A hand-over waits this long for open transactions. */
+export const DRAIN_MS = 5_000;
+/** A clean stop may take this long. After that the server is ended, and its files are rebuilt. */
+export const CLEAN_STOP_MS = 5_000;
+/** A new leader waits this long for a sign of life from the primary before it takes over. */
+export const SIGN_OF_LIFE_MS = 300;
+/** Other questions between members wait this long. */
+export const QUESTION_MS = 2_000;
+/** The silence after which the system checks that a client is still there. */
+export const KEEPALIVE_MS = 60_000;
+
+/** How often a short wait looks at its condition. */
+export const POLL_MS = 10;
+/** How often a role looks at its surroundings if nothing wakes it. */
+export const WATCH_MS = 250;
+/** The pause after a failure doubles from the first to the last value. */
+export const RETRY_FIRST_MS = 100;
+export const RETRY_LAST_MS = 30_000;
+/** The longest that a primary takes to step down: two checkpoints and the wait for transactions. */
+export const HAND_OVER_MS = 2 * CLEAN_STOP_MS + DRAIN_MS + QUESTION_MS;

@@ -1,0 +1,83 @@
+/** A client's connection to PostgreSQL, for a member's own statements and for `synod postgres`. One request at a time. */
+import type { Duplex } from 'node:stream';
+import { MessageStream } from './message-stream.ts';
+import {
+  ANSWER,
+  AUTHENTICATION,
+  counted,
+  executeMessages,
+  message,
+  parseMessage,
+  REQUEST,
+  readFailure,
+  readRow,
+  type SqlFailure,
+  type StartupRequest,
+  SYNC,
+  startupMessage,
+} from './messages.ts';
+import { SCRAM_MECHANISM, ScramLogin, type ScramSecret } from './scram.ts';
+
+export class SqlConnection extends MessageStream {
+  /** What a request to cancel a statement of this session must name, in hex. */
+  cancelKey = '';
+
+  /** Logs in. Destroys the stream if that fails. */
+  static async open(stream: Duplex, startup: StartupRequest, secret?: ScramSecret): Promise<SqlConnection> {
+    const connection = new SqlConnection(stream);
+    try {
+      stream.write(startupMessage(startup));
+      for (;;) {
+        const { type, body } = await connection.next();
+        if (type === ANSWER.ready) return connection;
+        if (type === ANSWER.cancelKey) connection.cancelKey = body.toString('hex');
+        if (type === ANSWER.authentication) await connection.authenticate(body.readInt32BE(), secret);
+      }
+    } catch (error) {
+      stream.destroy();
+      throw error;
+    }
+  }
+
+  /** The rows of all results. @throws SqlFailure (as a rejection) */
+  query(sql: string, ...values: readonly string[]): Promise<string[][]> {
+    if (values.length === 0) return this.exchange(message(REQUEST.query, sql));
+    return this.exchange(parseMessage('', sql), executeMessages('', values), SYNC);
+  }
+
+  /** The first value of the first row, or the empty string. */
+  async value(sql: string, ...values: readonly string[]): Promise<string> {
+    return (await this.query(sql, ...values))[0]?.[0] ?? '';
+  }
+
+  /** Sends messages, and reads until the server is ready again. */
+  async exchange(...requests: readonly Buffer[]): Promise<string[][]> {
+    this.stream.write(Buffer.concat(requests));
+    const rows: string[][] = [];
+    let failure: SqlFailure | undefined;
+    for (;;) {
+      const { type, body } = await this.nextOfAnyType().catch((error) => Promise.reject(failure ?? error));
+      if (type === ANSWER.row) rows.push(readRow(body));
+      if (type === ANSWER.error) failure = readFailure(body);
+      if (type !== ANSWER.ready) continue;
+      if (failure !== undefined) throw failure;
+      return rows;
+    }
+  }
+
+  close(): void {
+    if (this.stream.writable) this.stream.write(message(REQUEST.terminate));
+    this.stream.destroy();
+  }
+
+  private async authenticate(method: number, secret: ScramSecret | undefined): Promise<void> {
+    if (method === AUTHENTICATION.ok) return;
+    if (method !== AUTHENTICATION.sasl || secret === undefined)
+      throw new Error(`the server asks for a kind of login that is not supported here (${method})`);
+    const login = new ScramLogin();
+    this.stream.write(message(REQUEST.password, SCRAM_MECHANISM, counted(login.first)));
+    const challenge = (await this.next()).body.toString('utf8', 4);
+    this.stream.write(message(REQUEST.password, Buffer.from(login.final(challenge, secret))));
+    login.verify((await this.next()).body.toString('utf8', 4));
+  }
+}

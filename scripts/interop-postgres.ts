@@ -1,0 +1,65 @@
+/** Installs the clients for the tests of PostgreSQL. The tests install PostgreSQL itself, as `synod dev` does. */
+import { existsSync, globSync, mkdirSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import {
+  fail,
+  installDebianPackages,
+  installNpmClients,
+  succeeds,
+  unpackDebianProgram,
+} from './interop-programs.ts';
+
+const CLIENTS = {
+  pg: '8.23.1',
+  'pg-cursor': '2.22.1',
+  postgres: '4.3.0',
+  kysely: '0.29.10',
+  'drizzle-orm': '0.45.4',
+  'drizzle-kit': '0.31.11',
+};
+/** Releases of node-postgres's packages that include their tests, and what those need. */
+const SUITES = {
+  'pool-suite': 'npm:pg-pool@3.6.2',
+  'cursor-suite': 'npm:pg-cursor@2.5.2',
+  mocha: '11.7.5',
+  'expect.js': '0.3.1',
+  co: '4.6.0',
+  bluebird: '3.7.2',
+  lodash: '4.17.21',
+};
+const PSYCOPG_VERSION = '2.9.13';
+
+export function installPostgresClients(
+  directory: string,
+  { withSuites }: { readonly withSuites: boolean },
+): void {
+  installNpmClients(directory, withSuites ? { ...CLIENTS, ...SUITES } : CLIENTS);
+  linkPgbench(directory);
+  if (withSuites) installPsycopg(join(directory, 'python'));
+}
+
+/** Debian 12 has pgbench in the package of the server, which installing would start. */
+function linkPgbench(directory: string): void {
+  const installed = (name: string): string | undefined => globSync(`/usr/lib/postgresql/*/bin/${name}`)[0];
+  installDebianPackages([[installed('psql') !== undefined, 'postgresql-client']]);
+  const link = join(directory, 'pgbench');
+  if (existsSync(link)) return;
+  const major = /\d+/.exec(installed('psql')!)![0];
+  const packaged = { name: `../lib/postgresql/${major}/bin/pgbench`, from: `postgresql-${major}` };
+  symlinkSync(installed('pgbench') ?? unpackDebianProgram(join(directory, 'debian'), packaged), link);
+}
+
+/** Its tests are only in its source package, which pip reads with the help of pg_config. */
+function installPsycopg(directory: string): void {
+  if (existsSync(join(directory, 'tests'))) return;
+  installDebianPackages([[existsSync('/usr/include/postgresql'), 'libpq-dev']]);
+  mkdirSync(directory, { recursive: true });
+  const source = `psycopg2-${PSYCOPG_VERSION}`;
+  const pip = ['python3', '-m', 'pip', '--quiet', '--disable-pip-version-check'];
+  for (const step of [
+    [...pip, 'install', '--target', '.', `psycopg2-binary==${PSYCOPG_VERSION}`],
+    [...pip, 'download', '--no-deps', '--no-binary', 'psycopg2', `psycopg2==${PSYCOPG_VERSION}`],
+    ['tar', '-xzf', `${source}.tar.gz`, '--strip-components=1', `${source}/tests`],
+  ])
+    if (!succeeds(step, 'show', directory)) fail('psycopg2 could not be installed: see the output above.');
+}
