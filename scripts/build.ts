@@ -6,6 +6,7 @@ import { chmodSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { buildDashboard } from '../packages/dashboard/build.ts';
 import { declareTypes, sourceOf } from './declarations.ts';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
@@ -37,7 +38,8 @@ const ENTRIES = {
 const PLACES: Readonly<Record<string, readonly [source: string, built: string]>> = {
   'dev-member.ts': ['../../synod.js', './synod.js'],
   'run-tasks.ts': ['./worker.ts', './sim-worker.js'],
-  'version.ts': ['../../package.json', '../package.json'],
+  'page-files.ts': ['../../../../../dashboard/', './dashboard/'],
+  'release-version.ts': ['../../package.json', '../package.json'],
 };
 
 /** `import` of a module of Node loads everything that it offers, for `node:fs` also streams and promises. This loads what is used. */
@@ -102,5 +104,6 @@ async function bundle(): Promise<void> {
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   rmSync(out, { recursive: true, force: true });
   await bundle();
+  await buildDashboard(join(out, 'dashboard'));
   declareTypes(LIBRARIES, out);
 }

@@ -18,6 +18,8 @@ const STEPS: readonly (readonly [title: string, command: string, ...args: string
   ['types: network', bin('tsc'), '-p', 'packages/network'],
   ['types: client', bin('tsc'), '-p', 'packages/client'],
   ['types: SDK', bin('tsc'), '-p', 'packages/sdk'],
+  ['types: dashboard', bin('tsc'), '-p', 'packages/dashboard'],
+  ['types: dashboard tests', bin('tsc'), '-p', 'packages/dashboard/test'],
   ['types: server', bin('tsc'), '-p', 'packages/server'],
   ['types: interop tests', bin('tsc'), '-p', 'packages/server/interop'],
   ['types: examples', bin('tsc'), '-p', 'examples'],

@@ -63,9 +63,10 @@ test('the image gets a member that starts, and no types or source maps', (contex
   assert.match(run(parent, command, 'start', '--help'), /--initial-cluster/);
   const home = dirname(dirname(command));
   assert.deepEqual(
-    globSync('dist/**', { cwd: home }).filter((path) => !/^dist$|\.js$/.test(path)),
+    globSync('dist/**', { cwd: home }).filter((path) => !/^dist$|^dist\/dashboard|\.js$/.test(path)),
     [],
   );
+  assert.match(readFileSync(join(home, 'dist/dashboard/index.html'), 'utf8'), /assets\/.*\.js/);
   // Programs that only connect must start fast.
   const loading = `await import('${home}/dist/index.js'); console.log(process.moduleLoadList.join('\\n'));`;
   const loaded = run(parent, process.execPath, '--input-type=module', '--eval', loading).split('\n');

@@ -87,6 +87,9 @@ test('installed from the tarball, the package starts a cluster, compiles in stri
     'hello hello again true\nyes\ntrue\n2\n',
   );
   await tryExamples(context, directory, endpoint);
+  const dashboard = `http://127.0.0.1:${Number(new URL(endpoint).port) + 5}/`;
+  const [script] = /assets\/.*\.js/.exec(await (await fetch(dashboard)).text())!;
+  assert.match(await (await fetch(dashboard + script)).text(), /Sign in to Synod/);
   const synod = join(directory, 'node_modules', '.bin', 'synod');
   assert.equal(run(directory, synod, '--endpoints', endpoint, 'get', 'greeting'), 'greeting\nhello again\n');
 });

@@ -25,6 +25,7 @@ const ORDER = [
   'packages/network/test/**/*.test.ts',
   'packages/client/test/**/*.test.ts',
   'packages/sdk/test/**/*.test.ts',
+  'packages/dashboard/test/**/*.test.ts',
   'packages/server/test/**/*.test.ts',
 ];
 

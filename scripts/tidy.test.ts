@@ -50,9 +50,10 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   playground: ['consensus', 'coordination', 'simulator', 'theme'],
   network: [],
   theme: [],
+  dashboard: ['theme'],
   client: ['consensus', 'coordination', 'network'],
   sdk: ['client', 'coordination', 'network'],
-  server: ['client', 'consensus', 'coordination', 'network', 'sdk', 'simulator'],
+  server: ['client', 'consensus', 'coordination', 'dashboard', 'network', 'sdk', 'simulator'],
 };
 
 const packageOf = (path: string): string => path.split('/')[1]!;
@@ -239,6 +240,8 @@ const NAMES_PROTOCOLS: Readonly<Record<string, string>> = {
   'server/src/testing/client-port.ts': "serves clients of etcd's API in memory",
   'server/src/discovery/registry.ts': "the keys of etcd's discovery protocol",
   'network/src/dns/dns.ts': "the names of etcd's SRV records",
+  'server/src/protocols/dashboard/': 'shows what the other protocols store',
+  'dashboard/src/': 'shows what the other protocols store',
   'client/src/': "the client of etcd's API",
   'sdk/src/': "works with every server of etcd's API",
   'coordination/src/tree/': "the tree's built-in znodes have ZooKeeper's names",

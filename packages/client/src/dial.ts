@@ -30,6 +30,8 @@ export interface DialOptions {
   readonly timeoutMs: number;
   /** Aborts the attempt. */
   readonly signal?: AbortSignal | undefined;
+  /** What to ask for over TLS. Default: HTTP/2. */
+  readonly protocol?: 'h2' | 'http/1.1';
   /** Default: flags of the command line. */
   readonly nameOf?: NameOfSetting | undefined;
 }
@@ -43,7 +45,9 @@ export async function dial(endpoint: Endpoint, options: DialOptions): Promise<Du
   const end = signal === undefined ? late.signal : AbortSignal.any([late.signal, signal]);
   try {
     const plain = await openSocket(endpoint.address, end);
-    return (endpoint.isSecure ?? tls.isDefault) ? await secured(plain, endpoint.address, tls, end) : plain;
+    return (endpoint.isSecure ?? tls.isDefault)
+      ? await secured(plain, endpoint.address, options, end)
+      : plain;
   } catch (error) {
     if (late.signal.aborted)
       return { kind: 'dialFailure', text: `no answer within ${timeoutMs} ms`, mayPass: true, isLate: true };
@@ -60,7 +64,7 @@ export async function dial(endpoint: Endpoint, options: DialOptions): Promise<Du
 async function secured(
   plain: Socket,
   address: SocketAddress,
-  tls: TlsOptions,
+  { tls, protocol = 'h2' }: DialOptions,
   signal: AbortSignal,
 ): Promise<Socket> {
   const { connect: connectSecure } = await import('node:tls');
@@ -69,7 +73,7 @@ async function secured(
     const socket = connectSecure({
       socket: plain,
       host,
-      ALPNProtocols: ['h2'],
+      ALPNProtocols: [protocol],
       rejectUnauthorized: tls.isVerified,
       ...(isIP(host) === 0 ? { servername: host } : {}),
       ...(tls.authorities === undefined ? {} : { ca: tls.authorities }),

@@ -5,7 +5,7 @@
  * A single key k is stored as the span from k to k with a zero byte appended, which is the next possible key. So the
  * code below needs no case for single keys.
  */
-import { ALL_AFTER, type Key, type KeySpan } from '../state/values.ts';
+import { ALL_AFTER, type Key, type KeySpan, key } from '../state/values.ts';
 
 interface Stretch {
   readonly from: string;
@@ -37,6 +37,15 @@ export class MergedSpans {
     return asked.from < stretch.to && asked.to !== undefined && asked.to <= stretch.to;
   }
 
+  /** The parts of a span that are in the set, in key order. */
+  partsOf(span: KeySpan): KeySpan[] {
+    const asked = stretchOf(span);
+    return this.stretches
+      .map(({ from, to }) => ({ from: later(from, asked.from)!, to: earlier(to, asked.to) }))
+      .filter(isAnything)
+      .map(({ from, to }) => ({ from: key(from), to: key(to ?? ALL_AFTER) }));
+  }
+
   /** Whether a key is in the set. */
   has(key: Key): boolean {
     const stretch = this.lastAtOrBefore(key);
@@ -66,6 +75,10 @@ function isAnything({ from, to }: Stretch): boolean {
 
 function byStart(a: Stretch, b: Stretch): number {
   return a.from < b.from ? -1 : a.from > b.from ? 1 : 0;
+}
+
+function earlier(a: string | undefined, b: string | undefined): string | undefined {
+  return later(a, b) === a ? b : a;
 }
 
 function later(a: string | undefined, b: string | undefined): string | undefined {

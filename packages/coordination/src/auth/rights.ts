@@ -57,6 +57,13 @@ export class Rights {
     return reach.covers(span) ? undefined : DENIED;
   }
 
+  /** The parts of a span that a caller may access, in key order. */
+  permittedParts(caller: Caller | undefined, span: KeySpan, access: Access): readonly KeySpan[] {
+    const reach = this.reachOf(caller, access);
+    if (reach instanceof MergedSpans) return reach.partsOf(span);
+    return reach === undefined ? [span] : [];
+  }
+
   /** As `refusalOfSpan`, for single keys. For a caller with root rights the keys are not read. */
   refusalOfKeys(caller: Caller | undefined, keys: Iterable<Key>, access: Access): Refusal | undefined {
     if (this.refusalOfRoot(caller) === undefined) return undefined;

@@ -13,6 +13,7 @@ import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
 import {
   type FailureOf,
   type Key,
+  type KeyEvent,
   type KeyRecord,
   type KeySpan,
   type Revision,
@@ -111,6 +112,24 @@ export class Keyspace implements ModuleState<KeyspaceCommand, KeyspaceResult> {
   /** The current keys of a span, as `recordsOf`. */
   *keysOf(span: KeySpan): Generator<Key> {
     for (const { key } of this.store.index.liveEntries(span)) yield key;
+  }
+
+  /** The number of current keys in a span, as `recordsOf`. */
+  countOf(span: KeySpan): number {
+    return this.store.index.countLive(span);
+  }
+
+  /** The changes of a key before a revision, newest first, as `recordsOf`. Ends with the value that the last compaction kept. */
+  *changesOf(key: Key, beforeRevision: number): Generator<KeyEvent> {
+    const { index, compactRevision } = this.store;
+    let atRevision = beforeRevision - 1;
+    while (atRevision >= compactRevision) {
+      const place = index.get(key)?.changeAt(atRevision);
+      const record = place && this.store.row(place);
+      if (record === undefined || (record.version === 0 && record.modRevision < compactRevision)) return;
+      yield { kind: record.version === 0 ? 'delete' : 'put', record };
+      atRevision = record.modRevision - 1;
+    }
   }
 
   /** The revision of the last change in a span. Knows deletions until they are compacted. 0: nothing is known. */

@@ -154,6 +154,10 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
     return this.sessions.get(id)?.facts;
   }
 
+  keysLockedBy(id: SessionId): Iterable<Key> {
+    return this.sessions.get(id)?.keys ?? [];
+  }
+
   /** In the order of their creation. */
   *list(): Iterable<SessionFacts> {
     for (const { facts } of this.sessions.values()) yield facts;

@@ -55,7 +55,7 @@ export function answersForAccess(
 }
 
 /** Removes the port: `[::1]:2379` becomes `::1`. Anything that is no host stays as it is and matches no list. */
-function hostnameOf(host: string): string {
+export function hostnameOf(host: string): string {
   const match = /^(?:\[([^\]]*)\]|([^:[\]]*))(?::[^:]*)?$/.exec(host);
   return match?.[1] ?? match?.[2] ?? host;
 }

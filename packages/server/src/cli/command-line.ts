@@ -81,6 +81,7 @@ Exit codes: 0 success, 1 failure (the last line says why), 2 invalid command lin
 
 const DEV_HELP_END = `
 Member i, counted from 0, listens on BASE + 10 i for clients and on BASE + 10 i + 1 for peers.
+Its dashboard is on BASE + 10 i + 5.
 With --with zookeeper it serves ZooKeeper clients on BASE + 10 i + 2, and with --with consul
 Consul's clients on BASE + 10 i + 3. With --with queues it serves SQS clients on BASE + 10 i + 7.
 
@@ -252,6 +253,7 @@ function addDev(program: Command): void {
       new Option('--with <protocols...>', 'also serve clients of these').choices(Object.keys(DEV_PROTOCOLS)),
     )
     .option('--postgres-bin <directory>', 'PostgreSQL’s programs (default: installed from npm)')
+    .option('--no-dashboard', 'do not serve the dashboard')
     .option('--no-restart', 'do not restart members that die')
     .option('--verbose', 'show the complete logs, not only warnings')
     .addHelpText('after', DEV_HELP_END)

@@ -87,6 +87,10 @@ export const CLIENT_COMMANDS: Readonly<Record<string, ListedCommand>> = {
     summary: 'show a hash of each member’s data, to compare them',
     load: async () => (await import('./client/commands/endpoint.ts')).endpointHash,
   },
+  top: {
+    summary: 'show the members, their load and what is wrong, until you press q',
+    load: async () => (await import('./client/commands/top.ts')).top,
+  },
   'alarm list': {
     summary: 'list active alarms',
     load: async () => (await import('./client/commands/alarm.ts')).alarmList,
@@ -294,8 +298,8 @@ const FIRST_WORDS: ReadonlySet<string> = new Set(
 
 /** The first word of the client command that `given` abbreviates, as in etcdctl: `mem` is `member`. */
 export function clientWord(given: string): string | undefined {
-  // In etcdctl, only `put` begins with this letter.
-  const word = given === 'p' ? 'put' : wholeWord(given, FIRST_WORDS);
+  // In etcdctl, no other commands begin with the same letters as these.
+  const word = ['put', 'txn'].find((name) => name[0] === given) ?? wholeWord(given, FIRST_WORDS);
   return word !== undefined && (OTHER_COMMANDS as readonly string[]).includes(word) ? undefined : word;
 }
 

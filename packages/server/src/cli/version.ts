@@ -1,6 +1,6 @@
 /** `synod version`. */
-import { readFileSync } from 'node:fs';
 import { ETCD_DEFAULTS } from '../protocols/etcd/calls/limits.ts';
+import { releaseVersion } from '../release/release-version.ts';
 
 export interface VersionFacts {
   readonly synod: string;
@@ -11,10 +11,8 @@ export interface VersionFacts {
 }
 
 export function versionFacts(): VersionFacts {
-  const manifest = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
-  const { version } = JSON.parse(manifest) as { version: string };
   return {
-    synod: version,
+    synod: releaseVersion(),
     etcd: ETCD_DEFAULTS.serverVersion,
     node: process.versions.node,
     platform: `${process.platform}/${process.arch}`,

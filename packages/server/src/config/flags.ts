@@ -58,6 +58,13 @@ export const FLAGS = {
     '',
     'file with the passphrase that encrypts access keys, the same at every member',
   ),
+  'listen-dashboard-urls': works('urls', '', 'addresses to serve the dashboard on; empty: none'),
+  'dashboard-allow': works('list', '', 'what the dashboard may do besides reading: edit, backup'),
+  'dashboard-hosts': works(
+    'list',
+    '',
+    'further host names under which browsers reach the dashboard without TLS',
+  ),
   'listen-consul-urls': works('urls', '', 'addresses to listen on for Consul’s clients; empty: none'),
   'consul-datacenter': works('string', 'dc1', 'the datacenter that Consul’s clients are told'),
   'consul-kv-prefix': works(

@@ -7,6 +7,7 @@ import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { LogConfig } from '../log/open-log.ts';
 import type { SlowRequestBounds } from '../log/slow-requests.ts';
 import type { DnsConfig } from '../protocols/consul/dns/consul-dns.ts';
+import type { DashboardSettings } from '../protocols/dashboard/calls/dashboard-config.ts';
 import type { PostgresSettings } from '../protocols/postgres/settings/settings.ts';
 import type { SqsSettings } from '../protocols/sqs/model/settings.ts';
 import type { ZooKeeperSettings } from '../protocols/zookeeper/settings/settings.ts';
@@ -35,6 +36,8 @@ export interface MemberConfig {
   readonly sqs: SqsSettings;
   /** Secret. The first one encrypts new access keys. Empty: this member can neither make nor check any. */
   readonly accessKeyPassphrases: readonly string[];
+  /** Undefined: do not serve the dashboard. */
+  readonly dashboard?: DashboardSettings;
   /** Undefined: do not serve Consul's clients. */
   readonly consul?: {
     readonly listenUrls: readonly string[];

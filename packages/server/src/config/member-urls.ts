@@ -3,6 +3,7 @@
 import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
 import { refuse } from './config-problem.ts';
 import { consulSettings } from './consul-flags.ts';
+import { dashboardSettings } from './dashboard-flags.ts';
 import { dnsSettings } from './dns-flags.ts';
 import { listenUrlsOf, urlsOf, type Values } from './flag-values.ts';
 import { FLAGS, type WorkingFlagName } from './flags.ts';
@@ -19,6 +20,7 @@ type MemberUrls = Pick<
   | 'advertiseClientUrls'
   | 'postgres'
   | 'consul'
+  | 'dashboard'
   | 'dns'
   | 'sqs'
   | 'listenExtraUrls'
@@ -51,6 +53,7 @@ export function memberUrls(
   );
   if (both !== undefined)
     refuse(`cannot bind both --listen-client-urls and --listen-client-http-urls on the same url ${both}`);
+  const dashboardUrls = listedUrls('listen-dashboard-urls');
   const consulUrls = listedUrls('listen-consul-urls');
   const sqs = sqsSettings(values, listedUrls('listen-sqs-urls'));
   const dns = dnsSettings(values);
@@ -62,10 +65,12 @@ export function memberUrls(
     listenExtraUrls: [
       ...(postgres?.listenUrls ?? []),
       ...(postgres?.listenReadUrls ?? []),
+      ...dashboardUrls,
       ...sqs.listenUrls,
       ...consulUrls,
       ...(zookeeper?.listenUrls ?? []),
     ],
+    ...(dashboardUrls.length === 0 ? {} : { dashboard: dashboardSettings(values, dashboardUrls) }),
     listenPeerUrls,
     listenClientUrls,
     listenClientHttpUrls: httpUrls,

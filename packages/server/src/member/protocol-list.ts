@@ -13,5 +13,6 @@ export async function wireProtocols(config: MemberConfig): Promise<ProtocolPlugi
     config.postgres && (await import('../protocols/postgres/postgres.ts')).postgres,
     config.zookeeper && (await import('../protocols/zookeeper/zookeeper.ts')).zookeeper,
     config.dns && (await import('../protocols/consul/dns/consul-dns.ts')).consulDns,
+    config.dashboard && (await import('../protocols/dashboard/dashboard.ts')).dashboard(config.dashboard),
   ].filter((protocol) => protocol !== undefined);
 }

@@ -61,6 +61,22 @@ function health(port: number): Promise<string> {
 }
 
 describe('synod dev', { timeout: 900_000 }, () => {
+  test('prints the link of a dashboard, and starts without one if its port is taken', async (context) => {
+    const place = await started(context, 1, { options: ['--with', 'zookeeper'] });
+    const port = place.basePort + 5;
+    await place.cluster.line(new RegExp(`zookeeper 127.0.0.1:${place.basePort + 2} `));
+    await place.cluster.line(new RegExp(`^Dashboard: http://127.0.0.1:${port}$`));
+    assert.match(await (await fetch(`http://127.0.0.1:${port}`)).text(), /src="\.\/assets\/.*\.js"/);
+    place.cluster.child.kill('SIGINT');
+    await place.cluster.ended;
+
+    const other = createServer().listen(port, '127.0.0.1');
+    context.after(() => other.close());
+    const again = dev(context, place, '--members', '1');
+    await again.line(/The cluster is ready/);
+    assert.match(again.said, /m1 has no dashboard, because port \d+ is not free/);
+  });
+
   test('restarts a killed member, stops at Ctrl-C, and continues with its data; a removed member stays down', async (context) => {
     const { cluster, basePort, directory } = await started(context, 3);
     await cluster.line(/m3 {2}clients http:\/\/127\.0\.0\.1:\d+ /);

@@ -98,7 +98,9 @@ export function scratchDirectory(test: TestContext): string {
 export async function freeBasePort(members: number): Promise<number> {
   for (;;) {
     const [base] = (await freePorts(1)) as [number];
-    const ports = Array.from({ length: members }, (_, at) => [base + 10 * at, base + 10 * at + 1]).flat();
+    const ports = Array.from({ length: members }, (_, at) =>
+      [0, 1, 5].map((offset) => base + 10 * at + offset),
+    ).flat();
     const found = await Promise.all(ports.map((port) => (port > 65_535 ? undefined : portIfFree(port))));
     if (found.every((port) => port !== undefined)) return base;
   }

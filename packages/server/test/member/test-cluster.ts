@@ -46,6 +46,7 @@ export interface ClusterOptions {
   readonly metricsUrls?: readonly string[];
   readonly consul?: MemberConfig['consul'] & {};
   readonly sqs?: Partial<MemberConfig['sqs']>;
+  readonly dashboard?: MemberConfig['dashboard'] & {};
   readonly dns?: MemberConfig['dns'] & {};
   readonly strictReconfiguration?: boolean;
   readonly connectionsMax?: number;
@@ -283,6 +284,7 @@ function configOf(
     listenClientHttpUrls: options.httpUrls ?? [],
     listenMetricsUrls: options.metricsUrls ?? [],
     ...(options.consul === undefined ? {} : { consul: options.consul }),
+    ...(options.dashboard === undefined ? {} : { dashboard: options.dashboard }),
     ...(options.dns === undefined ? {} : { dns: options.dns }),
     sqs: {
       listenUrls: [],

@@ -11,6 +11,7 @@ export interface DevOptions {
   readonly restart: boolean;
   readonly postgresBin?: string;
   readonly verbose?: boolean;
+  readonly dashboard?: boolean;
   /** Served besides etcd's protocol. */
   readonly with?: readonly DevProtocolName[];
 }
@@ -20,6 +21,7 @@ export interface DevMemberSpec {
   readonly clientUrl: string;
   readonly peerUrl: string;
   readonly dataDirectory: string;
+  readonly dashboardUrl?: string;
   /** The addresses of further protocols. */
   readonly otherUrls: readonly { readonly protocol: DevProtocolName; readonly url: string }[];
 }
@@ -57,6 +59,10 @@ export function startFlags(
     'log-format': 'json',
     'log-level': verbose === true ? 'info' : 'warn',
     consensus,
+    ...(spec.dashboardUrl && {
+      'listen-dashboard-urls': spec.dashboardUrl,
+      'dashboard-allow': 'edit,backup',
+    }),
     ...Object.fromEntries(spec.otherUrls.map(({ protocol, url }) => [DEV_PROTOCOLS[protocol].flag, url])),
   };
   return Object.entries(flags).map(([name, value]) => `--${name}=${value}`);

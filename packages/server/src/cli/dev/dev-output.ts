@@ -55,6 +55,13 @@ export class DevOutput {
     });
   }
 
+  private dashboardLines(): string[] {
+    const [first, ...others] = this.specs.flatMap(({ dashboardUrl }) => dashboardUrl ?? []);
+    if (first === undefined) return [];
+    const also = others.length === 0 ? '' : paint('dim', `   (also ${others.map(withoutScheme).join(', ')})`);
+    return [`Dashboard: ${paint('bold', first)}${also}`, ''];
+  }
+
   banner(dataDirectory: string): void {
     const endpoints = this.specs.map(({ clientUrl }) => withoutScheme(clientUrl));
     const rows = this.specs.map(({ name, clientUrl, peerUrl, dataDirectory: own, otherUrls }) => {
@@ -71,6 +78,7 @@ export class DevOutput {
         '',
         ...rows,
         '',
+        ...this.dashboardLines(),
         'Try it from another terminal:',
         `  export ETCDCTL_ENDPOINTS=${endpoints.join(',')}`,
         '  etcdctl put greeting hello',

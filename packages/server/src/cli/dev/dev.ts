@@ -5,6 +5,7 @@ import { tellSystemd } from '../process/notify-parent.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
 import { stopAsked } from '../process/stop-asked.ts';
 import { accessKeyFlags } from './dev-access-keys.ts';
+import { withDashboard } from './dev-dashboard.ts';
 import { DevMember, type MemberEnd, RestartDelays } from './dev-member.ts';
 import { devObstacle } from './dev-obstacles.ts';
 import { type DevMemberSpec, type DevOptions, memberSpecs, startFlags } from './dev-options.ts';
@@ -13,12 +14,14 @@ import type { LogLine } from './log-line.ts';
 
 export async function dev(options: DevOptions): Promise<void> {
   process.title = 'synod dev';
-  const obstacle = await devObstacle(memberSpecs(options), options);
+  let specs = memberSpecs(options);
+  const obstacle = await devObstacle(specs, options);
   if (obstacle !== undefined) {
     sayOnStderr(`synod dev: ${obstacle.message}`);
     process.exit(obstacle.exitCode);
   }
-  const cluster = new DevCluster(options, await prepareProtocols(options));
+  if (options.dashboard) specs = await Promise.all(specs.map((spec) => withDashboard(spec, sayOnStderr)));
+  const cluster = new DevCluster(options, specs, await prepareProtocols(options));
   cluster.start();
   await stopAsked({
     onFirst: () => cluster.output.say('Stopping …'),
@@ -52,10 +55,9 @@ class DevCluster {
   private readonly down = new Set<string>();
   private isEnding = false;
 
-  constructor(options: DevOptions, moreFlags: readonly string[]) {
+  constructor(options: DevOptions, specs: readonly DevMemberSpec[], moreFlags: readonly string[]) {
     this.moreFlags = moreFlags;
     this.options = options;
-    const specs = memberSpecs(options);
     // If the reader of the output goes away, as `head` does, stop the cluster.
     this.output = new DevOutput(specs, () => void this.end(EXIT_OK));
     this.awaited = new Set(specs.map(({ name }) => name));

@@ -4,12 +4,12 @@
  */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { TLSSocket } from 'node:tls';
 import type { AuthFacts, Caller } from '@synod/coordination';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { PasswordHasher } from '../../../passwords/password-hasher.ts';
 import type { Tokens } from '../../../tokens/tokens.ts';
+import { certificateUser } from '../../http/certificate-user.ts';
 import { ANONYMOUS, accessorOf, userOfToken } from '../acl/token-users.ts';
 import { promised } from '../calls/consul-call.ts';
 import { ConsulError } from '../calls/consul-error.ts';
@@ -106,9 +106,7 @@ export class CallerFinder {
   }
 }
 
-/** As with etcd's clients, the common name of a client's certificate names the user. */
-function callerOfCertificate({ socket }: IncomingMessage, authRevision: number): Caller | undefined {
-  if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
-  const name = socket.getPeerCertificate().subject?.CN;
-  return typeof name === 'string' && name !== '' ? { kind: 'user', name, authRevision } : undefined;
+function callerOfCertificate(request: IncomingMessage, authRevision: number): Caller | undefined {
+  const name = certificateUser(request);
+  return name === undefined ? undefined : { kind: 'user', name, authRevision };
 }

@@ -46,13 +46,6 @@ export const RANGE_FIRST_CHUNK_RECORDS = 10;
 /** Keys of a lease, or leases, in one piece of a response that is encoded in pieces. */
 export const LEASE_PIECE_ITEMS = 2_000;
 
-/**
- * After each piece of a backup the member serves others for this many times as long as the piece took, and for at least
- * `BACKUP_REST_MS_MIN`: a backup is never urgent.
- */
-export const BACKUP_REST_FACTOR = 8;
-export const BACKUP_REST_MS_MIN = 6;
-
 /** Long work of calls is done in turns of this length, plus one piece. */
 export const TURN_MS = 10;
 

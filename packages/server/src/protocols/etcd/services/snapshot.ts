@@ -6,8 +6,8 @@ import { RPC } from '@synod/client/rpc.ts';
 import type { ServiceFailure, StateBackup } from '@synod/coordination/service/service-api.ts';
 import type { StatusCode } from '@synod/network/grpc/status.ts';
 import { BackupWriter } from '../../../backup/backup-format.ts';
+import { restAfterPieceMs } from '../../../backup/backup-pace.ts';
 import { type EtcdContext, skipMessage } from '../calls/etcd-context.ts';
-import { BACKUP_REST_FACTOR, BACKUP_REST_MS_MIN } from '../calls/limits.ts';
 import type { StreamCall, StreamListener } from '../calls/rpc.ts';
 
 export function openSnapshot(context: EtcdContext, call: StreamCall): StreamListener {
@@ -71,7 +71,7 @@ class Snapshot implements StreamListener {
       return;
     }
     const hasRoom = this.sendPiece(this.writer.add(piece), false);
-    const restMs = Math.max(BACKUP_REST_MS_MIN, (performance.now() - begunMs) * BACKUP_REST_FACTOR);
+    const restMs = restAfterPieceMs(performance.now() - begunMs);
     if (hasRoom) this.timer = setTimeout(() => this.sendNext(), restMs);
     else this.waitsForRoom = true;
   }

@@ -19,7 +19,7 @@ export interface AuthenticationOptions {
 
 /** Writes carry all identities of their connection, so their number has a limit. */
 const IDENTITIES_MAX = 64;
-const SUPER: ZkIdentity = { scheme: 'super', id: '' };
+export const SUPER: ZkIdentity = { scheme: 'super', id: '' };
 
 /** What is known of a client without its doing. */
 export function firstIdentities(

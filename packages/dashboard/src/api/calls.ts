@@ -1,0 +1,215 @@
+/**
+ * The calls between the page and the member that served it. Each is a POST of JSON to `api/v1/NAME`. A refusal has an HTTP status
+ * and a sentence in plain text.
+ */
+import type { ClusterGlance } from '../glance/glance.ts';
+import type { MemberLoad } from '../glance/member-load.ts';
+import type { ByteString } from '../text/byte-text.ts';
+
+export const API_PATH = 'api/v1/';
+export const SAMPLE_INTERVAL_MS = 5_000;
+export const HISTORY_MS = 3_600_000;
+/** The page shows so many changes of a watch, so a line never needs more. */
+export const WATCH_CHANGES_MAX = 100;
+
+type Nothing = Record<string, never>;
+
+export interface DashboardCalls {
+  visit(request: Nothing): VisitFacts;
+  signIn(request: { name: string; password: string }): { readonly token: string };
+  signOut(request: Nothing): Nothing;
+  /** `historyMs`: how far back the samples reach. */
+  overview(request: { historyMs: number }): OverviewFacts;
+  keys(request: { prefix: ByteString; from: ByteString }): TreeLevel;
+  /** `revision` 0: the current one. */
+  key(request: { key: ByteString; revision: number }): KeyDetails;
+  /** `before` 0: from the latest change. */
+  keyHistory(request: { key: ByteString; before: number }): KeyChangeList;
+  /** Takes effect only if the key was last changed at `modRevision`; 0: only if it does not exist. Otherwise the status is 409. */
+  putKey(request: { key: ByteString; value: ByteString; modRevision: number }): Nothing;
+  deleteKey(request: { key: ByteString; modRevision: number }): Nothing;
+  leases(request: { filter: ByteString }): ShownRows<ShownLease>;
+  locks(request: { filter: ByteString }): ShownRows<ShownLock>;
+  services(request: { filter: string }): ShownRows<ShownService>;
+  /** `digest`: USER:PASSWORD for the access lists, or empty. */
+  znodes(request: { prefix: ByteString; from: ByteString; digest: string }): TreeLevel;
+  znode(request: { path: ByteString; digest: string }): ShownZnode;
+  accounts(request: Nothing): ShownAccounts;
+  backups(request: Nothing): readonly ShownBackup[];
+  /** A browser's download cannot send a token. The ticket is good for one GET of `api/v1/backup?TICKET`. */
+  backupTicket(request: Nothing): { readonly ticket: string };
+}
+
+export type DashboardCallName = keyof DashboardCalls;
+export type PageRequest<Name extends DashboardCallName> = Parameters<DashboardCalls[Name]>[0];
+export type PageAnswer<Name extends DashboardCallName> = ReturnType<DashboardCalls[Name]>;
+
+export interface VisitFacts {
+  readonly memberName: string;
+  /** Undefined: authentication is disabled. */
+  readonly user: string | undefined;
+  readonly mayEdit: boolean;
+  readonly mayBackUp: boolean;
+  /** The views that only some members have. */
+  readonly optionalViews: readonly string[];
+}
+
+export interface LoadSample extends MemberLoad {
+  /** A multiple of SAMPLE_INTERVAL_MS, by the member's wall clock. */
+  readonly unixMs: number;
+}
+
+export interface OverviewFacts extends ClusterGlance {
+  readonly clusterId: string;
+  readonly consensus: string;
+  readonly clusterVersion: number | undefined;
+  /** By member id, oldest first. */
+  readonly samples: Readonly<Record<string, readonly LoadSample[]>>;
+}
+
+/** The first rows of a list. */
+export interface ShownRows<Row> {
+  readonly rows: readonly Row[];
+  readonly total: number;
+}
+
+/** One page of the names below a prefix, up to their next slash. */
+export interface TreeLevel {
+  readonly branches: readonly TreeBranch[];
+  /** The `from` of the next page. */
+  readonly next: ByteString | undefined;
+}
+
+export interface TreeBranch {
+  /** What selecting the branch shows. Undefined: it is only a folder. */
+  readonly path?: ByteString;
+  /** What opening the branch lists. Undefined: it is a leaf. */
+  readonly below?: { readonly prefix: ByteString; readonly count: number };
+}
+
+/** How long ago something happened. A member knows that only since its start, so it may be a lower bound. */
+export interface ShownAge {
+  readonly seconds: number;
+  readonly isAtLeast: boolean;
+}
+
+export interface KeyDetails {
+  readonly record: ShownRecord | undefined;
+  readonly mayWrite: boolean;
+}
+
+export interface ShownRecord {
+  readonly value: ByteString;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly lease: string;
+}
+
+export interface ShownChange {
+  readonly key: ByteString;
+  readonly revision: number;
+  readonly kind: 'created' | 'changed' | 'deleted';
+  /** The beginning of the value. */
+  readonly preview: ByteString;
+  readonly valueBytes: number;
+}
+
+export interface KeyChangeList {
+  /** Newest first. */
+  readonly changes: readonly (ShownChange & { readonly age: ShownAge })[];
+  readonly hasMore: boolean;
+  readonly compactRevision: number;
+}
+
+/** One line of the answer to `watch`, which takes a `prefix` and a `fromRevision` (0: from now). */
+export interface WatchLine {
+  /** Oldest first. */
+  readonly changes: readonly ShownChange[];
+  /** Changes before these that were left out, because they came too fast. */
+  readonly skipped: number;
+  /** Where another watch continues. 0: the changes since the last line are compacted. */
+  readonly nextRevision: number;
+}
+
+export interface ShownLease {
+  readonly id: string;
+  readonly ttlSeconds: number;
+  readonly remainingSeconds: number | undefined;
+  readonly keys: ShownRows<ByteString>;
+}
+
+export interface ShownLock {
+  readonly name: ByteString;
+  readonly kind: 'lock' | 'election' | 'session lock';
+  /** In the order of their turns. */
+  readonly contenders: ShownRows<ShownContender>;
+}
+
+export interface ShownContender {
+  readonly key: ByteString;
+  readonly holds: boolean;
+  /** Its value, or the name of its session. */
+  readonly label: ByteString;
+  readonly lease: string;
+  /** Since it asked. */
+  readonly age: ShownAge;
+}
+
+export type ShownHealth = 'passing' | 'warning' | 'critical';
+
+export interface ShownService {
+  readonly name: string;
+  readonly health: ShownHealth;
+  readonly passingCount: number;
+  /** The least healthy first. */
+  readonly instances: ShownRows<ShownInstance>;
+}
+
+export interface ShownInstance {
+  readonly address: string;
+  readonly node: string;
+  readonly tags: readonly string[];
+  readonly health: ShownHealth;
+  readonly checks: readonly {
+    readonly name: string;
+    readonly status: ShownHealth;
+    readonly output: string;
+  }[];
+}
+
+export interface ShownZnode {
+  readonly data: ByteString;
+  readonly version: number;
+  readonly mzxid: number;
+  readonly ctimeMs: number;
+  readonly mtimeMs: number;
+  readonly childCount: number;
+  readonly ephemeralOwner: string;
+  readonly acl: readonly { readonly identity: ByteString; readonly permissions: readonly string[] }[];
+}
+
+export interface ShownAccounts {
+  readonly isComplete: boolean;
+  readonly users: readonly {
+    readonly name: string;
+    readonly roles: readonly string[];
+    readonly hasPassword: boolean;
+  }[];
+  readonly roles: readonly { readonly name: string; readonly permissions: readonly ShownPermission[] }[];
+}
+
+export interface ShownPermission {
+  readonly access: 'read' | 'write' | 'readWrite';
+  readonly extent: 'key' | 'prefix' | 'range' | 'from' | 'all';
+  readonly from: ByteString;
+  readonly to: ByteString;
+}
+
+export interface ShownBackup {
+  readonly unixMs: number;
+  readonly user: string | undefined;
+  readonly revision: number;
+  bytes: number;
+  state: 'running' | 'complete' | 'aborted';
+}

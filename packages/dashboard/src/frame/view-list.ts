@@ -1,0 +1,39 @@
+/** The views in the order of the menu, one line each. */
+import type { FunctionComponent } from 'preact';
+import type { ViewProps } from '../page/live-overview.ts';
+import type { IconName } from '../parts/icon.tsx';
+import { Accounts } from '../views/accounts.tsx';
+import { Backups } from '../views/backups.tsx';
+import { Groups } from '../views/groups.tsx';
+import { Keys } from '../views/keys.tsx';
+import { Leases } from '../views/leases.tsx';
+import { Locks } from '../views/locks.tsx';
+import { Overview } from '../views/overview.tsx';
+import { Services } from '../views/services.tsx';
+import { Watch } from '../views/watch.tsx';
+import { Znodes } from '../views/znodes.tsx';
+
+export interface ListedView {
+  readonly section: string;
+  /** In the page's address. */
+  readonly name: string;
+  readonly title: string;
+  readonly icon: IconName;
+  readonly View: FunctionComponent<ViewProps>;
+  /** Listed only if the member names it. */
+  readonly isOptional?: true;
+  readonly showsOverview?: true;
+}
+
+export const VIEWS: readonly ListedView[] = [
+  { section: 'Cluster', name: '', title: 'Overview', icon: 'overview', View: Overview, showsOverview: true },
+  { section: 'Cluster', name: 'groups', title: 'Groups', icon: 'groups', View: Groups, showsOverview: true },
+  { section: 'Data', name: 'keys', title: 'Keys', icon: 'key', View: Keys },
+  { section: 'Data', name: 'watch', title: 'Watch', icon: 'watch', View: Watch },
+  { section: 'Data', name: 'znodes', title: 'ZooKeeper', icon: 'tree', View: Znodes, isOptional: true },
+  { section: 'Coordination', name: 'leases', title: 'Leases', icon: 'clock', View: Leases },
+  { section: 'Coordination', name: 'locks', title: 'Locks and elections', icon: 'lock', View: Locks },
+  { section: 'Coordination', name: 'services', title: 'Services', icon: 'services', View: Services },
+  { section: 'Administration', name: 'users', title: 'Users and roles', icon: 'user', View: Accounts },
+  { section: 'Administration', name: 'backups', title: 'Backups', icon: 'download', View: Backups },
+];

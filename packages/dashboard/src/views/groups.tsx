@@ -1,0 +1,67 @@
+/** The replicated logs of the cluster, and how far each member is in each. */
+import { type GlanceMember, type GlanceReplica, groupNames, replicaOf } from '../glance/glance.ts';
+import type { ViewProps } from '../page/live-overview.ts';
+import { Badge, Card, Heading } from '../parts/blocks.tsx';
+import { Table } from '../parts/table.tsx';
+import { countText } from '../text/quantities.ts';
+
+export function Groups({ overview }: ViewProps) {
+  const members = overview?.members ?? [];
+  return (
+    <>
+      <Heading title="Groups" about="Each group is a replicated log with a leader of its own." />
+      <Group
+        title="Keys, leases and users"
+        members={members}
+        replicaAt={({ id, vitals }) => vitals && { ...vitals, leads: vitals.leader === id }}
+      />
+      {groupNames(members).map((name) => (
+        <Group key={name} title={name} members={members} replicaAt={(member) => replicaOf(member, name)} />
+      ))}
+    </>
+  );
+}
+
+interface GroupProps {
+  readonly title: string;
+  readonly members: readonly GlanceMember[];
+  readonly replicaAt: (member: GlanceMember) => GlanceReplica | undefined;
+}
+
+function Group({ title, members, replicaAt }: GroupProps) {
+  const rows = members.map((member) => ({ member, replica: replicaAt(member) }));
+  const committed = Math.max(...rows.map(({ replica }) => replica?.commitIndex ?? 0));
+  return (
+    <Card title={title}>
+      <Table
+        isAligned
+        rows={rows}
+        columns={[
+          { title: 'Member', cell: ({ member }) => <strong>{member.name}</strong> },
+          { title: 'Role', cell: (row) => <Role {...row} /> },
+          { title: 'Term', kind: 'number', cell: ({ replica }) => countText(replica?.term) },
+          { title: 'Committed', kind: 'number', cell: ({ replica }) => countText(replica?.commitIndex) },
+          { title: 'Applied', kind: 'number', cell: ({ replica }) => countText(replica?.appliedIndex) },
+          {
+            title: 'Lag',
+            kind: 'number',
+            cell: ({ replica }) => countText(replica && committed - replica.appliedIndex),
+          },
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Role({
+  member,
+  replica,
+}: {
+  readonly member: GlanceMember;
+  readonly replica: GlanceReplica | undefined;
+}) {
+  if (!member.isReachable) return <Badge tone="bad">unreachable</Badge>;
+  if (member.vitals === undefined) return <Badge>not known</Badge>;
+  if (replica === undefined) return <Badge tone="warn">not open</Badge>;
+  return replica.leads ? <Badge tone="accent">leader</Badge> : <Badge>follower</Badge>;
+}

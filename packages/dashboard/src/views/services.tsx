@@ -1,0 +1,72 @@
+/** Services with their instances and health checks. */
+import type { ShownInstance } from '../api/calls.ts';
+import { useAnswer } from '../page/live-answer.ts';
+import type { ViewProps } from '../page/live-overview.ts';
+import { Badge, Card, Heading } from '../parts/blocks.tsx';
+import { Filter, FilteredList, filterOf } from '../parts/filter.tsx';
+import { type PageColumn, Remainder, Table } from '../parts/table.tsx';
+import { counted, UNKNOWN } from '../text/quantities.ts';
+
+const TONES = { passing: 'good', warning: 'warn', critical: 'bad' } as const;
+
+const COLUMNS: readonly PageColumn<ShownInstance>[] = [
+  { title: 'Health', cell: ({ health }) => <Badge tone={TONES[health]}>{health}</Badge> },
+  { title: 'Address', cell: ({ address }) => <code>{address}</code> },
+  { title: 'Node', cell: ({ node }) => node || UNKNOWN },
+  { title: 'Tags', cell: ({ tags }) => tags.join(', ') || UNKNOWN },
+  { title: 'Checks', kind: 'wide', cell: (instance) => <Checks {...instance} /> },
+];
+
+export function Services({ query }: ViewProps) {
+  const services = useAnswer('services', { filter: filterOf(query) });
+  return (
+    <>
+      <Heading title="Services" about="Registered instances, the least healthy first.">
+        <Filter label="Filter by name" />
+      </Heading>
+      <FilteredList
+        from={services}
+        empty={{
+          icon: 'services',
+          title: 'No services',
+          hint: 'Register one with `synod.register()` or a client of Consul.',
+        }}
+      >
+        {(rows) =>
+          rows.map(({ name, health, passingCount, instances }) => (
+            <Card
+              title={name}
+              tools={
+                <Badge tone={TONES[health]}>
+                  {passingCount} of {instances.total} passing
+                </Badge>
+              }
+            >
+              <Table isAligned rows={instances.rows} columns={COLUMNS} />
+              <Remainder of={instances} />
+            </Card>
+          ))
+        }
+      </FilteredList>
+    </>
+  );
+}
+
+function Checks({ checks, node }: ShownInstance) {
+  const failing = checks.filter(({ status }) => status !== 'passing');
+  if (failing.length === 0)
+    return (
+      <span class="muted">
+        {node === '' ? 'The instance checks itself' : `${counted(checks.length, 'check')} passing`}
+      </span>
+    );
+  return (
+    <>
+      {failing.map(({ name, output }) => (
+        <div>
+          <strong>{name}</strong> <span class="muted">{output}</span>
+        </div>
+      ))}
+    </>
+  );
+}

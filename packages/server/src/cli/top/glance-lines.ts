@@ -1,0 +1,57 @@
+/** The cluster at a glance, as lines for a terminal. They have colours if standard output shows them. */
+import { styleText } from 'node:util';
+import { diagnose } from '@synod/dashboard/glance/diagnosis.ts';
+import { type ClusterGlance, roleOf } from '@synod/dashboard/glance/glance.ts';
+import { clusterFigures, MEMBER_FIGURES } from '@synod/dashboard/glance/glance-figures.ts';
+import { decimalText, UNKNOWN } from '@synod/dashboard/text/quantities.ts';
+
+const TONE_STYLES = { good: 'green', warn: 'yellow', bad: 'red' } as const;
+const ROLE_STYLES = { leader: 'bold', follower: 'reset', learner: 'reset', unreachable: 'red' } as const;
+const GAP = '  ';
+/** The others hold numbers, which are aligned to the right. */
+const TEXT_COLUMNS = 2;
+
+const COLUMNS: typeof MEMBER_FIGURES = {
+  Member: ({ name }) => name,
+  Role: roleOf,
+  'Req/s': ({ vitals }) => decimalText(vitals?.load?.requestsPerSecond),
+  ...MEMBER_FIGURES,
+  API: ({ vitals }) => vitals?.version ?? UNKNOWN,
+};
+
+export function glanceLines(glance: ClusterGlance, width: number): string[] {
+  const findings = diagnose(glance).flatMap(({ tone, fact, advice }) => [
+    ...filled(fact.split(' '), ' ', width).map((line) => styleText(['bold', TONE_STYLES[tone]], line)),
+    ...filled(advice.split(' '), ' ', width),
+  ]);
+  const figures = Object.entries(clusterFigures(glance)).map(([name, value]) => `${name}: ${value}`);
+  return [...findings, '', ...filled(figures, GAP, width), '', ...memberTable(glance, width)];
+}
+
+/** Leaves out the columns that do not fit. */
+function memberTable(glance: ClusterGlance, width: number): string[] {
+  let lines: string[] = [];
+  for (const [at, [title, textOf]] of Object.entries(COLUMNS).entries()) {
+    const cells = [title.toUpperCase(), ...glance.members.map((member) => printable(textOf(member, glance)))];
+    const longest = Math.max(...cells.map(({ length }) => length));
+    const padded = cells.map((cell) => (at < TEXT_COLUMNS ? cell.padEnd(longest) : cell.padStart(longest)));
+    if (at > 0 && lines[0]!.length + GAP.length + longest > width) break;
+    lines = padded.map((cell, row) => (at === 0 ? cell : lines[row] + GAP + cell));
+  }
+  const styles = ['inverse' as const, ...glance.members.map((member) => ROLE_STYLES[roleOf(member, glance)])];
+  return lines.map((line, row) => styleText(styles[row]!, line));
+}
+
+function filled(words: readonly string[], gap: string, width: number): string[] {
+  const lines: string[] = [];
+  for (const word of words.map(printable)) {
+    const fits = lines.length > 0 && lines.at(-1)!.length + gap.length + word.length <= width;
+    lines.push(fits ? lines.pop() + gap + word : word);
+  }
+  return lines;
+}
+
+/** A member's name must not control the terminal. */
+function printable(text: string): string {
+  return text.replace(/\p{C}/gu, '?');
+}

@@ -1,0 +1,67 @@
+/** One call of a page: who asks what, and how it reads the member's state. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { ModuleState, StateCommand, StateModule, StateResult } from '@synod/coordination';
+import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { CallFields } from './call-fields.ts';
+import { ITEMS_PER_TURN } from './limits.ts';
+import { refusalFor } from './page-refusal.ts';
+import type { Visitor } from './visitor.ts';
+
+export class PageCall {
+  readonly service: CoordinationService;
+  readonly visitor: Visitor;
+  readonly fields: CallFields;
+  /** The time spent in reads. The page repeats a costly call less often. */
+  workMs = 0;
+
+  constructor(service: CoordinationService, visitor: Visitor, fields: CallFields) {
+    this.service = service;
+    this.visitor = visitor;
+    this.fields = fields;
+  }
+
+  /** Reads a module's state between two entries. `read` must check the visitor's rights. */
+  read<
+    Command extends StateCommand,
+    Result extends StateResult,
+    State extends ModuleState<Command, Result>,
+    Answer,
+  >(module: StateModule<Command, Result, State>, read: (state: State) => Answer): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      // An exception must not reach the state machine, which may be the one that calls this.
+      const guarded = (state: State): undefined => {
+        const startedMs = performance.now();
+        try {
+          resolve(read(state));
+        } catch (error) {
+          reject(error);
+        }
+        this.workMs += performance.now() - startedMs;
+      };
+      this.service.ask(module, false, guarded, {
+        complete: (failure) => failure && reject(refusalFor(failure.code)),
+      });
+    });
+  }
+
+  /** As `flatMap`, over several turns of the event loop. The state may change between two items. */
+  async scan<
+    Command extends StateCommand,
+    Result extends StateResult,
+    State extends ModuleState<Command, Result>,
+    Item,
+    Found,
+  >(
+    module: StateModule<Command, Result, State>,
+    items: readonly Item[],
+    look: (state: State, item: Item) => readonly Found[],
+  ): Promise<Found[]> {
+    const pieces: Found[][] = [];
+    for (let at = 0; at < items.length; at += ITEMS_PER_TURN) {
+      const some = items.slice(at, at + ITEMS_PER_TURN);
+      pieces.push(await this.read(module, (state) => some.flatMap((item) => look(state, item))));
+      await nextTurn();
+    }
+    return pieces.flat();
+  }
+}
