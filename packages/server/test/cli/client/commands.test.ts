@@ -211,7 +211,7 @@ test('watch: from a revision, with previous values, until the server cancels it'
   await synod('put watch/a 2');
   const { terminal, ended: watchEnded } = begin(`watch --prefix watch/ --prev-kv --rev=${revision + 1}`);
   await synod('del watch/a');
-  await terminal.pieces.until((piece) => piece.startsWith('DELETE'));
+  await terminal.pieces.until((piece) => piece.includes('DELETE'));
   assert.equal(terminal.stdout, 'PUT\nwatch/a\n1\nwatch/a\n2\nDELETE\nwatch/a\n2\nwatch/a\n\n');
   terminal.interrupt();
   assert.equal(await watchEnded, 130);
