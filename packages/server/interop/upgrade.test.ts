@@ -1,9 +1,10 @@
-/** Upgrades a cluster of the first release one member at a time, under load and without loss. */
+/** Upgrades a cluster of each earlier release one member at a time, under load and without loss. */
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { SHIPPED_MODULES } from '@synod/coordination';
 import { Cluster } from './cluster/cluster.ts';
-import { firstRelease } from './cluster/first-release.ts';
+import { EARLIER_RELEASES, earlierRelease } from './cluster/earlier-release.ts';
 import { MemberProcess } from './cluster/member-process.ts';
 import { target } from './cluster/target.ts';
 import { expectNothingLost } from './nothing-lost.ts';
@@ -13,25 +14,36 @@ const IN_FLIGHT = 20;
 /** Between two upgrades: old and new members work together meanwhile. */
 const MIXED_MS = 1_500;
 
-test('upgrades a cluster of the first release one member at a time, under load', {
-  skip: target.name === 'etcd' && 'it is about releases of Synod',
-}, async (context) => {
-  const release = firstRelease();
-  context.after(() => rmSync(release.directory, { recursive: true, force: true }));
-  const cluster = await Cluster.start({ target: release.target });
-  context.after(() => cluster.destroy());
-  const writer = new Writer(cluster.members, { prefix: 'upgrade/', inFlight: IN_FLIGHT });
-  context.after(() => writer.stop());
-  await writer.nextAcknowledged();
-  for (const [place, old] of [...cluster.members.entries()]) {
-    await old.stop();
-    const upgraded = new MemberProcess({ ...old.options, target });
-    cluster.members[place] = upgraded;
-    await upgraded.start();
+async function untilVersion({ members }: Cluster, version: number): Promise<void> {
+  for (const { clientUrl } of members)
+    while (
+      !(await (await fetch(`${clientUrl}/metrics`)).text()).includes(`\nsynod_cluster_version ${version}\n`)
+    )
+      await sleep(100);
+}
+
+for (const [version, commit] of Object.entries(EARLIER_RELEASES))
+  test(`upgrades a cluster of version ${version} one member at a time, under load`, {
+    skip: target.name === 'etcd' && 'it is about releases of Synod',
+  }, async (context) => {
+    const release = earlierRelease(commit);
+    context.after(() => rmSync(release.directory, { recursive: true, force: true }));
+    const cluster = await Cluster.start({ target: release.target });
+    context.after(() => cluster.destroy());
+    const writer = new Writer(cluster.members, { prefix: 'upgrade/', inFlight: IN_FLIGHT });
+    context.after(() => writer.stop());
     await writer.nextAcknowledged();
-    await sleep(MIXED_MS);
-  }
-  await writer.stop();
-  await cluster.leader();
-  await expectNothingLost(cluster.members, writer, 2);
-});
+    if (version !== '1') await untilVersion(cluster, Number(version));
+    for (const [place, old] of [...cluster.members.entries()]) {
+      await old.stop();
+      const upgraded = new MemberProcess({ ...old.options, target });
+      cluster.members[place] = upgraded;
+      await upgraded.start();
+      await writer.nextAcknowledged();
+      await sleep(MIXED_MS);
+    }
+    await untilVersion(cluster, SHIPPED_MODULES.version);
+    await writer.stop();
+    await cluster.leader();
+    await expectNothingLost(cluster.members, writer, 2);
+  });

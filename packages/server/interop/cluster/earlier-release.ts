@@ -1,5 +1,5 @@
 /**
- * Unpacks the first release (commit 0be2171) from this repository's history for tests of upgrades. It uses the libraries that are
+ * Unpacks an earlier release from this repository's history for tests of upgrades. It uses the libraries that are
  * installed here.
  */
 import { execFileSync } from 'node:child_process';
@@ -9,28 +9,29 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Target, target } from './target.ts';
 
-const FIRST_RELEASE = '0be2171';
+/** A commit for each earlier cluster version. */
+export const EARLIER_RELEASES = { 1: '0be2171', 2: '9412d19b' } as const;
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
 
 /**
- * Returns the first release's version of this run's target. The caller must remove `directory`. It is outside `node_modules`, because
+ * Returns this commit's version of this run's target. The caller must remove `directory`. It is outside `node_modules`, because
  * Node runs no TypeScript there.
  */
-export function firstRelease(): { readonly target: Target; readonly directory: string } {
-  const directory = mkdtempSync(join(tmpdir(), `synod-${FIRST_RELEASE}-`));
-  unpack(directory);
+export function earlierRelease(commit: string): { readonly target: Target; readonly directory: string } {
+  const directory = mkdtempSync(join(tmpdir(), `synod-${commit}-`));
+  unpack(commit, directory);
   const [, ...leading] = target.leadingArguments;
   const mainFile = join(directory, 'packages/server/src/main.ts');
   return { target: { ...target, leadingArguments: [mainFile, ...leading] }, directory };
 }
 
-function unpack(directory: string): void {
+function unpack(commit: string, directory: string): void {
   mkdirSync(join(directory, 'node_modules', '@synod'), { recursive: true });
   let files: Buffer;
   try {
-    files = execFileSync('git', ['archive', FIRST_RELEASE, 'packages'], { cwd: root, maxBuffer: 2 ** 28 });
+    files = execFileSync('git', ['archive', commit, 'packages'], { cwd: root, maxBuffer: 2 ** 28 });
   } catch (error) {
-    throw new Error(`commit ${FIRST_RELEASE} is missing: fetch the whole history (git fetch --unshallow)`, {
+    throw new Error(`commit ${commit} is missing: fetch the whole history (git fetch --unshallow)`, {
       cause: error,
     });
   }
