@@ -2,11 +2,11 @@
  * The list of a cluster's other groups, as a module of group 0's state. It gives each group a number and founders that
  * all members agree on, and remembers with which journal each member took part (docs/spec/groups.md).
  */
-import { ByteReader, ByteWriter, continuesLife } from '@synod/consensus';
+import { continuesLife } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
 import { membersModule } from '../members/members-module.ts';
-import { COUNT, fieldsOf, listOf, TEXT } from '../state/field-codec.ts';
+import { COUNT, fieldsOf, listOf, rowOf, TEXT } from '../state/field-codec.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import type { Revision } from '../state/values.ts';
 
@@ -41,12 +41,15 @@ export interface GroupKnown {
 const GROUPS_TABLE = 40;
 const TAG = { found: 240, enter: 241 } as const;
 const HOST = fieldsOf<GroupHost>({ member: TEXT, life: COUNT });
-const RECORD = fieldsOf<GroupRecord>({
-  name: TEXT,
-  number: COUNT,
-  founders: listOf(TEXT),
-  hosts: listOf(HOST),
-});
+const RECORD = rowOf(
+  1,
+  fieldsOf<GroupRecord>({
+    name: TEXT,
+    number: COUNT,
+    founders: listOf(TEXT),
+    hosts: listOf(HOST),
+  }),
+);
 
 export class GroupRecords implements ModuleState<GroupCommand, GroupKnown> {
   private readonly backend: Backend;
@@ -61,7 +64,7 @@ export class GroupRecords implements ModuleState<GroupCommand, GroupKnown> {
   load(): void {
     this.byName.clear();
     for (const { value } of this.backend.scan(GROUPS_TABLE, {})) {
-      const group = RECORD.read(new ByteReader(value));
+      const group = RECORD.decode(value);
       this.byName.set(group.name, group);
     }
   }
@@ -75,9 +78,11 @@ export class GroupRecords implements ModuleState<GroupCommand, GroupKnown> {
     const before = this.byName.get(command.name) ?? this.founded(command.name);
     const group = command.kind === 'enter' ? withHost(before, command.host) : before;
     this.byName.set(group.name, group);
-    const writer = new ByteWriter(256);
-    RECORD.write(writer, group);
-    this.backend.put(GROUPS_TABLE, Uint8Array.of(group.number >> 8, group.number & 0xff), writer.finish());
+    this.backend.put(
+      GROUPS_TABLE,
+      Uint8Array.of(group.number >> 8, group.number & 0xff),
+      RECORD.encode(group),
+    );
     return { kind: 'groupKnown', group, revision: entry.current };
   }
 
