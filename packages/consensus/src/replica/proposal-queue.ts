@@ -40,6 +40,10 @@ class PayloadQueue {
     return true;
   }
 
+  remove(payload: Uint8Array): void {
+    if (this.payloads.delete(payload)) this.bytes -= payload.length;
+  }
+
   /** Puts payloads back at the front, regardless of the limit, since they were accepted before. */
   putBack(payloads: readonly Uint8Array[]): void {
     this.payloads = new Set([...payloads, ...this.payloads]);
@@ -85,6 +89,10 @@ export class ProposalQueue {
 
   submit(payload: Uint8Array): boolean {
     return this.local.add(payload);
+  }
+
+  withdraw(payload: Uint8Array): void {
+    this.local.remove(payload);
   }
 
   relay(payloads: readonly Uint8Array[]): void {

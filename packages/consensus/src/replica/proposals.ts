@@ -21,7 +21,7 @@ export type ProposalFailure =
   | 'stopped';
 
 export interface ProposalsOptions {
-  readonly replica: Pick<ReplicaApi, 'submit'>;
+  readonly replica: Pick<ReplicaApi, 'submit' | 'withdraw'>;
   readonly member: MemberId;
   readonly incarnation: number;
   /** Ticks after which a proposal without a result fails, unless `propose` is given another number. */
@@ -158,6 +158,8 @@ export class Proposals<Result> {
     this.earliestDeadline = Number.POSITIVE_INFINITY;
     for (const { deadline } of this.pending.values())
       if (deadline > this.now) this.earliestDeadline = Math.min(this.earliestDeadline, deadline);
+    // A member that is cut off would otherwise propose them when it returns, however long after the failure was reported.
+    for (const { payload } of late) this.options.replica.withdraw?.(payload);
     this.endAll(late, 'timeout');
   }
 

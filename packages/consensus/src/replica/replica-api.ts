@@ -11,6 +11,8 @@ export interface ReplicaApi {
    * is full (R19).
    */
   submit(payload: Uint8Array): boolean;
+  /** Drops a submitted payload if it still waits here. One that has left or is in the log may still take effect. */
+  withdraw?(payload: Uint8Array): void;
   /**
    * Calls back once the state machine holds everything that was committed when this was called, or with the reason for
    * a failure.

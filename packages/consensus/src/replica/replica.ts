@@ -157,6 +157,10 @@ export class Replica implements ReplicaApi {
     return taken;
   }
 
+  withdraw(payload: Uint8Array): void {
+    this.queue.withdraw(payload);
+  }
+
   read(done: (failure: ReadBarrierFailure | undefined) => void): void {
     if (this.ended) {
       done('stopped');

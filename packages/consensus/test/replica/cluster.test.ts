@@ -8,6 +8,21 @@ import type { ProtocolName } from '../../src/core/core.ts';
 import { Cluster, ELECTION_TIMEOUT_TICKS, type Member, TICK_MS } from './cluster-harness.ts';
 
 for (const protocol of ['raft', 'paxos'] as const) {
+  test(`${protocol}: a proposal that timed out without a leader is not sent when a leader returns`, () => {
+    const cluster = new Cluster({ protocol });
+    cluster.elect();
+    const alone = cluster.followers()[0]!;
+    const others = cluster.members.filter((member) => member !== alone);
+    for (const member of others) cluster.crash(member);
+    const outcome = cluster.propose(alone, 'given up');
+    cluster.tick(20 * ELECTION_TIMEOUT_TICKS);
+    assert.equal(outcome.failure, 'timeout');
+    for (const member of others) cluster.start(member);
+    cluster.propose(cluster.elect(), 'later');
+    cluster.tick(ELECTION_TIMEOUT_TICKS);
+    for (const { machine } of cluster.members) assert.deepEqual(machine.bodies, ['later']);
+  });
+
   test(`${protocol}: three replicas elect a leader and apply proposals of all members in one order`, () => {
     const cluster = new Cluster({ protocol });
     cluster.elect();
