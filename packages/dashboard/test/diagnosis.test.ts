@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { diagnose } from '../src/glance/diagnosis.ts';
-import type { MemberVitals } from '../src/glance/glance.ts';
+import type { DatabaseVitals, MemberVitals } from '../src/glance/glance.ts';
 import {
   GLANCE_METRICS,
   loadBetween,
@@ -45,6 +45,7 @@ const CASES: readonly (readonly [
   [[{}, { appliedIndex: 1_000 }, {}], /^warn m2 is 8,000 entries behind/],
   [[{}, { storeBytesUsed: 90 }, {}], /^warn .*m2 is at 90 % of its quota/],
   [[{}, { diskBytesFree: 2 ** 20 }, {}], /^warn .*m2 has 1 MiB left/],
+  [[{ database: { role: 'promoting' } as DatabaseVitals }, {}, {}], /^bad PostgreSQL has no primary/],
   [[SLOW, {}, {}], /^warn .*m1 takes 900 ms/],
   [[{}, {}, { version: '2' }], /^warn .*versions: 1 and 2/],
   [

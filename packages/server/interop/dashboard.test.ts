@@ -9,6 +9,7 @@ import { run } from '../test/cli/client/recorded-terminal.ts';
 import { collectProblems, launchChromium } from './browser/chromium.ts';
 import { target } from './cluster/target.ts';
 import { SHOWN_VIEWS, ShownCluster } from './dashboard/shown-cluster.ts';
+import { skipLong } from './postgres/postgres-cluster.ts';
 
 const SCRIPT_BYTES_MAX = 150_000;
 const WIDE = { width: 1280, height: 800 };
@@ -43,7 +44,7 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     page = await browser.newPage({ viewport: WIDE });
     page.setDefaultTimeout(90_000);
     problems = collectProblems(page);
-    shown = await ShownCluster.start();
+    shown = await ShownCluster.start({ hasPostgres: !skipLong });
     await shown.fill();
   });
   afterEach(() => assert.deepEqual(problems.splice(0), []));
@@ -192,6 +193,23 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     await see(/^digest:ops$/);
   });
 
+  test('a queue shows its counts, and its messages without receiving them', async () => {
+    await link('Queues').click();
+    await seeRow(/^mailmail-dead300/);
+    await link('mail').click();
+    await seeRow(/^ready.*0\{"order":3,"text":"<b>Thanks/);
+    await link('Groups').click();
+    await see(/^queues-\d/);
+  });
+
+  test('PostgreSQL shows its primary and its standbys', { skip: skipLong }, async () => {
+    const primary = await shown.database!.settled();
+    await link('PostgreSQL').click();
+    await seeRow(new RegExp(`^${primary.name}primary`));
+    await seeRow(/standby\d[^–]*$/);
+    await see(/^0\/[\dA-F]{7}$/);
+  });
+
   test('a downloaded backup is valid', async () => {
     await open('backups');
     const [download] = await Promise.all([
@@ -223,6 +241,7 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     await button('Menu').click();
     await link('Leases').click();
     for (const address of Object.values(SHOWN_VIEWS)) {
+      if (skipLong && address === SHOWN_VIEWS.postgres) continue;
       await open(address);
       await page
         .locator(`[aria-current=page][href="#/${address.split('?')[0]}"]`)
@@ -301,6 +320,8 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     for (const [address, text] of [
       ['keys?path=greeting', 'Your roles do not permit this'],
       ['services', 'No services'],
+      ['queues', 'No queues'],
+      [SHOWN_VIEWS.queues, 'AccessDenied'],
       ['locks', 'No locks'],
       ['backups', 'needs the role root'],
     ] as const) {

@@ -34,6 +34,8 @@ export interface DashboardCalls {
   /** `digest`: USER:PASSWORD for the access lists, or empty. */
   znodes(request: { prefix: ByteString; from: ByteString; digest: string }): TreeLevel;
   znode(request: { path: ByteString; digest: string }): ShownZnode;
+  queues(request: { filter: string }): ShownRows<ShownQueue>;
+  messages(request: { queue: string }): readonly ShownMessage[];
   accounts(request: Nothing): ShownAccounts;
   backups(request: Nothing): readonly ShownBackup[];
   /** A browser's download cannot send a token. The ticket is good for one GET of `api/v1/backup?TICKET`. */
@@ -187,6 +189,24 @@ export interface ShownZnode {
   readonly childCount: number;
   readonly ephemeralOwner: string;
   readonly acl: readonly { readonly identity: ByteString; readonly permissions: readonly string[] }[];
+}
+
+/** As the action DescribeQueues gives it. */
+export interface ShownQueue {
+  readonly Name: string;
+  readonly Ready: number;
+  readonly InFlight: number;
+  readonly Delayed: number;
+  readonly OldestAgeMs: number;
+  readonly DeadLetterQueue: string | undefined;
+}
+
+export interface ShownMessage {
+  readonly id: string;
+  readonly status: 'delayed' | 'ready' | 'inFlight';
+  readonly sentUnixMs: number;
+  readonly receiveCount: number;
+  readonly body: string;
 }
 
 export interface ShownAccounts {

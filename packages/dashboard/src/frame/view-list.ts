@@ -9,6 +9,8 @@ import { Keys } from '../views/keys.tsx';
 import { Leases } from '../views/leases.tsx';
 import { Locks } from '../views/locks.tsx';
 import { Overview } from '../views/overview.tsx';
+import { Postgres } from '../views/postgres.tsx';
+import { Queues } from '../views/queues.tsx';
 import { Services } from '../views/services.tsx';
 import { Watch } from '../views/watch.tsx';
 import { Znodes } from '../views/znodes.tsx';
@@ -30,6 +32,16 @@ export const VIEWS: readonly ListedView[] = [
   { section: 'Cluster', name: 'groups', title: 'Groups', icon: 'groups', View: Groups, showsOverview: true },
   { section: 'Data', name: 'keys', title: 'Keys', icon: 'key', View: Keys },
   { section: 'Data', name: 'watch', title: 'Watch', icon: 'watch', View: Watch },
+  { section: 'Data', name: 'queues', title: 'Queues', icon: 'queue', View: Queues },
+  {
+    section: 'Data',
+    name: 'postgres',
+    title: 'PostgreSQL',
+    icon: 'database',
+    View: Postgres,
+    isOptional: true,
+    showsOverview: true,
+  },
   { section: 'Data', name: 'znodes', title: 'ZooKeeper', icon: 'tree', View: Znodes, isOptional: true },
   { section: 'Coordination', name: 'leases', title: 'Leases', icon: 'clock', View: Leases },
   { section: 'Coordination', name: 'locks', title: 'Locks and elections', icon: 'lock', View: Locks },

@@ -35,9 +35,11 @@ export function diagnose(glance: ClusterGlance): ClusterFinding[] {
     spare > 0
       ? `The cluster survives the loss of ${counted(spare, 'member')}.`
       : 'The cluster stops if a voting member fails.';
+  // A member that does not report may lead a group.
+  const allReport = voters.every(({ isReachable, vitals }) => !isReachable || vitals !== undefined);
   const findings = [
     ...alarms(glance),
-    ...leaderlessGroups(voters),
+    ...(allReport ? [...leaderlessGroups(voters), ...missingPrimary(voters)] : []),
     ...unreachable(glance, margin),
     ...glance.members.flatMap((member) => [...troublesOf(member, glance)]),
     ...mixedVersions(glance),
@@ -97,8 +99,6 @@ function alarms({ alarms, members }: ClusterGlance): ClusterFinding[] {
 
 /** A group that no member has open is out of use. */
 function leaderlessGroups(voters: readonly GlanceMember[]): ClusterFinding[] {
-  // A member that does not report may be the leader.
-  if (voters.some(({ isReachable, vitals }) => isReachable && vitals === undefined)) return [];
   return groupNames(voters).flatMap((group) => {
     const without = voters.filter((member) => replicaOf(member, group) === undefined);
     if (without.length === voters.length || voters.some((member) => replicaOf(member, group)?.leads))
@@ -109,6 +109,14 @@ function leaderlessGroups(voters: readonly GlanceMember[]): ClusterFinding[] {
       : `A majority must serve it. Start ${namesOf(without)} with the same protocols as the others.`;
     return [{ tone: 'bad', fact: `The group ${group} has no leader.`, advice }];
   });
+}
+
+function missingPrimary(voters: readonly GlanceMember[]): ClusterFinding[] {
+  const roles = voters.flatMap(({ vitals }) => vitals?.database?.role ?? []);
+  if (roles.length === 0 || roles.includes('primary')) return [];
+  const advice =
+    'A takeover needs some seconds. If it lasts, read the log of the member that leads its group.';
+  return [{ tone: 'bad', fact: 'PostgreSQL has no primary.', advice }];
 }
 
 function unreachable({ members }: ClusterGlance, margin: string): ClusterFinding[] {

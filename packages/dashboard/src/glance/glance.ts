@@ -34,8 +34,18 @@ export interface MemberVitals {
   readonly diskBytesFree?: number | undefined;
   readonly uptimeSeconds?: number;
   readonly dashboardUrl?: string | undefined;
+  readonly database?: DatabaseVitals | undefined;
   /** The groups beside the first. A replica is undefined if the member has not opened the group. */
   readonly groups?: readonly { readonly name: string; readonly replica: GlanceReplica | undefined }[];
+}
+
+export interface DatabaseVitals {
+  readonly role: string;
+  readonly sessions: number | undefined;
+  readonly takeovers: number | undefined;
+  readonly walPosition: number | undefined;
+  readonly lagBytes: number | undefined;
+  readonly archiveBytes: number | undefined;
 }
 
 export interface GlanceReplica {

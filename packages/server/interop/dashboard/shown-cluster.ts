@@ -6,8 +6,9 @@ import { createRequire } from 'node:module';
 import { promisify } from 'node:util';
 import { connect, op, type Synod } from '@synod/sdk';
 import { run } from '../../test/cli/client/recorded-terminal.ts';
-import { Cluster } from '../cluster/cluster.ts';
+import { Cluster, type ClusterOptions } from '../cluster/cluster.ts';
 import { freePorts } from '../cluster/free-ports.ts';
+import { PostgresCluster } from '../postgres/postgres-cluster.ts';
 
 const PROTOCOLS = ['dashboard', 'consul', 'zookeeper'] as const;
 type Served = (typeof PROTOCOLS)[number];
@@ -17,21 +18,28 @@ const requireClient = createRequire(new URL('../../../../node_modules/.cache/int
 
 export class ShownCluster {
   readonly cluster: Cluster;
+  readonly database: PostgresCluster | undefined;
   readonly synod: Synod;
   readonly urlOf: (place: number, protocol?: Served) => string;
 
-  private constructor(cluster: Cluster, synod: Synod, urlOf: ShownCluster['urlOf']) {
+  private constructor({
+    cluster,
+    database,
+    synod,
+    urlOf,
+  }: Pick<ShownCluster, 'cluster' | 'database' | 'synod' | 'urlOf'>) {
+    this.database = database;
     this.cluster = cluster;
     this.synod = synod;
     this.urlOf = urlOf;
   }
 
   /** The third member's dashboard is read-only. */
-  static async start(): Promise<ShownCluster> {
+  static async start({ hasPostgres = true } = {}): Promise<ShownCluster> {
     const ports = await freePorts(3 * PROTOCOLS.length);
     const urlOf = (place: number, protocol: Served = 'dashboard'): string =>
       `http://127.0.0.1:${ports[3 * PROTOCOLS.indexOf(protocol) + place]}`;
-    const cluster = await Cluster.start({
+    const options: ClusterOptions = {
       flagsOf: (place) => [
         ...PROTOCOLS.map((protocol) => `--listen-${protocol}-urls=${urlOf(place, protocol)}`),
         `--dashboard-allow=${place < 2 ? 'edit,backup' : ''}`,
@@ -39,8 +47,11 @@ export class ShownCluster {
         // The browser competes for the processors.
         '--election-timeout=2000',
       ],
-    });
-    return new ShownCluster(cluster, await connect(cluster.endpoints.split(',')), urlOf);
+    };
+    const database = hasPostgres ? await PostgresCluster.prepare(options) : undefined;
+    await database?.start();
+    const cluster = database?.base ?? (await Cluster.start(options));
+    return new ShownCluster({ cluster, database, urlOf, synod: await connect(cluster.endpoints.split(',')) });
   }
 
   async fill(): Promise<void> {
@@ -50,17 +61,23 @@ export class ShownCluster {
       this.addServices(),
       this.addZnodes(),
       this.addUsers(),
+      this.addQueues(),
     ]);
   }
 
   async destroy(): Promise<void> {
     await this.synod.close();
-    await this.cluster.destroy();
+    await (this.database ?? this.cluster).destroy();
   }
 
   /** Runs a client command of `synod`, and returns its output. */
   async command(line: string): Promise<string> {
-    const { code, stdout, stderr } = await run(['--endpoints', this.cluster.endpoints, ...line.split(' ')]);
+    const { code, stdout, stderr } = await run([
+      '--command-timeout=1m',
+      '--endpoints',
+      this.cluster.endpoints,
+      ...line.split(' '),
+    ]);
     assert.equal(code, 0, `${line}: ${stderr}`);
     return stdout;
   }
@@ -146,6 +163,13 @@ export class ShownCluster {
     client.close();
   }
 
+  private async addQueues(): Promise<void> {
+    await this.command('queue create mail-dead');
+    await this.command('queue create mail --attempts 5 --dead-letter-queue mail-dead');
+    for (const order of [1, 2, 3])
+      await this.command(`queue send mail {"order":${order},"text":"<b>Thanks</b>"}`);
+  }
+
   private async addUsers(): Promise<void> {
     for (const line of [
       'user add root:root-secret',
@@ -168,6 +192,8 @@ export const SHOWN_VIEWS = {
   keys: 'keys?path=config/shop/checkout',
   watch: 'watch',
   znodes: 'znodes?path=/brokers/ids/1',
+  queues: 'queues?queue=mail',
+  postgres: 'postgres',
   leases: 'leases',
   locks: 'locks',
   services: 'services',

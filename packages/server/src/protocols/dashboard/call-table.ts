@@ -13,6 +13,7 @@ import { listKeys, readKey, readKeyHistory } from './views/keys.ts';
 import { listLeases } from './views/leases.ts';
 import { listLocks } from './views/locks.ts';
 import type { MemberReports } from './views/member-reports.ts';
+import { listQueues, peekAtQueue } from './views/queues.ts';
 import { listServices } from './views/services.ts';
 import { listZnodes, readZnode } from './views/znodes.ts';
 
@@ -59,7 +60,9 @@ export function callTable({ host, config, clock, reports, backups }: DashboardPa
       user: visitor.caller?.name,
       mayEdit: allowed.includes('edit'),
       mayBackUp: allowed.includes('backup') && visitor.isRoot,
-      optionalViews: config.zookeeper === undefined ? [] : ['znodes'],
+      optionalViews: [config.zookeeper && 'znodes', config.postgres && 'postgres'].filter(
+        (name) => name !== undefined,
+      ),
     }),
     overview: ({ fields }) => reports.overview(fields.count('historyMs')),
     keys: listKeys,
@@ -72,6 +75,8 @@ export function callTable({ host, config, clock, reports, backups }: DashboardPa
     services: listServices,
     znodes: (call) => listZnodes(call, config.zookeeper),
     znode: (call) => readZnode(call, config.zookeeper),
+    queues: (call) => listQueues(call, host.calls),
+    messages: (call) => peekAtQueue(call, host.calls),
     accounts: listAccounts,
     backups: ({ visitor }) => backups.list(visitor),
     backupTicket: ({ visitor }) => {

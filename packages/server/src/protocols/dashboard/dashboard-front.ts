@@ -21,6 +21,7 @@ export class DashboardFront {
   private readonly calls: PageCallTable;
   private readonly signIns: SignIns;
   private readonly hostNames: readonly string[];
+  private readonly arriving = { bytes: 0 };
   private readonly files = new PageFiles();
 
   constructor(parts: Omit<DashboardParts, 'backups'>, isServing: () => boolean) {
@@ -68,7 +69,7 @@ export class DashboardFront {
   }
 
   private async signIn(request: IncomingMessage): Promise<string> {
-    const fields = await CallFields.read(request, REQUEST_BYTES_MAX);
+    const fields = await CallFields.read(request, this.arriving, REQUEST_BYTES_MAX);
     return this.signIns.begin({
       name: fields.text('name'),
       password: fields.text('password'),
@@ -82,7 +83,7 @@ export class DashboardFront {
     // Strangers get no memory for a long request, and no quorum round.
     let visitor = await this.signIns.visitorOf(request);
     const valueBytesMax = name === 'putKey' ? JSON_BYTES_PER_BYTE * config.requestBytesMax : 0;
-    const fields = await CallFields.read(request, REQUEST_BYTES_MAX + valueBytesMax);
+    const fields = await CallFields.read(request, this.arriving, REQUEST_BYTES_MAX + valueBytesMax);
     if (!LEADERLESS_CALLS.has(name)) {
       if (!service.hasLeader) throw refusalFor('noLeader');
       if (!this.isServing())

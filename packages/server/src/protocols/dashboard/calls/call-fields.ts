@@ -1,6 +1,7 @@
 /** The JSON object of a request. Every field is checked when it is read. */
 import type { IncomingMessage } from 'node:http';
 import { type Key, key } from '@synod/coordination';
+import { type ArrivingBodies, receiveWholeBody } from '../../http/whole-body.ts';
 import { PageRefusal, refusalFor } from './page-refusal.ts';
 
 export class CallFields {
@@ -10,17 +11,20 @@ export class CallFields {
     this.fields = fields;
   }
 
-  static async read(request: IncomingMessage, bytesMax: number): Promise<CallFields> {
-    const chunks: Buffer[] = [];
-    let bytes = 0;
-    // A browser reads no answer before it has sent everything, so the rest of a long request is read and dropped.
-    for await (const chunk of request as AsyncIterable<Buffer>) {
-      bytes += chunk.length;
-      if (bytes <= bytesMax) chunks.push(chunk);
-    }
-    if (bytes > bytesMax) throw refusalFor('requestTooLarge');
+  static async read(
+    request: IncomingMessage,
+    arriving: ArrivingBodies,
+    bytesMax: number,
+  ): Promise<CallFields> {
+    const body = await receiveWholeBody(request, arriving, {
+      bytesMax,
+      errorOf: ({ kind, message }) =>
+        kind === 'tooLarge'
+          ? refusalFor('requestTooLarge')
+          : new PageRefusal(503, `The request failed: ${message}.`),
+    });
     try {
-      return new CallFields(JSON.parse(Buffer.concat(chunks).toString()) ?? {});
+      return new CallFields(JSON.parse(body.toString()) ?? {});
     } catch {
       throw new PageRefusal(400, 'The request must be a JSON object.');
     }

@@ -10,6 +10,7 @@ export interface DashboardConfig {
   readonly requestBytesMax: number;
   readonly clientTls?: TlsConfig;
   readonly zookeeper?: ZooKeeperSettings;
+  readonly postgres?: object;
   readonly dashboard: DashboardSettings;
 }
 

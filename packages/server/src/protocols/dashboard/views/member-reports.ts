@@ -17,6 +17,7 @@ import type { DashboardConfig } from '../calls/dashboard-config.ts';
 import { REPORT_BYTES_MAX, REPORT_TIMEOUT_MS } from '../calls/limits.ts';
 import { resultOf } from '../calls/page-refusal.ts';
 import { type LoadHistory, metricRows } from '../history/load-history.ts';
+import { databaseVitals } from './database.ts';
 
 /** The number is the version of the format. Fields may be added without a new one. */
 const STREAM_NAME = 'dashboard-1';
@@ -83,6 +84,7 @@ export class MemberReports {
       diskBytesFree: disk && disk.bavail * disk.bsize,
       uptimeSeconds: process.uptime(),
       dashboardUrl: urlForBrowsers(this.config),
+      database: await databaseVitals(this.host.metrics),
       groups: groups.list().map(({ name, status }) => ({
         name,
         replica: status && {
