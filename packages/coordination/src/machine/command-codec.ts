@@ -76,9 +76,11 @@ function skipCaller(reader: ByteReader): Caller | undefined {
   throw new MalformedBytes(`a command list of version ${version}`);
 }
 
-/** Enough room to encode the most common list, a single put, without a second allocation. */
+/** Enough room to encode the most common lists, a single put or send, without a second allocation. */
 function firstCapacity(commands: readonly StateCommand[]): number {
   const first = commands[0] as Command | undefined;
+  if (first?.module === 'queues' && first.kind === 'send')
+    return first.messages.reduce((bytes, { content }) => bytes + content.length + 32, 32);
   return first?.kind === 'put' && commands.length === 1 ? first.key.length + first.value.length + 32 : 256;
 }
 

@@ -11,7 +11,7 @@ import { RecentIds } from './recent-ids.ts';
 
 /** Durable. All numbers only rise. */
 export interface QueueClock {
-  /** Numbers the commands: the log index of the last one, or more in a cluster that was restored from a backup. */
+  /** Rises with each command, to at least the log index of its entry. */
   stamp: number;
   /** Queue time. It begins at 1, because 0 stands for a time that is not known yet. */
   nowMs: number;

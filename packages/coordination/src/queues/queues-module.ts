@@ -89,6 +89,8 @@ export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
   }),
   tables: QUEUE_TABLES,
   since: 3,
+  // Only `commit` changes keys, and it is always submitted alone.
+  sharesEntries: true,
   spaceOf,
   changesKeys: ({ kind }) => kind === 'commit',
   open: ({ backend, state }) => new Queues(backend, state(keyspaceModule), state(authModule).rights),

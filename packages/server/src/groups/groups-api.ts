@@ -56,6 +56,7 @@ export interface GroupStateOptions {
   readonly name: string;
   /** Only append, as in the registry of group 0. */
   readonly modules: readonly StateModule[];
+  readonly trimming?: Partial<TrimmingOptions>;
 }
 
 export interface GroupState {

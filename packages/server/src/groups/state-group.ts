@@ -32,7 +32,13 @@ export async function openStateGroup(
   const agreedTransport = new AgreedTransport(transport);
   const events = new EventEmitter();
   const replica = await group.open(
-    { name, machine, awaitsState, observe: ({ kind }) => events.emit(kind) },
+    {
+      name,
+      machine,
+      awaitsState,
+      trimming: options.trimming ?? {},
+      observe: ({ kind }) => events.emit(kind),
+    },
     agreedTransport,
   );
   if (awaitsState) {

@@ -43,6 +43,30 @@ test('lists come in pages, by name', async () => {
   });
 });
 
+test('the habits of clients are accepted: empty maps as lists, nulls, other paths, and attempt ids in any queue', async () => {
+  const queue = await client.queue({ KmsMasterKeyId: '', KmsDataKeyReusePeriodSeconds: 300 });
+  await queue.send('a', {
+    MessageAttributes: [],
+    DelaySeconds: null,
+    QueueUrl: `https://other.test/queue/${queue.name}/`,
+  });
+  const { ReceiptHandle } = await queue.one({ ReceiveRequestAttemptId: 'x', MaxNumberOfMessages: '1' });
+  await queue.call(
+    'DeleteMessage',
+    { ReceiptHandle },
+    { path: '/queue/any', headers: { accept: 'application/json' } },
+  );
+  assert.deepEqual(await queue.counts(), [0, 0, 0]);
+});
+
+test('the MD5 of attributes is the one that AWS gives, and a type may have a label with dots', async () => {
+  const queue = await client.queue();
+  const md5Of = async (value: string) =>
+    String((await queue.send('foo', attribute('X'.repeat(3), value)))['MD5OfMessageAttributes']);
+  assert.equal(await md5Of('xxx'), '37819bc3d58fcdbf7bc9aa49ff38a4e6');
+  await queue.send('foo', attribute('timestamp', '1493147359900', 'Number.java.lang.Long'));
+});
+
 test('concurrent changes of one queue all count', async () => {
   const queue = await client.queue();
   const keys = ['__proto__', ...'abcdefg'];

@@ -70,7 +70,7 @@ const LIMITS: Limit[] = [
   ofQueue('MaximumMessageSize', 1024, MIB),
   ofQueue('ReceiveMessageWaitTimeSeconds', 0, 20),
   ...['SendMessageBatch', 'DeleteMessageBatch', 'ChangeMessageVisibilityBatch'].map(ofBatch),
-  ['a name', 1, 80, (n) => client.call('CreateQueue', { QueueName: x(n) }), VALUE, 'MissingParameter'],
+  ['a name', 1, 80, (n) => client.call('CreateQueue', { QueueName: x(n) })],
   [
     'a name before .fifo',
     1,
@@ -221,7 +221,7 @@ async function withAccessKey(changes: object, atMs?: number): Promise<unknown> {
 
 /** By error: a call that gets it, and what its text must name. */
 const CAUSES: Record<string, [() => Promise<unknown>, RegExp]> = {
-  QueueDoesNotExist: [() => client.call('GetQueueUrl', { QueueName: 'none' }), /none/],
+  QueueDoesNotExist: [() => client.call('GetQueueUrl', { QueueName: 'none' }), /does not exist/],
   QueueNameExists: [
     () => client.call('CreateQueue', { QueueName: queue.name, Attributes: { DelaySeconds: 5 } }),
     /DelaySeconds/,
@@ -242,7 +242,7 @@ const CAUSES: Record<string, [() => Promise<unknown>, RegExp]> = {
   InvalidMessageContents: [() => queue.send('\ud800'), /#x20 to #xD7FF/],
   ReceiptHandleIsInvalid: [async () => dead.delete(await receiveOne({})), /r1\./],
   TooManyEntriesInBatchRequest: [() => queue.call('SendMessageBatch', entries(11)), /10.*11/],
-  EmptyBatchRequest: [() => queue.call('SendMessageBatch'), /one entry/],
+  EmptyBatchRequest: [() => queue.call('SendMessageBatch'), /one SendMessageBatchRequestEntry/],
   BatchEntryIdsNotDistinct: [() => queue.call('SendMessageBatch', entries(2, { Id: 'twin' })), /twin/],
   InvalidBatchEntryId: [() => queue.call('SendMessageBatch', entries(1, { Id: '.' })), /80/],
   BatchRequestTooLong: [

@@ -1,6 +1,8 @@
 /** The rules of docs/spec/queues.md, over HTTP. Q27 needs a cluster: see cluster.test.ts. */
+
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { QueueGroup } from '../../../src/protocols/sqs/broker/queue-group.ts';
 import { attribute, entries, invocation, until } from './queue-client.ts';
 import { queueMember } from './queue-member.ts';
 
@@ -122,21 +124,23 @@ test('Q10 a client that hung up in a long poll gets no message', async () => {
 test('Q10 messages go back uncounted if the client hangs up while they are taken', async (context) => {
   const queue = await client.queue();
   await queue.send('a');
-  const service = services[1]!;
-  const submitTo = service.submitTo.bind(service);
-  const held: Parameters<typeof submitTo>[] = [];
-  const holding = context.mock.method(service, 'submitTo', (...call: Parameters<typeof submitTo>) =>
-    call[1].kind === 'take' ? held.push(call) : submitTo(...call),
+  const { submit } = QueueGroup.prototype;
+  const released = Promise.withResolvers<void>();
+  const holding = context.mock.method(
+    QueueGroup.prototype,
+    'submit',
+    function (this: QueueGroup, command: Parameters<typeof submit>[0]) {
+      return released.promise.then(() => submit.call(this, command));
+    },
   );
   const hangUp = new AbortController();
   const poll = queue.call('ReceiveMessage', { WaitTimeSeconds: 20 }, { signal: hangUp.signal });
-  await until(() => held.length > 0);
+  await until(() => holding.mock.calls.some((call) => call.arguments[0]?.kind === 'take'));
   hangUp.abort();
   await assert.rejects(poll);
   // By the end of another call, the member has seen the connection close.
   await queue.counts();
-  holding.mock.restore();
-  submitTo(...held[0]!);
+  released.resolve();
   assert.equal((await queue.one({ WaitTimeSeconds: 20 })).Attributes['ApproximateReceiveCount'], '1');
 });
 

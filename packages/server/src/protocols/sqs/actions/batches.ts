@@ -24,10 +24,10 @@ export function singleAction(right: QueueRight, handle: EntriesHandler): QueueAc
   };
 }
 
-export function batchAction(right: QueueRight, handle: EntriesHandler): QueueAction {
+export function batchAction(single: string, right: QueueRight, handle: EntriesHandler): QueueAction {
   return (call) =>
     call.member.broker.use(permittedName(call, right), async (queue) => {
-      const entries = readEntries(call.input);
+      const entries = readEntries(single, call.input);
       const answers = await handle(call, queue, [...entries.values()]);
       const output = { Successful: [] as object[], Failed: [] as object[] };
       for (const [at, Id] of [...entries.keys()].entries()) {
@@ -50,13 +50,17 @@ export function isValid<Entry>(entry: Entry | SqsError): entry is Entry {
 }
 
 /** By Id. */
-function readEntries(input: RequestParameters): Map<string, RequestParameters> {
+function readEntries(single: string, input: RequestParameters): Map<string, RequestParameters> {
   const list = input.list('Entries');
-  if (list.length === 0) throw new SqsError('EmptyBatchRequest', 'A batch needs at least one entry.');
+  if (list.length === 0)
+    throw new SqsError(
+      'EmptyBatchRequest',
+      `There should be at least one ${single}BatchRequestEntry in the request.`,
+    );
   if (list.length > BATCH_ENTRIES_MAX)
     throw new SqsError(
       'TooManyEntriesInBatchRequest',
-      `A batch has at most ${BATCH_ENTRIES_MAX} entries. You have sent ${list.length}.`,
+      `Maximum number of entries per request are ${BATCH_ENTRIES_MAX}. You have sent ${list.length}.`,
     );
   const entries = new Map<string, RequestParameters>();
   for (const value of list) {
@@ -65,7 +69,7 @@ function readEntries(input: RequestParameters): Map<string, RequestParameters> {
     if (!/^[\w-]{1,80}$/.test(id))
       throw new SqsError(
         'InvalidBatchEntryId',
-        'The Id of an entry has 1 to 80 letters, digits, hyphens and underscores.',
+        'A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at most 80 letters long.',
       );
     if (entries.has(id)) throw new SqsError('BatchEntryIdsNotDistinct', `Id ${id} repeated.`);
     entries.set(id, entry);

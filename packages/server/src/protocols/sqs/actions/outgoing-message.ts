@@ -30,7 +30,8 @@ const PRIORITY = 'synod.priority';
 /** Milliseconds since 1970, or a time of RFC 3339. */
 const NOT_BEFORE = 'synod.not-before';
 const TIME_WITH_ZONE = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/i;
-const NOT_FOR_THIS_TYPE = 'The request includes a parameter that is not valid for this queue type';
+/** As AWS words it. */
+const NOT_FOR_THIS_TYPE = 'The request include parameter that is not valid for this queue type';
 
 /** @throws SqsError */
 export function readOutgoing(entry: RequestParameters, queue: DefinedQueue, sender: string): OutgoingMessage {
@@ -73,7 +74,7 @@ export function lackOfIds(
     return undefined;
   return new SqsError(
     'InvalidParameterValue',
-    'The message needs a MessageDeduplicationId, because the queue has no ContentBasedDeduplication.',
+    'The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly',
   );
 }
 

@@ -10,7 +10,7 @@ import {
 import type { DefinedQueue, QueueDefinition } from '../model/queue-definition.ts';
 import { checkQueueName, isFifoName } from '../model/queue-names.ts';
 import { changedPlacement, checkTags, groupsAskedFor } from '../model/queue-tags.ts';
-import { SqsError } from '../model/sqs-error.ts';
+import { missing, SqsError } from '../model/sqs-error.ts';
 import {
   type ActionCall,
   demand,
@@ -72,7 +72,8 @@ export async function purgeQueue(call: ActionCall): Promise<undefined> {
 }
 
 function readWanted({ input }: ActionCall): WantedQueue {
-  const name = input.requiredText('QueueName');
+  const name = input.text('QueueName');
+  if (name === undefined) throw missing('QueueName');
   const given = input.textPairs('Attributes');
   const isFifo = given.some(([key, value]) => key === 'FifoQueue' && value.toLowerCase() === 'true');
   checkQueueName(name, isFifo);

@@ -49,9 +49,9 @@ const hide: EntriesHandler = (call, queue, entries) =>
   });
 
 export const deleteMessage = singleAction('readwrite', settle);
-export const deleteMessageBatch = batchAction('readwrite', settle);
+export const deleteMessageBatch = batchAction('DeleteMessage', 'readwrite', settle);
 export const changeMessageVisibility = singleAction('readwrite', hide);
-export const changeMessageVisibilityBatch = batchAction('readwrite', hide);
+export const changeMessageVisibilityBatch = batchAction('ChangeMessageVisibility', 'readwrite', hide);
 
 interface ReceiptWork<Entry> {
   readonly receipts: readonly (Entry | SqsError)[];

@@ -1,5 +1,5 @@
 /** SendMessage and SendMessageBatch. All messages of a call are one log entry. */
-import { hash, randomUUID } from 'node:crypto';
+import { createHash, hash, randomUUID } from 'node:crypto';
 import { MESSAGE_ID_BYTES, type NewMessage } from '@synod/coordination/queues/queue-commands.ts';
 import { MESSAGE_BYTES_MAX } from '../model/limits.ts';
 import { encodeContent, messageIdOf, sequenceNumberOf } from '../model/message-content.ts';
@@ -13,7 +13,7 @@ export const sendMessage = singleAction('write', (call, queue) =>
   sendValid(call, queue, [readOutgoing(call.input, queue, call.sender)]),
 );
 
-export const sendMessageBatch = batchAction('write', (call, queue, entries) => {
+export const sendMessageBatch = batchAction('SendMessage', 'write', (call, queue, entries) => {
   for (const entry of entries) {
     const lack = lackOfIds(entry, queue);
     if (lack !== undefined) throw new SqsError('InvalidParameterValue', lack.message);
@@ -23,7 +23,7 @@ export const sendMessageBatch = batchAction('write', (call, queue, entries) => {
   if (bytes > MESSAGE_BYTES_MAX)
     throw new SqsError(
       'BatchRequestTooLong',
-      `A batch has at most ${MESSAGE_BYTES_MAX} bytes. You have sent ${bytes} bytes.`,
+      `Batch requests cannot be longer than ${MESSAGE_BYTES_MAX} bytes. You have sent ${bytes} bytes.`,
     );
   return sendValid(call, queue, messages);
 });
@@ -35,7 +35,7 @@ async function sendValid(
 ): Promise<EntryAnswer[]> {
   const bytesMax = Number(queue.definition.attributes.MaximumMessageSize);
   const checked = given.map((message) =>
-    isValid(message) && message.bytes > bytesMax ? tooLarge(message, bytesMax) : message,
+    isValid(message) && message.bytes > bytesMax ? tooLarge(bytesMax) : message,
   );
   const valid = checked.filter(isValid);
   const answers = valid.length === 0 ? [] : await send(call, queue, valid);
@@ -57,10 +57,14 @@ async function send(
         queue.id,
         outgoing.map((message) => [message.md5OfBody, message.md5OfAttributes, message.groupId]),
       );
-  const seed = invocation || randomUUID();
-  const messages = outgoing.map((message, at) => newMessageOf(queue, message, `${seed}${at}`));
+  const ids = createHash('shake128', { outputLength: outgoing.length * MESSAGE_ID_BYTES })
+    .update(invocation || randomUUID())
+    .digest();
+  const messages = outgoing.map((message, at) =>
+    newMessageOf(queue, message, ids.subarray(at * MESSAGE_ID_BYTES, (at + 1) * MESSAGE_ID_BYTES)),
+  );
   const { groups } = queue.definition;
-  const group = await call.member.broker.group(groups[messages[0]!.content[0]! % groups.length]!);
+  const group = await call.member.broker.group(groups[ids[0]! % groups.length]!);
   const sent = await group.run(queue, { kind: 'send', queue: queue.id, invocation, messages });
   return outgoing.map((message, at) => {
     const firstId = sent.messages[at]?.firstId;
@@ -74,9 +78,8 @@ async function send(
   });
 }
 
-function newMessageOf({ definition }: DefinedQueue, message: OutgoingMessage, seed: string): NewMessage {
+function newMessageOf({ definition }: DefinedQueue, message: OutgoingMessage, id: Uint8Array): NewMessage {
   const { groupId, deduplicationId, priority, delayMs } = message;
-  const id = Buffer.from(hash('sha256', seed, 'binary').slice(0, MESSAGE_ID_BYTES), 'latin1');
   return {
     content: encodeContent(id, message),
     strand: groupId === undefined ? 0 : strandOf(groupId),
@@ -94,9 +97,9 @@ function strandOf(groupId: string): number {
   return Number.parseInt(hash('sha256', groupId).slice(0, 13), 16) + 1;
 }
 
-function tooLarge({ bytes }: OutgoingMessage, bytesMax: number): SqsError {
+function tooLarge(bytesMax: number): SqsError {
   return new SqsError(
     'InvalidParameterValue',
-    `Message must be shorter than ${bytesMax} bytes, or as long. MessageBody and attributes have ${bytes} bytes.`,
+    `One or more parameters are invalid. Reason: Message must be shorter than ${bytesMax} bytes.`,
   );
 }

@@ -18,6 +18,9 @@ import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
 import { QueueGroup } from './queue-group.ts';
 import { catchUp, inTime, stateOf, submit, unavailable } from './service-calls.ts';
 
+/** A quarter of what group 0 keeps in memory, because there may be many groups. A member that lags further gets a snapshot. */
+const TRIMMING = { logBytesMax: 16 * 1024 * 1024 };
+
 export class QueueBroker {
   readonly service: CoordinationService;
   readonly directory: QueueDirectory;
@@ -163,7 +166,9 @@ export class QueueBroker {
   private async openOnce(number: number): Promise<QueueGroup> {
     const modules = [queuesModule as unknown as StateModule];
     const opened =
-      number === 0 ? this.host : await this.host.groups.openState({ name: `queues-${number}`, modules });
+      number === 0
+        ? this.host
+        : await this.host.groups.openState({ name: `queues-${number}`, modules, trimming: TRIMMING });
     if (opened === undefined) throw unavailable('stopped');
     const group = new QueueGroup(number, opened.service, await stateOf(opened.service, queuesModule));
     group.state.listeners.add((queues) => {
@@ -175,7 +180,7 @@ export class QueueBroker {
 
   private existing(name: string): DefinedQueue {
     const queue = this.named(name);
-    if (queue === undefined) throw noSuchQueue(name);
+    if (queue === undefined) throw noSuchQueue();
     return queue;
   }
 

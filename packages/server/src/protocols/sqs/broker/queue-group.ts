@@ -1,12 +1,13 @@
 /** One group with parts of queues, as this member sees it. */
+import { MEMBER_CALLER } from '@synod/coordination';
 import type { PartCommand, QueueCommand, QueueOutcome } from '@synod/coordination/queues/queue-commands.ts';
 import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
 import type { Queues } from '@synod/coordination/queues/queues.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
-import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { CoordinationService, OrderedRequests } from '@synod/coordination/service/service-api.ts';
 import type { DefinedQueue } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
-import { submit } from './service-calls.ts';
+import { errorOf, isFailure, unavailable } from './service-calls.ts';
 
 type WithoutModule<Command> = Command extends unknown ? Omit<Command, 'module'> : never;
 
@@ -26,11 +27,14 @@ export class QueueGroup {
   readonly number: number;
   readonly service: CoordinationService;
   readonly state: Queues;
+  /** The commands that come while an entry is on its way share the next one. */
+  private requests: OrderedRequests;
 
   constructor(number: number, service: CoordinationService, state: Queues) {
     this.number = number;
     this.service = service;
     this.state = state;
+    this.requests = service.openOrderedRequests();
   }
 
   /** A purge or a snapshot replaces the object, so do not keep it. */
@@ -52,7 +56,7 @@ export class QueueGroup {
   async run<Command extends PartCommand>(queue: DefinedQueue, command: Command): Promise<OutcomeOf<Command>> {
     if (!this.isConfigured(queue)) await this.configure(queue);
     const outcome = await this.submit(command);
-    if (outcome.kind === 'queueGone') throw noSuchQueue(queue.name);
+    if (outcome.kind === 'queueGone') throw noSuchQueue();
     if (outcome.kind === 'queueBusy')
       throw new SqsError(
         'RequestThrottled',
@@ -62,6 +66,17 @@ export class QueueGroup {
   }
 
   submit(command: WithoutModule<QueueCommand>): Promise<{ readonly kind: string }> {
-    return submit(this.service, queuesModule, { module: 'queues', ...command });
+    const { requests } = this;
+    return new Promise((resolve, reject) => {
+      const complete = (result: { readonly kind: string }): void => {
+        // After an unknown outcome, the order abandons all later commands.
+        if (isFailure(result) && requests === this.requests)
+          this.requests = this.service.openOrderedRequests();
+        if (isFailure(result)) reject(errorOf(result));
+        else if (result.kind === 'abandoned') reject(unavailable('timeout'));
+        else resolve(result);
+      };
+      requests.submitTo(queuesModule, { module: 'queues', ...command }, { complete }, MEMBER_CALLER);
+    });
   }
 }

@@ -83,7 +83,7 @@ export class Receivers {
     if (request.mayBeRepeated && groups.length > 1) await this.broker.catchUpWith([first]);
     while (!request.client.isGone && !this.isStopping) {
       const queue = this.broker.withId(first.id);
-      if (queue === undefined) throw noSuchQueue(first.name);
+      if (queue === undefined) throw noSuchQueue();
       const group = choose(queue, groups, line, request);
       if (group !== undefined) {
         const messages = await this.take(queue, group, line, request);

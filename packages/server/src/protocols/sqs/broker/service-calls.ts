@@ -73,11 +73,11 @@ export function unavailable(cause: string): SqsError {
   );
 }
 
-function isFailure(result: { readonly kind: string }): result is Failure | ServiceFailure {
+export function isFailure(result: { readonly kind: string }): result is Failure | ServiceFailure {
   return result.kind === 'failure' || result.kind === 'serviceFailure';
 }
 
-function errorOf(failure: Failure | ServiceFailure): SqsError {
+export function errorOf(failure: Failure | ServiceFailure): SqsError {
   const { code } = failure.kind === 'failure' ? failure.reason : failure;
   switch (code) {
     case 'tooManyRequests':

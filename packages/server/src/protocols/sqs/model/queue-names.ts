@@ -8,9 +8,8 @@ const URL_LENGTH_MAX = 2_048;
 
 export function checkQueueName(name: string, isFifo: boolean): void {
   if (!NAME.test(name))
-    throw invalidValue(
-      'QueueName',
-      name,
+    throw new SqsError(
+      'InvalidParameterValue',
       'Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length',
     );
   if (isFifo !== isFifoName(name))

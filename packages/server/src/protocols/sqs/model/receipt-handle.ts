@@ -30,7 +30,7 @@ export function readHandle(queue: DefinedQueue, handle: string): PlacedReceipt {
     return receipt;
   throw new SqsError(
     'ReceiptHandleIsInvalid',
-    `The input receipt handle "${shown(handle)}" is not a valid receipt handle of the queue ${queue.name}.`,
+    `The input receipt handle "${shown(handle)}" is not a valid receipt handle.`,
   );
 }
 

@@ -1,4 +1,7 @@
-/** The errors of the API, each with its HTTP status, its code in the XML form, and its type in JSON. */
+/**
+ * The errors of the API, each with its HTTP status, its code in the XML form, and its type in JSON. The common ones also
+ * have the texts of AWS, because many share a code and programs tell them apart by their text.
+ */
 
 interface ErrorForm {
   readonly status: number;
@@ -75,12 +78,8 @@ export function missing(parameter: string): SqsError {
   return new SqsError('MissingParameter', `The request must contain the parameter ${parameter}.`);
 }
 
-/** Some clients look for the first sentence. */
-export function noSuchQueue(name: string): SqsError {
-  return new SqsError(
-    'QueueDoesNotExist',
-    `The specified queue does not exist. Create ${shown(name)} first.`,
-  );
+export function noSuchQueue(): SqsError {
+  return new SqsError('QueueDoesNotExist', 'The specified queue does not exist.');
 }
 
 export function shown(value: unknown): string {
