@@ -1,5 +1,5 @@
 /** Keeps the answer of a call up to date while the page is visible. */
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { DashboardCallName, PageAnswer, PageRequest } from '../api/calls.ts';
 import { CALL_TIMEOUT_MS, type CallProblem, post, problemOf } from './member-calls.ts';
 import { useIsVisible, useWindowValue } from './window-value.ts';
@@ -26,13 +26,17 @@ export function useAnswer<Name extends DashboardCallName>(
 ): LiveAnswer<PageAnswer<Name>> {
   const [state, setState] = useState<LiveAnswer<PageAnswer<Name>>>({});
   const body = JSON.stringify(request);
+  const lastWorkMs = useRef(0);
   const refreshes = useWindowValue(REFRESHED, readRefreshCount);
   useRepeated(`${name} ${body} ${refreshes}`, async (ended) => {
     try {
       const response = await post(name, body, AbortSignal.any([ended, AbortSignal.timeout(CALL_TIMEOUT_MS)]));
       setState({ answer: await response.json() });
       const workMs = Number(/work;dur=(\d+)/.exec(response.headers.get('server-timing') ?? '')?.[1] ?? 0);
-      return Math.max(intervalMs, Math.min(REST_FACTOR * workMs, REST_MS_MAX));
+      // One slow answer may be chance.
+      const usualMs = Math.min(workMs, lastWorkMs.current);
+      lastWorkMs.current = workMs;
+      return Math.max(intervalMs, Math.min(REST_FACTOR * usualMs, REST_MS_MAX));
     } catch (error) {
       const problem = problemOf(error);
       const mayPass = problem.status === 0 || problem.status >= 429;

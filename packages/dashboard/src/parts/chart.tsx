@@ -73,6 +73,8 @@ function optionsOf(
     element.style.color = colour;
     return getComputedStyle(element).color;
   };
+  // One tint for all lines, because several colours would add up to grey.
+  const fill = resolved(`color-mix(in srgb, var(--accent) ${9 / names.length}%, transparent)`);
   const axis = {
     stroke: resolved('var(--muted)'),
     font: `11px ${getComputedStyle(element).fontFamily}`,
@@ -108,7 +110,6 @@ function optionsOf(
       {},
       ...names.map((_, at) => {
         const stroke = resolved(seriesColour(at));
-        const fill = stroke.replace(')', ', 0.05)');
         return {
           stroke,
           fill,

@@ -46,7 +46,6 @@ export function Queues({ query }: ViewProps) {
       <Heading title="Queues" about="Select a queue to see messages without receiving them.">
         <Filter label="Filter by prefix" />
       </Heading>
-      {selected && <Messages key={selected} queue={selected} />}
       <FilteredList
         from={queues}
         empty={{ icon: 'queue', title: 'No queues', hint: '`synod queue create jobs` creates one.' }}
@@ -57,13 +56,14 @@ export function Queues({ query }: ViewProps) {
           </Card>
         )}
       </FilteredList>
+      {selected && <Messages key={selected} queue={selected} />}
     </>
   );
 }
 
 function QueueLink({ name }: { readonly name: string }) {
   return (
-    <a class="key" href={linkTo('queues', { queue: name })} onClick={() => scrollTo(0, 0)}>
+    <a class="key" href={linkTo('queues', { filter: name, queue: name })}>
       {name}
     </a>
   );
