@@ -148,6 +148,14 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     assert.deepEqual([entry!.Flags, entry!.Session.length, atob(entry!.Value)], [42, 36, '"running"!']);
   });
 
+  test('a long value shows its beginning until the visitor asks for all', async () => {
+    await shown.synod.put('long', `${'€'.repeat(6_000)} the end`);
+    await openKey('long');
+    await page.locator('pre', { hasText: /^€+$/ }).waitFor();
+    await button('Show all 18 KiB').click();
+    await see('the end');
+  });
+
   test('a watch shows the changes of its prefix, also those during a pause', async () => {
     await open('watch?filter=live/');
     await see(/^live$/);

@@ -1,22 +1,38 @@
 /** Shows keys, values and changes. They are always text. */
-import { useMemo } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { ShownAge, ShownChange } from '../api/calls.ts';
 import { linkTo, linkToKey } from '../page/address.ts';
 import { type ByteString, editable, escaped } from '../text/byte-text.ts';
-import { durationText, UNKNOWN } from '../text/quantities.ts';
+import { bytesText, durationText, UNKNOWN } from '../text/quantities.ts';
 import { Badge } from './blocks.tsx';
 
+/** A browser needs seconds to lay out a megabyte of text. */
+const SHOWN_BYTES_MAX = 16 * 1024;
 const CHANGE_TONES = { created: 'good', changed: 'accent', deleted: 'bad' } as const;
 
 export function Value({ bytes }: { readonly bytes: ByteString }) {
-  const { form, text } = useMemo(() => editable(bytes), [bytes]);
+  const [showsAll, setShowsAll] = useState(false);
+  const isCut = !showsAll && bytes.length > SHOWN_BYTES_MAX;
+  const { form, text } = useMemo(() => editable(isCut ? beginningOf(bytes) : bytes), [bytes, isCut]);
   if (bytes === '') return <p class="footnote">The value is empty.</p>;
   return (
     <>
       <pre class="value">{text}</pre>
+      {isCut && (
+        <p class="footnote">
+          <button type="button" class="link" onClick={() => setShowsAll(true)}>
+            Show all {bytesText(bytes.length)}
+          </button>
+        </p>
+      )}
       {form === 'escaped' && <p class="footnote">This value is not plain text. \xNN stands for one byte.</p>}
     </>
   );
+}
+
+/** Does not end within a character or a line end, which would make text look binary. */
+function beginningOf(bytes: ByteString): ByteString {
+  return bytes.slice(0, SHOWN_BYTES_MAX).replace(/(\r|[\xc2-\xf4][\x80-\xbf]*)$/, '');
 }
 
 export function Preview({ bytes }: { readonly bytes: ByteString }) {

@@ -1,4 +1,5 @@
 /** Gathers the glance as a client: the list of members, and the status and metrics of each. None of them needs a leader. */
+import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { type Endpoint, parseEndpoint } from '@synod/client/endpoint.ts';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
@@ -41,11 +42,16 @@ export class GlanceReader {
   }
 
   private async askAll(endpoints: readonly Endpoint[], interrupted?: AbortSignal): Promise<Answer[]> {
-    const late = AbortSignal.timeout(timerMs(this.client.options.dialTimeoutMs));
-    const signal = interrupted === undefined ? late : AbortSignal.any([late, interrupted]);
-    const asked = await Promise.all(
-      endpoints.map((endpoint) => this.ask(endpoint, signal).catch(ignoreFailedCall)),
+    const ending = new AbortController();
+    const signal = interrupted === undefined ? ending.signal : AbortSignal.any([ending.signal, interrupted]);
+    // A member that is down must not delay the others' figures, even while its client tries to connect.
+    const late = delay(timerMs(this.client.options.dialTimeoutMs), undefined, { signal }).catch(
+      () => undefined,
     );
+    const asked = await Promise.all(
+      endpoints.map((endpoint) => Promise.race([this.ask(endpoint, signal).catch(ignoreFailedCall), late])),
+    );
+    ending.abort();
     return asked.filter((answer) => answer !== undefined);
   }
 
