@@ -7,7 +7,16 @@ import {
   millisecondsText,
   percentText,
 } from '../text/quantities.ts';
-import { type ClusterGlance, type GlanceMember, groupNames, lagOf, leaderOf, replicaOf } from './glance.ts';
+import {
+  type ClusterGlance,
+  type GlanceMember,
+  groupNames,
+  hasMajority,
+  lagOf,
+  leaderOf,
+  majorityOf,
+  replicaOf,
+} from './glance.ts';
 
 export interface ClusterFinding {
   readonly tone: 'good' | 'warn' | 'bad';
@@ -29,8 +38,7 @@ export function diagnose(glance: ClusterGlance): ClusterFinding[] {
   const leader = leaderOf(glance);
   const voters = glance.members.filter(({ isLearner }) => !isLearner);
   const spare = voters.filter(({ isReachable }) => isReachable).length - majorityOf(voters);
-  if (leader === undefined || (spare < 0 && leader.isReachable && !hasMajority(leader, voters)))
-    return [whyNoLeader(voters), ...alarms(glance)];
+  if (leader === undefined) return [whyNoLeader(voters), ...alarms(glance)];
   const margin =
     spare > 0
       ? `The cluster survives the loss of ${counted(spare, 'member')}.`
@@ -170,15 +178,7 @@ function mixedVersions({ members }: ClusterGlance): ClusterFinding[] {
   ];
 }
 
-function hasMajority({ id, vitals }: GlanceMember, voters: readonly GlanceMember[]): boolean {
-  return (
-    voters.filter((voter) => voter.id === id || vitals?.connectedTo?.includes(voter.id)).length >=
-    majorityOf(voters)
-  );
-}
-
 const warning = (fact: string, advice: string): ClusterFinding => ({ tone: 'warn', fact, advice });
-const majorityOf = (voters: readonly GlanceMember[]): number => Math.floor(voters.length / 2) + 1;
 const namesOf = (members: readonly GlanceMember[]): string => listText(members.map(({ name }) => name));
 const addressesOf = (members: readonly GlanceMember[]): string =>
   listText(members.flatMap(({ peerUrls }) => peerUrls));

@@ -63,9 +63,23 @@ export function leaderOf({ members }: ClusterGlance): GlanceMember | undefined {
   const [latest] = reports.sort((a, b) => b.term - a.term);
   const named = members.find(({ id }) => id === latest?.leader);
   if (named === undefined) return undefined;
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const areFew = voters.filter(({ isReachable }) => isReachable).length < majorityOf(voters);
+  // A leader that has lost its majority steps down only after a timeout.
+  if (areFew && named.isReachable && !hasMajority(named, voters)) return undefined;
   if (named.vitals !== undefined) return named.vitals.leader === named.id ? named : undefined;
   const isHeard = reports.some(({ connectedTo }) => connectedTo?.includes(named.id));
   return named.isReachable || isHeard ? named : undefined;
+}
+
+export const majorityOf = (voters: readonly GlanceMember[]): number => Math.floor(voters.length / 2) + 1;
+
+/** Whether the member is connected to enough voters to lead. */
+export function hasMajority({ id, vitals }: GlanceMember, voters: readonly GlanceMember[]): boolean {
+  return (
+    voters.filter((voter) => voter.id === id || vitals?.connectedTo?.includes(voter.id)).length >=
+    majorityOf(voters)
+  );
 }
 
 export function roleOf(member: GlanceMember, glance: ClusterGlance): GlanceRole {
