@@ -38,6 +38,7 @@ export function runQueueWorld(
   const clients = new QueueClients({
     events: world.queue,
     members: world.members,
+    leader: () => world.leader(),
     random: new SeededRandom(seed, 'queue clients'),
     promises,
   });

@@ -18,6 +18,7 @@ const MISHAP_CHANCE = 0.15;
 export interface QueueClientParts {
   readonly events: EventQueue;
   readonly members: readonly SimulatedMember[];
+  readonly leader: () => SimulatedMember | undefined;
   readonly random: SeededRandom;
   readonly promises: QueuePromises;
 }
@@ -71,8 +72,7 @@ export class QueueClients {
 
   private receive(queue: number): void {
     const { random } = this.parts;
-    if (!random.pick(this.parts.members).life?.machine.state(queuesModule).store.parts.get(queue)?.available)
-      return;
+    if (!this.member().life?.machine.state(queuesModule).store.parts.get(queue)?.available) return;
     const to = { queue: QUEUE.dead, group: random.chance(0.5) ? OTHER_GROUP : undefined };
     const take: QueueCommand = {
       module: 'queues',
@@ -112,9 +112,8 @@ export class QueueClients {
 
   /** Reads any member's outbox, however far it lags. */
   private carryLetters(): void {
-    const { random, members } = this.parts;
     const letters =
-      random.pick(members).life?.machine.state(queuesModule).store.outbox.lettersTo(OTHER_GROUP, 100) ?? [];
+      this.member().life?.machine.state(queuesModule).store.outbox.lettersTo(OTHER_GROUP, 100) ?? [];
     if (letters.length === 0) return;
     this.insist({ module: 'queues', kind: 'adopt', fromGroup: OTHER_GROUP, letters }, () =>
       this.insist({
@@ -153,9 +152,9 @@ export class QueueClients {
   }
 
   private submit(command: QueueCommand, done?: (result: QueueResult) => void): void {
-    const { events, random, members } = this.parts;
+    const { events } = this.parts;
     if (this.phase === 'resting') return;
-    random.pick(members).life?.service.submitTo(queuesModule, command, {
+    this.member().life?.service.submitTo(queuesModule, command, {
       complete(result) {
         if (result.kind !== 'failure' && result.kind !== 'serviceFailure')
           events.after(1, () => done?.(result));
@@ -168,6 +167,12 @@ export class QueueClients {
       if (this.phase !== 'resting') job();
       this.every(pauseMsMax, job);
     });
+  }
+
+  /** Many members of a world may have been removed by the end, so the queues are drained at the leader. */
+  private member(): SimulatedMember {
+    const { random, members, leader } = this.parts;
+    return (this.phase === 'draining' ? leader() : undefined) ?? random.pick(members);
   }
 
   private hasMishap(): boolean {

@@ -253,7 +253,7 @@ const CAUSES: Record<string, [() => Promise<unknown>, RegExp]> = {
   OverLimit: [() => policy(many(21, {})), /20/],
   ResourceNotFoundException: [() => startMove({ DestinationArn: `${queue.arn}-none` }), /DestinationArn/],
   UnsupportedOperation: [() => queue.set({ KmsMasterKeyId: 'alias/aws/sqs' }), /encrypt/],
-  InvalidAddress: [() => client.call('PurgeQueue', { QueueUrl: 'http://127.0.0.1' }), /127/],
+  InvalidAddress: [() => client.call('PurgeQueue', { QueueUrl: 'no url' }), /no url/],
   InvalidSecurity: [() => withAccessKey({ id: '' }), /access-key add/],
   SignatureDoesNotMatch: [() => withAccessKey({ secret: 'wrong' }), /secret/],
   InvalidClientTokenId: [() => withAccessKey({ id: 'STRANGER' }), /STRANGER/],
@@ -287,6 +287,12 @@ for (const row of readFileSync(new URL('./wire/sqs-errors.tsv', import.meta.url)
     });
   });
 }
+
+test('a URL without a name is a missing queue, as at AWS', async () => {
+  await assert.rejects(client.call('PurgeQueue', { QueueUrl: `http://${queue.name}` }), {
+    code: 'NonExistentQueue',
+  });
+});
 
 test('garbage gets a short error in both forms', async () => {
   for (const text of [

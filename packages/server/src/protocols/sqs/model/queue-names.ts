@@ -1,6 +1,6 @@
 /** The names of queues, and the URLs and ARNs that contain them. Only the name counts: a cluster has one account. */
 import type { SqsSettings } from './settings.ts';
-import { invalidValue, SqsError, shown } from './sqs-error.ts';
+import { invalidValue, noSuchQueue, SqsError, shown } from './sqs-error.ts';
 
 const NAME = /^(?=.{1,80}$)[\w-]+(\.fifo)?$/;
 const URL_OR_NAME = /^(?:https?:\/\/[^/]+\/|(?!https?:))(?:[^/:]*\/)*([\w.-]+)\/?$/;
@@ -26,6 +26,7 @@ export function isFifoName(name: string): boolean {
 
 export function nameInUrl(url: string): string {
   const name = url.length > URL_LENGTH_MAX ? undefined : URL_OR_NAME.exec(url)?.[1];
+  if (name === undefined && /^https?:\/\//.test(url)) throw noSuchQueue();
   if (name === undefined)
     throw new SqsError(
       'InvalidAddress',
