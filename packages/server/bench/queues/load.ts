@@ -111,9 +111,11 @@ export async function alternate(
 ): Promise<string[]> {
   const measured: [string, Rate][] = [];
   for (let round = -warmUps; round < rounds; round++)
-    for (const [name, load] of Object.entries(loads))
-      for (const [kind, rate] of Object.entries(await load.round(count)))
-        if (round >= 0) measured.push([`${kind}: ${name}`, rate]);
+    for (const [name, load] of Object.entries(loads)) {
+      const rates = Object.entries(await load.round(count));
+      process.stderr.write(`  ${name}: ${rates.map(([, rate]) => Math.round(rate.perSecond)).join(' ')}\n`);
+      if (round >= 0) for (const [kind, rate] of rates) measured.push([`${kind}: ${name}`, rate]);
+    }
   return Array.from(
     Map.groupBy(measured, ([title]) => title),
     ([title, own]) => {
