@@ -1,0 +1,28 @@
+/** How the wire protocols of the file store, its *doors*, are mounted in its worker thread. */
+import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
+import type { Log } from '../../../log/log.ts';
+
+/** Functions of another thread. Arguments and results are cloned. */
+export type RemoteCalls<Calls> = {
+  readonly [Name in keyof Calls]: Calls[Name] extends (...input: infer Input) => infer Output
+    ? (...input: Input) => Promise<Awaited<Output>>
+    : never;
+};
+
+/** What the worker thread gives to the doors. `Calls` are the doors' own functions in the member's thread. */
+export interface DoorHost<Calls> {
+  /** Until the store is open, its requests wait a few seconds and are then refused as `unavailable`. */
+  readonly files: FileAccess;
+  readonly member: RemoteCalls<Calls>;
+  readonly log: Pick<Log, 'debug' | 'info' | 'warn' | 'error'>;
+  /** Whether this member leads the store's group, for work that one member should do. */
+  isLeader(): Promise<boolean>;
+}
+
+/** Doors that listen. They end with the thread. */
+export interface OpenDoors {
+  /** As `Protocol.ports`. */
+  readonly ports: Readonly<Record<string, readonly number[]>>;
+  /** Accepts no new requests. Resolves when the open ones have ended. */
+  shutDown(): Promise<void>;
+}
