@@ -29,6 +29,7 @@ const ENTRIES = {
   errors: ERRORS,
   ...Object.fromEntries(Object.entries(LIBRARIES).filter(([name]) => name !== 'index')),
   synod: 'packages/server/src/synod.js',
+  'file-worker': 'packages/server/src/protocols/file-store/file-worker.ts',
   'sim-worker': 'packages/server/src/cli/sim/worker.ts',
   'password-worker': 'packages/server/src/passwords/password-worker.ts',
 };

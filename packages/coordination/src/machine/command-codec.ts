@@ -79,7 +79,8 @@ function skipCaller(reader: ByteReader): Caller | undefined {
 /** Enough room to encode the most common list, a single put, without a second allocation. */
 function firstCapacity(commands: readonly StateCommand[]): number {
   const first = commands[0] as Command | undefined;
-  return first?.kind === 'put' && commands.length === 1 ? first.key.length + first.value.length + 32 : 256;
+  const isPut = first?.module === 'keyspace' && first.kind === 'put';
+  return isPut && commands.length === 1 ? first.key.length + first.value.length + 32 : 256;
 }
 
 /** Undefined: the payload is not an envelope. */

@@ -131,6 +131,38 @@ export const CLIENT_COMMANDS: Readonly<Record<string, ListedCommand>> = {
     summary: 'create a data directory for a new cluster from a backup',
     load: async () => (await import('./client/commands/snapshot-restore.ts')).snapshotRestore,
   },
+  'files ls': {
+    summary: 'list buckets, files or the trash',
+    load: async () => (await import('./client/commands/files.ts')).filesLs,
+  },
+  'files cp': {
+    summary: 'copy files into, out of or within the file store',
+    load: async () => (await import('./client/commands/files-copy.ts')).filesCp,
+  },
+  'files rm': {
+    summary: 'move a file or folder to the trash',
+    load: async () => (await import('./client/commands/files.ts')).filesRm,
+  },
+  'files restore': {
+    summary: 'bring back a file, folder or bucket as it was',
+    load: async () => (await import('./client/commands/files-copy.ts')).filesRestore,
+  },
+  'files bucket': {
+    summary: 'create a bucket, or set its quota and trash',
+    load: async () => (await import('./client/commands/files.ts')).filesBucket,
+  },
+  'files snapshot': {
+    summary: 'create, list or delete snapshots of a bucket',
+    load: async () => (await import('./client/commands/files.ts')).filesSnapshot,
+  },
+  'files empty-trash': {
+    summary: 'delete the trash of a bucket for good',
+    load: async () => (await import('./client/commands/files.ts')).filesEmptyTrash,
+  },
+  'files health': {
+    summary: 'show the copies of files, and who may be switched off',
+    load: async () => (await import('./client/commands/files.ts')).filesHealth,
+  },
   'auth enable': {
     summary: 'turn authentication on',
     load: async () => (await import('./client/commands/auth.ts')).authEnable,

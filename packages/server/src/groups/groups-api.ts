@@ -56,6 +56,8 @@ export interface GroupStateOptions {
   readonly name: string;
   /** Only append, as in the registry of group 0. */
   readonly modules: readonly StateModule[];
+  /** Whether a removed member must go on running, because it has data beside the log. */
+  readonly needsMember?: (member: string) => boolean;
 }
 
 export interface GroupState {

@@ -53,6 +53,7 @@ export class HostedGroup {
   replica: Replica | undefined;
   /** Defined while this member takes part. */
   driver: GroupDriver | undefined;
+  needsMember: ((member: string) => boolean) | undefined;
   private readonly around: GroupSurroundings;
   private readonly steps: MembershipSteps;
   private readonly closing = new AbortController();

@@ -106,7 +106,9 @@ export class HostedGroups implements Groups {
     this.leavingSinceMs.set(member, sinceMs);
     return this.records().some((record) => {
       if (!isHost(record, member)) return false;
-      const status = this.groups.get(record.name)?.replica?.status();
+      const group = this.groups.get(record.name);
+      if (group?.needsMember?.(member)) return true;
+      const status = group?.replica?.status();
       if (status === undefined) return performance.now() - sinceMs < UNSEEN_LEAVING_MS;
       return status.changingMembership || allMembers(status.membership).includes(toMemberId(member));
     });

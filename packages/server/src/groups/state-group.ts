@@ -23,6 +23,7 @@ export async function openStateGroup(
   around: GroupSurroundings,
 ): Promise<GroupState> {
   const { name, directory, transport, signal } = group;
+  group.needsMember = options.needsMember;
   const backend = around.openBackend(directory);
   group.atClose(() => backend.close());
   const modules = new StateModules([...BASE_MODULES, ...options.modules]);

@@ -118,7 +118,8 @@ export interface FileChanges {
     change: ChangeManner & { readonly bucket: string; readonly files: readonly FileRemoval[] },
   ): FileRemoved[];
   removeFolder(change: FilePlace & ChangeManner): void;
-  move(change: MoveFiles): FileWritten;
+  /** A repetition of a recent move with the same token succeeds, changes nothing, and gives no `file`. */
+  move(change: MoveFiles & { readonly token?: string | undefined }): FileWritten;
   /** Copies no data. A file may be copied onto itself, and a folder of the past onto its present. */
   copy(change: CopyFiles): FileWritten;
 

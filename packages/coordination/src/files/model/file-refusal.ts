@@ -25,7 +25,7 @@ const EXPLANATIONS = {
   badRequest: 'a value of the request is not valid',
   tooLarge: 'the request exceeds a limit',
   quotaExceeded: "the bucket's quota is used up; delete files or raise the quota",
-  noSpace: 'too few disks have room; empty the trash or add a member',
+  noSpace: 'too few disks have room, or --quota-backend-bytes is reached; empty the trash or add space',
   unavailable: 'too few members can be reached; try again',
   outcomeUnknown: 'the cluster did not answer in time, and the change may have taken effect',
   unreadable: 'no member that can be reached has a good copy of the data',
@@ -44,4 +44,10 @@ export class FileRefusal extends Error {
     this.code = code;
     this.subject = subject;
   }
+}
+
+/** For `catch`: turns a refusal into undefined. Any other error is a bug, and is thrown again. */
+export function ignoreRefusal(error: unknown): undefined {
+  if (!(error instanceof FileRefusal)) throw error;
+  return undefined;
 }

@@ -43,7 +43,7 @@ export interface StoredFile {
   readonly etag: string;
   readonly modifiedMs: number;
   readonly attributes: FileAttributes;
-  /** The bytes of a small file. Empty if it has parts, and in listings. */
+  /** The bytes of a small file, as `find` gives it. Otherwise empty. */
   readonly inline: Uint8Array;
   /** Empty in listings. */
   readonly parts: readonly FilePart[];

@@ -1,0 +1,54 @@
+/** Fetches the blobs that this member's disk is to get, and tells the state when it has them. */
+import type { BlobFacts, BlobId } from '../model/blob-upkeep.ts';
+import { ignoreRefusal } from '../model/file-refusal.ts';
+import { fetchBlock } from './body-reader.ts';
+import type { KeeperLife } from './keeper-life.ts';
+
+export class BlobCopier {
+  private readonly life: KeeperLife;
+  /** Moves on even after failures, so that blobs without a source do not hold up the others. */
+  private from = '';
+
+  constructor(life: KeeperLife) {
+    this.life = life;
+  }
+
+  /** Copies one blob at a time, so that clients get most of the disks. @returns whether there is more to do */
+  async round(): Promise<boolean> {
+    const { ports, shelf, disk } = this.life;
+    const { blobs, next } = await ports.state.peek('joining', { disk, from: this.from });
+    this.from = next;
+    const copied: (BlobId & { plan: number })[] = [];
+    let hasProgress = false;
+    let toldMs = ports.nowMs();
+    for (const blob of blobs) {
+      const { plan } = blob.join.find((join) => join.disk === disk)!;
+      if (await shelf.exclusively(blob, () => this.copy(blob)).catch(ignoreRefusal))
+        copied.push({ life: blob.life, number: blob.number, plan });
+      if (copied.length > 0 && (blob === blobs.at(-1) || ports.nowMs() - toldMs > ports.tuning.roundMs)) {
+        await ports.state.change('haveCopies', { disk, blobs: copied.splice(0) });
+        hasProgress = true;
+        toldMs = ports.nowMs();
+      }
+    }
+    return hasProgress && next !== '';
+  }
+
+  /** @returns whether a good copy is durable now */
+  private async copy(blob: BlobFacts): Promise<boolean> {
+    const { ports, shelf } = this.life;
+    const { format } = shelf;
+    if (await shelf.confirm(blob)) return true;
+    if (format.fileBytes(blob) > shelf.freeBytes) return false;
+    let file: Uint8Array | undefined;
+    for (const block of format.blocks(blob)) {
+      const bytes = await fetchBlock(this.life, blob, block);
+      if (bytes === undefined) return false;
+      file ??= new Uint8Array(format.fileBytes(blob));
+      file.set(bytes, format.span(blob, block).offset);
+    }
+    await shelf.write(blob, file!);
+    ports.observe({ kind: 'copied', bytes: blob.size });
+    return true;
+  }
+}

@@ -1,0 +1,167 @@
+/** The file store at one member: serves its users and the other members, and runs the tasks that keep blobs safe. */
+import type { QuestionInput } from '../model/blob-upkeep.ts';
+import type { FileAccess } from '../model/file-access.ts';
+import type { FileQuestions } from '../model/file-questions.ts';
+import { FileRefusal, ignoreRefusal } from '../model/file-refusal.ts';
+import type { StoredFile, WrittenBody } from '../model/file-values.ts';
+import { PAGE_ENTRIES_MAX } from '../model/limits.ts';
+import { BlobCopier } from './blob-copier.ts';
+import { BlobPatrol } from './blob-patrol.ts';
+import { BlobShelf } from './blob-shelf.ts';
+import { type FileByteRange, readBody } from './body-reader.ts';
+import { BodyWriter, type ByteSource } from './body-writer.ts';
+import { DiskWatch, type StoreView } from './disk-watch.ts';
+import { bootDisk, type KeeperLife } from './keeper-life.ts';
+import type { BlobAnswer, BlobRequest, KeeperPorts } from './keeper-ports.ts';
+import { followRoster, planCopies, sweepExpired } from './leader-upkeep.ts';
+import { roomFor } from './store-health.ts';
+
+type Question<Kind extends keyof FileQuestions> = Parameters<FileQuestions[Kind]>[0];
+type Answer<Kind extends keyof FileQuestions> = Promise<ReturnType<FileQuestions[Kind]>>;
+
+export class BlobKeeper implements FileAccess {
+  readonly life: KeeperLife;
+  readonly change: FileAccess['change'];
+  private readonly writer: BodyWriter;
+  /** The floor that the state has. Only rises. */
+  private toldFloor = 0;
+
+  private constructor(outer: KeeperPorts, booted: Pick<KeeperLife, 'shelf' | 'disk' | 'life'>) {
+    const ports: KeeperPorts = {
+      ...outer,
+      call: (member, request) =>
+        member === outer.member ? this.answer(request) : outer.call(member, request),
+    };
+    this.life = { ...booted, ports, watch: new DiskWatch(ports) };
+    this.writer = new BodyWriter(this.life);
+    this.change = (kind, change) => ports.state.change(kind, change as never) as never;
+  }
+
+  /** Waits for a quorum. Rejects if the disk cannot be used. */
+  static async open(ports: KeeperPorts): Promise<BlobKeeper> {
+    const shelf = new BlobShelf(ports);
+    await shelf.open();
+    const keeper = new BlobKeeper(ports, { shelf, ...(await bootDisk(ports, shelf)) });
+    await keeper.life.watch.refresh();
+    return keeper;
+  }
+
+  /** Runs the tasks for ever. Rejects only for a bug. */
+  async run(): Promise<void> {
+    const { life } = this;
+    const copier = new BlobCopier(life);
+    const patrol = new BlobPatrol(life);
+    await Promise.all([
+      this.repeat(() => life.shelf.measure()),
+      this.repeat(() => life.watch.probeAll()),
+      this.repeat(() => this.raiseFloor()),
+      this.repeat(() => copier.round()),
+      this.repeat(() => patrol.collect()),
+      this.repeat(() => patrol.checkSuspects()),
+      this.repeat(() => patrol.survey()),
+      this.repeat(() => patrol.scrub()),
+      this.repeat(() => followRoster(life)),
+      this.repeat(() => planCopies(life)),
+      this.repeat(() => sweepExpired(life), life.ports.tuning.sweepMs),
+    ]);
+  }
+
+  /** Answers another member. */
+  async serve(request: BlobRequest): Promise<BlobAnswer> {
+    if (request.kind === 'store' && !this.life.shelf.format.isGoodFile(request.blob, request.bytes))
+      throw new FileRefusal('unreadable');
+    return await this.answer(request);
+  }
+
+  ask<Kind extends keyof FileQuestions>(kind: Kind, question: Question<Kind>): Answer<Kind>;
+  ask(kind: keyof FileQuestions, question: object): Promise<unknown> {
+    if (kind === 'list') return this.list(question as Question<'list'>);
+    if (kind === 'space') return this.space(question);
+    if (kind === 'mayPut') return this.mayPut(question as Question<'mayPut'>);
+    return this.life.ports.state.ask(kind, question);
+  }
+
+  write<Result>(source: ByteSource, name: (body: WrittenBody) => Promise<Result>): Promise<Result> {
+    return this.writer.write(source, name);
+  }
+
+  async *read(
+    file: StoredFile,
+    range: FileByteRange = { start: 0, end: file.size },
+  ): AsyncGenerator<Uint8Array> {
+    for await (const bytes of readBody(this.life, file, range)) {
+      this.life.ports.observe({ kind: 'read', bytes: bytes.length });
+      yield bytes;
+    }
+  }
+
+  private async answer(request: BlobRequest): Promise<BlobAnswer> {
+    const { shelf, disk } = this.life;
+    let bytes: Uint8Array | undefined;
+    if (request.kind === 'store')
+      await shelf.exclusively(request.blob, () => shelf.write(request.blob, request.bytes));
+    if (request.kind === 'fetch') {
+      bytes = await shelf.readBlock(request.blob, request.block);
+      if (bytes === undefined) shelf.suspect(request.blob);
+    }
+    return { disk, freeBytes: shelf.freeBytes, bytes };
+  }
+
+  /** A task that resolves to true goes on at once. One that is refused tries again after the pause. */
+  private async repeat(
+    task: () => Promise<unknown>,
+    pauseMs = this.life.ports.tuning.roundMs,
+  ): Promise<never> {
+    for (;;) if ((await task().catch(ignoreRefusal)) !== true) await this.life.ports.sleep(pauseMs);
+  }
+
+  private async raiseFloor(): Promise<void> {
+    const { ports, life } = this.life;
+    const { floor } = this.writer;
+    if (floor > this.toldFloor) await ports.state.change('raiseFloor', { life, floor });
+    this.toldFloor = floor;
+  }
+
+  private async list(question: Question<'list'>): Answer<'list'> {
+    const { state } = this.life.ports;
+    let page = await state.ask('listSome', question);
+    const { revision } = page;
+    const entries = [...page.entries];
+    while (page.resume !== undefined) {
+      const limit = Math.min(question.limit, PAGE_ENTRIES_MAX) - entries.length;
+      page = await state.peek('listSome', { ...question, at: { revision }, limit, resume: page.resume });
+      entries.push(...page.entries);
+    }
+    return { entries, isTruncated: page.isTruncated, revision };
+  }
+
+  private async space({ bucket }: Question<'space'>): Answer<'space'> {
+    const { ports, watch } = this.life;
+    const buckets =
+      bucket === undefined
+        ? await ports.state.ask('buckets', {})
+        : [await ports.state.ask('bucket', { bucket })];
+    const usedBytes = buckets.reduce((sum, { bytes, keptBytes }) => sum + bytes + keptBytes, 0);
+    const { view } = watch;
+    const room = roomFor(view, Math.max(1, Math.min(view.copiesWanted, answering(view))));
+    const quotaBytes = bucket === undefined ? 0 : buckets[0]!.quotaBytes;
+    return {
+      usedBytes,
+      availableBytes: quotaBytes === 0 ? room : Math.min(room, Math.max(0, quotaBytes - usedBytes)),
+    };
+  }
+
+  private async mayPut(question: QuestionInput<'mayPut'>): Answer<'mayPut'> {
+    const { ports, watch } = this.life;
+    const bucket = await ports.state.ask('mayPut', question);
+    if (question.size <= ports.tuning.inlineBytesMax) return bucket;
+    const isFull = (view: StoreView) =>
+      answering(view) >= view.receiptsNeeded && roomFor(view, view.receiptsNeeded) < question.size;
+    if (isFull(watch.view) && isFull(await watch.probeAll())) throw new FileRefusal('noSpace');
+    return bucket;
+  }
+}
+
+function answering({ disks }: StoreView): number {
+  return disks.filter(({ status, isReachable }) => status === 'in' && isReachable).length;
+}

@@ -1,0 +1,70 @@
+/** Begins a life of the keeper: tells the state which disk this member has. */
+import { FileRefusal } from '../model/file-refusal.ts';
+import type { BlobShelf } from './blob-shelf.ts';
+import type { DiskWatch } from './disk-watch.ts';
+import type { KeeperPorts } from './keeper-ports.ts';
+
+/** What the parts of a running keeper share. */
+export interface KeeperLife {
+  /** Its `call` also reaches this member itself. */
+  readonly ports: KeeperPorts;
+  readonly shelf: BlobShelf;
+  readonly watch: DiskWatch;
+  readonly disk: number;
+  readonly life: number;
+}
+
+const IDENTITY = 'identity';
+/** The number is the format of the whole directory. */
+const IDENTITY_TEXT = /^synod blobs 1\ntoken (\S+)\nlife (\d+)\n$/;
+
+/**
+ * Afterwards this member has applied everything that its earlier lives proposed. Before, its state may be older than
+ * its files, and must not be used to find garbage (F4).
+ */
+export async function bootDisk(
+  ports: KeeperPorts,
+  shelf: BlobShelf,
+): Promise<Pick<KeeperLife, 'disk' | 'life'>> {
+  const { token, lastLife } = await identify(ports, shelf);
+  const run = ports.uniqueText();
+  for (;;) {
+    try {
+      const { voters } = await ports.roster(false);
+      const { number, life } = await ports.state.change('boot', {
+        member: ports.member,
+        token,
+        lastLife,
+        run,
+        voters,
+      });
+      await writeIdentity(shelf, token, life).catch((error) => {
+        // A full disk must still start, or it could never delete anything.
+        if (lastLife === 0) throw error;
+      });
+      return { disk: number, life };
+    } catch (error) {
+      if (!(error instanceof FileRefusal) || error.code === 'foreignDisk') throw error;
+      await ports.sleep(ports.tuning.roundMs);
+    }
+  }
+}
+
+async function identify(ports: KeeperPorts, shelf: BlobShelf): Promise<{ token: string; lastLife: number }> {
+  const text = await shelf.readNote(IDENTITY);
+  if (text !== undefined) {
+    const match = IDENTITY_TEXT.exec(text);
+    if (match === null)
+      throw new FileRefusal('foreignDisk', 'the file "identity" is damaged or of a newer release');
+    return { token: match[1]!, lastLife: Number(match[2]) };
+  }
+  for await (const blobs of shelf.list())
+    if (blobs.length > 0) throw new FileRefusal('foreignDisk', 'the file "identity" is missing');
+  const token = ports.uniqueText();
+  await writeIdentity(shelf, token, 0);
+  return { token, lastLife: 0 };
+}
+
+function writeIdentity(shelf: BlobShelf, token: string, life: number): Promise<void> {
+  return shelf.writeNote(IDENTITY, `synod blobs 1\ntoken ${token}\nlife ${life}\n`);
+}

@@ -1,0 +1,82 @@
+/** The file store's state behind the service of its group, with promises and with the store's own refusals. */
+import type { CoordinationService, ServiceErrorCode } from '../service/service-api.ts';
+import type {
+  ChangeInput,
+  ChangeOutput,
+  FileStatePort,
+  QuestionInput,
+  QuestionOutput,
+  StoreChanges,
+  StoreQuestions,
+} from './model/blob-upkeep.ts';
+import { FileRefusal, type FileRefusalCode } from './model/file-refusal.ts';
+import { filesCommand, filesModule } from './state/files-module.ts';
+import type { FilesState } from './state/files-state.ts';
+
+/** After any other failure the change may still take effect. */
+const WITHOUT_EFFECT: Readonly<Record<string, FileRefusalCode>> = {
+  noLeader: 'unavailable',
+  tooManyRequests: 'unavailable',
+  learner: 'unavailable',
+  requestTooLarge: 'tooLarge',
+  noSpace: 'noSpace',
+} satisfies Partial<Record<ServiceErrorCode, FileRefusalCode>>;
+
+export class FileService implements FileStatePort {
+  private readonly service: CoordinationService;
+  private readonly timeOfDayMs: () => number;
+
+  constructor(service: CoordinationService, timeOfDayMs: () => number) {
+    this.service = service;
+    this.timeOfDayMs = timeOfDayMs;
+  }
+
+  ask<Kind extends keyof StoreQuestions>(
+    kind: Kind,
+    question: QuestionInput<Kind>,
+  ): Promise<QuestionOutput<Kind>> {
+    return this.read(true, (state) => state.answer(kind, question, this.timeOfDayMs()));
+  }
+
+  peek<Kind extends keyof StoreQuestions>(
+    kind: Kind,
+    question: QuestionInput<Kind>,
+  ): Promise<QuestionOutput<Kind>> {
+    return this.read(false, (state) => state.answer(kind, question, this.timeOfDayMs()));
+  }
+
+  change<Kind extends keyof StoreChanges>(
+    kind: Kind,
+    change: ChangeInput<Kind>,
+  ): Promise<ChangeOutput<Kind>> {
+    return new Promise((resolve, reject) =>
+      this.service.submitTo(filesModule, filesCommand(kind, change, this.timeOfDayMs()), {
+        complete(result) {
+          if (result.kind === 'filesChanged') resolve(result.output as ChangeOutput<Kind>);
+          else if (result.kind === 'filesRefused') reject(result.refusal);
+          else {
+            const { code } = result.kind === 'failure' ? result.reason : result;
+            reject(new FileRefusal(WITHOUT_EFFECT[code] ?? 'outcomeUnknown'));
+          }
+        },
+      }),
+    );
+  }
+
+  private read<Answer>(isLinearizable: boolean, answer: (state: FilesState) => Answer): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      const settle = (state: FilesState): undefined => {
+        try {
+          resolve(answer(state));
+        } catch (error) {
+          reject(error);
+        }
+      };
+      this.service.ask(filesModule, isLinearizable, settle, {
+        complete(failure) {
+          if (failure !== undefined) reject(new FileRefusal('unavailable'));
+        },
+      });
+    });
+  }
+}

@@ -1,0 +1,245 @@
+/** The tables of the file store: their numbers, keys and rows. All three are part of the format. */
+import type { Backend } from '../../backend/backend.ts';
+import {
+  COUNT,
+  type FieldCodec,
+  FLAG,
+  fieldsOf,
+  listOf,
+  oneOf,
+  optional,
+  TEXT,
+} from '../../state/field-codec.ts';
+import type { BlobFacts, BlobId, BlobJoin, BlobPlacement, DiskFacts } from '../model/blob-upkeep.ts';
+import type {
+  BucketFacts,
+  BucketSnapshot,
+  FileLock,
+  FilePart,
+  OpenUpload,
+  StoredFile,
+  UploadedPart,
+} from '../model/file-values.ts';
+import { ATTRIBUTES } from './file-attributes.ts';
+import type { ByteText } from './row-keys.ts';
+import { TypedRows } from './typed-rows.ts';
+
+/** Each row with a file holds one reference to each of its parts. */
+export interface FileRow extends Omit<StoredFile, 'inline' | 'versionId'> {
+  /** Orders the versions of a key. */
+  readonly serial: number;
+  readonly isNullVersion: boolean;
+  /** The id of the upload in parts that made it, or empty. */
+  readonly upload: string;
+}
+
+/** What a name in a folder stands for. */
+export interface NameRow {
+  /** The revision and time at which the name got this meaning. */
+  readonly since: number;
+  readonly sinceMs: number;
+  /** 0 for a file. */
+  readonly folder: number;
+  readonly file: FileRow | undefined;
+}
+
+/** Sums over everything below a folder. */
+export interface FolderSums {
+  readonly files: number;
+  readonly bytes: number;
+  /** No key is longer, counted from the folder. Only rises. */
+  readonly longest: number;
+}
+
+export interface BucketRow extends Omit<BucketFacts, 'files' | 'bytes' | 'keptBytes'> {
+  readonly id: number;
+  /** The oldest revision whose past is complete. Only rises. */
+  readonly horizon: number;
+}
+
+/** Says when a row of the history may go. */
+export interface TrashRow {
+  readonly historyKey: string;
+  readonly removedMs: number;
+  /** The key at that time, if users see the row in the trash. */
+  readonly shownAs: ByteText | undefined;
+  readonly size: number;
+  /** A folder that was removed with its content, and has no other name. Otherwise 0. */
+  readonly ownedFolder: number;
+}
+
+export interface VersionRow {
+  readonly isDeleteMarker: boolean;
+  readonly file: FileRow;
+}
+
+export interface DiskRow extends DiskFacts {
+  readonly token: string;
+  readonly run: string;
+}
+
+export type BlobRow = Omit<BlobFacts, keyof BlobId>;
+
+/** Reads a copy: a view would take its whole buffer along to another thread. */
+export const OWN_BYTES: FieldCodec<Uint8Array> = {
+  write: (writer, bytes) => writer.bytes(bytes),
+  read: (reader) => new Uint8Array(reader.bytes()),
+};
+const BYTE_TEXT: FieldCodec<ByteText> = {
+  write: (writer, text) => writer.latin1(text),
+  read: (reader) => reader.latin1(),
+};
+export const BLOB_ID = fieldsOf<BlobId>({ life: COUNT, number: COUNT });
+const PART = { id: COUNT, size: COUNT, checksum: TEXT };
+const FILE = fieldsOf<FileRow>({
+  serial: COUNT,
+  isNullVersion: FLAG,
+  upload: TEXT,
+  revision: COUNT,
+  size: COUNT,
+  etag: TEXT,
+  modifiedMs: COUNT,
+  attributes: ATTRIBUTES,
+  parts: listOf(fieldsOf<FilePart>(PART)),
+});
+const NAME = fieldsOf<NameRow>({ since: COUNT, sinceMs: COUNT, folder: COUNT, file: optional(FILE) });
+const BUCKET = fieldsOf<BucketRow>({
+  id: COUNT,
+  name: TEXT,
+  createdMs: COUNT,
+  versioning: oneOf('off', 'enabled', 'suspended'),
+  quotaBytes: COUNT,
+  trashMs: COUNT,
+  horizon: COUNT,
+  attributes: ATTRIBUTES,
+});
+const TRASH = fieldsOf<TrashRow>({
+  historyKey: BYTE_TEXT,
+  removedMs: COUNT,
+  shownAs: optional(BYTE_TEXT),
+  size: COUNT,
+  ownedFolder: COUNT,
+});
+const LOCK = fieldsOf<FileLock>({
+  key: TEXT,
+  token: TEXT,
+  isExclusive: FLAG,
+  isDeep: FLAG,
+  owner: TEXT,
+  user: TEXT,
+  expiresMs: COUNT,
+});
+const DISK = fieldsOf<DiskRow>({
+  number: COUNT,
+  member: TEXT,
+  status: oneOf('in', 'leaving', 'gone'),
+  life: COUNT,
+  floor: COUNT,
+  token: TEXT,
+  run: TEXT,
+});
+const BLOB = fieldsOf<BlobRow>({
+  size: COUNT,
+  have: listOf(COUNT),
+  join: listOf(fieldsOf<BlobJoin>({ disk: COUNT, plan: COUNT })),
+});
+const PLACEMENT = fieldsOf<BlobPlacement>({
+  have: listOf(COUNT),
+  join: listOf(COUNT),
+  blobs: COUNT,
+  bytes: COUNT,
+});
+const UPLOAD = fieldsOf<OpenUpload>({ key: TEXT, uploadId: TEXT, createdMs: COUNT, attributes: ATTRIBUTES });
+const UPLOADED = fieldsOf<UploadedPart>({ ...PART, number: COUNT, etag: TEXT, modifiedMs: COUNT });
+
+/** The comment of each table names the pieces of its keys. */
+const TABLES = {
+  /** Name of a counter. */
+  counters: [64, COUNT],
+  /** Name. */
+  buckets: [65, BUCKET],
+  /** Bucket. These wait until their trash is gone. */
+  deletedBuckets: [66, BUCKET],
+  /** Bucket → its `keptBytes`. */
+  keptBytes: [67, COUNT],
+  /** Folder, name. A folder's name ends in a slash, so a walk in depth gives keys in the order of their bytes. */
+  names: [68, NAME],
+  /** Folder. */
+  folders: [69, fieldsOf<FolderSums>({ files: COUNT, bytes: COUNT, longest: COUNT })],
+  /** Folder, ended name, the revision that ended this meaning. */
+  history: [70, NAME],
+  /** Bucket, time, serial. */
+  trash: [71, TRASH],
+  /** Bucket, second → the last revision of that second. */
+  moments: [72, COUNT],
+  /** Bucket, revision. */
+  snapshots: [73, fieldsOf<BucketSnapshot>({ name: TEXT, revision: COUNT, createdMs: COUNT })],
+  /** Revision of the snapshot that needs an expired row, serial. */
+  pinned: [74, TRASH],
+  /** Bucket, revision of a deleted snapshot that may still have pinned rows. */
+  deletedSnapshots: [75, FLAG],
+  /** Bucket, ended key, inverted serial. Has all but the current files. */
+  versions: [76, fieldsOf<VersionRow>({ isDeleteMarker: FLAG, file: FILE })],
+  /** Bucket, key → the serial of its null version in `versions`. */
+  nullVersions: [77, COUNT],
+  /** Bucket, ended key, upload. */
+  uploads: [78, UPLOAD],
+  /** Upload, number of the part. */
+  uploadedParts: [79, UPLOADED],
+  /** Bucket, the time at which an upload began, upload → its key. */
+  uploadAges: [80, TEXT],
+  /** Bucket, key. */
+  locks: [81, listOf(LOCK)],
+  /** Time at which the last lock of a row expires, its key in `locks`. */
+  lockDeadlines: [82, FLAG],
+  /** Part → the number of its references beyond the first. */
+  sharedParts: [83, COUNT],
+  /** Part. */
+  inlineParts: [84, OWN_BYTES],
+  /** Part, the offset at which the blob ends. */
+  extents: [85, BLOB_ID],
+  /** Bucket, time, part that has no reference. */
+  unnamedParts: [86, FLAG],
+  /** Life, number. */
+  blobs: [87, BLOB],
+  /** Holders. */
+  placements: [88, PLACEMENT],
+  /** Holders, life, number. */
+  placed: [89, BLOB_ID],
+  /** Disk. */
+  disks: [90, DISK],
+  /** One of a fixed number of slots → the token and paths of the last move that fell into it. */
+  recentMoves: [91, TEXT],
+} as const;
+
+export const FILE_TABLE_NUMBERS: readonly number[] = Object.values(TABLES).map(([number]) => number);
+
+export type FileTables = {
+  readonly [Name in keyof typeof TABLES]: TypedRows<ReturnType<(typeof TABLES)[Name][1]['read']>>;
+};
+
+export function openFileTables(backend: Backend): FileTables {
+  const opened = Object.entries(TABLES).map(([name, [number, codec]]) => [
+    name,
+    new TypedRows<unknown>(backend, number, codec),
+  ]);
+  return Object.fromEntries(opened) as FileTables;
+}
+
+/** A number from 1 that no bucket, folder, part, version or upload has had. */
+export function nextSerial({ counters }: FileTables): number {
+  const serial = (counters.get('serial') ?? 0) + 1;
+  counters.put('serial', serial);
+  return serial;
+}
+
+/** When a change happens: the index of its entry, and the time at the member that proposed it. */
+export interface ChangeStamp {
+  readonly revision: number;
+  readonly nowMs: number;
+}
+
+/** A change in one bucket. */
+export interface BucketEdit extends ChangeStamp {
+  readonly bucket: BucketRow;
+}

@@ -1,0 +1,61 @@
+/** The file store as a state module. It runs in a group of its own (docs/spec/files.md). */
+import { ByteReader, ByteWriter } from '@synod/consensus';
+import type { StateModule } from '../../state/state-module.ts';
+import type { ChangeInput, StoreChanges } from '../model/blob-upkeep.ts';
+import { FileRefusal } from '../model/file-refusal.ts';
+import { CHANGE_CODECS } from './change-codecs.ts';
+import { FILE_TABLE_NUMBERS } from './file-tables.ts';
+import { type FilesCommand, type FilesResult, FilesState } from './files-state.ts';
+
+const BY_KIND = new Map(CHANGE_CODECS.map((codec) => [codec.kind, codec]));
+const BY_TAG = new Map(CHANGE_CODECS.map((codec) => [codec.tag, codec]));
+
+/** A full store refuses these. It still takes removals and upkeep, which lead to space. */
+const GROWING: ReadonlySet<keyof StoreChanges> = new Set([
+  'createBucket',
+  'put',
+  'patch',
+  'move',
+  'copy',
+  'beginUpload',
+  'putPart',
+  'lock',
+  'createSnapshot',
+]);
+const ROWS_OVERHEAD_BYTES = 512;
+
+export const filesModule: StateModule<FilesCommand, FilesResult, FilesState> = {
+  name: 'files',
+  since: 3,
+  tables: FILE_TABLE_NUMBERS.map((number) => ({ number, inNewCluster: 'kept' })),
+  tags: [...BY_TAG.keys()],
+  write(writer, { kind, nowMs, encoded }) {
+    writer.u8(BY_KIND.get(kind)!.tag);
+    writer.varint(nowMs);
+    writer.bytes(encoded);
+  },
+  read(reader, tag) {
+    const { kind, input } = BY_TAG.get(tag)!;
+    const nowMs = reader.varint();
+    const encoded = reader.bytes();
+    return { module: 'files', kind, nowMs, encoded, input: input.read(new ByteReader(encoded)) };
+  },
+  spaceOf: ({ kind, encoded }) => (GROWING.has(kind) ? encoded.length + ROWS_OVERHEAD_BYTES : 0),
+  changesKeys: () => false,
+  open: ({ backend }) => new FilesState(backend),
+};
+
+/** Encodes the input at once, so that a value that the format cannot hold is refused before it reaches the log. */
+export function filesCommand<Kind extends keyof StoreChanges>(
+  kind: Kind,
+  input: ChangeInput<Kind>,
+  nowMs: number,
+): FilesCommand {
+  const writer = new ByteWriter();
+  try {
+    BY_KIND.get(kind)!.input.write(writer, input);
+  } catch {
+    throw new FileRefusal('badRequest', kind);
+  }
+  return { module: 'files', kind, nowMs, input, encoded: writer.finish() };
+}

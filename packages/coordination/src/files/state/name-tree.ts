@@ -1,0 +1,252 @@
+/**
+ * The names of all buckets, now and in the past. A folder's content hangs on its number, so one row moves or removes
+ * all of it. A row that is replaced goes to the history with the span of revisions in which it was true.
+ */
+import type { FileParts } from './file-parts.ts';
+import {
+  type BucketEdit,
+  type BucketRow,
+  type FileRow,
+  type FileTables,
+  type FolderSums,
+  type NameRow,
+  nextSerial,
+  type TrashRow,
+} from './file-tables.ts';
+import { AFTER_ALL, type ByteText, endedKey, endedTextIn, numberKey } from './row-keys.ts';
+
+/** The names that lead from a bucket to a file or folder. The first is that of the root folder. */
+export type NamePath = readonly ByteText[];
+
+/** Whether users find the old meaning of a name in the trash. A `hidden` folder is empty, or has another name now. */
+export type NameFate = 'trashed' | 'hidden';
+
+export interface WalkedName {
+  readonly key: ByteText;
+  /** Undefined: the name had no meaning at that revision. The caller counts these as work. */
+  readonly row: NameRow | undefined;
+}
+
+export interface NameWalk {
+  readonly prefix: ByteText;
+  /** The first key. Not below the prefix. */
+  readonly from: ByteText;
+  /** Undefined: now. */
+  readonly at?: number | undefined;
+  /** Gives the folders below the prefix instead of their content. */
+  readonly isShallow?: boolean;
+}
+
+const NO_SUMS: FolderSums = { files: 0, bytes: 0, longest: 0 };
+
+export function filePath(key: ByteText): NamePath {
+  return `/${key}`.split('/').map((name, at, all) => (at < all.length - 1 ? `${name}/` : name));
+}
+
+export function folderPath(name: ByteText): NamePath {
+  return filePath(name).slice(0, -1);
+}
+
+export function isFolderName(key: ByteText): boolean {
+  return key === '' || key.endsWith('/');
+}
+
+/** The folder that has this file or folder. */
+export function parentOf(key: ByteText): ByteText {
+  return key.slice(0, key.slice(0, -1).lastIndexOf('/') + 1);
+}
+
+export class NameTree {
+  private readonly tables: FileTables;
+  private readonly parts: FileParts;
+
+  constructor(tables: FileTables, parts: FileParts) {
+    this.tables = tables;
+    this.parts = parts;
+  }
+
+  file(bucket: BucketRow, key: ByteText, at?: number): FileRow | undefined {
+    return this.lookUp(bucket, filePath(key), at)?.file;
+  }
+
+  /** Undefined also for the root of an empty bucket. */
+  folder(bucket: BucketRow, name: ByteText, at?: number): NameRow | undefined {
+    return this.lookUp(bucket, folderPath(name), at);
+  }
+
+  hasParent(bucket: BucketRow, key: ByteText, at?: number): boolean {
+    const parent = parentOf(key);
+    return parent === '' || this.folder(bucket, parent, at) !== undefined;
+  }
+
+  child(folder: number, name: ByteText, at?: number): NameRow | undefined {
+    const row = this.tables.names.get(numberKey(folder) + name);
+    if (at === undefined || (row !== undefined && row.since <= at)) return row;
+    const past = this.tables.history.first(numberKey(folder) + endedKey(name), numberKey(at + 1))?.[1];
+    return past !== undefined && past.since <= at ? past : undefined;
+  }
+
+  sums(row: Pick<NameRow, 'folder' | 'file'> | undefined): FolderSums {
+    if (row === undefined) return NO_SUMS;
+    if (row.file !== undefined) return { files: 1, bytes: row.file.size, longest: 0 };
+    return this.tables.folders.get(numberKey(row.folder)) ?? NO_SUMS;
+  }
+
+  /** In the order of the keys' bytes. */
+  *walk(bucket: BucketRow, walk: NameWalk): Generator<WalkedName> {
+    const root = this.folder(bucket, '', walk.at);
+    if (root === undefined) return;
+    for (const name of this.walkFolder(root.folder, '', walk)) {
+      if (!name.key.startsWith(walk.prefix)) return;
+      yield name;
+    }
+  }
+
+  /**
+   * Gives a name a meaning, or none. Makes the folders above it, and removes those that become empty. The caller hands
+   * over a reference to the parts of a file.
+   */
+  set(
+    edit: BucketEdit,
+    path: NamePath,
+    meaning: Pick<NameRow, 'folder' | 'file'> | undefined,
+    fate: NameFate,
+  ): void {
+    const parents = [edit.bucket.id];
+    for (const name of path.slice(0, -1)) parents.push(this.enter(edit, parents.at(-1)!, name));
+    const place = { folder: parents.at(-1)!, name: path.at(-1)! };
+    const removed = this.retire(edit, place, fate === 'trashed' ? path.slice(1).join('') : undefined);
+    if (meaning !== undefined)
+      this.tables.names.put(numberKey(place.folder) + place.name, {
+        ...meaning,
+        since: edit.revision,
+        sinceMs: edit.nowMs,
+      });
+    const added = this.sums(meaning);
+    let { longest } = added;
+    for (let depth = path.length - 1; depth > 0; depth--) {
+      longest += path[depth]!.length;
+      const change = { files: added.files - removed.files, bytes: added.bytes - removed.bytes, longest };
+      if (this.addToSums(parents[depth]!, change) === 0)
+        this.retire(edit, { folder: parents[depth - 1]!, name: path[depth - 1]! }, undefined);
+    }
+    this.tables.moments.put(numberKey(edit.bucket.id, Math.floor(edit.nowMs / 1000)), edit.revision);
+  }
+
+  /** Moves a row from the present to the history, where it ends at the edit's revision. */
+  archive(
+    { bucket, revision, nowMs }: BucketEdit,
+    { folder, name, row }: { folder: number; name: ByteText; row: NameRow },
+    trash: Omit<TrashRow, 'historyKey' | 'removedMs'>,
+  ): void {
+    const historyKey = numberKey(folder) + endedKey(name) + numberKey(revision);
+    this.tables.names.remove(numberKey(folder) + name);
+    this.tables.history.put(historyKey, row);
+    this.tables.trash.put(numberKey(bucket.id, nowMs, nextSerial(this.tables)), {
+      ...trash,
+      historyKey,
+      removedMs: nowMs,
+    });
+  }
+
+  private lookUp(bucket: BucketRow, path: NamePath, at: number | undefined): NameRow | undefined {
+    let row: NameRow | undefined;
+    for (const name of path) {
+      row = this.child(row?.folder ?? bucket.id, name, at);
+      if (row === undefined) break;
+    }
+    return row;
+  }
+
+  /** @returns the folder of that name, which is made if it is missing */
+  private enter({ revision, nowMs }: BucketEdit, parent: number, name: ByteText): number {
+    const known = this.child(parent, name);
+    if (known !== undefined) return known.folder;
+    const folder = nextSerial(this.tables);
+    this.tables.names.put(numberKey(parent) + name, {
+      since: revision,
+      sinceMs: nowMs,
+      folder,
+      file: undefined,
+    });
+    return folder;
+  }
+
+  /** @returns the number of files below the folder */
+  private addToSums(folder: number, change: FolderSums): number {
+    const { folders } = this.tables;
+    const key = numberKey(folder);
+    const sums = folders.get(key) ?? NO_SUMS;
+    const files = sums.files + change.files;
+    if (files === 0) folders.remove(key);
+    else
+      folders.put(key, {
+        files,
+        bytes: sums.bytes + change.bytes,
+        longest: Math.max(sums.longest, change.longest),
+      });
+    return files;
+  }
+
+  /** Ends the meaning of a name, if it has one. @returns what it stood for */
+  private retire(
+    edit: BucketEdit,
+    { folder, name }: { folder: number; name: ByteText },
+    shownAs: ByteText | undefined,
+  ): FolderSums {
+    const row = this.child(folder, name);
+    if (row === undefined) return NO_SUMS;
+    const sums = this.sums(row);
+    if (row.since < edit.revision) {
+      const ownedFolder = shownAs === undefined ? 0 : row.folder;
+      this.archive(edit, { folder, name, row }, { shownAs, size: sums.bytes, ownedFolder });
+    } else {
+      // No revision has shown this row.
+      this.tables.names.remove(numberKey(folder) + name);
+      this.parts.release(edit, row.file?.parts ?? []);
+    }
+    return sums;
+  }
+
+  private *walkFolder(folder: number, base: ByteText, walk: NameWalk): Generator<WalkedName> {
+    const rest = walk.from.startsWith(base) ? walk.from.slice(base.length) : '';
+    const first = rest.includes('/') ? rest.slice(0, rest.indexOf('/') + 1) : rest;
+    const names =
+      walk.at === undefined
+        ? this.tables.names.scan(numberKey(folder), first)
+        : this.pastNames(folder, first, walk.at);
+    for (const [name, row] of names) {
+      const key = base + name;
+      const isEntered =
+        row !== undefined && row.file === undefined && (!walk.isShallow || walk.prefix.startsWith(key));
+      if (isEntered) yield* this.walkFolder(row.folder, key, walk);
+      else yield { key, row };
+    }
+  }
+
+  /** Merges the names of the present with those of the history. */
+  private *pastNames(
+    folder: number,
+    first: ByteText,
+    at: number,
+  ): Generator<readonly [ByteText, NameRow | undefined]> {
+    const present = this.tables.names.scan(numberKey(folder), first);
+    const formerFrom = (from: string): ByteText => {
+      const found = this.tables.history.first(numberKey(folder), from);
+      return found === undefined ? AFTER_ALL : endedTextIn(found[0]);
+    };
+    let former = formerFrom(endedKey(first));
+    let current = present.next();
+    while (!current.done || former !== AFTER_ALL) {
+      if (!current.done && current.value[0] < former) {
+        const [name, row] = current.value;
+        yield [name, row.since <= at ? row : undefined];
+        current = present.next();
+      } else {
+        yield [former, this.child(folder, former, at)];
+        if (!current.done && current.value[0] === former) current = present.next();
+        former = formerFrom(endedKey(former) + AFTER_ALL);
+      }
+    }
+  }
+}

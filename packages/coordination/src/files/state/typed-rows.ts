@@ -1,0 +1,84 @@
+/** One table of the store with typed values. Nothing is cached, so memory does not grow with the number of files. */
+import { ByteReader, ByteWriter, latin1Decode, latin1Encode, MalformedBytes } from '@synod/consensus';
+import type { Backend, Table } from '../../backend/backend.ts';
+import type { FieldCodec } from '../../state/field-codec.ts';
+import { AFTER_ALL } from './row-keys.ts';
+
+const ROW_FORMAT = 1;
+/** No row has a key this long, and stores refuse much longer ones. So a key to look for can be cut here. */
+const SOUGHT_BYTES_MAX = 1200;
+const SCAN_ROWS_MIN = 4;
+const SCAN_ROWS_MAX = 256;
+
+/** The key without the prefix that was scanned, and the value. */
+export type TypedRow<Value> = readonly [key: string, value: Value];
+
+export class TypedRows<Value> {
+  private readonly backend: Backend;
+  private readonly table: Table;
+  private readonly codec: FieldCodec<Value>;
+
+  constructor(backend: Backend, table: Table, codec: FieldCodec<Value>) {
+    this.backend = backend;
+    this.table = table;
+    this.codec = codec;
+  }
+
+  get(key: string): Value | undefined {
+    const bytes = this.backend.get(this.table, sought(key));
+    return bytes && this.decode(bytes);
+  }
+
+  put(key: string, value: Value): void {
+    const writer = new ByteWriter(64);
+    writer.u8(ROW_FORMAT);
+    this.codec.write(writer, value);
+    this.backend.put(this.table, latin1Encode(key), writer.finish());
+  }
+
+  remove(key: string): void {
+    this.backend.remove(this.table, latin1Encode(key));
+  }
+
+  /** The rows with a prefix. Reads in batches and holds no cursor, so the caller may write or pause between rows. */
+  *scan(prefix = '', from = ''): Generator<TypedRow<Value>> {
+    const to = sought(prefix + AFTER_ALL);
+    let next = prefix + from;
+    for (let limit = SCAN_ROWS_MIN; ; limit = Math.min(4 * limit, SCAN_ROWS_MAX)) {
+      const rows = [...this.backend.scan(this.table, { from: sought(next), to, limit })];
+      for (const { key, value } of rows)
+        yield [latin1Decode(key.subarray(prefix.length)), this.decode(value)];
+      if (rows.length < limit) return;
+      next = `${latin1Decode(rows.at(-1)!.key)}\0`;
+    }
+  }
+
+  first(prefix = '', from = ''): TypedRow<Value> | undefined {
+    return this.some(prefix, { from, limit: 1 })[0];
+  }
+
+  some(
+    prefix: string,
+    {
+      from = '',
+      to = AFTER_ALL,
+      ...options
+    }: { from?: string; to?: string; limit: number; reverse?: boolean },
+  ): TypedRow<Value>[] {
+    return Array.from(
+      this.backend.scan(this.table, { from: sought(prefix + from), to: sought(prefix + to), ...options }),
+      ({ key, value }) => [latin1Decode(key.subarray(prefix.length)), this.decode(value)],
+    );
+  }
+
+  private decode(bytes: Uint8Array): Value {
+    const reader = new ByteReader(bytes);
+    const format = reader.u8();
+    if (format !== ROW_FORMAT) throw new MalformedBytes(`a row of the file store in format ${format}`);
+    return this.codec.read(reader);
+  }
+}
+
+function sought(key: string): Uint8Array {
+  return latin1Encode(key.slice(0, SOUGHT_BYTES_MAX));
+}

@@ -1,0 +1,36 @@
+/** What the member's thread and the file store's thread offer each other. */
+
+import type { MemberFacts } from '@synod/coordination';
+import type { StoreView } from '@synod/coordination/files/blobs/disk-watch.ts';
+import type {
+  BlobAnswer,
+  BlobRequest,
+  KeeperEvent,
+  KeeperPorts,
+} from '@synod/coordination/files/blobs/keeper-ports.ts';
+import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.ts';
+import type { Log, LogFacts } from '../../../log/log.ts';
+import type { OpenDoors } from '../api/door-api.ts';
+
+export interface KeeperReport {
+  readonly view: StoreView;
+  /** Bytes, or files for the events that have no size. */
+  readonly totals: Readonly<Partial<Record<KeeperEvent['kind'], number>>>;
+}
+
+export interface MemberThreadCalls extends FileStatePort, Pick<KeeperPorts, 'call'> {
+  members(isLinearizable: boolean): Promise<readonly MemberFacts[]>;
+  isLeader(): boolean;
+  log(level: keyof Log, message: string, facts?: LogFacts): void;
+  report(report: KeeperReport): void;
+}
+
+export interface FileThreadCalls {
+  listen(): Promise<OpenDoors['ports']>;
+  /** Opens the blobs and keeps them. Rejects if that fails, and never resolves. */
+  keep(place: { readonly member: string; readonly directory: string }): Promise<void>;
+  serve(request: BlobRequest): Promise<BlobAnswer>;
+  /** An action of `synod files`. */
+  administer(action: string, input: object): Promise<object>;
+  shutDown(): Promise<void>;
+}

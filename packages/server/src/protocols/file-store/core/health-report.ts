@@ -1,0 +1,108 @@
+/** Answers "how safe are the files?" and "may I switch these machines off?" from the state and from fresh probes. */
+import type { MemberFacts } from '@synod/coordination';
+import type { DiskView, StoreView } from '@synod/coordination/files/blobs/disk-watch.ts';
+import type { KeeperLife } from '@synod/coordination/files/blobs/keeper-life.ts';
+import { blobsBelow, type CopyCount, countCopies } from '@synod/coordination/files/blobs/store-health.ts';
+import type { QuestionOutput } from '@synod/coordination/files/model/blob-upkeep.ts';
+import { FileRefusal, ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
+
+const NAMED_FILES_MAX = 20;
+const NAMING_MS_MAX = 5_000;
+
+export interface FilesHealth {
+  readonly members: readonly {
+    readonly name: string;
+    readonly state: 'up' | 'down' | 'leaving' | 'no files';
+    readonly blobs: number;
+    readonly heldBytes: number;
+    readonly freeBytes: number;
+  }[];
+  readonly copiesWanted: number;
+  /** This and what follows leaves out the members that are to be switched off. */
+  readonly copies: readonly CopyCount[];
+  /** Why files cannot be read or written. */
+  readonly problems: readonly string[];
+  /** Why they are less safe than they should be. */
+  readonly warnings: readonly string[];
+  /** The first few, as `bucket/key`. */
+  readonly unreadable: readonly string[];
+}
+
+/** @param without names or ids of members */
+export async function reportHealth(
+  life: KeeperLife,
+  members: readonly MemberFacts[],
+  without: readonly string[],
+): Promise<FilesHealth> {
+  const hasQuorum = (await life.ports.state.ask('layout', {}).catch(ignoreRefusal)) !== undefined;
+  const view = await life.watch.probeAll();
+  const ids = [...new Set([...members.map(({ id }) => id), ...view.disks.map(({ member }) => member)])];
+  const nameOf = (id: string) => members.find((member) => member.id === id)?.name || id;
+  const off = without.map((given) => {
+    const id = ids.find((one) => nameOf(one) === given || one === given.padStart(16, '0'));
+    if (id === undefined)
+      throw new FileRefusal('badRequest', `the members are ${ids.map(nameOf).join(', ')}, not "${given}"`);
+    return id;
+  });
+  const running = view.disks.filter(({ member, isReachable }) => isReachable && !off.includes(member));
+  const copies = countCopies(view, running);
+  const listed = ids.map((id) => {
+    const disk = view.disks.find(({ member }) => member === id);
+    return {
+      name: nameOf(id),
+      state: stateOf(disk),
+      blobs: disk?.heldBlobs ?? 0,
+      heldBytes: disk?.heldBytes ?? 0,
+      freeBytes: disk?.freeBytes ?? 0,
+    };
+  });
+  const lost = blobsBelow(copies, 1);
+  const thin = blobsBelow(copies, view.copiesWanted) - lost;
+  const problems = writeProblems(view, running, members);
+  if (!hasQuorum) problems.unshift('this member reaches no quorum, so its figures may be old');
+  if (lost > 0) problems.push(`blobs without a copy on a running member: ${lost}`);
+  const warnings = listed.filter(({ state }) => state !== 'up').map(({ name, state }) => `${name}: ${state}`);
+  if (thin > 0) warnings.push(`blobs with fewer than ${view.copiesWanted} copies: ${thin}`);
+  const unreadable = lost > 0 ? await unreadableFiles(life, running) : [];
+  return { members: listed, copiesWanted: view.copiesWanted, copies, problems, warnings, unreadable };
+}
+
+function stateOf(disk: DiskView | undefined): FilesHealth['members'][number]['state'] {
+  if (disk === undefined) return 'no files';
+  if (disk.status === 'leaving') return 'leaving';
+  return disk.isReachable ? 'up' : 'down';
+}
+
+function writeProblems(
+  { receiptsNeeded }: StoreView,
+  running: readonly DiskView[],
+  members: readonly MemberFacts[],
+): string[] {
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const voting = voters.filter(({ id }) => running.some(({ member }) => member === id)).length;
+  if (2 * voting <= voters.length) return [`${voting} of ${voters.length} voting members is no majority`];
+  const roomy = running.filter(
+    ({ status, freeBytes }) => status === 'in' && freeBytes >= BLOB_TUNING.blobBytes,
+  ).length;
+  return roomy < receiptsNeeded ? [`members with room: ${roomy}, and a write needs ${receiptsNeeded}`] : [];
+}
+
+async function unreadableFiles({ ports }: KeeperLife, running: readonly DiskView[]): Promise<string[]> {
+  const disks = running.map(({ number }) => number);
+  const endMs = ports.nowMs() + NAMING_MS_MAX;
+  const names: string[] = [];
+  for (const { name: bucket } of await ports.state.peek('buckets', {})) {
+    let from: string | undefined = '';
+    while (from !== undefined && names.length < NAMED_FILES_MAX && ports.nowMs() < endMs) {
+      const found: QuestionOutput<'unreadable'> = await ports.state.peek('unreadable', {
+        bucket,
+        disks,
+        from,
+      });
+      names.push(...found.keys.map((key) => `${bucket}/${key}`));
+      from = found.next;
+    }
+  }
+  return names.slice(0, NAMED_FILES_MAX);
+}

@@ -1,0 +1,111 @@
+/** The blob keeper in the file store's thread. The doors get it before it is open. */
+import { randomUUID } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
+import { crc32 } from 'node:zlib';
+import { BlobKeeper } from '@synod/coordination/files/blobs/blob-keeper.ts';
+import type {
+  BlobAnswer,
+  BlobRequest,
+  KeeperEvent,
+  KeeperPorts,
+} from '@synod/coordination/files/blobs/keeper-ports.ts';
+import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.ts';
+import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
+import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
+import type { Log } from '../../../log/log.ts';
+import type { MemberThreadCalls } from './core-calls.ts';
+import { type BlobDiskOptions, NodeBlobDisk } from './node-blob-disk.ts';
+import { freeBytesNow, type ThreadCalls } from './thread-calls.ts';
+
+const OPENING_WAIT_MS = 7_000;
+const OPENING_POLL_MS = 20;
+/** A failing disk may have millions of bad files. After this many, each thousandth is logged. */
+const DAMAGES_LOGGED = 100;
+
+export class ThreadKeeper {
+  readonly files: FileAccess = {
+    ask: async (kind, question) => (await this.whenOpen()).ask(kind, question),
+    change: async (kind, change) => (await this.whenOpen()).change(kind, change),
+    write: async (source, name) => (await this.whenOpen()).write(source, name),
+    // The file comes from `ask`, so the keeper is open.
+    read: (file, range) => this.keeper!.read(file, range),
+  };
+  private readonly calls: ThreadCalls<MemberThreadCalls>;
+  private readonly log: Log;
+  private readonly totals: Partial<Record<KeeperEvent['kind'], number>> = {};
+  private keeper: BlobKeeper | undefined;
+
+  constructor(calls: ThreadCalls<MemberThreadCalls>, log: Log) {
+    this.calls = calls;
+    this.log = log;
+  }
+
+  async keep(member: string, disk: Omit<BlobDiskOptions, 'failed'>): Promise<void> {
+    const keeper = await BlobKeeper.open(this.ports(member, disk));
+    this.keeper = keeper;
+    setInterval(
+      () => void this.calls.remote.report({ view: keeper.life.watch.view, totals: this.totals }),
+      BLOB_TUNING.roundMs,
+    );
+    this.log.info('the file store is open', { disk: keeper.life.disk, directory: disk.directory });
+    await keeper.run();
+  }
+
+  async whenOpen(): Promise<BlobKeeper> {
+    for (let waitedMs = 0; this.keeper === undefined; waitedMs += OPENING_POLL_MS) {
+      if (waitedMs >= OPENING_WAIT_MS) throw new FileRefusal('unavailable');
+      await delay(OPENING_POLL_MS);
+    }
+    return this.keeper;
+  }
+
+  async serve(request: BlobRequest): Promise<BlobAnswer> {
+    const answer = await (await this.whenOpen()).serve(request);
+    if (request.kind === 'store') freeBytesNow(request.bytes);
+    return this.calls.move(answer);
+  }
+
+  private ports(member: string, disk: Omit<BlobDiskOptions, 'failed'>): KeeperPorts {
+    const { calls } = this;
+    const { remote } = calls;
+    return {
+      member,
+      tuning: BLOB_TUNING,
+      state: remote as FileStatePort,
+      disk: new NodeBlobDisk({
+        ...disk,
+        failed: (detail) => this.log.error('the disk of the blobs fails', { detail }),
+      }),
+      // The same bytes go to other disks too.
+      call: (to, request) =>
+        remote.call(
+          to,
+          request.kind === 'store'
+            ? calls.move({ ...request, bytes: new Uint8Array(request.bytes) })
+            : request,
+        ),
+      async roster(isLinearizable) {
+        const members = await remote.members(isLinearizable);
+        const voters = members.filter(({ name, isLearner }) => name !== '' && !isLearner).length;
+        return { members: members.map(({ id }) => id), voters };
+      },
+      isLeader: remote.isLeader,
+      checksum: crc32,
+      uniqueText: () => randomUUID(),
+      nowMs: () => performance.now(),
+      sleep: (milliseconds) => delay(milliseconds),
+      observe: (event) => this.observe(event),
+    };
+  }
+
+  private observe(event: KeeperEvent): void {
+    const total = (this.totals[event.kind] ?? 0) + ('bytes' in event ? event.bytes : 1);
+    this.totals[event.kind] = total;
+    if (event.kind === 'damaged' && (total <= DAMAGES_LOGGED || total % 1000 === 0))
+      this.log.warn('a blob is missing or damaged, and will be copied again: check this disk', {
+        path: event.path,
+        total,
+      });
+  }
+}

@@ -1,0 +1,39 @@
+/** The file store's thread. HTTP, hashing and blob files run here, so that consensus never waits for them. */
+import { type MessagePort, workerData } from 'node:worker_threads';
+import type { Log, LogFacts } from '../../log/log.ts';
+import type { OpenDoors } from './api/door-api.ts';
+import { adminActions, administer } from './core/admin-actions.ts';
+import type { FileThreadCalls, MemberThreadCalls } from './core/core-calls.ts';
+import { ThreadCalls } from './core/thread-calls.ts';
+import { ThreadKeeper } from './core/thread-keeper.ts';
+import type { DoorCalls } from './doors/door-calls.ts';
+import type { DoorConfig } from './doors/door-config.ts';
+import { openDoors } from './doors/open-doors.ts';
+
+export interface FileThreadData {
+  readonly config: DoorConfig;
+  readonly corePort: MessagePort;
+  readonly doorPort: MessagePort;
+}
+
+const { config, corePort, doorPort } = workerData as FileThreadData;
+let doors: OpenDoors | undefined;
+
+const served: FileThreadCalls = {
+  async listen() {
+    const member = new ThreadCalls<DoorCalls>(doorPort, {}).remote;
+    doors = await openDoors({ files: keeper.files, member, log, isLeader: calls.remote.isLeader }, config);
+    return doors.ports;
+  },
+  keep: ({ member, directory }) => keeper.keep(member, { directory, reserveBytes: config.reserveBytes }),
+  serve: (request) => keeper.serve(request),
+  administer: (action, input) => administer(actions, action, input),
+  shutDown: async () => await doors?.shutDown(),
+};
+
+const calls = new ThreadCalls<MemberThreadCalls>(corePort, served);
+const logAt = (level: keyof Log) => (message: string, facts?: LogFacts) =>
+  void calls.remote.log(level, message, facts);
+const log: Log = { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') };
+const keeper = new ThreadKeeper(calls, log);
+const actions = adminActions(keeper, calls.remote.members);

@@ -1,0 +1,144 @@
+/** One planted bug for each rule of the file store. Each changes production objects after they were made. */
+import type { CoordinationMember } from '@synod/coordination';
+import type { BlobKeeper } from '@synod/coordination/files/blobs/blob-keeper.ts';
+import type { FilesState } from '@synod/coordination/files/state/files-state.ts';
+
+export interface FileMutant {
+  /** The rule whose checker must find it. */
+  readonly of: string;
+  readonly what: string;
+  readonly state?: (state: FilesState) => void;
+  readonly keeper?: (keeper: BlobKeeper, member: CoordinationMember) => void;
+}
+
+/** Replaces a method by one that may call the right one. */
+function plant<Target extends object, Name extends keyof Target>(
+  target: Target,
+  name: Name,
+  bug: (right: Target[Name]) => Target[Name],
+): void {
+  target[name] = bug((target[name] as () => void).bind(target) as Target[Name]);
+}
+
+export const FILE_MUTANTS: readonly FileMutant[] = [
+  {
+    of: 'F1',
+    what: 'one receipt is enough',
+    state: ({ store }) => Object.defineProperty(store.disks, 'receiptsNeeded', { value: 1 }),
+  },
+  {
+    of: 'F2',
+    what: 'a put whose outcome is unknown is acknowledged',
+    keeper: (keeper) =>
+      plant(
+        keeper,
+        'change',
+        (change) => (kind, input) =>
+          change(kind, input).catch((error) =>
+            error.code === 'outcomeUnknown' ? ({} as never) : Promise.reject(error),
+          ),
+      ),
+  },
+  {
+    of: 'F3',
+    what: 'a receipt is given before the name of the file is synced',
+    keeper: ({ life }) => plant(life.ports.disk, 'syncNames', () => async () => {}),
+  },
+  {
+    of: 'F4',
+    what: 'a file that the state does not know is garbage, even above the floor',
+    state: ({ store }) =>
+      plant(
+        store.ledger,
+        'verdict',
+        (verdict) => (id, disk) => (verdict(id, disk) === 'open' ? 'garbage' : verdict(id, disk)),
+      ),
+  },
+  {
+    of: 'F5',
+    what: 'a late entry is not compared with the floor',
+    state: ({ store }) =>
+      plant(store.ledger, 'admit', (admit) => (body) => admit({ ...body, life: Number.MAX_SAFE_INTEGER })),
+  },
+  {
+    of: 'F6',
+    what: 'a finished copy counts for any plan',
+    state: ({ store }) =>
+      plant(
+        store.ledger,
+        'have',
+        (have) => (blob, disk) => have(blob, disk, blob.join.find((join) => join.disk === disk)?.plan ?? 0),
+      ),
+  },
+  {
+    of: 'F7',
+    what: 'jobs for one blob run side by side',
+    keeper: ({ life }) => plant(life.shelf, 'exclusively', () => (_, job) => job()),
+  },
+  {
+    of: 'F8',
+    what: 'a drop does not count the other copies',
+    state: ({ store }) =>
+      plant(store.ledger, 'drop', (drop) => (blob, disk) => {
+        Object.defineProperty(store.disks, 'copiesWanted', { value: 0, configurable: true });
+        drop(blob, disk);
+        Reflect.deleteProperty(store.disks, 'copiesWanted');
+      }),
+  },
+  {
+    of: 'F9',
+    what: 'a bad copy is deleted when it is found',
+    keeper: ({ life: { shelf } }) =>
+      plant(
+        shelf,
+        'isGood',
+        (isGood) => async (blob) => (await isGood(blob)) || shelf.remove(blob).then(() => false),
+      ),
+  },
+  {
+    of: 'F10',
+    what: 'the floor never rises',
+    state: ({ store }) => plant(store.disks, 'raiseFloor', () => () => {}),
+  },
+  {
+    of: 'F11',
+    what: 'a question is answered in the middle of an entry',
+    keeper: (_, { service, machine }) =>
+      plant(
+        service,
+        'ask',
+        (ask) => (module, isLinearizable, answer, completion) =>
+          machine.isAtRest
+            ? ask(module, isLinearizable, answer, completion)
+            : completion.complete(answer(machine.state(module))),
+      ),
+  },
+  {
+    of: 'F12',
+    what: 'the checksums of blocks are not compared',
+    keeper: ({ life }) =>
+      Object.assign(life.shelf.format, {
+        isGoodBlock: (_: unknown, __: number, bytes?: Uint8Array) => (bytes?.length ?? 0) > 4,
+      }),
+  },
+  {
+    of: 'F13',
+    what: 'the next page skips the keys that begin with the last one',
+    state: ({ listings }) =>
+      plant(
+        listings,
+        'list',
+        (list) => (question) => list({ ...question, after: question.after && `${question.after}\u{10ffff}` }),
+      ),
+  },
+  {
+    of: 'F14',
+    what: 'a copy takes no reference to its parts',
+    state: ({ store }) => plant(store.parts, 'share', () => () => {}),
+  },
+  {
+    of: 'F15',
+    what: 'a folder may be moved below itself',
+    state: ({ moves }) => plant(moves, 'checkApart', () => () => {}),
+  },
+];

@@ -1,0 +1,202 @@
+/**
+ * A world whose members run the file store. To the usual faults it adds those of the disks of blobs, and members that come
+ * and go. The keeper uses promises, so their reactions run after each event. The seed still determines everything.
+ */
+import { blobPath } from '@synod/coordination/files/blobs/blob-shelf.ts';
+import { isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts';
+import { filesModule } from '@synod/coordination/files/state/files-module.ts';
+import type { FilesCommand } from '@synod/coordination/files/state/files-state.ts';
+import type { ProtocolUnderTest } from '../checkers/protocol-under-test.ts';
+import type { FaultKind } from '../faults/fault.ts';
+import { require } from '../model/rule-broken.ts';
+import type { SimulatedModule } from '../model/simulated-module.ts';
+import { SeededRandom } from '../random/seeded-random.ts';
+import { World } from '../run/world.ts';
+import { FileChecker } from './file-checker.ts';
+import { FileClient } from './file-client.ts';
+import type { FileMutant } from './file-mutants.ts';
+import { auditRows } from './row-audit.ts';
+import { SimulatedBlobDisk } from './simulated-blob-disk.ts';
+import { type KeeperSurroundings, SimulatedKeeper } from './simulated-keeper.ts';
+
+export interface FileWorldOptions {
+  readonly seed: number;
+  readonly protocol: ProtocolUnderTest;
+  readonly mutant?: FileMutant | undefined;
+  /** Resolves when all pending reactions of promises have run. */
+  readonly settle: () => Promise<void>;
+}
+
+const FAULTS: readonly FaultKind[] = [
+  'crash',
+  'crashAll',
+  'pause',
+  'slow',
+  'cut',
+  'clog',
+  'network',
+  'clockJump',
+  'slowDisk',
+  'transfer',
+];
+const FAULTS_MS = 15_000;
+/** Until then clients end what they have begun. */
+const WINDING_DOWN_MS = 3_000;
+const CALM_MS = 60_000;
+const STEP_MS = 500;
+
+export class FileWorld implements KeeperSurroundings {
+  readonly world: World;
+  readonly checker = new FileChecker();
+  readonly random: SeededRandom;
+  readonly mutant: FileMutant | undefined;
+  readonly keepers: SimulatedKeeper[];
+  readonly listed = new Set<string>();
+  readonly struck = { crashes: 0, harmedBlobs: 0, wipedDisks: 0, fullDisks: 0, added: 0, removed: 0 };
+  isCalm = false;
+  private readonly settle: () => Promise<void>;
+  private readonly spares: SimulatedKeeper[];
+  private failure: unknown;
+
+  constructor({ seed, protocol, mutant, settle }: FileWorldOptions) {
+    this.random = new SeededRandom(seed, 'files');
+    this.mutant = mutant;
+    this.settle = settle;
+    const members = this.random.pick([3, 4, 4, 5]);
+    this.world = new World({
+      seed,
+      protocol,
+      members,
+      clients: 0,
+      faults: FAULTS,
+      modules: [this.simulatedModule()],
+    });
+    this.keepers = this.world.members.map((member) => new SimulatedKeeper(member, this));
+    this.spares = [...this.keepers];
+    for (let count = this.random.whole(3, members); count > 0; count--) this.addMember();
+    mutant?.state?.(this.checker.head);
+  }
+
+  readonly watch = (work: Promise<unknown>): void => {
+    work.catch((error) => {
+      this.failure ??= error;
+    });
+  };
+
+  /** Rejects with RuleBroken for the first rule that breaks. */
+  async run(): Promise<void> {
+    const { world, checker } = this;
+    for (const member of world.members) member.start();
+    world.injector.plan(world.faults);
+    while (world.queue.nowMs < FAULTS_MS) {
+      await this.advance(this.random.below(2 * STEP_MS));
+      this.strike();
+    }
+    this.isCalm = true;
+    world.injector.heal();
+    await this.advance(WINDING_DOWN_MS);
+    await this.demand(() => this.unrest());
+    let isRead = false;
+    const { keeper } = this.keepers.find(({ disk }) => disk !== undefined)!;
+    this.watch(
+      new FileClient(keeper!, checker, this.random).readAll().then(() => {
+        isRead = true;
+      }),
+    );
+    await this.demand(() => (isRead ? undefined : 'a read does not end'));
+    checker.checkCopies();
+    auditRows(checker.head.store.tables);
+  }
+
+  private simulatedModule(): SimulatedModule {
+    const open: typeof filesModule.open = (host) => {
+      const state = filesModule.open(host);
+      this.mutant?.state?.(state);
+      return state;
+    };
+    return {
+      module: { ...filesModule, open },
+      createReference: () => ({
+        apply: (command) => this.checker.apply(this.world.commandLog.last, command as FilesCommand),
+      }),
+    };
+  }
+
+  private async advance(milliseconds: number): Promise<void> {
+    const { queue } = this.world;
+    for (const untilMs = queue.nowMs + milliseconds; queue.runNext(untilMs); ) {
+      for (const keeper of this.keepers) keeper.follow();
+      await this.settle();
+      if (this.failure !== undefined) throw this.failure;
+    }
+    this.releaseRemoved();
+  }
+
+  private async demand(missing: () => string | undefined): Promise<void> {
+    const { queue } = this.world;
+    for (const untilMs = queue.nowMs + CALM_MS; missing() !== undefined; await this.advance(STEP_MS))
+      require(queue.nowMs < untilMs, 'F10', () => `after everything healed, ${missing()}`);
+  }
+
+  private unrest(): string | undefined {
+    if (this.leaving() !== undefined) return 'a removed member is not released';
+    if (this.keepers.some(({ disk, keeper }) => disk !== undefined && keeper === undefined))
+      return 'a keeper does not open';
+    const applied = this.world.members.map(({ life }) => life?.machine.appliedIndex);
+    if (applied.some((index) => index !== this.world.commandLog.last)) return 'a member lags';
+    return this.checker.unrest();
+  }
+
+  /** Data is harmed only when the last harm has been repaired, because two at once may lose a write. */
+  private strike(): void {
+    const { random, checker, struck } = this;
+    const victim = random.pick(this.keepers.filter(({ member }) => this.listed.has(member.id)));
+    const disk = victim.disk!;
+    const kind = random.pick([
+      ...Object.keys(struck),
+      'harmedBlobs',
+      'harmedBlobs',
+      'none',
+      'none',
+    ]) as keyof typeof struck;
+    const mayHarm = this.leaving() === undefined && checker.canBearHarm;
+    const paths = checker
+      .blobs()
+      .map(blobPath)
+      .filter((path) => disk.hasDurably(path));
+    if (kind === 'crashes') victim.member.end({ survival: 0.5 });
+    else if (kind === 'harmedBlobs' && mayHarm && paths.length > 0) disk.harm(random.pick(paths), random);
+    else if (kind === 'wipedDisks' && mayHarm) victim.destroyDisk(true);
+    else if (kind === 'fullDisks' && disk.capacityBytes > 0) this.fill(disk);
+    else if (kind === 'added' && this.spares.length > 0) this.addMember();
+    else if (kind === 'removed' && mayHarm && this.listed.size > 3) this.listed.delete(victim.member.id);
+    else return;
+    struck[kind]++;
+  }
+
+  private fill(disk: SimulatedBlobDisk): void {
+    const { capacityBytes } = disk;
+    disk.capacityBytes = 0;
+    this.world.queue.after(this.random.below(WINDING_DOWN_MS), () => {
+      disk.capacityBytes = capacityBytes;
+    });
+  }
+
+  private addMember(): void {
+    const keeper = this.spares.shift()!;
+    keeper.disk = new SimulatedBlobDisk();
+    this.listed.add(keeper.member.id);
+  }
+
+  private leaving(): SimulatedKeeper | undefined {
+    return this.keepers.find(({ disk, member }) => disk !== undefined && !this.listed.has(member.id));
+  }
+
+  /** The operator destroys the disk as soon as the leader lets the member go. */
+  private releaseRemoved(): void {
+    const leaving = this.leaving();
+    const view = this.keepers.find(({ member }) => member === this.world.leader())?.keeper?.life.watch.view;
+    if (leaving !== undefined && view !== undefined && !isMemberNeeded(view, leaving.member.id))
+      leaving.destroyDisk(false);
+  }
+}
