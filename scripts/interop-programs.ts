@@ -10,6 +10,7 @@ const NPM_CLIENTS = { etcd3: '1.1.2', consul: '2.0.1', 'node-zookeeper-client': 
 /** kazoo with its own tests, and what runs them and those of py-consul, which are only in its source package. */
 const PYTHON_CLIENTS = ['pytest==9.2.0', 'requests', 'packaging', 'kazoo==2.11.0'];
 const PY_CONSUL = 'py-consul==1.8.0';
+const RCLONE = 'github.com/rclone/rclone@v1.76.0';
 /** Later ones need a newer Go. */
 const CONSUL_API = 'github.com/hashicorp/consul/api@v1.34.5';
 
@@ -137,15 +138,29 @@ export function buildConsulTests(directory: string): void {
   const program = join(directory, 'consul-api-tests');
   if (existsSync(program)) return;
   process.stderr.write("Building the tests of Consul's Go client (once, some minutes) …\n");
-  const { stdout } = spawnSync('go', ['mod', 'download', '-json', CONSUL_API], { encoding: 'utf8' });
-  const { Dir, Error: problem } = JSON.parse(stdout || '{}') as { Dir?: string; Error?: string };
-  if (Dir === undefined) fail(`Go could not download ${CONSUL_API}: ${problem ?? 'no answer'}`);
   const source = join(directory, 'consul-api');
-  cpSync(Dir, source, { recursive: true });
+  cpSync(downloadGoModule(CONSUL_API), source, { recursive: true });
   // Go keeps its modules read-only.
   if (!succeeds(['chmod', '-R', 'u+w', source])) fail(`${source} is not writable.`);
   if (!succeeds(['go', 'test', '-c', '-o', program, '.'], 'show', source))
     fail("Go could not build the tests of Consul's client: see its output above.");
+}
+
+/** rclone's suites for its S3 and WebDAV backends, as the programs `s3.test` and `webdav.test`. */
+export function buildRcloneTests(directory: string): void {
+  if (['s3.test', 'webdav.test'].every((name) => existsSync(join(directory, name)))) return;
+  process.stderr.write("Building rclone's tests (once, some minutes) …\n");
+  const build = ['go', 'test', '-vet=off', '-c', '-o', `${directory}/`, './backend/s3', './backend/webdav'];
+  if (!succeeds(build, 'show', downloadGoModule(RCLONE)))
+    fail("Go could not build rclone's tests: see its output above.");
+}
+
+/** Returns the folder of its source. */
+function downloadGoModule(module: string): string {
+  const { stdout } = spawnSync('go', ['mod', 'download', '-json', module], { encoding: 'utf8' });
+  const { Dir, Error: problem } = JSON.parse(stdout || '{}') as { Dir?: string; Error?: string };
+  if (Dir === undefined) fail(`Go could not download ${module}: ${problem ?? 'no answer'}`);
+  return Dir;
 }
 
 function asRoot(): readonly string[] {

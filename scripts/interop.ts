@@ -17,6 +17,7 @@ import { fileURLToPath } from 'node:url';
 import {
   buildConsulTests,
   buildGoPrograms,
+  buildRcloneTests,
   fail,
   installDebianPackages,
   installNpmClients,
@@ -52,8 +53,8 @@ const isWanted = (name: string): boolean => wanted.length === 0 || wanted.some((
 const files = globSync('packages/server/interop/*.test.ts', { cwd: root })
   .sort()
   .filter(isWanted)
-  // Java's programs are a large download.
-  .filter((file) => !once || wanted.length > 0 || !file.endsWith('-java.test.ts'));
+  // Java's programs are a large download, and rclone's tests a long build.
+  .filter((file) => !once || wanted.length > 0 || !/-(java|rclone)\.test\.ts$/.test(file));
 const releases = Object.keys(ETCD_SERVERS)
   .filter((_, at, all) => !once || at === 0 || at === all.length - 1)
   .filter((release) => asked === undefined && isWanted(`sdk-on-etcd-${release}`));
@@ -75,12 +76,15 @@ function runFiles(): readonly number[] {
     // Debian's packages work only with Debian's Python, which may not be the first in PATH.
     [existsSync('/usr/lib/python3/dist-packages/etcd3'), 'python3-etcd3'],
     [isOnPath('systemd-notify'), 'systemd'],
+    ...['litmus', 'restic', 's3fs'].map((name) => [isOnPath(name), name] as const),
+    [existsSync('/usr/sbin/mount.davfs'), 'davfs2'],
     [isOnPath('dig'), 'bind9-dnsutils'],
   ]);
   unpackDebianProgram(join(cache, 'prometheus'), { name: 'prometheus', from: 'prometheus' });
   installNpmClients(cache);
   installPythonClients(join(cache, 'python'));
   unpackPyConsul(join(cache, 'py-consul'));
+  if (files.some((file) => file.endsWith('-rclone.test.ts'))) buildRcloneTests(join(cache, 'rclone'));
   buildConsulTests(goPrograms);
   const targets = asked === undefined ? TARGETS : [asked];
   const results = targets.map((target, place) => {

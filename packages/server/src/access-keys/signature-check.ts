@@ -84,7 +84,8 @@ export class SignatureCheck {
       : { code: 'mismatch', message: `The signature must cover the header ${unsigned}.` };
   }
 
-  private signingKeyOf(accessKey: AccessKey, scope: string): Buffer | undefined {
+  /** Undefined: no passphrase decrypts the access key. */
+  signingKeyOf(accessKey: AccessKey, scope: string): Buffer | undefined {
     const last = this.derived.get(accessKey);
     if (last?.scope === scope) return last.key;
     const secret = openSecret(this.parts.passphrases, accessKey);

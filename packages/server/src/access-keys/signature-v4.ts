@@ -87,14 +87,14 @@ function canonicalRequest(
   // No encoded name has a space, and it sorts before all of their characters.
   const query = queryOf(target)
     .filter(([name]) => name !== 'X-Amz-Signature')
-    .map(([name, value]) => `${encode(name)} ${encode(value)}`)
+    .map(([name, value]) => `${uriEncode(name)} ${uriEncode(value)}`)
     .sort()
     .map((pair) => pair.replace(' ', '='));
   const valuesOf = (name: string): readonly string[] => (Object.hasOwn(headers, name) ? headers[name]! : []);
   return [
     method,
     // Every other service encodes the path a second time.
-    service === 's3' ? path : path.split(/\/+/).map(encode).join('/'),
+    service === 's3' ? path : path.split(/\/+/).map(uriEncode).join('/'),
     query.join('&'),
     ...signedHeaders.map(
       (name) =>
@@ -114,7 +114,7 @@ function queryOf(target: string): [string, string][] {
 }
 
 /** Everything but the unreserved characters of RFC 3986. */
-function encode(text: string): string {
+export function uriEncode(text: string): string {
   return encodeURIComponent(text).replace(
     /[!'()*]/g,
     (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`,

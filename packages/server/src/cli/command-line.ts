@@ -7,7 +7,7 @@ import { CLIENT_COMMANDS } from './command-list.ts';
 import type { ImportConsulOptions } from './consul/import-consul.ts';
 import type { ServicesOptions } from './consul/services.ts';
 import type { DevOptions } from './dev/dev-options.ts';
-import { DEV_PROTOCOLS } from './dev/dev-protocols.ts';
+import { DEV_CHOICES } from './dev/dev-protocols.ts';
 import { EXIT_OK, EXIT_USAGE } from './process/exit-codes.ts';
 import { definitions, HELP_COLUMNS } from './process/help-layout.ts';
 import type { RebuildOptions } from './rebuild.ts';
@@ -245,9 +245,7 @@ function addDev(program: Command): void {
     .addOption(
       new Option('--consensus <protocol>', 'consensus protocol').choices(['raft', 'paxos']).default('raft'),
     )
-    .addOption(
-      new Option('--with <protocols...>', 'also serve clients of these').choices(Object.keys(DEV_PROTOCOLS)),
-    )
+    .addOption(new Option('--with <protocols...>', 'also serve clients of these').choices(DEV_CHOICES))
     .option('--no-restart', 'do not restart members that die')
     .option('--verbose', 'show the complete logs, not only warnings')
     .addHelpText('after', DEV_HELP_END)

@@ -58,6 +58,16 @@ export const FLAGS = {
     '',
     'file with the passphrase that encrypts access keys, the same at every member',
   ),
+  'listen-s3-urls': works('urls', '', 'addresses to listen on for clients of Amazon S3; empty: none'),
+  'listen-webdav-urls': works('urls', '', 'addresses to listen on for clients of WebDAV; empty: none'),
+  's3-region': works('string', 'us-east-1', 'the region that S3 clients are told'),
+  's3-domains': works('string', 'localhost', 'domains below which a host name is that of a bucket'),
+  'files-allow-anonymous': works(
+    'boolean',
+    'false',
+    'serve files to other machines although the cluster has no access keys or authentication',
+  ),
+  'files-reserve-bytes': works('count', '1073741824', 'room that files leave free on the disk'),
   'listen-consul-urls': works('urls', '', 'addresses to listen on for Consul’s clients; empty: none'),
   'consul-datacenter': works('string', 'dc1', 'the datacenter that Consul’s clients are told'),
   'consul-kv-prefix': works(

@@ -7,6 +7,7 @@ import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { LogConfig } from '../log/open-log.ts';
 import type { SlowRequestBounds } from '../log/slow-requests.ts';
 import type { DnsConfig } from '../protocols/consul/dns/consul-dns.ts';
+import type { DoorConfig } from '../protocols/file-store/doors/door-config.ts';
 import type { SqsSettings } from '../protocols/sqs/model/settings.ts';
 import type { ZooKeeperSettings } from '../protocols/zookeeper/settings/settings.ts';
 import type { TokenOptions } from '../tokens/web-token-options.ts';
@@ -31,6 +32,8 @@ export interface MemberConfig {
   readonly listenClientHttpUrls: readonly string[];
   /** Extra addresses for metrics and health only; usually empty. */
   readonly listenMetricsUrls: readonly string[];
+  /** Undefined: do not keep or serve files. */
+  readonly files?: DoorConfig;
   readonly sqs: SqsSettings;
   /** Secret. The first one encrypts new access keys. Empty: this member can neither make nor check any. */
   readonly accessKeyPassphrases: readonly string[];

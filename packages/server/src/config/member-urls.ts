@@ -4,6 +4,7 @@ import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
 import { refuse } from './config-problem.ts';
 import { consulSettings } from './consul-flags.ts';
 import { dnsSettings } from './dns-flags.ts';
+import { fileUrls } from './file-store-flags.ts';
 import { listenUrlsOf, urlsOf, type Values } from './flag-values.ts';
 import { FLAGS, type WorkingFlagName } from './flags.ts';
 import type { MemberConfig } from './member-config.ts';
@@ -53,7 +54,12 @@ export function memberUrls(values: Values, { isFromFile, defaultHost, zookeeper 
     ...(dns === undefined ? {} : { dns }),
     ...(consulUrls.length === 0 ? {} : { consul: consulSettings(values, consulUrls) }),
     sqs,
-    listenExtraUrls: [...sqs.listenUrls, ...consulUrls, ...(zookeeper?.listenUrls ?? [])],
+    listenExtraUrls: [
+      ...sqs.listenUrls,
+      ...fileUrls(values).urls,
+      ...consulUrls,
+      ...(zookeeper?.listenUrls ?? []),
+    ],
     listenPeerUrls,
     listenClientUrls,
     listenClientHttpUrls: httpUrls,

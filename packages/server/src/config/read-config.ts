@@ -9,6 +9,7 @@ import { ConfigFailure, type ConfigProblem, refuse } from './config-problem.ts';
 import { type ConfigSources, type GivenConfig, givenConfig } from './config-sources.ts';
 import { discoveryService } from './discovery-service.ts';
 import { featureGatesOf } from './feature-gates.ts';
+import { withFileSettings } from './file-store-flags.ts';
 import { booleanOf, countOf, durationMsOf, Values, wholeNumberOf } from './flag-values.ts';
 import { FLAGS, type StartFlag, type WorkingFlagName } from './flags.ts';
 import { type Founding, foundingOf } from './founding.ts';
@@ -33,7 +34,8 @@ export function readConfig(sources: ConfigSources): ConfigResult {
   try {
     const given = givenConfig(sources, warn);
     for (const warning of warningsOf(given.flags)) warn(warning);
-    return { ok: true, config: memberConfig(given, sources, warn), warnings };
+    const config = withFileSettings(new Values(given.flags), memberConfig(given, sources, warn));
+    return { ok: true, config, warnings };
   } catch (error) {
     if (error instanceof ConfigFailure) return { ok: false, problem: error };
     throw error;

@@ -9,6 +9,7 @@ export async function wireProtocols(config: MemberConfig): Promise<ProtocolPlugi
   return [
     etcd,
     sqs,
+    config.files && (await import('../protocols/file-store/file-store.ts')).fileStore,
     config.consul && (await import('../protocols/consul/consul.ts')).consul,
     config.zookeeper && (await import('../protocols/zookeeper/zookeeper.ts')).zookeeper,
     config.dns && (await import('../protocols/consul/dns/consul-dns.ts')).consulDns,

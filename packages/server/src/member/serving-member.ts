@@ -139,6 +139,7 @@ export class ServingMember {
           ? new SimpleTokenKind(simpleTokens, service)
           : new WebTokenKind({ keys: webTokenKeys, nowMs: Date.now }),
       readPeerUrls,
+      failed: this.parts.failed,
       rangeAnswered: (query, milliseconds, succeeded) =>
         metrics.requests.rangeAnswered(query, milliseconds, succeeded),
     };

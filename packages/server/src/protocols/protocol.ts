@@ -36,6 +36,8 @@ export interface ProtocolHost {
   readonly tokens: Tokens;
   /** Checks the addresses of a member and sorts them; undefined if one of them is not valid. */
   readonly readPeerUrls: (texts: readonly string[]) => string[] | undefined;
+  /** Ends the member, which cannot go on for this reason. */
+  readonly failed: (reason: string) => void;
   /** Reports how long a client waited for a range, for the metrics and the log of slow requests. */
   readonly rangeAnswered: (query: RangeQuery, milliseconds: number, succeeded: boolean) => void;
 }

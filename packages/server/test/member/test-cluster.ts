@@ -47,6 +47,7 @@ export interface ClusterOptions {
   readonly consul?: MemberConfig['consul'] & {};
   readonly sqs?: Partial<MemberConfig['sqs']>;
   readonly dns?: MemberConfig['dns'] & {};
+  readonly files?: MemberConfig['files'] & {};
   readonly strictReconfiguration?: boolean;
   readonly connectionsMax?: number;
   readonly connectionsPerAddressMax?: number;
@@ -282,6 +283,7 @@ function configOf(
     listenClientUrls: [listenUrl(tls.clientTls !== undefined)],
     listenClientHttpUrls: options.httpUrls ?? [],
     listenMetricsUrls: options.metricsUrls ?? [],
+    ...(options.files === undefined ? {} : { files: options.files }),
     ...(options.consul === undefined ? {} : { consul: options.consul }),
     ...(options.dns === undefined ? {} : { dns: options.dns }),
     sqs: {

@@ -64,7 +64,7 @@ export function columns(
   );
 }
 
-function checkFormat({ globals }: OwnContext): void {
+export function checkFormat({ globals }: OwnContext): void {
   if (!['simple', 'json', 'table'].includes(globals['write-out']))
     throw badArguments('this command writes the formats simple, json and table');
 }

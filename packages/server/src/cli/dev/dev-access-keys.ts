@@ -6,7 +6,7 @@ import type { DevMemberSpec, DevOptions } from './dev-options.ts';
 
 /** Creates the file if the member needs it and it is missing. */
 export function accessKeyFlags({ otherUrls }: DevMemberSpec, { dataDir }: DevOptions): string[] {
-  if (!otherUrls.some(({ protocol }) => protocol === 'queues')) return [];
+  if (!otherUrls.some(({ protocol }) => ['queues', 's3', 'webdav'].includes(protocol))) return [];
   const path = join(dataDir, 'access-key-passphrase');
   mkdirSync(dataDir, { recursive: true, mode: 0o700 });
   if (!existsSync(path))

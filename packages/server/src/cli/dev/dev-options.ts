@@ -1,7 +1,7 @@
 /** The options of `synod dev`, and the flags of its members that follow from them. */
 import { join } from 'node:path';
 import type { ProtocolName } from '@synod/consensus';
-import { DEV_PROTOCOLS, type DevProtocolName } from './dev-protocols.ts';
+import { chosenProtocols, DEV_PROTOCOLS, type DevChoice, type DevProtocolName } from './dev-protocols.ts';
 
 export interface DevOptions {
   readonly members: number;
@@ -11,7 +11,7 @@ export interface DevOptions {
   readonly restart: boolean;
   readonly verbose?: boolean;
   /** Served besides etcd's protocol. */
-  readonly with?: readonly DevProtocolName[];
+  readonly with?: readonly DevChoice[];
 }
 
 export interface DevMemberSpec {
@@ -30,7 +30,7 @@ export function memberSpecs({ members, basePort, dataDir, with: others = [] }: D
     clientUrl: `http://127.0.0.1:${basePort + 10 * at}`,
     peerUrl: `http://127.0.0.1:${basePort + 10 * at + 1}`,
     dataDirectory: join(dataDir, `m${at + 1}`),
-    otherUrls: others.map((protocol) => ({
+    otherUrls: chosenProtocols(others).map((protocol) => ({
       protocol,
       url: `http://127.0.0.1:${basePort + 10 * at + DEV_PROTOCOLS[protocol].portOffset}`,
     })),

@@ -20,6 +20,16 @@ export const DEV_PROTOCOLS = {
     flag: 'listen-sqs-urls',
     tryIt: ([endpoint]) => `curl -d 'Action=CreateQueue&QueueName=mail' http://${endpoint}`,
   },
+  s3: {
+    portOffset: 8,
+    flag: 'listen-s3-urls',
+    tryIt: ([endpoint]) => `curl -X PUT http://${endpoint}/photos`,
+  },
+  webdav: {
+    portOffset: 9,
+    flag: 'listen-webdav-urls',
+    tryIt: ([endpoint]) => `curl -X MKCOL http://${endpoint}/team`,
+  },
   zookeeper: {
     portOffset: 2,
     flag: 'listen-zookeeper-urls',
@@ -28,3 +38,16 @@ export const DEV_PROTOCOLS = {
 } as const satisfies Readonly<Record<string, DevProtocol>>;
 
 export type DevProtocolName = keyof typeof DEV_PROTOCOLS;
+
+/** What `--with` takes. `files` stands for both of their protocols. */
+export type DevChoice = DevProtocolName | 'files';
+
+export const DEV_CHOICES: readonly string[] = [...Object.keys(DEV_PROTOCOLS), 'files'].sort();
+
+export function chosenProtocols(choices: readonly DevChoice[]): DevProtocolName[] {
+  return [
+    ...new Set(
+      choices.flatMap((choice): DevProtocolName[] => (choice === 'files' ? ['s3', 'webdav'] : [choice])),
+    ),
+  ];
+}

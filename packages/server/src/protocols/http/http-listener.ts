@@ -16,6 +16,8 @@ export interface HttpListenerOptions {
   /** For `https://` and `unixs://` URLs. */
   readonly tls: TlsConfig | undefined;
   readonly handler: HttpHandler;
+  /** The handler answers `Expect: 100-continue` itself, so that it can refuse a body before it is sent. */
+  readonly defersContinue?: boolean;
   readonly connections: ConnectionBudget;
   /** A connection could not be accepted. The listener goes on. */
   readonly onTrouble: (error: Error) => void;
@@ -27,15 +29,25 @@ export class HttpListener {
   private readonly http1: Http1Connections;
   private readonly listening: ListeningPorts;
 
-  private constructor({ tls, handler, connections, onTrouble, onRefused }: HttpListenerOptions) {
+  private constructor({
+    tls,
+    handler,
+    defersContinue,
+    connections,
+    onTrouble,
+    onRefused,
+  }: HttpListenerOptions) {
     const refusals = new RefusalLog({
       intervalMs: REFUSAL_LOG_INTERVAL_MS,
       nowMs: () => performance.now(),
       write: onRefused,
     });
     this.http1 = new Http1Connections(handler);
+    const { server } = this.http1;
+    if (defersContinue)
+      server.on('checkContinue', (request, response) => server.emit('request', request, response));
     const take = (socket: Socket): void => {
-      this.http1.server.emit('connection', socket);
+      server.emit('connection', socket);
     };
     this.listening = new ListeningPorts({
       admit: (socket) => connections.admit(socket),

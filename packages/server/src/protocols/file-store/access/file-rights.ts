@@ -1,0 +1,42 @@
+/**
+ * What a user may do with files. Roles have permissions for keys only, so each file stands for the key
+ * `//files/BUCKET/KEY`. No such key is stored.
+ */
+import type { Access, Permission } from '@synod/coordination/auth/auth-commands.ts';
+import { MergedSpans } from '@synod/coordination/auth/merged-spans.ts';
+import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
+import { type Key, key } from '@synod/coordination/state/values.ts';
+
+/**
+ * `read` and `write` are about one file. `readAll` and `writeAll` are about all keys that begin with the place's key.
+ * `see` needs any right to one of those keys.
+ */
+export type FileRight = 'read' | 'write' | 'readAll' | 'writeAll' | 'see';
+
+export type FileRights = (right: FileRight, place: FilePlace) => boolean;
+
+export function rightsOf(permissions: readonly Permission[] | 'all'): FileRights {
+  if (permissions === 'all') return () => true;
+  const spansFor = (wanted: Access): MergedSpans =>
+    new MergedSpans(
+      permissions.filter(({ access }) => access === wanted || access === 'readWrite').map(({ span }) => span),
+    );
+  const readable = spansFor('read');
+  const writable = spansFor('write');
+  // UTF-8 has no byte 0xff.
+  const below = (from: Key) => ({ from, to: key(`${from}\xff`) });
+  const checks: Readonly<Record<FileRight, (name: Key) => boolean>> = {
+    read: (name) => readable.has(name),
+    write: (name) => writable.has(name),
+    readAll: (name) => readable.covers(below(name)),
+    writeAll: (name) => writable.covers(below(name)),
+    see: (name) =>
+      readable.has(name) || writable.has(name) || permissions.some(({ span }) => span.from.startsWith(name)),
+  };
+  return (right, place) => checks[right](key(Buffer.from(guardOf(place)).toString('latin1')));
+}
+
+/** The key that a role needs a permission for. */
+export function guardOf(place: FilePlace): string {
+  return `//files/${place.bucket}/${place.key}`;
+}

@@ -1,0 +1,22 @@
+/** The settings of the file store and its doors. They are cloned into its thread. */
+import type { ConnectionLimits } from '@synod/network/sockets/connection-budget.ts';
+import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
+
+export interface DoorConfig {
+  /** The addresses of both doors. */
+  readonly urls: readonly string[];
+  readonly s3Urls: readonly string[];
+  readonly webdavUrls: readonly string[];
+  /** The region that clients are told. They may sign for any. */
+  readonly region: string;
+  /** A request to the host `BUCKET.DOMAIN` is for that bucket. */
+  readonly domains: readonly string[];
+  /** Serves other machines although the cluster has neither authentication nor access keys. */
+  readonly allowsAnonymous: boolean;
+  /** The room that blobs leave free on the disk. */
+  readonly reserveBytes: number;
+  readonly tls: TlsConfig | undefined;
+  readonly connections: ConnectionLimits;
+  /** Secret. They decrypt access keys. */
+  readonly passphrases: readonly string[];
+}

@@ -1,0 +1,30 @@
+/** The names under which the doors keep attributes in the store. They are a stored format: add names, change none. */
+import type { FileAttributes } from '@synod/coordination/files/model/file-values.ts';
+
+/** Before the lower-case name of an HTTP header. The value has one character for each byte. */
+export const HEADER_PREFIX = 'h:';
+/** Before `{NAMESPACE}NAME` of a WebDAV property. The value is its element in XML. */
+export const PROPERTY_PREFIX = 'p:';
+
+export const ATTRIBUTE = {
+  contentType: `${HEADER_PREFIX}content-type`,
+  storageClass: `${HEADER_PREFIX}x-amz-storage-class`,
+  /** Seconds since 1970, as the client gave them. rclone and s3fs use this header. */
+  clientTime: `${HEADER_PREFIX}x-amz-meta-mtime`,
+  /** In the form of a URL's query. */
+  tags: 'tags',
+  /** The algorithm in lower case, the type, and the value in base64. An open upload has no value yet. */
+  checksumAlgorithm: 'sum-algorithm',
+  checksumType: 'sum-type',
+  checksum: 'sum',
+  /** Of a bucket, each in S3's XML. */
+  cors: 'cors',
+  lifecycle: 'lifecycle',
+} as const;
+
+/** The attributes whose names have the prefix, without it. */
+export function attributesUnder(prefix: string, attributes: FileAttributes): [name: string, value: string][] {
+  return Object.entries(attributes)
+    .filter(([name]) => name.startsWith(prefix))
+    .map(([name, value]) => [name.slice(prefix.length), value]);
+}

@@ -1,0 +1,57 @@
+/** Sends a file or a range of it (RFC 9110 section 14). */
+import type { OutgoingHttpHeaders } from 'node:http';
+import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
+import type { StoredFile } from '@synod/coordination/files/model/file-values.ts';
+import type { DoorExchange } from './door-exchange.ts';
+import { DoorRefusal } from './door-refusal.ts';
+import { httpDate, isNotModified, quotedEtag } from './preconditions.ts';
+
+/** From `start` to before `end`. */
+export interface FileRange {
+  readonly start: number;
+  readonly end: number;
+}
+
+export interface FileDownload {
+  readonly file: StoredFile;
+  readonly headers: OutgoingHttpHeaders;
+  /** Replaces the Range header. */
+  readonly range?: FileRange | undefined;
+}
+
+export async function sendFile(
+  exchange: DoorExchange,
+  files: FileAccess,
+  download: FileDownload,
+): Promise<void> {
+  const { file } = download;
+  const headers = { etag: quotedEtag(file), 'last-modified': httpDate(file.modifiedMs), ...download.headers };
+  if (isNotModified((name) => exchange.header(name), file)) {
+    const { etag, expires, 'cache-control': caching, 'last-modified': modified } = headers;
+    return exchange.send(304, { etag, expires, 'cache-control': caching, 'last-modified': modified });
+  }
+  const range = download.range ?? requestedRange(exchange, file);
+  const extent = {
+    'accept-ranges': 'bytes',
+    'content-range': range && `bytes ${range.start}-${range.end - 1}/${file.size}`,
+    // Keep it last. Node encodes a Content-Disposition that follows it a second time.
+    'content-length': range === undefined ? file.size : range.end - range.start,
+  };
+  await exchange.stream(range === undefined ? 200 : 206, { ...headers, ...extent }, () =>
+    files.read(file, range),
+  );
+}
+
+/** Undefined: the whole file. That is also the answer to several ranges, and to a malformed one. */
+function requestedRange(exchange: DoorExchange, file: StoredFile): FileRange | undefined {
+  const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/i.exec(exchange.header('range') ?? '') ?? [];
+  if (last === '' ? first === '' : Number(first) > Number(last)) return undefined;
+  const ifRange = exchange.header('if-range');
+  if (ifRange !== undefined && ifRange !== quotedEtag(file) && ifRange !== httpDate(file.modifiedMs))
+    return undefined;
+  const start = first === '' ? Math.max(0, file.size - Number(last)) : Number(first);
+  const end = first === '' || last === '' ? file.size : Math.min(file.size, Number(last) + 1);
+  if (start < end) return { start, end };
+  exchange.response.setHeader('content-range', `bytes */${file.size}`);
+  throw new DoorRefusal('badRange', `The range is outside the file, which has ${file.size} bytes.`);
+}

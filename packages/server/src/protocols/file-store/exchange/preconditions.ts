@@ -1,0 +1,63 @@
+/** The conditional headers of HTTP (RFC 9110 section 13). */
+import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+import type { StoredFile } from '@synod/coordination/files/model/file-values.ts';
+import { DoorRefusal } from './door-refusal.ts';
+import { RACE_ATTEMPTS_MAX } from './limits.ts';
+
+export type HeaderSource = (name: string) => string | undefined;
+export type FileValidators = Pick<StoredFile, 'etag' | 'modifiedMs'>;
+
+/** Whether a read should answer 304. Throws if it should answer 412. `file` is undefined if nothing is there. */
+export function isNotModified(header: HeaderSource, file: FileValidators | undefined): boolean {
+  const matches = (etags: readonly string[]): boolean =>
+    file !== undefined && (etags.includes('*') || etags.includes(file.etag));
+  // A missing file and an invalid date are NaN, for which no comparison holds.
+  const modifiedMs = Math.floor((file?.modifiedMs ?? Number.NaN) / 1000) * 1000;
+  const dateOf = (name: string): number => Date.parse(header(name) ?? '');
+  const ifMatch = etagsOf(header('if-match'));
+  if (ifMatch === undefined ? modifiedMs > dateOf('if-unmodified-since') : !matches(ifMatch))
+    throw preconditionFailed();
+  const ifNoneMatch = etagsOf(header('if-none-match')?.replaceAll('W/', ''));
+  return ifNoneMatch === undefined ? modifiedMs <= dateOf('if-modified-since') : matches(ifNoneMatch);
+}
+
+/** For requests other than reads, where every failed condition is a 412. */
+export function requireConditions(header: HeaderSource, file: FileValidators | undefined): void {
+  if (isNotModified(header, file)) throw preconditionFailed();
+}
+
+export function preconditionFailed(): DoorRefusal {
+  return new DoorRefusal(
+    'preconditionFailed',
+    'A condition of the request does not hold. Read the file again.',
+  );
+}
+
+/** Repeats work that looks at a file and then changes it with `ifRevision`, if another change came between. */
+export async function despiteRaces<Result>(work: () => Promise<Result>): Promise<Result> {
+  for (let attempt = 0; attempt < RACE_ATTEMPTS_MAX; attempt++) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof FileRefusal && error.code === 'conditionFailed')) throw error;
+    }
+  }
+  throw new DoorRefusal('busy', 'Other clients keep changing the file. Try again.');
+}
+
+/** A weak ETag keeps its `W/`, and so matches no file. */
+export function etagsOf(header: string | undefined): string[] | undefined {
+  return header?.split(',').map(unquoted);
+}
+
+export function unquoted(etag: string): string {
+  return etag.trim().replaceAll('"', '');
+}
+
+export function quotedEtag({ etag }: { readonly etag: string }): string {
+  return `"${etag}"`;
+}
+
+export function httpDate(timeMs: number): string {
+  return new Date(timeMs).toUTCString();
+}

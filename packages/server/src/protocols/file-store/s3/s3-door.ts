@@ -1,0 +1,94 @@
+/** One S3 request from its head to its answer: web page, signature, operation, rights. */
+import { randomUUID } from 'node:crypto';
+import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+import { ATTRIBUTE } from '../exchange/attribute-names.ts';
+import { requirePresent } from '../exchange/bucket-view.ts';
+import type { Door, DoorExchange } from '../exchange/door-exchange.ts';
+import { parseXml } from '../exchange/xml-reader.ts';
+import { legalInXml, toXml, XML_DECLARATION, XML_HEADERS } from '../exchange/xml-writer.ts';
+import { operationOf } from './operations/operation-list.ts';
+import type { S3Parts } from './operations/s3-call.ts';
+import { corsHeaders, readCorsRules } from './rules/cors-rules.ts';
+import { refuseUnsupportedHeaders } from './wire/object-headers.ts';
+import { S3Error, s3ErrorOf } from './wire/s3-error.ts';
+import { S3Request } from './wire/s3-request.ts';
+import { S3Signers } from './wire/s3-signer.ts';
+
+const REQUEST_ID = 'x-amz-request-id';
+
+export class S3Door implements Door {
+  readonly name = 's3';
+  private readonly parts: S3Parts;
+  private readonly signers: S3Signers;
+
+  constructor(parts: S3Parts) {
+    this.parts = parts;
+    this.signers = new S3Signers(parts.admission, parts.settings.passphrases);
+  }
+
+  async answer(exchange: DoorExchange): Promise<void> {
+    // Without Vary, a browser would reuse the answer to an image tag for a script's request.
+    exchange.response.setHeader(REQUEST_ID, randomUUID()).setHeader('vary', 'Origin');
+    const request = new S3Request(exchange, this.parts.settings.domains);
+    if (request.method === 'OPTIONS') return await this.answerPreflight(request);
+    const isPageInvited =
+      request.headers.has('origin') && (await this.invitePage(request, request.method, []));
+    const signer = await this.signers.find(request, isPageInvited);
+    const operation = operationOf(request);
+    exchange.operation = operation.name;
+    if (!operation.readsPast) requirePresent(request.place);
+    if (operation.right !== 'own') await signer.visitor.require(operation.right, request.place);
+    refuseUnsupportedHeaders(request);
+    await operation.run({ ...this.parts, ...signer, request, exchange, place: request.place });
+  }
+
+  refuse(exchange: DoorExchange, thrown: unknown): void {
+    const { status, code, message } = s3ErrorOf(thrown);
+    const fields = {
+      Code: code,
+      Message: legalInXml(message),
+      Resource: exchange.request.url!.split('?', 1)[0],
+      RequestId: String(exchange.response.getHeader(REQUEST_ID)),
+    };
+    exchange.send(
+      status,
+      { ...XML_HEADERS, 'retry-after': status === 503 ? '1' : undefined },
+      XML_DECLARATION + toXml({ Error: fields }),
+    );
+  }
+
+  private async answerPreflight(request: S3Request): Promise<void> {
+    const { exchange, headers } = request;
+    exchange.operation = 'Preflight';
+    const method = headers.get('access-control-request-method');
+    if (method === undefined || !headers.has('origin'))
+      throw new S3Error('InvalidRequest', 'OPTIONS needs Origin and Access-Control-Request-Method.');
+    const names =
+      headers
+        .get('access-control-request-headers')
+        ?.toLowerCase()
+        .match(/[^\s,]+/g) ?? [];
+    if (!(await this.invitePage(request, method, names)))
+      throw new S3Error(
+        'AccessForbidden',
+        'No CORS rule of the bucket allows this origin, method and headers. See PutBucketCors.',
+      );
+    exchange.send(200, { vary: 'Origin, Access-Control-Request-Method, Access-Control-Request-Headers' });
+  }
+
+  /** If a rule of the bucket allows the request, sets the headers that say so. */
+  private async invitePage(request: S3Request, method: string, headers: readonly string[]): Promise<boolean> {
+    const bucket = await this.parts.files.ask('bucket', request.place).catch((error) => {
+      if (!(error instanceof FileRefusal && error.code === 'noSuchBucket')) throw error;
+    });
+    const text = bucket?.attributes[ATTRIBUTE.cors];
+    if (text === undefined) return false;
+    const allowed = corsHeaders(readCorsRules(parseXml(text)), {
+      origin: request.headers.get('origin')!,
+      method,
+      headers,
+    });
+    if (allowed !== undefined) request.exchange.response.setHeaders(allowed);
+    return allowed !== undefined;
+  }
+}

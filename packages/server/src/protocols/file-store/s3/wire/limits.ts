@@ -1,0 +1,17 @@
+/** The limits of S3 requests. Those with an error code in their comment are the limits of AWS. */
+
+/** One PUT or part: `EntityTooLarge` */
+export const BODY_BYTES_MAX = 5 * 1024 ** 3;
+/** Names and values of all `x-amz-meta-` headers: `MetadataTooLarge` */
+export const METADATA_BYTES_MAX = 2_048;
+/** All stored headers: `MetadataTooLarge` */
+export const STORED_HEADER_BYTES_MAX = 8_192;
+/** `InvalidTag` */
+export const OBJECT_TAGS_MAX = 10;
+export const BUCKET_TAGS_MAX = 50;
+export const TAG_KEY_LENGTH_MAX = 128;
+export const TAG_VALUE_LENGTH_MAX = 256;
+
+/** A line between the chunks of a body, and the number of trailers. A body with more is malformed. */
+export const CHUNK_LINE_BYTES_MAX = 1_024;
+export const TRAILER_LINES_MAX = 16;

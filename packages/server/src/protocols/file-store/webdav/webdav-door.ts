@@ -1,0 +1,142 @@
+/** One WebDAV request from its head to its answer: user, resource, conditions, method (RFC 4918, class 2). */
+import { isUtf8 } from 'node:buffer';
+import type { AccountClaim } from '../access/account-lookup.ts';
+import type { FileVisitor } from '../access/admission.ts';
+import type { Door, DoorExchange } from '../exchange/door-exchange.ts';
+import { preconditionFailed, requireConditions } from '../exchange/preconditions.ts';
+import { legalInXml } from '../exchange/xml-writer.ts';
+import { get, put } from './contents.ts';
+import { type DavCall, type DavParts, sendDocument } from './dav-call.ts';
+import { DavError, davErrorOf } from './dav-error.ts';
+import { bareResource, type DavResource, exists, findResource, hrefOf, namesOfUrl } from './dav-resource.ts';
+import { listHolds, parseIfHeader, tokensIn } from './if-header.ts';
+import { lock, unlock } from './locking.ts';
+import { copy, makeFolder, move, remove } from './naming.ts';
+import { propfind, proppatch } from './properties.ts';
+
+const METHODS: Readonly<Record<string, (call: DavCall) => Promise<void>>> = {
+  GET: get,
+  HEAD: get,
+  PUT: put,
+  DELETE: remove,
+  MKCOL: makeFolder,
+  COPY: copy,
+  MOVE: move,
+  PROPFIND: propfind,
+  PROPPATCH: proppatch,
+  LOCK: lock,
+  UNLOCK: unlock,
+};
+
+const ALLOW = ['OPTIONS', ...Object.keys(METHODS)].join(', ');
+const WRITE_CONDITIONS = ['if-match', 'if-none-match', 'if-unmodified-since'];
+const ERROR_HEADERS: Readonly<Record<number, Readonly<Record<string, string>>>> = {
+  401: { 'www-authenticate': 'Basic realm="Synod", charset="UTF-8"' },
+  405: { allow: ALLOW },
+  503: { 'retry-after': '1' },
+};
+
+export class WebdavDoor implements Door {
+  readonly name = 'webdav';
+  private readonly parts: DavParts;
+
+  constructor(parts: DavParts) {
+    this.parts = parts;
+  }
+
+  async answer(exchange: DoorExchange): Promise<void> {
+    const { request } = exchange;
+    // Node's parser lets only a few dozen methods pass.
+    exchange.operation = request.method!;
+    if (request.method === 'OPTIONS')
+      return exchange.send(200, { DAV: '1, 2', Allow: ALLOW, 'MS-Author-Via': 'DAV' });
+    const visitor = await this.parts.admission.admit(request, claimOf(exchange));
+    if (visitor === undefined)
+      throw new DavError(
+        401,
+        "Sign in with a user's name and password, or with an access key's id and secret.",
+      );
+    const method = METHODS[request.method!];
+    if (method === undefined) throw new DavError(405, `The methods are ${ALLOW}.`);
+    const resource = await this.findVisible(visitor, request.url!);
+    await method({
+      ...this.parts,
+      exchange,
+      visitor,
+      resource,
+      ...(await this.checkConditions(exchange, visitor, resource)),
+    });
+  }
+
+  refuse(exchange: DoorExchange, thrown: unknown): void {
+    const { status, message, condition } = davErrorOf(thrown);
+    const fields = {
+      ...(condition && { [`D:${condition}`]: '' }),
+      'message xmlns="urn:synod"': legalInXml(message),
+    };
+    sendDocument(exchange, status, 'error', fields, ERROR_HEADERS[status]);
+  }
+
+  /** A user learns nothing about a name without a right to it, or to something below it. */
+  private async findVisible(visitor: FileVisitor, url: string): Promise<DavResource> {
+    const names = namesOfUrl(url);
+    const { place } = bareResource('file', names);
+    if (names.length > 0 && !visitor.may('read', place) && !visitor.may('write', place))
+      await visitor.require('see', bareResource('folder', names).place);
+    return await findResource(this.parts.files, names);
+  }
+
+  private async checkConditions(
+    exchange: DoorExchange,
+    visitor: FileVisitor,
+    resource: DavResource,
+  ): Promise<Pick<DavCall, 'manner' | 'targetOf'>> {
+    /** The revisions of the files that conditions have looked at, by path. */
+    const revisions = new Map<string, number>();
+    const pin = (seen: DavResource): void => {
+      if (seen.kind !== 'folder') revisions.set(hrefOf(seen), seen.file?.revision ?? 0);
+    };
+    const isDownload = METHODS[exchange.request.method!] === get;
+    if (!isDownload && WRITE_CONDITIONS.some((name) => exchange.header(name) !== undefined)) {
+      const validators = exists(resource)
+        ? { etag: resource.file?.etag ?? '*', modifiedMs: resource.modifiedMs }
+        : undefined;
+      requireConditions(
+        (name) => (WRITE_CONDITIONS.includes(name) ? exchange.header(name) : undefined),
+        validators,
+      );
+      pin(resource);
+    }
+    const header = exchange.header('if');
+    const lists = header === undefined ? [] : parseIfHeader(header);
+    const subjects = await Promise.all(
+      lists.map(({ url }) => (url === undefined ? resource : this.findVisible(visitor, url))),
+    );
+    if (lists.length > 0 && !lists.some((list, at) => listHolds(list, subjects[at]!)))
+      throw preconditionFailed();
+    for (const [at, subject] of subjects.entries())
+      if (!revisions.has(hrefOf(subject)) && lists[at]!.conditions.some(({ kind }) => kind === 'etag'))
+        pin(subject);
+    return {
+      manner: { asMount: true, user: visitor.user, lockTokens: tokensIn(lists) },
+      targetOf: (target) => ({
+        bucket: target.place.bucket,
+        key: target.place.key,
+        ifRevision: revisions.get(hrefOf(target)),
+      }),
+    };
+  }
+}
+
+function claimOf(exchange: DoorExchange): AccountClaim {
+  const bytes = Buffer.from(
+    /^Basic +(\S+)$/i.exec(exchange.header('authorization') ?? '')?.[1] ?? '',
+    'base64',
+  );
+  // Older clients ignore the charset that they are asked for.
+  const text = bytes.toString(isUtf8(bytes) ? 'utf8' : 'latin1');
+  const colon = text.indexOf(':');
+  return colon < 0
+    ? { kind: 'none' }
+    : { kind: 'password', name: text.slice(0, colon), password: text.slice(colon + 1) };
+}
