@@ -39,6 +39,11 @@ export class DoorExchange {
     }
   }
 
+  /** For long work before the answer. Otherwise a silent connection counts as stalled, and is closed. */
+  allowSilence(): void {
+    this.request.socket.setTimeout(0);
+  }
+
   /** Leaves out headers without a value. */
   send(status: number, headers: OutgoingHttpHeaders = {}, text = ''): void {
     const bytes = Buffer.from(text);

@@ -1,4 +1,5 @@
 /** What a method of WebDAV gets, and the steps that several methods share. */
+import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import type { OutgoingHttpHeaders } from 'node:http';
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
 import type { ChangeManner, FileTarget } from '@synod/coordination/files/model/file-changes.ts';
@@ -38,6 +39,12 @@ export async function requireWritable({ visitor }: DavCall, { kind, place }: Dav
     throw new DavError(403, 'The top level cannot be changed. Use a path within a bucket.');
   requirePresent(place);
   await visitor.require(kind === 'folder' ? 'writeAll' : 'write', place);
+}
+
+/** The store checks locks for files and folders, but not for the settings and the end of a bucket. */
+export function requireBucketUnlocked({ resource, manner }: DavCall): void {
+  const isHolder = resource.locks.some(({ token, user }) => user === manner.user && manner.lockTokens.includes(token));
+  if (resource.names.length === 1 && resource.locks.length > 0 && !isHolder) throw new FileRefusal('locked', resource.place.bucket);
 }
 
 export function depthOf<Depth extends string>({ exchange }: DavCall, allowed: readonly Depth[]): Depth {

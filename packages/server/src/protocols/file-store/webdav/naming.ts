@@ -8,7 +8,7 @@ import {
   type FilePlace,
 } from '@synod/coordination/files/model/file-values.ts';
 import { preconditionFailed } from '../exchange/preconditions.ts';
-import { type DavCall, depthOf, requireWritable } from './dav-call.ts';
+import { type DavCall, depthOf, requireBucketUnlocked, requireWritable } from './dav-call.ts';
 import { DavError } from './dav-error.ts';
 import {
   bareResource,
@@ -39,6 +39,7 @@ export async function remove(call: DavCall): Promise<void> {
   await requireWritable(call, call.resource);
   requireExisting(call.resource);
   if (call.resource.kind === 'folder') depthOf(call, ['infinity']);
+  requireBucketUnlocked(call);
   await removeResource(call, call.resource);
   call.exchange.send(204);
 }

@@ -10,7 +10,7 @@ import {
   type DavCall,
   davDocument,
   depthOf,
-  requireWritable,
+  requireBucketUnlocked, requireWritable,
   sendDocument,
 } from './dav-call.ts';
 import { DavError } from './dav-error.ts';
@@ -70,6 +70,7 @@ export async function proppatch(call: DavCall): Promise<void> {
   await requireWritable(call, resource);
   const instructions = (await davDocument(call, 'propertyupdate'))?.elements ?? [];
   requireExisting(resource);
+  requireBucketUnlocked(call);
   const updates = instructions
     .filter(({ name, namespace }) => namespace === DAV && (name === 'set' || name === 'remove'))
     .flatMap(

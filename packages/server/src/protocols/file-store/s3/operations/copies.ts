@@ -151,6 +151,7 @@ async function newChecksum({ files, request }: S3Call, source: StoredFile): Prom
   const name = request.headers.get('x-amz-checksum-algorithm');
   const algorithm = name === undefined ? undefined : algorithmNamed(name);
   if (algorithm === undefined || algorithm === storedChecksum(source.attributes)?.algorithm) return {};
+  request.exchange.allowSilence();
   const sum = algorithm.begin();
   for await (const bytes of files.read(source)) sum.update(bytes);
   return checksumAttributes({ algorithm, type: 'FULL_OBJECT', value: sum.digest().toString('base64') });

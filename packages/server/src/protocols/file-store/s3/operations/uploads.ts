@@ -85,8 +85,7 @@ export async function copyPart(call: S3Call): Promise<void> {
   const { file, headers } = await findCopySource(call);
   const range = copiedRange(call.request, file);
   requireBodySize(range.end - range.start);
-  // The connection is silent while the bytes are copied.
-  call.exchange.request.socket.setTimeout(0);
+  call.exchange.allowSilence();
   await storePart(call, sums.through(call.files.read(file, range)), sums);
   call.request.sendXml(
     'CopyPartResult',
