@@ -42,11 +42,12 @@ export class FileClient {
   }
 
   /** In a calm world no read may fail. */
-  async readAll(): Promise<void> {
+  async readAll(isCalm: boolean): Promise<void> {
     for (const place of this.places())
-      await this.read(place, true).catch((error: Error) =>
-        require(false, 'F12', () => `${place.key} cannot be read: ${error.message}`),
-      );
+      await this.read(place, true).catch((error: Error) => {
+        ignoreRefusal(error);
+        require(!isCalm, 'F12', () => `${place.key} cannot be read: ${error.message}`);
+      });
   }
 
   /** A file's ETag is its content. */

@@ -42,7 +42,7 @@ const FAULTS: readonly FaultKind[] = [
 const FAULTS_MS = 15_000;
 /** Until then clients end what they have begun. */
 const WINDING_DOWN_MS = 3_000;
-const CALM_MS = 60_000;
+const CALM_MS = 25_000;
 const STEP_MS = 500;
 
 export class FileWorld implements KeeperSurroundings {
@@ -99,7 +99,7 @@ export class FileWorld implements KeeperSurroundings {
     let isRead = false;
     const { keeper } = this.keepers.find(({ disk }) => disk !== undefined)!;
     this.watch(
-      new FileClient(keeper!, checker, this.random).readAll().then(() => {
+      new FileClient(keeper!, checker, this.random).readAll(true).then(() => {
         isRead = true;
       }),
     );
@@ -172,6 +172,9 @@ export class FileWorld implements KeeperSurroundings {
     else if (kind === 'removed' && mayHarm && this.listed.size > 3) this.listed.delete(victim.member.id);
     else return;
     struck[kind]++;
+    // Otherwise the scrub would nearly always come before a reader.
+    if (kind === 'harmedBlobs' && victim.keeper !== undefined && random.chance(0.5))
+      this.watch(new FileClient(victim.keeper, checker, random).readAll(false));
   }
 
   private fill(disk: SimulatedBlobDisk): void {

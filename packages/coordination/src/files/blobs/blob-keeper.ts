@@ -42,6 +42,7 @@ export class BlobKeeper implements FileAccess {
     const shelf = new BlobShelf(ports);
     await shelf.open();
     const keeper = new BlobKeeper(ports, { shelf, ...(await bootDisk(ports, shelf)) });
+    await shelf.attach();
     await keeper.life.watch.refresh();
     return keeper;
   }
@@ -97,6 +98,7 @@ export class BlobKeeper implements FileAccess {
 
   private async answer(request: BlobRequest): Promise<BlobAnswer> {
     const { shelf, disk } = this.life;
+    if (!shelf.isAttached) throw new FileRefusal('unavailable');
     let bytes: Uint8Array | undefined;
     if (request.kind === 'store')
       await shelf.exclusively(request.blob, () => shelf.write(request.blob, request.bytes));

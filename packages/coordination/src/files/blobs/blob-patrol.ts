@@ -112,6 +112,8 @@ export class BlobPatrol {
         if (!(await shelf.isGood(blob)) && (await this.verdicts([blob]))[0] === 'have') bad.push(blob);
       });
     if (bad.length === 0) return;
+    // Files are seldom lost alone.
+    this.surveyAtMs = Math.min(this.surveyAtMs, ports.nowMs() + ports.tuning.sweepMs);
     await ports.state.change('loseCopies', { disk, blobs: bad }).catch((error) => {
       for (const blob of bad) shelf.suspect(blob);
       throw error;

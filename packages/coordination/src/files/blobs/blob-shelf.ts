@@ -5,6 +5,8 @@ import { FileRefusal, ignoreRefusal } from '../model/file-refusal.ts';
 import { BlobFormat, blobName, blobNamed } from './blob-format.ts';
 import type { BlobDisk, KeeperPorts, SizedBlob } from './keeper-ports.ts';
 
+/** The note that tells which disk this is. */
+export const IDENTITY = 'identity';
 const INCOMING = 'incoming';
 const DIRECTORIES = 256;
 const NOTE_BYTES_MAX = 1024;
@@ -27,23 +29,37 @@ export class BlobShelf {
   readonly suspects = new Map<string, SizedBlob>();
   /** As last measured, less what has been written since. */
   freeBytes = 0;
+  /** False while the directory is not the one that this life began with: it was emptied, unmounted or cannot be read. */
+  isAttached = true;
+  private identity: string | undefined;
+  private readonly observe: KeeperPorts['observe'];
   private readonly disk: BlobDisk;
   /** By name: the end of the last job that waits for the blob. */
   private readonly jobs = new Map<string, Promise<unknown>>();
 
   constructor(ports: KeeperPorts) {
     this.disk = ports.disk;
+    this.observe = ports.observe;
     this.format = new BlobFormat(ports);
   }
 
   /** Removes what an earlier run left unfinished. */
   async open(): Promise<void> {
     for (const name of await this.disk.list(INCOMING)) await this.disk.remove(`${INCOMING}/${name}`);
+  }
+
+  /** Takes the directory as it is now for this life's disk. */
+  async attach(): Promise<void> {
+    this.identity = await this.readNote(IDENTITY);
     await this.measure();
   }
 
   async measure(): Promise<void> {
-    this.freeBytes = await this.disk.freeBytes();
+    if (this.identity === undefined) return;
+    const isAttached = (await this.readNote(IDENTITY).catch(ignoreRefusal)) === this.identity;
+    if (this.isAttached && !isAttached) this.observe({ kind: 'detached', path: IDENTITY });
+    this.isAttached = isAttached;
+    this.freeBytes = isAttached ? await this.disk.freeBytes() : 0;
   }
 
   /** Runs a job when the blob's earlier ones have ended (F7). `write`, `confirm` and `remove` belong into one. */
@@ -75,8 +91,9 @@ export class BlobShelf {
     return true;
   }
 
-  remove(blob: BlobId): Promise<void> {
-    return this.disk.remove(blobPath(blob));
+  async remove(blob: BlobId): Promise<void> {
+    if (!this.isAttached) throw new FileRefusal('unavailable');
+    await this.disk.remove(blobPath(blob));
   }
 
   /** The block with its checksum. Undefined: it is missing or bad. */
@@ -126,6 +143,7 @@ export class BlobShelf {
       await this.disk.writeSynced(aside, bytes);
       await this.disk.rename(aside, `${directory}/${name}`);
     } catch (error) {
+      await this.measure().catch(ignoreRefusal);
       await this.disk.remove(aside).catch(ignoreRefusal);
       throw error;
     }

@@ -1,6 +1,6 @@
 /** Begins a life of the keeper: tells the state which disk this member has. */
 import { FileRefusal } from '../model/file-refusal.ts';
-import type { BlobShelf } from './blob-shelf.ts';
+import { type BlobShelf, IDENTITY } from './blob-shelf.ts';
 import type { DiskWatch } from './disk-watch.ts';
 import type { KeeperPorts } from './keeper-ports.ts';
 
@@ -14,7 +14,6 @@ export interface KeeperLife {
   readonly life: number;
 }
 
-const IDENTITY = 'identity';
 /** The number is the format of the whole directory. */
 const IDENTITY_TEXT = /^synod blobs 1\ntoken (\S+)\nlife (\d+)\n$/;
 

@@ -44,7 +44,7 @@ export interface ClusterRoster {
 
 export type KeeperEvent =
   | { readonly kind: 'written' | 'read' | 'copied' | 'scrubbed'; readonly bytes: number }
-  | { readonly kind: 'damaged' | 'collected'; readonly path: string };
+  | { readonly kind: 'damaged' | 'collected' | 'detached'; readonly path: string };
 
 export interface KeeperPorts {
   readonly member: string;

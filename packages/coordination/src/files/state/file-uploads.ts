@@ -113,7 +113,10 @@ export class FileUploads {
     const resumed =
       endedKey(toByteText(after)) + (afterUploadId ? numberKey(serialOf(afterUploadId) + 1) : AFTER_ALL);
     const uploads = this.store.tables.uploads
-      .some(numberKey(bucket.id), { from: resumed > first ? resumed : first, limit: limit + 1 })
+      .some(numberKey(bucket.id), {
+        from: toByteText(after) < toByteText(prefix) ? first : resumed,
+        limit: limit + 1,
+      })
       .map(([, upload]) => upload)
       .filter(({ key }) => key.startsWith(prefix));
     return { entries: uploads.slice(0, limit), isTruncated: uploads.length > limit };

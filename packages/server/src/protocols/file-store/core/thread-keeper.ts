@@ -102,6 +102,10 @@ export class ThreadKeeper {
   private observe(event: KeeperEvent): void {
     const total = (this.totals[event.kind] ?? 0) + ('bytes' in event ? event.bytes : 1);
     this.totals[event.kind] = total;
+    if (event.kind === 'detached')
+      this.log.error(
+        'the directory of blobs is gone or unreadable: mount it again, or restart this member with an empty one',
+      );
     if (event.kind === 'damaged' && (total <= DAMAGES_LOGGED || total % 1000 === 0))
       this.log.warn('a blob is missing or damaged, and will be copied again: check this disk', {
         path: event.path,
