@@ -130,6 +130,9 @@ export class FileWorld implements KeeperSurroundings {
       if (this.failure !== undefined) throw this.failure;
     }
     this.releaseRemoved();
+    // Here a member without a keeper still votes, but it cannot do the leader's upkeep.
+    if (this.keepers.some(({ member, disk }) => disk === undefined && member === this.world.leader()))
+      this.world.administrator.transfer(this.random.below(this.keepers.length));
   }
 
   private async demand(missing: () => string | undefined): Promise<void> {
