@@ -31,6 +31,8 @@ export class BlobCopier {
         toldMs = ports.nowMs();
       }
     }
+    // Blobs that cannot be repaired must not keep the disks busy.
+    if (blobs.length > 0 && !hasProgress && next === '') await ports.sleep(ports.tuning.silentMs);
     return hasProgress && next !== '';
   }
 

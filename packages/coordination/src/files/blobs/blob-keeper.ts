@@ -98,7 +98,7 @@ export class BlobKeeper implements FileAccess {
 
   private async answer(request: BlobRequest): Promise<BlobAnswer> {
     const { shelf, disk } = this.life;
-    if (!shelf.isAttached) throw new FileRefusal('unavailable');
+    if (!shelf.isUsable) throw new FileRefusal('unavailable');
     let bytes: Uint8Array | undefined;
     if (request.kind === 'store')
       await shelf.exclusively(request.blob, () => shelf.write(request.blob, request.bytes));

@@ -10,6 +10,8 @@ export const IDENTITY = 'identity';
 const INCOMING = 'incoming';
 const DIRECTORIES = 256;
 const NOTE_BYTES_MAX = 1024;
+/** An operation that takes longer shows that the disk hangs. */
+const HUNG_MS = 30_000;
 const SUSPECTS_MAX = 10_000;
 
 /** Blobs that are written in a row share a directory, and so its syncs. */
@@ -30,17 +32,24 @@ export class BlobShelf {
   /** As last measured, less what has been written since. */
   freeBytes = 0;
   /** False while the directory is not the one that this life began with: it was emptied, unmounted or cannot be read. */
-  isAttached = true;
+  private isAttached = true;
+  /** Writes and measurements that have not ended, oldest first. */
+  private readonly underWay = new Set<{ readonly sinceMs: number }>();
   private identity: string | undefined;
-  private readonly observe: KeeperPorts['observe'];
+  private readonly ports: KeeperPorts;
   private readonly disk: BlobDisk;
   /** By name: the end of the last job that waits for the blob. */
   private readonly jobs = new Map<string, Promise<unknown>>();
 
   constructor(ports: KeeperPorts) {
     this.disk = ports.disk;
-    this.observe = ports.observe;
+    this.ports = ports;
     this.format = new BlobFormat(ports);
+  }
+
+  get isUsable(): boolean {
+    const [oldest] = this.underWay;
+    return this.isAttached && (oldest === undefined || this.ports.nowMs() - oldest.sinceMs < HUNG_MS);
   }
 
   /** Removes what an earlier run left unfinished. */
@@ -56,8 +65,8 @@ export class BlobShelf {
 
   async measure(): Promise<void> {
     if (this.identity === undefined) return;
-    const isAttached = (await this.readNote(IDENTITY).catch(ignoreRefusal)) === this.identity;
-    if (this.isAttached && !isAttached) this.observe({ kind: 'detached', path: IDENTITY });
+    const isAttached = (await this.timed(this.readNote(IDENTITY)).catch(ignoreRefusal)) === this.identity;
+    if (this.isAttached && !isAttached) this.ports.observe({ kind: 'detached', path: IDENTITY });
     this.isAttached = isAttached;
     this.freeBytes = isAttached ? await this.disk.freeBytes() : 0;
   }
@@ -78,7 +87,7 @@ export class BlobShelf {
     if (file.length > this.freeBytes) throw new FileRefusal('noSpace');
     this.freeBytes -= file.length;
     try {
-      await this.replace({ directory: directoryOf(blob), name: blobName(blob) }, file);
+      await this.timed(this.replace({ directory: directoryOf(blob), name: blobName(blob) }, file));
     } finally {
       this.unsettled.set(blobName(blob), { life: blob.life, number: blob.number });
     }
@@ -132,6 +141,12 @@ export class BlobShelf {
 
   writeNote(name: string, text: string): Promise<void> {
     return this.replace({ directory: '.', name }, latin1Encode(text));
+  }
+
+  private timed<Result>(operation: Promise<Result>): Promise<Result> {
+    const begun = { sinceMs: this.ports.nowMs() };
+    this.underWay.add(begun);
+    return operation.finally(() => this.underWay.delete(begun));
   }
 
   private async replace(

@@ -15,6 +15,8 @@ export class BlobSpreader {
   private readonly life: KeeperLife;
   /** Of blobs that have enough receipts and are still being sent. */
   private trailingBytes = 0;
+  /** Disks that answer probes and sit on a blob. They are passed over, or blobs would pile up in memory. */
+  private readonly stalled = new Set<number>();
 
   constructor(life: KeeperLife) {
     this.life = life;
@@ -35,8 +37,17 @@ export class BlobSpreader {
       this.trailingBytes -= blob.size;
     });
     if (this.trailingBytes > ports.tuning.trailingBytesMax && written.expected.length > 0)
-      await Promise.race([allSent, ports.sleep(ports.tuning.silentMs)]);
+      await this.awaitTrailing(written, allSent);
     return written;
+  }
+
+  private async awaitTrailing(written: WrittenBlob, allSent: Promise<void>): Promise<void> {
+    const { ports } = this.life;
+    await Promise.race([allSent, ports.sleep(ports.tuning.silentMs)]);
+    for (const disk of written.expected) {
+      this.stalled.add(disk);
+      void allSent.then(() => this.stalled.delete(disk));
+    }
   }
 
   /** One sender for each wanted copy takes disks from the list until one of them gives a receipt. */
@@ -45,7 +56,7 @@ export class BlobSpreader {
     { disks, copiesWanted, receiptsNeeded }: StoreView,
     isEnough: () => void,
   ): Promise<void> {
-    const candidates = disks.filter(({ status }) => status === 'in').sort(byPreference);
+    const candidates = disks.filter(({ status }) => status === 'in').map((disk) => (this.stalled.has(disk.number) ? { ...disk, isReachable: false } : disk)).sort(byPreference);
     let refusal: 'unavailable' | 'noSpace' = 'unavailable';
     // A disk that seems unreachable is tried only if the write would fail without it.
     const isWorthTrying = (disk: DiskView) =>
