@@ -24,13 +24,16 @@ import { FileUsers } from './file-store/file-users.ts';
 type Three = [MemberProcess, MemberProcess, MemberProcess];
 
 const MIB = 1024 * 1024;
-const FILES_A_STEP = process.env['SYNOD_INTEROP_ONCE'] === 'true' ? 16 : 100;
+const isOnce = process.env['SYNOD_INTEROP_ONCE'] === 'true';
+const FILES_A_STEP = isOnce ? 16 : 100;
 const needsRoot = process.getuid?.() === 0 ? false : 'mounting a small file system needs root';
 
 /** Compares the time with what docs/files.md states for a member that lacks everything. */
 async function copiesReturn(t: TestContext, member: MemberProcess, after: string): Promise<void> {
   const startedMs = performance.now();
-  const { blobs, bytes } = (await untilHealthy(member)).copies.at(-1)!;
+  const { blobs, heldBytes: bytes } = (await untilHealthy(member)).members.toSorted(
+    (a, b) => b.blobs - a.blobs,
+  )[0]!;
   const seconds = (performance.now() - startedMs) / 1000;
   t.diagnostic(
     `${after}: ${blobs} blobs, ${Math.round(bytes / MIB)} MiB, have their copies after ${seconds.toFixed(1)} s`,
@@ -41,7 +44,7 @@ async function copiesReturn(t: TestContext, member: MemberProcess, after: string
 /** Looks at the disks themselves: all three have the same files, and none that the state does not count (F10). */
 async function untilDisksAgree({ members }: Cluster): Promise<void> {
   await until('no disk has a file too many or too few', async () => {
-    const { blobs } = (await untilHealthy(members[0]!)).copies.at(-1)!;
+    const blobs = (await untilHealthy(members[0]!)).copies.reduce((sum, count) => sum + count.blobs, 0);
     return members.every((member) => blobFiles(member).length === blobs);
   });
   const contents = members.map((member) =>
@@ -56,12 +59,7 @@ async function underFaults(t: TestContext): Promise<void> {
   const cluster = await startFileCluster(t);
   const [first, second, third] = cluster.members as Three;
   let paused: MemberProcess | undefined;
-  const users = new FileUsers(() =>
-    cluster.members
-      .filter((member) => member.isRunning && member !== paused)
-      .concat(first)
-      .map(doorOf),
-  );
+  const users = new FileUsers(() => cluster.members.filter((member) => member !== paused).map(doorOf));
   const work = () => users.untilWritten(FILES_A_STEP);
   t.after(() => users.stop());
   users.start();

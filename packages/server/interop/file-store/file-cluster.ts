@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { FilesHealth } from '../../src/protocols/file-store/core/health-report.ts';
 import { type Ran, run } from '../../test/cli/client/recorded-terminal.ts';
 import { DoorClient } from '../../test/protocols/doors/door-client.ts';
@@ -46,7 +47,7 @@ export async function untilHealthy(asked: MemberProcess): Promise<FilesHealth> {
   let ran: Ran | undefined;
   await until('the files are healthy', async () => {
     ran = await synodAt(asked, 'files health -w json');
-    return ran.code === 0;
+    return ran.code === 0 || delay(200, false);
   }).catch(() => assert.fail(`${ran?.stdout}${ran?.stderr}${asked.logTail()}`));
   return JSON.parse(ran!.stdout);
 }

@@ -11,7 +11,8 @@ const SIZES = [0, 100, 4096, 4097, 20_000, 20_000, 70_000, 70_000, 200_000, 1_10
 /** Every hundredth file has several blobs. */
 const LARGE_BYTES = 9_000_000;
 const PATIENCE_MS = 15_000;
-const PAUSE_MS = 300;
+/** Clients hurry while the test waits for them. Otherwise a slow machine would get ever more files to repair. */
+const PAUSE_MS = 2000;
 
 interface SentFile {
   readonly path: string;
@@ -26,6 +27,7 @@ export class FileUsers {
   private readonly files: SentFile[] = [];
   private readonly wrong: string[] = [];
   private running: Promise<void>[] = [];
+  private goal = 0;
   private isRunning = false;
 
   constructor(doors: () => readonly DoorClient[]) {
@@ -38,7 +40,9 @@ export class FileUsers {
       while (this.isRunning) {
         await this.read(await this.write(), this.anyDoor());
         await this.read(this.files[randomInt(this.files.length)]!, this.anyDoor());
-        await delay(PAUSE_MS);
+        const pauseEndMs = performance.now() + PAUSE_MS * (0.5 + Math.random());
+        do await delay(50);
+        while (this.isRunning && this.totals.acknowledged >= this.goal && performance.now() < pauseEndMs);
       }
     });
   }
@@ -51,6 +55,8 @@ export class FileUsers {
 
   async untilWritten(count: number): Promise<void> {
     const goal = this.totals.acknowledged + count;
+    // Some more, so that the next fault meets writes that are under way.
+    this.goal = goal + USERS;
     await until(`${count} more files are written`, () => this.totals.acknowledged >= goal);
   }
 

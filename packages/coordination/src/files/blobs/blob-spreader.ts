@@ -56,7 +56,10 @@ export class BlobSpreader {
     { disks, copiesWanted, receiptsNeeded }: StoreView,
     isEnough: () => void,
   ): Promise<void> {
-    const candidates = disks.filter(({ status }) => status === 'in').map((disk) => (this.stalled.has(disk.number) ? { ...disk, isReachable: false } : disk)).sort(byPreference);
+    const candidates = disks
+      .filter(({ status }) => status === 'in')
+      .map((disk) => (this.stalled.has(disk.number) ? { ...disk, isReachable: false } : disk))
+      .sort(byPreference);
     let refusal: 'unavailable' | 'noSpace' = 'unavailable';
     // A disk that seems unreachable is tried only if the write would fail without it.
     const isWorthTrying = (disk: DiskView) =>

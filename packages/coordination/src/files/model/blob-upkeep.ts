@@ -98,6 +98,8 @@ export interface UpkeepQuestions {
   };
   verdicts(question: BlobsAtDisk): BlobVerdict[];
   placed(question: { readonly placement: BlobPlacement; readonly limit: number }): BlobId[];
+  /** The first blobs of each placement with too few copies. */
+  thin(question: object): BlobId[];
   /** Blobs with fewer copies come first. */
   joining(question: { readonly disk: number; readonly from: string }): BlobBatch;
   /** Looks at `limit` blobs, and gives those that the disk has. */

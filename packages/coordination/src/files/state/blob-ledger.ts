@@ -13,7 +13,7 @@ import type {
 } from '../model/blob-upkeep.ts';
 import { FileRefusal } from '../model/file-refusal.ts';
 import type { WrittenBlob, WrittenBody } from '../model/file-values.ts';
-import { BATCH_MAX } from '../model/limits.ts';
+import { BATCH_MAX, QUESTION_ROWS_MAX } from '../model/limits.ts';
 import type { DiskRoster } from './disk-roster.ts';
 import type { BlobRow, FileTables } from './file-tables.ts';
 import { NUMBER_BYTES, numberIn, numberKey } from './row-keys.ts';
@@ -104,6 +104,12 @@ export class BlobLedger {
 
   placed({ placement, limit }: QuestionInput<'placed'>): BlobId[] {
     return this.tables.placed.some(holdersKey(placement), { limit }).map(([, id]) => id);
+  }
+
+  thin(): BlobId[] {
+    return this.placements()
+      .filter(({ have }) => this.disks.inService(have).length < this.disks.copiesWanted)
+      .flatMap((placement) => this.placed({ placement, limit: QUESTION_ROWS_MAX }));
   }
 
   joining({ disk, from }: QuestionInput<'joining'>): BlobBatch {

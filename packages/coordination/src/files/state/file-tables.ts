@@ -5,6 +5,7 @@ import {
   type FieldCodec,
   FLAG,
   fieldsOf,
+  LATIN1,
   listOf,
   oneOf,
   optional,
@@ -85,10 +86,6 @@ export const OWN_BYTES: FieldCodec<Uint8Array> = {
   write: (writer, bytes) => writer.bytes(bytes),
   read: (reader) => new Uint8Array(reader.bytes()),
 };
-const BYTE_TEXT: FieldCodec<ByteText> = {
-  write: (writer, text) => writer.latin1(text),
-  read: (reader) => reader.latin1(),
-};
 export const BLOB_ID = fieldsOf<BlobId>({ life: COUNT, number: COUNT });
 const PART = { id: COUNT, size: COUNT, checksum: TEXT };
 const FILE = fieldsOf<FileRow>({
@@ -114,9 +111,9 @@ const BUCKET = fieldsOf<BucketRow>({
   attributes: ATTRIBUTES,
 });
 const TRASH = fieldsOf<TrashRow>({
-  historyKey: BYTE_TEXT,
+  historyKey: LATIN1,
   removedMs: COUNT,
-  shownAs: optional(BYTE_TEXT),
+  shownAs: optional(LATIN1),
   size: COUNT,
   ownedFolder: COUNT,
 });

@@ -180,6 +180,7 @@ export class FilesState implements ModuleState<FilesCommand, FilesResult> {
       extents: (input) => parts.extents(input),
       verdicts: ({ disk, blobs }) => blobs.map((blob) => ledger.verdict(blob, disk)),
       placed: (input) => ledger.placed(input),
+      thin: () => ledger.thin(),
       joining: (input) => ledger.joining(input),
       held: (input) => ledger.held(input),
       released: () => ledger.takeReleased(),

@@ -1,7 +1,7 @@
 /** One table of the store with typed values. Nothing is cached, so memory does not grow with the number of files. */
-import { ByteReader, ByteWriter, latin1Decode, latin1Encode, MalformedBytes } from '@synod/consensus';
+import { latin1Decode, latin1Encode } from '@synod/consensus';
 import type { Backend, Table } from '../../backend/backend.ts';
-import type { FieldCodec } from '../../state/field-codec.ts';
+import { type FieldCodec, type RowCodec, rowOf } from '../../state/field-codec.ts';
 import { AFTER_ALL } from './row-keys.ts';
 
 const ROW_FORMAT = 1;
@@ -16,24 +16,21 @@ export type TypedRow<Value> = readonly [key: string, value: Value];
 export class TypedRows<Value> {
   private readonly backend: Backend;
   private readonly table: Table;
-  private readonly codec: FieldCodec<Value>;
+  private readonly codec: RowCodec<Value>;
 
   constructor(backend: Backend, table: Table, codec: FieldCodec<Value>) {
     this.backend = backend;
     this.table = table;
-    this.codec = codec;
+    this.codec = rowOf(ROW_FORMAT, codec);
   }
 
   get(key: string): Value | undefined {
     const bytes = this.backend.get(this.table, sought(key));
-    return bytes && this.decode(bytes);
+    return bytes && this.codec.decode(bytes);
   }
 
   put(key: string, value: Value): void {
-    const writer = new ByteWriter(64);
-    writer.u8(ROW_FORMAT);
-    this.codec.write(writer, value);
-    this.backend.put(this.table, latin1Encode(key), writer.finish());
+    this.backend.put(this.table, latin1Encode(key), this.codec.encode(value));
   }
 
   remove(key: string): void {
@@ -47,7 +44,7 @@ export class TypedRows<Value> {
     for (let limit = SCAN_ROWS_MIN; ; limit = Math.min(4 * limit, SCAN_ROWS_MAX)) {
       const rows = [...this.backend.scan(this.table, { from: sought(next), to, limit })];
       for (const { key, value } of rows)
-        yield [latin1Decode(key.subarray(prefix.length)), this.decode(value)];
+        yield [latin1Decode(key.subarray(prefix.length)), this.codec.decode(value)];
       if (rows.length < limit) return;
       next = `${latin1Decode(rows.at(-1)!.key)}\0`;
     }
@@ -67,15 +64,8 @@ export class TypedRows<Value> {
   ): TypedRow<Value>[] {
     return Array.from(
       this.backend.scan(this.table, { from: sought(prefix + from), to: sought(prefix + to), ...options }),
-      ({ key, value }) => [latin1Decode(key.subarray(prefix.length)), this.decode(value)],
+      ({ key, value }) => [latin1Decode(key.subarray(prefix.length)), this.codec.decode(value)],
     );
-  }
-
-  private decode(bytes: Uint8Array): Value {
-    const reader = new ByteReader(bytes);
-    const format = reader.u8();
-    if (format !== ROW_FORMAT) throw new MalformedBytes(`a row of the file store in format ${format}`);
-    return this.codec.read(reader);
   }
 }
 

@@ -1,12 +1,14 @@
 /** Answers "how safe are the files?" and "may I switch these machines off?" from the state and from fresh probes. */
 import type { MemberFacts } from '@synod/coordination';
+import { blobName } from '@synod/coordination/files/blobs/blob-format.ts';
 import type { DiskView, StoreView } from '@synod/coordination/files/blobs/disk-watch.ts';
 import type { KeeperLife } from '@synod/coordination/files/blobs/keeper-life.ts';
 import { blobsBelow, type CopyCount, countCopies } from '@synod/coordination/files/blobs/store-health.ts';
 import type { QuestionOutput } from '@synod/coordination/files/model/blob-upkeep.ts';
 import { FileRefusal, ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
-import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
+import { BATCH_MAX, BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
 
+const ARRIVAL_ROUNDS = 4;
 const NAMED_FILES_MAX = 20;
 const NAMING_MS_MAX = 5_000;
 
@@ -63,9 +65,26 @@ export async function reportHealth(
   if (!hasQuorum) problems.unshift('this member reaches no quorum, so its figures may be old');
   if (lost > 0) problems.push(`blobs without a copy on a running member: ${lost}`);
   const warnings = listed.filter(({ state }) => state !== 'up').map(({ name, state }) => `${name}: ${state}`);
-  if (thin > 0) warnings.push(`blobs with fewer than ${view.copiesWanted} copies: ${thin}`);
+  const isCalm = off.length + problems.length + warnings.length === 0;
+  if (thin > 0 && !(isCalm && thin <= BATCH_MAX && (await copiesArrive(life))))
+    warnings.push(`blobs with fewer than ${view.copiesWanted} copies: ${thin}`);
   const unreadable = lost > 0 ? await unreadableFiles(life, running) : [];
   return { members: listed, copiesWanted: view.copiesWanted, copies, problems, warnings, unreadable };
+}
+
+/** In a busy store the newest blobs always lack a copy. That is healthy if those that lack one now get it soon. */
+async function copiesArrive(life: KeeperLife): Promise<boolean> {
+  let waiting = await thinBlobs(life);
+  for (let round = 0; round < ARRIVAL_ROUNDS && waiting.length > 0; round++) {
+    await life.ports.sleep(life.ports.tuning.roundMs);
+    const thin = new Set(await thinBlobs(life));
+    waiting = waiting.filter((name) => thin.has(name));
+  }
+  return waiting.length === 0;
+}
+
+async function thinBlobs({ ports }: KeeperLife): Promise<string[]> {
+  return (await ports.state.peek('thin', {})).map(blobName);
 }
 
 function stateOf(disk: DiskView | undefined): FilesHealth['members'][number]['state'] {
