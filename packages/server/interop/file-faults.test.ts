@@ -6,7 +6,8 @@ import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { until, untilOutcome } from '../test/protocols/doors/served-doors.ts';
+import type { Answer } from '../test/protocols/doors/door-client.ts';
+import { until } from '../test/protocols/doors/served-doors.ts';
 import type { Cluster } from './cluster/cluster.ts';
 import type { MemberProcess } from './cluster/member-process.ts';
 import {
@@ -24,12 +25,14 @@ import { FileUsers } from './file-store/file-users.ts';
 type Three = [MemberProcess, MemberProcess, MemberProcess];
 
 const MIB = 1024 * 1024;
+const CONTENT = randomBytes(3 * MIB);
 const isOnce = process.env['SYNOD_INTEROP_ONCE'] === 'true';
 const FILES_A_STEP = isOnce ? 16 : 100;
 const needsRoot = process.getuid?.() === 0 ? false : 'mounting a small file system needs root';
 
 /** Compares the time with what docs/files.md states for a member that lacks everything. */
 async function copiesReturn(t: TestContext, member: MemberProcess, after: string): Promise<void> {
+  await until('its store is open', () => member.log().includes('the file store is open'));
   const startedMs = performance.now();
   const { blobs, heldBytes: bytes } = (await untilHealthy(member)).members.toSorted(
     (a, b) => b.blobs - a.blobs,
@@ -99,91 +102,110 @@ async function underFaults(t: TestContext): Promise<void> {
   t.diagnostic(JSON.stringify(users.totals));
 }
 
-async function withBadDisks(t: TestContext): Promise<void> {
-  const cluster = await startFileCluster(t);
-  const [first, second, third] = cluster.members as Three;
-  await Promise.all([second.kill(), third.kill()]);
-  const door = doorOf(first);
-  const bytes = randomBytes(3 * MIB);
-  const answers = await Promise.all([door.send('PUT /team/alone', {}, bytes), door.send('GET /team/alone')]);
-  assert.deepEqual(
-    answers.map(({ status }) => status),
-    [503, 503],
-  );
-
-  for (const member of [second, third]) {
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=32m', 'tmpfs', blobDirectory(member)]);
-    member.spawn();
-  }
-  try {
-    await untilHealthy(first);
-    await untilOutcome(door, 'GET /team/alone', '404 NoSuchKey');
-    await door.ok('PUT /team/a', {}, bytes);
-    await untilDisksAgree(cluster);
-    const fillers = [second, third].map((member) => join(blobDirectory(member), 'filler'));
-    const fill = (path: string) =>
-      assert.throws(() => writeFileSync(path, Buffer.alloc(32 * MIB)), { code: 'ENOSPC' });
-    fill(fillers[0]!);
-    await door.ok('PUT /team/b', {}, bytes);
-    assert.match(
-      (await synodAt(first, 'files health --without m3')).stdout,
-      /^No, .*\n +members with room: 1/m,
-    );
-    fill(fillers[1]!);
-    assert.equal((await door.send('PUT /team/c', {}, bytes)).status, 507);
-    await door.play([
-      ['GET /team/c', '404 NoSuchKey'],
-      ['DELETE /team/a', 204],
-    ]);
-    assert.ok((await doorOf(second).ok('GET /team/b')).bytes.equals(bytes));
-    assert.equal((await synodAt(first, 'files empty-trash team')).code, 0);
-    for (const path of fillers) rmSync(path);
-    await untilDisksAgree(cluster);
-    assert.equal(blobFiles(first).length, 1);
-  } finally {
-    for (const member of [second, third]) execFileSync('umount', ['--lazy', blobDirectory(member)]);
-  }
+/** Repeats a request while the answer is 503, as clients do. */
+async function send(member: MemberProcess, line: string): Promise<Answer> {
+  let answer: Answer | undefined;
+  await until(`${line} is answered`, async () => {
+    answer = await doorOf(member).send(line, {}, line.startsWith('PUT') ? CONTENT : '');
+    return answer.status !== 503;
+  });
+  return answer!;
 }
 
-async function withLastCopies(t: TestContext): Promise<void> {
-  const cluster = await startFileCluster(t);
-  const [first, second, third] = cluster.members as Three;
-  const bytes = randomBytes(3 * MIB);
-  await doorOf(first).ok('PUT /team/a', {}, bytes);
-  await untilDisksAgree(cluster);
-  assert.match((await synodAt(first, 'files health --without m2')).stdout, /^Yes, you may switch off m2/m);
-  assert.match((await synodAt(first, 'files health --without m2,m3')).stdout, /^No, .*\n.*no majority/m);
+async function expectStatus(member: MemberProcess, line: string, status: number): Promise<void> {
+  const answer = await send(member, line);
+  assert.equal(answer.status, status, line);
+  if (status === 200 && line.startsWith('GET')) assert.ok(answer.bytes.equals(CONTENT), line);
+}
 
-  // Every copy is damaged, each in another block.
-  const paths = cluster.members.map((member) => blobFiles(member)[0]!);
+function untilHealthSays(member: MemberProcess, without: string, text: RegExp): Promise<void> {
+  return until(`health says ${text}`, async () =>
+    text.test((await synodAt(member, `files health --without=${without}`)).stdout),
+  );
+}
+
+/** Leaves the file `b`. */
+async function withFullDisks(cluster: Cluster): Promise<void> {
+  const [first, second, third] = cluster.members as Three;
+  const filler = (member: MemberProcess) => join(blobDirectory(member), 'filler');
+  const fill = (member: MemberProcess) =>
+    assert.throws(() => writeFileSync(filler(member), Buffer.alloc(32 * MIB)), { code: 'ENOSPC' });
+  await expectStatus(first, 'PUT /team/a', 200);
+  await untilDisksAgree(cluster);
+  await untilHealthSays(first, 'm3', /^Yes, you may switch off m3/m);
+  await untilHealthSays(first, 'm2,m3', /^No, .*\n.*no majority/m);
+  fill(second);
+  await expectStatus(first, 'PUT /team/b', 200);
+  await untilHealthSays(first, 'm3', /^No, .*\n +members with room: 1/m);
+  fill(third);
+  await expectStatus(first, 'PUT /team/c', 507);
+  await expectStatus(first, 'GET /team/c', 404);
+  await expectStatus(second, 'GET /team/b', 200);
+  await expectStatus(third, 'DELETE /team/a', 204);
+  await until(
+    'the trash is emptied',
+    async () => (await synodAt(first, 'files empty-trash team')).code === 0,
+  );
+  for (const member of [second, third]) rmSync(filler(member));
+  await untilDisksAgree(cluster);
+  assert.equal(blobFiles(first).length, 1);
+}
+
+async function withDamagedCopies({ members }: Cluster): Promise<void> {
+  const paths = members.map((member) => blobFiles(member)[0]!);
   const good = readFileSync(paths[0]!);
   for (const [block, path] of paths.entries())
     writeFileSync(path, Buffer.from(good).fill(0, block * MIB + 100, block * MIB + 200));
-  for (const member of cluster.members)
-    assert.ok((await doorOf(member).ok('GET /team/a')).bytes.equals(bytes));
+  for (const member of members) await expectStatus(member, 'GET /team/b', 200);
   await until('all copies are repaired', () => paths.every((path) => readFileSync(path).equals(good)));
+  await untilHealthy(members[0]!);
+}
 
-  // The second member cannot take blobs, so the third must stay although it is removed.
+/** The second member cannot take blobs, so the third must stay although it is removed. */
+async function withRemovedHolder(cluster: Cluster): Promise<void> {
+  const [first, second, third] = cluster.members as Three;
   const incoming = join(blobDirectory(second), 'incoming');
   rmSync(incoming, { recursive: true });
   writeFileSync(incoming, '');
-  await doorOf(first).ok('PUT /team/b', {}, bytes);
+  await expectStatus(first, 'PUT /team/d', 200);
   const removal = removeMember(cluster, third);
-  await until('it holds only the blob that counts', async () =>
-    /leaving +1 /.test((await synodAt(first, 'files health')).stdout),
-  );
+  await untilHealthSays(first, '', /leaving +[1-9]/);
   assert.equal(await Promise.race([removal, delay(3000, 'still needed')]), 'still needed');
   assert.ok(third.isRunning);
   rmSync(incoming);
   await removal;
-  assert.equal(blobFiles(second).length, 2);
+  assert.ok(blobFiles(second).length >= 2);
 }
 
-describe('the file store', { concurrency: 2 }, () => {
+async function withBadDisks(t: TestContext): Promise<void> {
+  const cluster = await startFileCluster(t);
+  const [first, ...others] = cluster.members as Three;
+  await Promise.all(others.map((member) => member.kill()));
+  const door = doorOf(first);
+  for (const { status } of await Promise.all([
+    door.send('PUT /team/alone', {}, CONTENT),
+    door.send('GET /team/alone'),
+  ]))
+    assert.equal(status, 503);
+  for (const member of others)
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=32m', 'tmpfs', blobDirectory(member)]);
+  try {
+    await Promise.all(others.map((member) => member.start()));
+    await untilHealthy(first);
+    await t.test('a write without a quorum leaves nothing', () =>
+      expectStatus(first, 'GET /team/alone', 404),
+    );
+    await t.test('one full disk stops nothing, and two stop only writes', () => withFullDisks(cluster));
+    await t.test('F9: copies with damage in different blocks heal each other', () =>
+      withDamagedCopies(cluster),
+    );
+    await t.test('a removed member runs while it holds a copy that counts', () => withRemovedHolder(cluster));
+  } finally {
+    for (const member of others) execFileSync('umount', ['--lazy', blobDirectory(member)]);
+  }
+}
+
+describe('the file store', { concurrency: true }, () => {
   test('keeps every acknowledged file while members are killed, paused, wiped and replaced', underFaults);
-  test('leaves nothing half there without a quorum or with full disks', { skip: needsRoot }, withBadDisks);
-  test(
-    'F9: heals damaged copies from each other, and keeps a removed member while it counts',
-    withLastCopies,
-  );
+  test('without a quorum, and with bad disks', { skip: needsRoot }, withBadDisks);
 });

@@ -1,5 +1,6 @@
 /** The file store in a member (docs/files.md): opens its group, and starts the thread that has its doors and blobs. */
-import { extname } from 'node:path';
+import { getCompileCacheDir } from 'node:module';
+import { dirname, extname } from 'node:path';
 import { MessageChannel, Worker } from 'node:worker_threads';
 import type { MemberFacts } from '@synod/coordination';
 import { isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts';
@@ -57,7 +58,10 @@ class FileStoreServer implements Protocol {
   async listen(): Promise<void> {
     const workerData = this.threadData;
     const source = new URL(`./file-worker${extname(import.meta.filename)}`, import.meta.url);
+    // A thread has the compile cache only through its environment.
+    const cache = getCompileCacheDir();
     this.worker = new Worker(source, {
+      env: { ...(cache !== undefined && { NODE_COMPILE_CACHE: dirname(cache) }), ...process.env },
       workerData,
       transferList: [workerData.corePort, workerData.doorPort],
     });

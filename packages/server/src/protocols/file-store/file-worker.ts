@@ -1,4 +1,5 @@
 /** The file store's thread. HTTP, hashing and blob files run here, so that consensus never waits for them. */
+import { flushCompileCache } from 'node:module';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import type { Log, LogFacts } from '../../log/log.ts';
 import type { OpenDoors } from './api/door-api.ts';
@@ -23,6 +24,7 @@ const served: FileThreadCalls = {
   async listen() {
     const member = new ThreadCalls<DoorCalls>(doorPort, {}).remote;
     doors = await openDoors({ files: keeper.files, member, log, isLeader: calls.remote.isLeader }, config);
+    flushCompileCache();
     return doors.ports;
   },
   keep: ({ member, directory }) => keeper.keep(member, { directory, reserveBytes: config.reserveBytes }),
