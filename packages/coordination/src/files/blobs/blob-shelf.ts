@@ -5,9 +5,13 @@ import { FileRefusal, ignoreRefusal } from '../model/file-refusal.ts';
 import { BlobFormat, blobName, blobNamed } from './blob-format.ts';
 import type { BlobDisk, KeeperPorts, SizedBlob } from './keeper-ports.ts';
 
+/** The note that tells which disk this is. */
+export const IDENTITY = 'identity';
 const INCOMING = 'incoming';
 const DIRECTORIES = 256;
 const NOTE_BYTES_MAX = 1024;
+/** An operation that takes longer shows that the disk hangs. */
+const HUNG_MS = 30_000;
 const SUSPECTS_MAX = 10_000;
 
 /** Blobs that are written in a row share a directory, and so its syncs. */
@@ -27,23 +31,44 @@ export class BlobShelf {
   readonly suspects = new Map<string, SizedBlob>();
   /** As last measured, less what has been written since. */
   freeBytes = 0;
+  /** False while the directory is not the one that this life began with: it was emptied, unmounted or cannot be read. */
+  private isAttached = true;
+  /** Writes and measurements that have not ended, oldest first. */
+  private readonly underWay = new Set<{ readonly sinceMs: number }>();
+  private identity: string | undefined;
+  private readonly ports: KeeperPorts;
   private readonly disk: BlobDisk;
   /** By name: the end of the last job that waits for the blob. */
   private readonly jobs = new Map<string, Promise<unknown>>();
 
   constructor(ports: KeeperPorts) {
     this.disk = ports.disk;
+    this.ports = ports;
     this.format = new BlobFormat(ports);
+  }
+
+  get isUsable(): boolean {
+    const [oldest] = this.underWay;
+    return this.isAttached && (oldest === undefined || this.ports.nowMs() - oldest.sinceMs < HUNG_MS);
   }
 
   /** Removes what an earlier run left unfinished. */
   async open(): Promise<void> {
     for (const name of await this.disk.list(INCOMING)) await this.disk.remove(`${INCOMING}/${name}`);
+  }
+
+  /** Takes the directory as it is now for this life's disk. */
+  async attach(): Promise<void> {
+    this.identity = await this.readNote(IDENTITY);
     await this.measure();
   }
 
   async measure(): Promise<void> {
-    this.freeBytes = await this.disk.freeBytes();
+    if (this.identity === undefined) return;
+    const isAttached = (await this.timed(this.readNote(IDENTITY)).catch(ignoreRefusal)) === this.identity;
+    if (this.isAttached && !isAttached) this.ports.observe({ kind: 'detached', path: IDENTITY });
+    this.isAttached = isAttached;
+    this.freeBytes = isAttached ? await this.disk.freeBytes() : 0;
   }
 
   /** Runs a job when the blob's earlier ones have ended (F7). `write`, `confirm` and `remove` belong into one. */
@@ -62,7 +87,7 @@ export class BlobShelf {
     if (file.length > this.freeBytes) throw new FileRefusal('noSpace');
     this.freeBytes -= file.length;
     try {
-      await this.replace({ directory: directoryOf(blob), name: blobName(blob) }, file);
+      await this.timed(this.replace({ directory: directoryOf(blob), name: blobName(blob) }, file));
     } finally {
       this.unsettled.set(blobName(blob), { life: blob.life, number: blob.number });
     }
@@ -75,8 +100,9 @@ export class BlobShelf {
     return true;
   }
 
-  remove(blob: BlobId): Promise<void> {
-    return this.disk.remove(blobPath(blob));
+  async remove(blob: BlobId): Promise<void> {
+    if (!this.isAttached) throw new FileRefusal('unavailable');
+    await this.disk.remove(blobPath(blob));
   }
 
   /** The block with its checksum. Undefined: it is missing or bad. */
@@ -117,6 +143,12 @@ export class BlobShelf {
     return this.replace({ directory: '.', name }, latin1Encode(text));
   }
 
+  private timed<Result>(operation: Promise<Result>): Promise<Result> {
+    const begun = { sinceMs: this.ports.nowMs() };
+    this.underWay.add(begun);
+    return operation.finally(() => this.underWay.delete(begun));
+  }
+
   private async replace(
     { directory, name }: { directory: string; name: string },
     bytes: Uint8Array,
@@ -126,6 +158,7 @@ export class BlobShelf {
       await this.disk.writeSynced(aside, bytes);
       await this.disk.rename(aside, `${directory}/${name}`);
     } catch (error) {
+      await this.measure().catch(ignoreRefusal);
       await this.disk.remove(aside).catch(ignoreRefusal);
       throw error;
     }
