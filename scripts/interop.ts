@@ -2,7 +2,8 @@
  * `npm run test:interop`: tests a cluster of real processes with existing clients of etcd, Consul and ZooKeeper, and the SDK with
  * existing releases of etcd. First installs what the tests need, and fails if it cannot: etcd 3.4 to 3.7 with etcdctl; Debian's
  * python3-etcd3, systemd-notify and dig; npm's etcd3, consul and node-zookeeper-client; Python's py-consul and kazoo and HashiCorp's Go
- * client, all three with their own tests; clients of Amazon SQS from npm, boto3 and Celery.
+ * client, all three with their own tests; clients of Amazon SQS from npm, boto3 and Celery; for S3 and WebDAV also litmus,
+ * restic, s3fs, davfs2 and rclone's tests.
  *
  * Runs every file on Raft and on Multi-Paxos, then the SDK's tests on each release of etcd. With `--once`, runs each file on only one
  * of the two, alternating, and the SDK's tests on the oldest and the newest release, in half the time.

@@ -16,7 +16,7 @@ describe("rclone's suites", { skip: target.name === 'etcd' }, () => {
     await dav[1]!.ok('MKCOL /rclone');
     const webdav = `type = webdav\nencoding = Slash,Dot,InvalidUtf8\nurl = http://${dav[1]!.host}/rclone\nheaders = Authorization,Basic ${btoa(`${key.id}:${key.secret}`)}`;
     const remotes = [
-      `[SynodS3]\ntype = s3\nprovider = Other\nendpoint = http://${s3[0]!.host}\nregion = us-east-1\naccess_key_id = ${key.id}\nsecret_access_key = ${key.secret}\nlist_url_encode = true`,
+      `[SynodS3]\ntype = s3\nprovider = Other\nendpoint = http://${s3[0]!.host}\nregion = us-east-1\naccess_key_id = ${key.id}\nsecret_access_key = ${key.secret}\nlist_url_encode = true\nuse_already_exists = true\nuse_multipart_etag = true`,
       `[SynodDav]\n${webdav}\nvendor = other`,
       `[SynodOwncloud]\n${webdav}\nvendor = owncloud`,
     ];
