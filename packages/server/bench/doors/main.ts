@@ -30,7 +30,7 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
   three: () => withMembers(3, transfers),
   one: () => withMembers(1, transfers),
   minio: () => withMinio(values.minio, (server) => measureTransfers(server, sizes)),
-  names: () => withMembers(3, (doors) => measureNames(doors, sizes.folders)),
+  names: () => withMembers(1, (doors) => measureNames(doors, sizes.folders)),
   keys: () => withMembers(3, (doors) => measureKeys(doors, sizes.seconds)),
 };
 const chosen = positionals.length > 0 ? positionals : Object.keys(PARTS);

@@ -1,7 +1,7 @@
 /** Mounts a bucket with s3fs or davfs2, and uses it as a shell would. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DoorCluster } from './door-cluster.ts';
 
@@ -41,9 +41,8 @@ export const s3fs: Mounting = ({ directory, s3, key }, bucket, place) => {
 export const davfs2: Mounting = ({ directory, dav, key }, bucket, place) => {
   const settings = join(directory, 'davfs2.conf');
   const cache = join(directory, 'davfs2-cache');
-  mkdirSync(cache, { recursive: true });
   // davfs2 gives up root, and must still write its cache.
-  execFileSync('chown', ['davfs2:davfs2', cache]);
+  execFileSync('install', ['-d', '-g', 'davfs2', '-m', '775', cache]);
   chmodSync(directory, 0o755);
   writeFileSync(settings, `delay_upload 0\ncache_dir ${cache}\n`);
   const mount = [
