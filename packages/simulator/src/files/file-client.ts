@@ -3,7 +3,7 @@ import { latin1Decode, latin1Encode } from '@synod/consensus';
 import type { BlobKeeper } from '@synod/coordination/files/blobs/blob-keeper.ts';
 import type { FileListing } from '@synod/coordination/files/model/file-questions.ts';
 import { FileRefusal, ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
-import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
+import type { FilePlace, ListedName } from '@synod/coordination/files/model/file-values.ts';
 import { require } from '../model/rule-broken.ts';
 import type { SeededRandom } from '../random/seeded-random.ts';
 import { drawChange, drawListing, drawPlace, SIMULATED_BUCKETS } from './drawn-changes.ts';
@@ -48,6 +48,13 @@ export class FileClient {
         ignoreRefusal(error);
         require(!isCalm, 'F12', () => `${place.key} cannot be read: ${error.message}`);
       });
+  }
+
+  /** Lists without a quorum round, so that the question reaches the state at this very moment. */
+  async glance(): Promise<void> {
+    const question = { bucket: 'plain', prefix: '', limit: 1000 };
+    const page = await this.keeper.life.ports.state.peek('listSome', question).catch(ignoreRefusal);
+    if (page !== undefined) this.compare(question, page.revision, page.entries);
   }
 
   /** A file's ETag is its content. */
@@ -116,8 +123,12 @@ export class FileClient {
     const { entries, revision } = await this.keeper.ask('list', { ...question, at });
     require(revision >= least, 'F2', () => `a listing is of revision ${revision}, after ${least} was seen`);
     checker.seenRevision = Math.max(checker.seenRevision, revision);
+    this.compare(question, revision, entries);
+  }
+
+  private compare(question: FileListing, revision: number, entries: readonly ListedName[]): void {
     const given = `${entries.map(describeEntry)}`;
-    const expected = `${checker.names.list(revision, question)}`;
+    const expected = `${this.checker.names.list(revision, question)}`;
     require(given === expected, 'F11', () =>
       `revision ${revision} is listed as ${given}, and is ${expected}`);
   }

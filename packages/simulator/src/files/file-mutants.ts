@@ -108,7 +108,7 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
         service,
         'ask',
         (ask) => (module, isLinearizable, answer, completion) =>
-          machine.isAtRest
+          machine.isAtRest || isLinearizable
             ? ask(module, isLinearizable, answer, completion)
             : completion.complete(answer(machine.state(module))),
       ),

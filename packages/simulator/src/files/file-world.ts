@@ -125,7 +125,10 @@ export class FileWorld implements KeeperSurroundings {
   private async advance(milliseconds: number): Promise<void> {
     const { queue } = this.world;
     for (const untilMs = queue.nowMs + milliseconds; queue.runNext(untilMs); ) {
-      for (const keeper of this.keepers) keeper.follow();
+      for (const keeper of this.keepers) {
+        keeper.follow();
+        keeper.glanceAmidEntry();
+      }
       await this.settle();
       if (this.failure !== undefined) throw this.failure;
     }

@@ -76,6 +76,13 @@ export class SimulatedKeeper {
     if (member.life !== undefined) around.watch(this.live(member.life, disk));
   }
 
+  /** Clients alone would seldom ask in the middle of an entry (F11). */
+  glanceAmidEntry(): void {
+    const { keeper, around } = this;
+    if (keeper !== undefined && !this.life!.machine.isAtRest && around.random.chance(0.03))
+      around.watch(new FileClient(keeper, around.checker, around.random).glance());
+  }
+
   /** Ends the process, and gives the next one an empty disk or none. */
   destroyDisk(isReplaced: boolean): void {
     this.member.end(undefined);

@@ -41,6 +41,19 @@ function versionsOf(files: LoneState, name = bucket) {
   }
 }
 
+function drawRestore(files: LoneState, random: SeededRandom): KnownChange | undefined {
+  const trashed = files
+    .ask('trash', { bucket: 'plain', prefix: '' })
+    .entries.find(({ isFolder }) => isFolder);
+  if (trashed === undefined || random.chance(0.8)) return undefined;
+  const from = { bucket: 'plain', key: trashed.key };
+  const at = { revision: trashed.revision - random.pick([0, 0, 3]) };
+  return {
+    kind: 'copy',
+    input: { from, to: random.pick([from, drawPlace(random, true)]), isFolder: true, at },
+  };
+}
+
 function deleteEverything(files: LoneState): void {
   for (const { name: bucket } of files.ask('buckets', {})) {
     for (const { name } of files.ask('snapshots', { bucket }))
@@ -76,7 +89,7 @@ test('F11, F13, F14, F15: present, past and snapshots equal the reference, and i
               attributes: {},
             },
           }
-        : drawChange(random, past);
+        : (drawRestore(files, random) ?? drawChange(random, past));
       unlessRefused(() => {
         files.change(change.kind, change.input);
         reference.apply(files.revision, change);
@@ -103,7 +116,7 @@ test('F11, F13, F14, F15: present, past and snapshots equal the reference, and i
   }
 });
 
-test('a folder of any size is renamed or removed with a few rows, and comes back from the trash', () => {
+test('a folder of any size is renamed, removed and restored with a few rows', () => {
   const files = new LoneState();
   files.auditInterval = 100;
   for (let number = 0; number < 300; number++) files.put(`old/${number % 2}/${number}`);
@@ -111,10 +124,10 @@ test('a folder of any size is renamed or removed with a few rows, and comes back
   const { writes } = files.backend;
   files.change('move', pair('old/', 'new/'));
   files.change('removeFolder', { bucket, key: 'new/' });
-  assert.ok(files.backend.writes - writes < 30);
   const { key, size, revision } = files.ask('trash', { bucket, prefix: 'new/1/' }).entries[0]!;
   assert.deepEqual([key, size, files.all()], ['new/', 300, []]);
   files.change('copy', { ...pair('new/', 'old/'), at: { revision } });
+  assert.ok(files.backend.writes - writes < 50);
   files.pass(31 * DAY_MS);
   files.pass(UNNAMED_MS);
   assert.deepEqual([files.all(), files.blobCount], [before, 300]);

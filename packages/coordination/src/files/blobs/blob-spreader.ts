@@ -17,6 +17,7 @@ export class BlobSpreader {
   private trailingBytes = 0;
   /** Disks that answer probes and sit on a blob. They are passed over, or blobs would pile up in memory. */
   private readonly stalled = new Set<number>();
+  private readonly lastReceiptMs = new Map<number, number>();
 
   constructor(life: KeeperLife) {
     this.life = life;
@@ -43,7 +44,12 @@ export class BlobSpreader {
 
   private async awaitTrailing(written: WrittenBlob, allSent: Promise<void>): Promise<void> {
     const { ports } = this.life;
-    await Promise.race([allSent, ports.sleep(ports.tuning.silentMs)]);
+    const { silentMs } = ports.tuning;
+    // A disk that is only slow sets the pace, so that copies do not fall ever further behind.
+    const isMoving = (disk: number) =>
+      ports.nowMs() - (this.lastReceiptMs.get(disk) ?? Number.NEGATIVE_INFINITY) < silentMs;
+    do await Promise.race([allSent, ports.sleep(silentMs)]);
+    while (written.expected.some(isMoving));
     for (const disk of written.expected) {
       this.stalled.add(disk);
       void allSent.then(() => this.stalled.delete(disk));
@@ -70,6 +76,8 @@ export class BlobSpreader {
         written.expected = [...written.expected, number];
         try {
           const { disk } = await this.life.ports.call(member, { kind: 'store', blob, bytes: file });
+          this.lastReceiptMs.set(disk, this.life.ports.nowMs());
+          this.stalled.delete(disk);
           written.receipts = [...written.receipts, disk];
           if (written.receipts.length >= receiptsNeeded) isEnough();
           return;

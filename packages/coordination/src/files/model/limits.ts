@@ -16,7 +16,7 @@ export const FILE_BYTES_MAX = 5 * MIB * MIB;
 export const BODY_BLOBS_MAX = 32_768;
 export const REMOVALS_MAX = 1000;
 /** For changes that touch each file of a folder. Other requests to the store wait meanwhile. */
-export const FOLDER_FILES_MAX = 50_000;
+export const FOLDER_FILES_MAX = 20_000;
 export const FOLDER_ATTRIBUTES_LENGTH_MAX = 64 * MIB;
 export const RECENT_MOVES_MAX = 16_384;
 export const LOCKS_OF_KEY_MAX = 64;
@@ -67,7 +67,7 @@ export const BLOB_TUNING: BlobTuning = {
   inlineBytesMax: 4096,
   blobBytes: 8 * MIB,
   blockBytes: MIB,
-  bufferedBytesMax: 64 * MIB,
+  bufferedBytesMax: 32 * MIB,
   trailingBytesMax: 16 * MIB,
   roundMs: 500,
   silentMs: 3000,

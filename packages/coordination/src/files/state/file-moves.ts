@@ -87,6 +87,7 @@ export class FileMoves {
   *copy(stamp: ChangeStamp, change: CopyFiles): RowSteps<FileWritten> {
     const from = this.subject(stamp, change.from, change.isFolder);
     const to = this.subject(stamp, change.to, change.isFolder);
+    if (this.undelete(from, to, change)) return { file: undefined, hasReplaced: false };
     const content = yield* this.copiedContent(from, change);
     if (change.at === undefined && (from.isFolder || change.asMount))
       this.checkApart(from, this.namesOf(to, change));
@@ -98,6 +99,27 @@ export class FileMoves {
   /** Two moves may meet in the log, so only `apply` can tell that a folder would lie below itself (F15). */
   checkApart(from: Subject, targets: readonly Subject[]): void {
     if (targets.some((to) => contains(from, to) || contains(to, from))) throw new FileRefusal('intoItself');
+  }
+
+  /** Gives a removed folder of any size a free name in its bucket again. @returns false if the copy is no such case */
+  private undelete(from: Subject, to: Subject, change: CopyFiles): boolean {
+    const { tree, buckets } = this.store;
+    const { bucket } = from.edit;
+    const at = buckets.revisionAt(bucket, change.at);
+    if (at === undefined || !from.isFolder || bucket.id !== to.edit.bucket.id || bucket.versioning !== 'off')
+      return false;
+    const row = tree.folder(bucket, from.key, at);
+    // The root has no marker, so no other folder can become it.
+    if (row === undefined || !tree.isWholeInTrash(row.folder, at) || (to.key === '' && from.key !== ''))
+      return false;
+    if (this.checkTarget(to, change).length > 0) return false;
+    checkCondition(change.from, {});
+    const { bytes, longest } = tree.sums(row);
+    if (to.key.length + longest > KEY_BYTES_MAX) throw new FileRefusal('keyTooLong');
+    buckets.checkQuota(bucket, bytes);
+    tree.takeFromTrash(row.folder);
+    tree.set(to.edit, folderPath(to.key), row, 'hidden');
+    return true;
   }
 
   private subject(stamp: ChangeStamp, place: FilePlace, isFolder = false): Subject {

@@ -83,6 +83,7 @@ export class FileSweep {
     const removal = { bucket, revision: numberIn(historyKey, -NUMBER_BYTES), nowMs: removedMs };
     for (const [name, row] of tables.names.scan(numberKey(folder))) {
       yield;
+      tables.wholeFolders.remove(numberKey(folder));
       tree.archive(removal, { folder, name, row }, { shownAs: undefined, size: 0, ownedFolder: row.folder });
     }
   }

@@ -207,6 +207,8 @@ const TABLES = {
   disks: [90, DISK],
   /** One of a fixed number of slots → the token and paths of the last move that fell into it. */
   recentMoves: [91, TEXT],
+  /** Folder that lies in the trash as it was removed → its key in `trash`. */
+  wholeFolders: [92, LATIN1],
 } as const;
 
 export const FILE_TABLE_NUMBERS: readonly number[] = Object.values(TABLES).map(([number]) => number);

@@ -142,11 +142,28 @@ export class NameTree {
     const historyKey = numberKey(folder) + endedKey(name) + numberKey(revision);
     this.tables.names.remove(numberKey(folder) + name);
     this.tables.history.put(historyKey, row);
-    this.tables.trash.put(numberKey(bucket.id, nowMs, nextSerial(this.tables)), {
+    const trashKey = numberKey(bucket.id, nowMs, nextSerial(this.tables));
+    if (trash.ownedFolder !== 0 && trash.shownAs !== undefined)
+      this.tables.wholeFolders.put(numberKey(trash.ownedFolder), trashKey);
+    this.tables.trash.put(trashKey, {
       ...trash,
       historyKey,
       removedMs: nowMs,
     });
+  }
+
+  /** Whether the folder lies in the trash exactly as it was at that revision. */
+  isWholeInTrash(folder: number, at: number): boolean {
+    const trashKey = this.tables.wholeFolders.get(numberKey(folder));
+    return trashKey !== undefined && this.tables.trash.get(trashKey)!.historyKey.endsWith(numberKey(at + 1));
+  }
+
+  /** The caller gives the folder a name again. */
+  takeFromTrash(folder: number): void {
+    const { wholeFolders, trash } = this.tables;
+    const trashKey = wholeFolders.get(numberKey(folder))!;
+    wholeFolders.remove(numberKey(folder));
+    trash.put(trashKey, { ...trash.get(trashKey)!, shownAs: undefined, ownedFolder: 0 });
   }
 
   private lookUp(bucket: BucketRow, path: NamePath, at: number | undefined): NameRow | undefined {

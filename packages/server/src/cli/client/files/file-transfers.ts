@@ -3,6 +3,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import type { CopyFiles } from '@synod/coordination/files/model/file-changes.ts';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
 import type { CommandContext } from '../client-command.ts';
 import type { OwnContext } from '../own-commands.ts';
@@ -11,6 +12,7 @@ import { keyText } from './file-texts.ts';
 
 /** As base64 it fits into a request of the default size. */
 const PIECE_BYTES = 768 * 1024;
+const COPIES_AT_ONCE = 64;
 
 export class FileTransfers {
   readonly totals = { files: 0, bytes: 0, skipped: 0 };
@@ -91,15 +93,18 @@ export class FileTransfers {
   /** File by file, and leaves the target's other files alone. */
   async copy(from: FoundPath, to: FilePlace): Promise<void> {
     const { bucket, at } = from;
+    const batch: CopyFiles[] = [];
+    const sendBatch = () => Promise.all(batch.splice(0).map((copy) => callFiles(this.context, 'copy', copy)));
     for await (const { key, size = 0 } of from.file === undefined
       ? entriesOf(this.context, from, '')
       : [from.file]) {
       const target = { bucket: to.bucket, key: to.key + key.slice(from.key.length) };
       if (target.key === '') continue;
-      await callFiles(this.context, 'copy', { from: { bucket, key }, to: target, at });
+      if (batch.push({ from: { bucket, key }, to: target, at }) === COPIES_AT_ONCE) await sendBatch();
       this.totals.files++;
       this.totals.bytes += size;
     }
+    await sendBatch();
   }
 
   private skip(name: string, reason: string): void {

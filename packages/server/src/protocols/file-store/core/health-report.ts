@@ -59,6 +59,7 @@ export async function reportHealth(
       freeBytes: disk?.freeBytes ?? 0,
     };
   });
+  listed.sort((a, b) => a.name.localeCompare(b.name));
   const lost = blobsBelow(copies, 1);
   const thin = blobsBelow(copies, view.copiesWanted) - lost;
   const problems = writeProblems(view, running, members);
