@@ -87,6 +87,10 @@ export const CLIENT_COMMANDS: Readonly<Record<string, ListedCommand>> = {
     summary: 'show a hash of each member’s data, to compare them',
     load: async () => (await import('./client/commands/endpoint.ts')).endpointHash,
   },
+  top: {
+    summary: 'show the members, their load and what is wrong, until you press q',
+    load: async () => (await import('./client/commands/top.ts')).top,
+  },
   'alarm list': {
     summary: 'list active alarms',
     load: async () => (await import('./client/commands/alarm.ts')).alarmList,
@@ -311,6 +315,7 @@ export const OTHER_COMMANDS = [
   'sim',
   'check',
   'rebuild',
+  'postgres',
   'import-znodes',
   'import-consul',
   'services',
@@ -325,7 +330,8 @@ const FIRST_WORDS: ReadonlySet<string> = new Set(
 
 /** The first word of the client command that `given` abbreviates, as in etcdctl: `mem` is `member`. */
 export function clientWord(given: string): string | undefined {
-  const word = wholeWord(given, FIRST_WORDS);
+  // In etcdctl, no other commands begin with the same letters as these.
+  const word = ['put', 'txn'].find((name) => name[0] === given) ?? wholeWord(given, FIRST_WORDS);
   return word !== undefined && (OTHER_COMMANDS as readonly string[]).includes(word) ? undefined : word;
 }
 

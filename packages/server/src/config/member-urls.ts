@@ -3,6 +3,7 @@
 import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
 import { refuse } from './config-problem.ts';
 import { consulSettings } from './consul-flags.ts';
+import { dashboardSettings } from './dashboard-flags.ts';
 import { dnsSettings } from './dns-flags.ts';
 import { fileUrls } from './file-store-flags.ts';
 import { listenUrlsOf, urlsOf, type Values } from './flag-values.ts';
@@ -18,7 +19,9 @@ type MemberUrls = Pick<
   | 'listenClientHttpUrls'
   | 'listenMetricsUrls'
   | 'advertiseClientUrls'
+  | 'postgres'
   | 'consul'
+  | 'dashboard'
   | 'dns'
   | 'sqs'
   | 'listenExtraUrls'
@@ -28,11 +31,15 @@ interface UrlSources {
   /** With a configuration file, as in etcd, `advertise-client-urls` may be missing beside `listen-client-urls`. */
   readonly isFromFile: boolean;
   readonly defaultHost: () => string | undefined;
+  readonly postgres: MemberConfig['postgres'];
   readonly zookeeper: MemberConfig['zookeeper'];
 }
 
 /** `advertisePeerUrls` are as the flag says; the founding of the cluster may replace them. */
-export function memberUrls(values: Values, { isFromFile, defaultHost, zookeeper }: UrlSources): MemberUrls {
+export function memberUrls(
+  values: Values,
+  { isFromFile, defaultHost, postgres, zookeeper }: UrlSources,
+): MemberUrls {
   const listedUrls = (name: WorkingFlagName): string[] =>
     values.of(name).text === '' ? [] : listenUrlsOf(values.of(name));
   const listenPeerUrls = listenUrlsOf(values.of('listen-peer-urls'));
@@ -47,6 +54,7 @@ export function memberUrls(values: Values, { isFromFile, defaultHost, zookeeper 
   );
   if (both !== undefined)
     refuse(`cannot bind both --listen-client-urls and --listen-client-http-urls on the same url ${both}`);
+  const dashboardUrls = listedUrls('listen-dashboard-urls');
   const consulUrls = listedUrls('listen-consul-urls');
   const sqs = sqsSettings(values, listedUrls('listen-sqs-urls'));
   const dns = dnsSettings(values);
@@ -54,12 +62,17 @@ export function memberUrls(values: Values, { isFromFile, defaultHost, zookeeper 
     ...(dns === undefined ? {} : { dns }),
     ...(consulUrls.length === 0 ? {} : { consul: consulSettings(values, consulUrls) }),
     sqs,
+    ...(postgres === undefined ? {} : { postgres }),
     listenExtraUrls: [
+      ...(postgres?.listenUrls ?? []),
+      ...(postgres?.listenReadUrls ?? []),
+      ...dashboardUrls,
       ...sqs.listenUrls,
       ...fileUrls(values).urls,
       ...consulUrls,
       ...(zookeeper?.listenUrls ?? []),
     ],
+    ...(dashboardUrls.length === 0 ? {} : { dashboard: dashboardSettings(values, dashboardUrls) }),
     listenPeerUrls,
     listenClientUrls,
     listenClientHttpUrls: httpUrls,

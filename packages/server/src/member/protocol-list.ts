@@ -11,7 +11,9 @@ export async function wireProtocols(config: MemberConfig): Promise<ProtocolPlugi
     sqs,
     config.files && (await import('../protocols/file-store/file-store.ts')).fileStore,
     config.consul && (await import('../protocols/consul/consul.ts')).consul,
+    config.postgres && (await import('../protocols/postgres/postgres.ts')).postgres,
     config.zookeeper && (await import('../protocols/zookeeper/zookeeper.ts')).zookeeper,
     config.dns && (await import('../protocols/consul/dns/consul-dns.ts')).consulDns,
+    config.dashboard && (await import('../protocols/dashboard/dashboard.ts')).dashboard(config.dashboard),
   ].filter((protocol) => protocol !== undefined);
 }

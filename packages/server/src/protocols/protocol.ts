@@ -48,6 +48,8 @@ export interface Protocol {
   readonly urls: readonly string[];
   /** The ports it listens on, by what they serve; 0 for a Unix socket. Empty until `listen` has resolved. */
   readonly ports: Readonly<Record<string, readonly number[]>>;
+  /** Checks what the protocol needs on this machine. If it rejects, the member does not start and shows the message. */
+  prepare?(): Promise<void>;
   /** Rejects if an address cannot be opened. */
   listen(): Promise<void>;
   /** Serves a client in this process over a stream of bytes. Only the protocol that Synod's own client speaks has it. */

@@ -46,6 +46,7 @@ export interface ClusterOptions {
   readonly metricsUrls?: readonly string[];
   readonly consul?: MemberConfig['consul'] & {};
   readonly sqs?: Partial<MemberConfig['sqs']>;
+  readonly dashboard?: MemberConfig['dashboard'] & {};
   readonly dns?: MemberConfig['dns'] & {};
   readonly files?: MemberConfig['files'] & {};
   readonly strictReconfiguration?: boolean;
@@ -285,6 +286,7 @@ function configOf(
     listenMetricsUrls: options.metricsUrls ?? [],
     ...(options.files === undefined ? {} : { files: options.files }),
     ...(options.consul === undefined ? {} : { consul: options.consul }),
+    ...(options.dashboard === undefined ? {} : { dashboard: options.dashboard }),
     ...(options.dns === undefined ? {} : { dns: options.dns }),
     sqs: {
       listenUrls: [],

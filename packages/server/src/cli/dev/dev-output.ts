@@ -47,12 +47,19 @@ export class DevOutput {
   }
 
   /** A command for each further protocol. */
-  private otherCommands(): string[] {
+  private otherCommands(dataDirectory: string): string[] {
     const [first] = this.specs;
     return (first?.otherUrls ?? []).map(({ protocol }, at) => {
       const endpoints = this.specs.map(({ otherUrls }) => withoutScheme(otherUrls[at]!.url));
-      return `  ${DEV_PROTOCOLS[protocol].tryIt(endpoints)}`;
+      return `  ${DEV_PROTOCOLS[protocol].tryIt(endpoints, dataDirectory)}`;
     });
+  }
+
+  private dashboardLines(): string[] {
+    const [first, ...others] = this.specs.flatMap(({ dashboardUrl }) => dashboardUrl ?? []);
+    if (first === undefined) return [];
+    const also = others.length === 0 ? '' : paint('dim', `   (also ${others.map(withoutScheme).join(', ')})`);
+    return [`Dashboard: ${paint('bold', first)}${also}`, ''];
   }
 
   banner(dataDirectory: string): void {
@@ -71,11 +78,12 @@ export class DevOutput {
         '',
         ...rows,
         '',
+        ...this.dashboardLines(),
         'Try it from another terminal:',
         `  export ETCDCTL_ENDPOINTS=${endpoints.join(',')}`,
         '  etcdctl put greeting hello',
         '  etcdctl get greeting',
-        ...this.otherCommands(),
+        ...this.otherCommands(dataDirectory),
         '',
         `Ctrl-C stops the cluster. Its data stays in ${dataDirectory}.`,
         '',

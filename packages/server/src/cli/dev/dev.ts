@@ -5,6 +5,7 @@ import { tellSystemd } from '../process/notify-parent.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
 import { stopAsked } from '../process/stop-asked.ts';
 import { accessKeyFlags } from './dev-access-keys.ts';
+import { withDashboard } from './dev-dashboard.ts';
 import { DevMember, type MemberEnd, RestartDelays } from './dev-member.ts';
 import { devObstacle } from './dev-obstacles.ts';
 import { type DevMemberSpec, type DevOptions, memberSpecs, startFlags } from './dev-options.ts';
@@ -13,12 +14,14 @@ import type { LogLine } from './log-line.ts';
 
 export async function dev(options: DevOptions): Promise<void> {
   process.title = 'synod dev';
-  const obstacle = await devObstacle(memberSpecs(options), options);
+  let specs = memberSpecs(options);
+  const obstacle = await devObstacle(specs, options);
   if (obstacle !== undefined) {
     sayOnStderr(`synod dev: ${obstacle.message}`);
     process.exit(obstacle.exitCode);
   }
-  const cluster = new DevCluster(options);
+  if (options.dashboard) specs = await Promise.all(specs.map((spec) => withDashboard(spec, sayOnStderr)));
+  const cluster = new DevCluster(options, specs, await prepareProtocols(options));
   cluster.start();
   await stopAsked({
     onFirst: () => cluster.output.say('Stopping …'),
@@ -30,9 +33,21 @@ export async function dev(options: DevOptions): Promise<void> {
   await cluster.end(EXIT_OK);
 }
 
+/** Returns further flags for every member. */
+async function prepareProtocols(options: DevOptions): Promise<string[]> {
+  if (options.with?.includes('postgres') !== true) return [];
+  try {
+    return (await import('../postgres/prepare-dev.ts')).prepareDev(options);
+  } catch (error) {
+    sayOnStderr(`synod dev: ${(error as Error).message}`);
+    process.exit(EXIT_FAILED);
+  }
+}
+
 class DevCluster {
   readonly output: DevOutput;
   private readonly options: DevOptions;
+  private readonly moreFlags: readonly string[];
   private readonly members = new Map<string, DevMember>();
   /** Names of members that have not served yet. */
   private readonly awaited: Set<string>;
@@ -40,9 +55,9 @@ class DevCluster {
   private readonly down = new Set<string>();
   private isEnding = false;
 
-  constructor(options: DevOptions) {
+  constructor(options: DevOptions, specs: readonly DevMemberSpec[], moreFlags: readonly string[]) {
+    this.moreFlags = moreFlags;
     this.options = options;
-    const specs = memberSpecs(options);
     // If the reader of the output goes away, as `head` does, stop the cluster.
     this.output = new DevOutput(specs, () => void this.end(EXIT_OK));
     this.awaited = new Set(specs.map(({ name }) => name));
@@ -73,7 +88,7 @@ class DevCluster {
     const delays = new RestartDelays();
     const { name } = spec;
     const member = new DevMember(
-      [...startFlags(spec, all, this.options), ...accessKeyFlags(spec, this.options)],
+      [...startFlags(spec, all, this.options), ...accessKeyFlags(spec, this.options), ...this.moreFlags],
       {
         ready: () => {
           delays.served();
