@@ -7,7 +7,9 @@ import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { LogConfig } from '../log/open-log.ts';
 import type { SlowRequestBounds } from '../log/slow-requests.ts';
 import type { DnsConfig } from '../protocols/consul/dns/consul-dns.ts';
+import type { DashboardSettings } from '../protocols/dashboard/calls/dashboard-config.ts';
 import type { DoorConfig } from '../protocols/file-store/doors/door-config.ts';
+import type { PostgresSettings } from '../protocols/postgres/settings/settings.ts';
 import type { SqsSettings } from '../protocols/sqs/model/settings.ts';
 import type { ZooKeeperSettings } from '../protocols/zookeeper/settings/settings.ts';
 import type { TokenOptions } from '../tokens/web-token-options.ts';
@@ -37,6 +39,8 @@ export interface MemberConfig {
   readonly sqs: SqsSettings;
   /** Secret. The first one encrypts new access keys. Empty: this member can neither make nor check any. */
   readonly accessKeyPassphrases: readonly string[];
+  /** Undefined: do not serve the dashboard. */
+  readonly dashboard?: DashboardSettings;
   /** Undefined: do not serve Consul's clients. */
   readonly consul?: {
     readonly listenUrls: readonly string[];
@@ -51,6 +55,8 @@ export interface MemberConfig {
     readonly checkTargets: readonly string[];
     readonly allowsScriptChecks: boolean;
   };
+  /** Undefined: do not run PostgreSQL. */
+  readonly postgres?: PostgresSettings;
   /** Undefined: do not answer DNS. */
   readonly dns?: NonNullable<DnsConfig['dns']>;
   /** The addresses of the protocols that are off by default; also in their own settings. */

@@ -40,6 +40,7 @@ import {
 import type { PeerBook } from './peer-book.ts';
 import { remindOfRevocations } from './revocation-reminder.ts';
 import type { MemberTuning } from './running-member.ts';
+import { StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
 import { listening } from './take-places.ts';
 
@@ -171,6 +172,10 @@ export class ServingMember {
 
   /** Opens the ports for clients. @throws StartFailure, CertificateFailure (as a rejection) */
   async listen(): Promise<void> {
+    for (const protocol of this.protocols)
+      await protocol.prepare?.().catch((cause: Error) => {
+        throw new StartFailure(cause.message, { cause });
+      });
     for (const protocol of this.protocols) await listening('clients', protocol.urls, protocol.listen());
   }
 
