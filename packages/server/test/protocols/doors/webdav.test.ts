@@ -203,7 +203,11 @@ test('a lock holds against both doors until it ends', async () => {
     ['LOCK /locks/d/a', 200, { if: `(${headers['lock-token']})`, timeout: 'Second-1' }],
   ]);
   await untilOutcome(dav, 'PUT /locks/d/a', '204');
-await dav.play([['LOCK /locks', 200, {}, EXCLUSIVE_LOCK], ['DELETE /locks', 423], ['PROPPATCH /locks', 423, {}, update('<Z:a/>')]]);
+  await dav.play([
+    ['LOCK /locks', 200, {}, EXCLUSIVE_LOCK],
+    ['DELETE /locks', 423],
+    ['PROPPATCH /locks', 423, {}, update('<Z:a/>')],
+  ]);
 });
 
 test('a condition is decided when the upload ends, not when it begins', async () => {

@@ -8,7 +8,7 @@ import type { AccountClaim, AccountSource } from './account-lookup.ts';
 import { type FileRight, type FileRights, guardOf, rightsOf } from './file-rights.ts';
 import { ACCOUNT_LIFETIME_MS, CACHED_ACCOUNTS_MAX } from './limits.ts';
 
-export interface FileVisitor {
+export interface DoorVisitor {
   /** Empty if the cluster has neither authentication nor access keys. */
   readonly user: string;
   readonly accessKey: AccessKey | undefined;
@@ -20,10 +20,10 @@ export interface FileVisitor {
 const LOOPBACK_ADDRESS = /^(::1$|(::ffff:)?127\.)/;
 const LOOPBACK_HOST = /^((.*\.)?localhost|127\.[\d.]+|\[::1\])(:\d+)?$/i;
 
-export class Admission {
+export class DoorAdmission {
   private readonly source: AccountSource;
   private readonly allowsAnonymous: boolean;
-  private readonly cached = new Map<string, { readonly visitor: FileVisitor; readonly endMs: number }>();
+  private readonly cached = new Map<string, { readonly visitor: DoorVisitor; readonly endMs: number }>();
 
   constructor(source: AccountSource, { allowsAnonymous }: { readonly allowsAnonymous: boolean }) {
     this.source = source;
@@ -38,7 +38,7 @@ export class Admission {
     request: IncomingMessage,
     claim: AccountClaim,
     isPageInvited = false,
-  ): Promise<FileVisitor | undefined> {
+  ): Promise<DoorVisitor | undefined> {
     const known = this.cached.get(JSON.stringify(claim));
     const visitor =
       known !== undefined && performance.now() < known.endMs ? known.visitor : await this.lookUp(claim);
@@ -50,7 +50,7 @@ export class Admission {
     );
   }
 
-  private async lookUp(claim: AccountClaim): Promise<FileVisitor | undefined> {
+  private async lookUp(claim: AccountClaim): Promise<DoorVisitor | undefined> {
     const endMs = performance.now() + ACCOUNT_LIFETIME_MS;
     const account = await this.source(claim);
     if (account.kind === 'unavailable') throw new FileRefusal('unavailable');
@@ -58,7 +58,7 @@ export class Admission {
     const { name, permissions, accessKey } =
       account.kind === 'user' ? account : ({ name: '', permissions: 'all', accessKey: undefined } as const);
     const may = rightsOf(permissions);
-    const visitor: FileVisitor = {
+    const visitor: DoorVisitor = {
       user: name,
       accessKey,
       may,

@@ -3,7 +3,7 @@ import { ConnectionBudget, openFilesLimit } from '@synod/network/sockets/connect
 import { REFUSAL_LOG_INTERVAL_MS } from '../../../log/limits.ts';
 import { RefusalLog } from '../../../log/refusal-log.ts';
 import { HttpListener } from '../../http/http-listener.ts';
-import { Admission } from '../access/admission.ts';
+import { DoorAdmission } from '../access/admission.ts';
 import type { DoorHost, OpenDoors } from '../api/door-api.ts';
 import { type Door, DoorExchange } from '../exchange/door-exchange.ts';
 import { LifecycleSweeps } from '../s3/rules/lifecycle-sweeps.ts';
@@ -20,7 +20,7 @@ const DESCRIPTOR_SHARE = 0.25;
 /** Rejects if an address cannot be opened. */
 export async function openDoors(host: DoorHost<DoorCalls>, config: DoorConfig): Promise<OpenDoors> {
   const { files } = host;
-  const admission = new Admission((claim) => host.member.account(claim), config);
+  const admission = new DoorAdmission((claim) => host.member.account(claim), config);
   const doors = new ListeningDoors(host, config);
   const sweeps = new LifecycleSweeps(host);
   await doors.listen(config.s3Urls, new S3Door({ files, admission, sweeps, settings: config }));

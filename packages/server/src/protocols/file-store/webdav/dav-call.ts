@@ -1,9 +1,10 @@
 /** What a method of WebDAV gets, and the steps that several methods share. */
-import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+
 import type { OutgoingHttpHeaders } from 'node:http';
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
 import type { ChangeManner, FileTarget } from '@synod/coordination/files/model/file-changes.ts';
-import type { Admission, FileVisitor } from '../access/admission.ts';
+import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+import type { DoorAdmission, DoorVisitor } from '../access/admission.ts';
 import { requirePresent } from '../exchange/bucket-view.ts';
 import type { DoorExchange } from '../exchange/door-exchange.ts';
 import type { XmlElement } from '../exchange/xml-element.ts';
@@ -15,14 +16,14 @@ import { DOCUMENT_BYTES_MAX } from './limits.ts';
 
 export interface DavParts {
   readonly files: FileAccess;
-  readonly admission: Admission;
+  readonly admission: DoorAdmission;
   /** A listing has left out a name that no mount can show. */
   readonly onHiddenName: () => void;
 }
 
 export interface DavCall extends DavParts {
   readonly exchange: DoorExchange;
-  readonly visitor: FileVisitor;
+  readonly visitor: DoorVisitor;
   readonly resource: DavResource;
   /** For every change: the rules of a file system, the user, and the lock tokens that were submitted. */
   readonly manner: ChangeManner & { readonly user: string; readonly lockTokens: readonly string[] };
@@ -43,8 +44,11 @@ export async function requireWritable({ visitor }: DavCall, { kind, place }: Dav
 
 /** The store checks locks for files and folders, but not for the settings and the end of a bucket. */
 export function requireBucketUnlocked({ resource, manner }: DavCall): void {
-  const isHolder = resource.locks.some(({ token, user }) => user === manner.user && manner.lockTokens.includes(token));
-  if (resource.names.length === 1 && resource.locks.length > 0 && !isHolder) throw new FileRefusal('locked', resource.place.bucket);
+  const isHolder = resource.locks.some(
+    ({ token, user }) => user === manner.user && manner.lockTokens.includes(token),
+  );
+  if (resource.names.length === 1 && resource.locks.length > 0 && !isHolder)
+    throw new FileRefusal('locked', resource.place.bucket);
 }
 
 export function depthOf<Depth extends string>({ exchange }: DavCall, allowed: readonly Depth[]): Depth {

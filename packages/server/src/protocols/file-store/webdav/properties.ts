@@ -10,7 +10,8 @@ import {
   type DavCall,
   davDocument,
   depthOf,
-  requireBucketUnlocked, requireWritable,
+  requireBucketUnlocked,
+  requireWritable,
   sendDocument,
 } from './dav-call.ts';
 import { DavError } from './dav-error.ts';

@@ -1,7 +1,7 @@
 /** One WebDAV request from its head to its answer: user, resource, conditions, method (RFC 4918, class 2). */
 import { isUtf8 } from 'node:buffer';
 import type { AccountClaim } from '../access/account-lookup.ts';
-import type { FileVisitor } from '../access/admission.ts';
+import type { DoorVisitor } from '../access/admission.ts';
 import type { Door, DoorExchange } from '../exchange/door-exchange.ts';
 import { preconditionFailed, requireConditions } from '../exchange/preconditions.ts';
 import { legalInXml } from '../exchange/xml-writer.ts';
@@ -78,7 +78,7 @@ export class WebdavDoor implements Door {
   }
 
   /** A user learns nothing about a name without a right to it, or to something below it. */
-  private async findVisible(visitor: FileVisitor, url: string): Promise<DavResource> {
+  private async findVisible(visitor: DoorVisitor, url: string): Promise<DavResource> {
     const names = namesOfUrl(url);
     const { place } = bareResource('file', names);
     if (names.length > 0 && !visitor.may('read', place) && !visitor.may('write', place))
@@ -88,7 +88,7 @@ export class WebdavDoor implements Door {
 
   private async checkConditions(
     exchange: DoorExchange,
-    visitor: FileVisitor,
+    visitor: DoorVisitor,
     resource: DavResource,
   ): Promise<Pick<DavCall, 'manner' | 'targetOf'>> {
     /** The revisions of the files that conditions have looked at, by path. */

@@ -8,7 +8,7 @@ import {
   NULL_VERSION,
   type StoredFile,
 } from '@synod/coordination/files/model/file-values.ts';
-import type { Admission } from '../../access/admission.ts';
+import type { DoorAdmission } from '../../access/admission.ts';
 import type { ViewedPlace } from '../../exchange/bucket-view.ts';
 import type { DoorExchange } from '../../exchange/door-exchange.ts';
 import { etagsOf } from '../../exchange/preconditions.ts';
@@ -23,7 +23,7 @@ import type { S3Signer } from '../wire/s3-signer.ts';
 
 export interface S3Parts {
   readonly files: FileAccess;
-  readonly admission: Admission;
+  readonly admission: DoorAdmission;
   readonly sweeps: LifecycleSweeps;
   readonly settings: {
     readonly region: string;

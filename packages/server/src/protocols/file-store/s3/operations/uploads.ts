@@ -223,13 +223,11 @@ function copiedRange({ headers }: S3Request, { size }: StoredFile): FileRange {
 }
 
 function readParts(document: XmlElement): ListedPart[] {
-  const parts = document
-    .all('Part')
-    .map((element) => ({
-      number: partNumberOf(element.textOf('PartNumber')),
-      etag: unquoted(element.textOf('ETag') ?? refuseXml('a Part needs an ETag')),
-      element,
-    }));
+  const parts = document.all('Part').map((element) => ({
+    number: partNumberOf(element.textOf('PartNumber')),
+    etag: unquoted(element.textOf('ETag') ?? refuseXml('a Part needs an ETag')),
+    element,
+  }));
   if (parts.length === 0) refuseXml('it needs a Part');
   if (parts.some(({ number }, at) => number <= (parts[at - 1]?.number ?? 0)))
     throw new FileRefusal('badPartOrder');

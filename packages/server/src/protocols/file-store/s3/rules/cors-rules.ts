@@ -13,7 +13,7 @@ export interface CorsRule {
   readonly ageSecondsMax: number | undefined;
 }
 
-export interface PageRequest {
+export interface CorsRequest {
   readonly origin: string;
   readonly method: string;
   /** In lower case. */
@@ -30,7 +30,7 @@ export function readCorsRules(configuration: XmlElement): CorsRule[] {
 /** The headers of the answer, by the first rule that allows the request. Undefined if none does. */
 export function corsHeaders(
   rules: readonly CorsRule[],
-  { origin, method, headers }: PageRequest,
+  { origin, method, headers }: CorsRequest,
 ): Map<string, string> | undefined {
   const rule = rules.find(
     (one) =>

@@ -4,13 +4,13 @@ import type { AccessKey } from '@synod/coordination/access-keys/access-keys-modu
 import { SignatureCheck, type SignatureRefusal } from '../../../../access-keys/signature-check.ts';
 import { readSignature, type SignedRequest } from '../../../../access-keys/signature-v4.ts';
 import { requestTarget } from '../../../http/request-target.ts';
-import type { Admission, FileVisitor } from '../../access/admission.ts';
+import type { DoorAdmission, DoorVisitor } from '../../access/admission.ts';
 import { ChunkSignatures } from './chunk-signatures.ts';
 import { S3Error, type S3ErrorCode } from './s3-error.ts';
 import { encodeKey, type S3Request } from './s3-request.ts';
 
 export interface S3Signer {
-  readonly visitor: FileVisitor;
+  readonly visitor: DoorVisitor;
   /** The SHA-256 that the body must have, or the name of its encoding. */
   readonly payload: string;
   /** For a body whose chunks are signed. Undefined if the cluster checks no signatures. */
@@ -30,11 +30,11 @@ const CODES: Readonly<Record<SignatureRefusal['code'], S3ErrorCode>> = {
 };
 
 export class S3Signers {
-  private readonly admission: Admission;
+  private readonly admission: DoorAdmission;
   private readonly passphrases: readonly string[];
   private readonly checks = new WeakMap<AccessKey, SignatureCheck>();
 
-  constructor(admission: Admission, passphrases: readonly string[]) {
+  constructor(admission: DoorAdmission, passphrases: readonly string[]) {
     this.admission = admission;
     this.passphrases = passphrases;
   }
