@@ -171,7 +171,8 @@ export class FileWorld implements KeeperSurroundings {
       .map(blobPath)
       .filter((path) => disk.hasDurably(path));
     if (kind === 'crashes') victim.member.end({ survival: 0.5 });
-    else if (kind === 'harmedBlobs' && mayHarm && paths.length > 0) disk.harm(random.pick(paths), random);
+    else if (kind === 'harmedBlobs' && mayHarm && paths.length > 0)
+      for (const path of random.shuffled(paths).slice(0, 8)) disk.harm(path, random);
     else if (kind === 'wipedDisks' && mayHarm) victim.destroyDisk(true);
     else if (kind === 'fullDisks' && disk.capacityBytes > 0) this.fill(disk);
     else if (kind === 'added' && this.spares.length > 0) this.addMember();

@@ -5,7 +5,7 @@ import { FILE_MUTANTS } from '../../src/files/file-mutants.ts';
 import { fileWorld } from './seeded-world.ts';
 
 /** Seeds that show the rarer bugs soon. If the worlds change, the search just takes longer. */
-const FIRST_SEEDS: Readonly<Record<string, number>> = {};
+const FIRST_SEEDS: Readonly<Record<string, number>> = { F6: 4 };
 const SEEDS_MAX = 60;
 
 test('F1 to F15 hold with both protocols', async () => {
