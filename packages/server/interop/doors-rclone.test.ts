@@ -4,11 +4,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { target } from './cluster/target.ts';
-import { CACHE, type DoorCluster, startDoorCluster } from './doors/door-cluster.ts';
+import { CACHE, type DoorCluster, PROGRAM_TIMEOUT_MS, startDoorCluster } from './doors/door-cluster.ts';
 
 const PASSED_MIN = 70;
 
-describe("rclone's suites", { skip: target.name === 'etcd' }, () => {
+describe("rclone's suites", { skip: target.name === 'etcd', timeout: PROGRAM_TIMEOUT_MS }, () => {
   let doors: DoorCluster;
   before(async () => {
     doors = await startDoorCluster();
@@ -31,7 +31,7 @@ describe("rclone's suites", { skip: target.name === 'etcd' }, () => {
     SynodDav: 'webdav',
     SynodOwncloud: 'webdav',
   }))
-    test(`TestIntegration passes for ${remote}`, async (context) => {
+    test(`TestIntegration passes for ${remote}`, { timeout: PROGRAM_TIMEOUT_MS }, async (context) => {
       const command = [
         join(CACHE, 'rclone', `${backend}.test`),
         '-test.v',

@@ -11,7 +11,8 @@ import { freePorts } from '../cluster/free-ports.ts';
 
 /** Where `npm run test:interop` installs clients. */
 export const CACHE = join(import.meta.dirname, '../../../../node_modules/.cache/interop');
-const PROGRAM_TIMEOUT_MS = 280_000;
+/** rclone's suite for S3 takes minutes on a busy machine. */
+export const PROGRAM_TIMEOUT_MS = 900_000;
 
 export interface DoorCluster {
   readonly cluster: Cluster;
