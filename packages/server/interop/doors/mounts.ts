@@ -44,7 +44,8 @@ export const davfs2: Mounting = ({ directory, dav, key }, bucket, place) => {
   // davfs2 gives up root, and must still write its cache.
   execFileSync('install', ['-d', '-g', 'davfs2', '-m', '775', cache]);
   chmodSync(directory, 0o755);
-  writeFileSync(settings, `delay_upload 0\ncache_dir ${cache}\n`);
+  // With its default buffer, davfs2 1.6 cannot list a folder on recent kernels.
+  writeFileSync(settings, `buf_size 64\ndelay_upload 0\ncache_dir ${cache}\n`);
   const mount = [
     'mount',
     '-t',
