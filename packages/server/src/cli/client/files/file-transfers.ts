@@ -1,7 +1,7 @@
 /** Copies files and folders into the store, out of it, and within it. */
 import { createHash, randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { access, constants, mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { CopyFiles } from '@synod/coordination/files/model/file-changes.ts';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
@@ -67,6 +67,8 @@ export class FileTransfers {
     const existing = await stat(path).catch(() => undefined);
     // A device or a pipe must stay what it is.
     if (existing?.isFile() === false) return await writeFile(path, this.download(from));
+    // An error should name the directory, and not the temporary file.
+    await access(dirname(path), constants.W_OK);
     const aside = join(dirname(path), `.synod-${randomUUID()}`);
     try {
       await writeFile(aside, this.download(from), { flush: true, mode: existing?.mode ?? 0o666 });
