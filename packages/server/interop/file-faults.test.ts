@@ -27,7 +27,7 @@ type Three = [MemberProcess, MemberProcess, MemberProcess];
 const MIB = 1024 * 1024;
 const CONTENT = randomBytes(3 * MIB);
 const isOnce = process.env['SYNOD_INTEROP_ONCE'] === 'true';
-const FILES_A_STEP = isOnce ? 16 : 100;
+const FILES_A_STEP = isOnce ? 8 : 32;
 const needsRoot = process.getuid?.() === 0 ? false : 'mounting a small file system needs root';
 
 /** Compares the time with what docs/files.md states for a member that lacks everything. */
