@@ -2,7 +2,8 @@
  * `npm run test:interop`: tests a cluster of real processes with existing clients of etcd, Consul and ZooKeeper, and the SDK with
  * existing releases of etcd. First installs what the tests need, and fails if it cannot: etcd 3.4 to 3.7 with etcdctl; Debian's
  * python3-etcd3, systemd-notify and dig; npm's etcd3, consul and node-zookeeper-client; Python's py-consul and kazoo and HashiCorp's Go
- * client, all three with their own tests; clients of Amazon SQS from npm, boto3 and Celery.
+ * client, all three with their own tests; clients of Amazon SQS from npm, boto3 and Celery; for S3 and WebDAV also litmus,
+ * restic, s3fs, davfs2 and rclone's tests.
  *
  * Runs every file on Raft and on Multi-Paxos, then the SDK's tests on each release of etcd. With `--once`, runs each file on only one
  * of the two, alternating, and the SDK's tests on the oldest and the newest release, in half the time.
@@ -18,6 +19,7 @@ import { installPostgresClients } from './interop-postgres.ts';
 import {
   buildConsulTests,
   buildGoPrograms,
+  buildRcloneTests,
   fail,
   installDebianPackages,
   installNpmClients,
@@ -54,8 +56,8 @@ const isWanted = (name: string): boolean => wanted.length === 0 || wanted.some((
 const files = globSync('packages/server/interop/*.test.ts', { cwd: root })
   .sort()
   .filter(isWanted)
-  // Java's programs are a large download.
-  .filter((file) => !once || wanted.length > 0 || !file.endsWith('-java.test.ts'));
+  // Java's programs are a large download, and rclone's tests a long build.
+  .filter((file) => !once || wanted.length > 0 || !/-(java|rclone)\.test\.ts$/.test(file));
 const releases = Object.keys(ETCD_SERVERS)
   .filter((_, at, all) => !once || at === 0 || at === all.length - 1)
   .filter((release) => asked === undefined && isWanted(`sdk-on-etcd-${release}`));
@@ -77,6 +79,8 @@ function runFiles(): readonly number[] {
     // Debian's packages work only with Debian's Python, which may not be the first in PATH.
     [existsSync('/usr/lib/python3/dist-packages/etcd3'), 'python3-etcd3'],
     [isOnPath('systemd-notify'), 'systemd'],
+    ...['litmus', 'restic', 's3fs'].map((name) => [isOnPath(name), name] as const),
+    [existsSync('/usr/sbin/mount.davfs'), 'davfs2'],
     [isOnPath('dig'), 'bind9-dnsutils'],
   ]);
   unpackDebianProgram(join(cache, 'prometheus'), { name: 'prometheus', from: 'prometheus' });
@@ -86,6 +90,7 @@ function runFiles(): readonly number[] {
   installPythonClients(join(cache, 'python'));
   installPythonQueueClients(join(cache, 'python-sqs'));
   unpackPyConsul(join(cache, 'py-consul'));
+  if (files.some((file) => file.endsWith('-rclone.test.ts'))) buildRcloneTests(join(cache, 'rclone'));
   buildConsulTests(goPrograms);
   const targets = asked === undefined ? TARGETS : [asked];
   const results = targets.map((target, place) => {

@@ -81,7 +81,8 @@ function firstCapacity(commands: readonly StateCommand[]): number {
   const first = commands[0] as Command | undefined;
   if (first?.module === 'queues' && first.kind === 'send')
     return first.messages.reduce((bytes, { content }) => bytes + content.length + 32, 32);
-  return first?.kind === 'put' && commands.length === 1 ? first.key.length + first.value.length + 32 : 256;
+  const isPut = first?.module === 'keyspace' && first.kind === 'put';
+  return isPut && commands.length === 1 ? first.key.length + first.value.length + 32 : 256;
 }
 
 /** Undefined: the payload is not an envelope. */

@@ -8,6 +8,7 @@ import type { LogConfig } from '../log/open-log.ts';
 import type { SlowRequestBounds } from '../log/slow-requests.ts';
 import type { DnsConfig } from '../protocols/consul/dns/consul-dns.ts';
 import type { DashboardSettings } from '../protocols/dashboard/calls/dashboard-config.ts';
+import type { DoorConfig } from '../protocols/file-store/doors/door-config.ts';
 import type { PostgresSettings } from '../protocols/postgres/settings/settings.ts';
 import type { SqsSettings } from '../protocols/sqs/model/settings.ts';
 import type { ZooKeeperSettings } from '../protocols/zookeeper/settings/settings.ts';
@@ -33,6 +34,8 @@ export interface MemberConfig {
   readonly listenClientHttpUrls: readonly string[];
   /** Extra addresses for metrics and health only; usually empty. */
   readonly listenMetricsUrls: readonly string[];
+  /** Undefined: do not keep or serve files. */
+  readonly files?: DoorConfig;
   readonly sqs: SqsSettings;
   /** Secret. The first one encrypts new access keys. Empty: this member can neither make nor check any. */
   readonly accessKeyPassphrases: readonly string[];

@@ -5,6 +5,7 @@ import { refuse } from './config-problem.ts';
 import { consulSettings } from './consul-flags.ts';
 import { dashboardSettings } from './dashboard-flags.ts';
 import { dnsSettings } from './dns-flags.ts';
+import { fileUrls } from './file-store-flags.ts';
 import { listenUrlsOf, urlsOf, type Values } from './flag-values.ts';
 import { FLAGS, type WorkingFlagName } from './flags.ts';
 import type { MemberConfig } from './member-config.ts';
@@ -67,6 +68,7 @@ export function memberUrls(
       ...(postgres?.listenReadUrls ?? []),
       ...dashboardUrls,
       ...sqs.listenUrls,
+      ...fileUrls(values).urls,
       ...consulUrls,
       ...(zookeeper?.listenUrls ?? []),
     ],

@@ -57,6 +57,8 @@ export interface GroupStateOptions {
   /** Only append, as in the registry of group 0. */
   readonly modules: readonly StateModule[];
   readonly trimming?: Partial<TrimmingOptions>;
+  /** Whether a removed member must go on running, because it has data beside the log. */
+  readonly needsMember?: (member: string) => boolean;
 }
 
 export interface GroupState {

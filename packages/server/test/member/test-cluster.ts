@@ -48,6 +48,7 @@ export interface ClusterOptions {
   readonly sqs?: Partial<MemberConfig['sqs']>;
   readonly dashboard?: MemberConfig['dashboard'] & {};
   readonly dns?: MemberConfig['dns'] & {};
+  readonly files?: MemberConfig['files'] & {};
   readonly strictReconfiguration?: boolean;
   readonly connectionsMax?: number;
   readonly connectionsPerAddressMax?: number;
@@ -283,6 +284,7 @@ function configOf(
     listenClientUrls: [listenUrl(tls.clientTls !== undefined)],
     listenClientHttpUrls: options.httpUrls ?? [],
     listenMetricsUrls: options.metricsUrls ?? [],
+    ...(options.files === undefined ? {} : { files: options.files }),
     ...(options.consul === undefined ? {} : { consul: options.consul }),
     ...(options.dashboard === undefined ? {} : { dashboard: options.dashboard }),
     ...(options.dns === undefined ? {} : { dns: options.dns }),
