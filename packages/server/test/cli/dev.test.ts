@@ -62,7 +62,7 @@ function health(port: number): Promise<string> {
 
 describe('synod dev', { timeout: 900_000 }, () => {
   test('prints the link of a dashboard, and starts without one if its port is taken', async (context) => {
-    const place = await started(context, 1, { options: ['--with', 'zookeeper'] });
+    const place = await started(context, 1, { options: ['--with', 'consul,zookeeper'] });
     const port = place.basePort + 5;
     await place.cluster.line(new RegExp(`zookeeper 127.0.0.1:${place.basePort + 2} `));
     await place.cluster.line(new RegExp(`^Dashboard: http://127.0.0.1:${port}$`));
