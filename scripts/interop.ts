@@ -39,6 +39,8 @@ const RUN_TIMEOUT_MS = 2_400_000;
 const TARGETS = ['synod', 'synod-paxos'];
 /** These files expect etcd's behaviour but do not start an etcd. Without `--once` they run on it too. */
 const CONFIRMED_ON_ETCD = /\/(etcdctl-cluster|go-client|revocations|synod-sign-in|systemd|tls)\.test\.ts$/;
+/** `--once` leaves these out: large downloads, long builds, and long runs of what other files also cover. */
+const LONG_FILES = /(-java|-rclone|million-keys|same-as-etcd-(range-stream|gateway))\.test\.ts$/;
 const cache = join(root, 'node_modules', '.cache', 'interop');
 
 /** Returns the path of this release's server, or undefined if this machine cannot have it. */
@@ -56,8 +58,7 @@ const isWanted = (name: string): boolean => wanted.length === 0 || wanted.some((
 const files = globSync('packages/server/interop/*.test.ts', { cwd: root })
   .sort()
   .filter(isWanted)
-  // Java's programs are a large download, and rclone's tests a long build.
-  .filter((file) => !once || wanted.length > 0 || !/-(java|rclone)\.test\.ts$/.test(file));
+  .filter((file) => !once || wanted.length > 0 || !LONG_FILES.test(file));
 const releases = Object.keys(ETCD_SERVERS)
   .filter((_, at, all) => !once || at === 0 || at === all.length - 1)
   .filter((release) => asked === undefined && isWanted(`sdk-on-etcd-${release}`));
