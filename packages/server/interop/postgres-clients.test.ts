@@ -99,6 +99,7 @@ describe('clients of PostgreSQL', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
       'uses promises in errors|passes connection errors|does not pass client to error|Connection strings|timeout';
     for (const suite of ['cursor-suite', 'pool-suite']) {
       const args = [
+        '--no-deprecation',
         '../mocha/bin/mocha.js',
         '--exit',
         '--timeout=30000',

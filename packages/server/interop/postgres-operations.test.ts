@@ -144,7 +144,10 @@ test('a new member and one that was away get the database after the log is trimm
   const [away, replaced] = cluster.others(primary);
   await away!.kill();
   const [firstBase] = globSync(primary.pathOf('archive/*.base'));
-  await valueAt(primary.url, "create table bulk as select repeat('x', 1000) from generate_series(1, 150000)");
+  await valueAt(
+    primary.url,
+    "create table bulk with (autovacuum_enabled = off) as select repeat('x', 1000) from generate_series(1, 150000)",
+  );
   await eventually('a new base copy replaces the first', () => !existsSync(firstBase!));
   await cluster.start();
   const change = (...words: string[]) =>
@@ -225,7 +228,7 @@ test('a nearly full disk makes the database read-only, and a full one loses noth
     await assert.rejects(
       valueAt(
         cluster.url,
-        "begin read write; create table bulk as select repeat('x', 1000) from generate_series(1, 100000); commit",
+        "begin read write; create table bulk with (autovacuum_enabled = off) as select repeat('x', 1000) from generate_series(1, 100000); commit",
       ),
     );
     await eventually('the log says why', () => /no space left/i.test(member.log()));
@@ -252,10 +255,9 @@ test('PG3 a power cut of all members loses nothing', {
   for (const member of cluster.members) member.addFlags('--snapshot-count=100');
   const bank = await bankOn(cluster);
   await bank.during(async () => {
-    await valueAt(
-      cluster.url,
-      "create table bulk as select repeat('x', 1000) from generate_series(1, 80000)",
-    );
+    const fourMegabytes = "select pg_logical_emit_message(true, '', repeat('x', 4000000))";
+    for (let count = 0; count < 20; count++)
+      await eventually('more WAL', () => valueAt(cluster.url, fourMegabytes));
     await bank.progress();
     await cluster.killAll();
     // The image has what has reached the device, and nothing of the file system's cache.

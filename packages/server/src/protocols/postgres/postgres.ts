@@ -17,7 +17,7 @@ import { PostgresPeers, STREAM_NAME } from './roles/peers.ts';
 import { Supervisor } from './roles/supervisor.ts';
 import { checkFits, findPrograms } from './server/programs.ts';
 import { ServerDirectory } from './server/server-directory.ts';
-import { DRAIN_MS, PRIMARY_WAIT_MS } from './settings/limits.ts';
+import { DRAIN_MS, LOG_TRIMMING, PRIMARY_WAIT_MS } from './settings/limits.ts';
 import { GROUP_NAME, type PostgresSettings } from './settings/settings.ts';
 import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';
@@ -158,6 +158,7 @@ class Postgres implements Protocol {
     const group = await host.groups.openLog({
       name: GROUP_NAME,
       machine: this.files!.archive,
+      trimming: LOG_TRIMMING,
       observe: ({ kind }) => {
         if (kind === 'roleChanged') changes.notify();
       },

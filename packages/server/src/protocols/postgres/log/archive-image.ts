@@ -128,13 +128,11 @@ export class ArchiveImageReader {
 
   private take(record: ImageRecord, bytes: Uint8Array): void {
     const { baseName, content } = this;
+    if (!partsOfNames(record).every(Number.isSafeInteger))
+      throw new MalformedBytes('a record has an invalid number');
     this.endsInState = record.kind === 'state' || record.kind === 'end';
     if (record.kind === 'base') this.files.write(baseName, record.offset, bytes);
-    else if (
-      record.kind === 'wal' &&
-      [record.founding, record.timeline, record.lsn].every(Number.isSafeInteger)
-    )
-      this.files.writeWal(record, bytes);
+    else if (record.kind === 'wal') this.files.writeWal(record, bytes);
     else if (record.kind === 'state') {
       const base = record.base ?? content?.base;
       this.content = { state: record.state, base, baseName, firstLsn: segmentStart(base?.startLsn ?? 0) };
@@ -142,4 +140,11 @@ export class ArchiveImageReader {
       this.content = { ...content, state: { ...content.state, endLsn: record.endLsn } };
     else throw new MalformedBytes('a record is not valid in its place');
   }
+}
+
+/** The numbers of a record that become names of files. */
+function partsOfNames(record: ImageRecord): number[] {
+  if (record.kind === 'wal') return [record.founding, record.timeline, record.lsn];
+  const database = record.kind === 'state' ? record.state.database : undefined;
+  return database === undefined ? [] : [database.founding, ...database.timelines.map(({ id }) => id)];
 }

@@ -24,7 +24,10 @@ export async function steer(parts: RoleParts, own: PostgresReport): Promise<numb
   const { reign, primary = self, phase } = archive.state;
   // An election alone is no reason to end all sessions.
   if (otherVoters(parts).includes(primary) && reigns((await peers.report(primary, SIGN_OF_LIFE_MS))?.role)) {
-    if (phase !== 'draining') replica.transferLeadership(primary);
+    // The log stands still during a transfer. A primary that lags proposes through this member until it has caught up.
+    const { progress, commitIndex } = replica.status();
+    const hasCaughtUp = progress.some(({ id, matchIndex }) => id === primary && matchIndex >= commitIndex);
+    if (hasCaughtUp && phase !== 'draining') replica.transferLeadership(primary);
     return undefined;
   }
   const better = await betterChoice(parts, own);

@@ -12,6 +12,9 @@ export const PROPOSE_AGAIN_MS = 300;
 /** A standby gets new WAL this often. It syncs each time, so a shorter interval costs the journal's disk more. */
 export const FEED_INTERVAL_MS = 50;
 
+/** A snapshot is the whole database, so this group keeps more of its log than others: half of these bytes. */
+export const LOG_TRIMMING = { logBytesMax: 128 * MIB, catchUpEntries: 200_000 };
+
 /** A new base copy is due after this much WAL, or as much as the old copy has if that is more. */
 export const REBASE_WAL_BYTES = 128 * MIB;
 /** It is also due after this many timelines, because a standby fetches a whole segment for each. */
