@@ -8,6 +8,7 @@ import { eventually, execute, PostgresCluster, valueAt } from '../../interop/pos
 import { withNativePair } from './native-pair.ts';
 
 const [seconds = 4, rounds = 3, kills = 9] = process.argv.slice(2).map(Number);
+const CONNECTIONS_A_SECOND = 30;
 const INSERT = 'insert into pgbench_history values (1, 1, 1, 1, now());';
 
 const say = (line: string): boolean => process.stdout.write(`${line}\n`);
@@ -15,15 +16,9 @@ const median = (values: readonly number[]): number =>
   values.toSorted((one, other) => one - other)[values.length >> 1]!;
 
 async function rate(url: string, load: string, clients: number): Promise<number> {
-  const { stdout } = await execute('pgbench', [
-    '-n',
-    load,
-    '-c',
-    String(clients),
-    '-T',
-    String(seconds),
-    url,
-  ]);
+  // The time includes connecting, which the rate leaves out.
+  const time = seconds + Math.round(clients / CONNECTIONS_A_SECOND);
+  const { stdout } = await execute('pgbench', ['-n', load, `--client=${clients}`, `--time=${time}`, url]);
   return Math.round(Number(/tps = ([\d.]+)/.exec(stdout)![1]));
 }
 
