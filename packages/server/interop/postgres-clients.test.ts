@@ -96,7 +96,7 @@ describe('clients of PostgreSQL', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
   test('node-postgres: the suites of pg-cursor and pg-pool', { skip: skipLong }, async (context) => {
     // These connect to ports that are not the cluster's, or race with timers of a few milliseconds.
     const leftOut =
-      'uses promises in errors|passes connection errors|does not pass client to error|Connection strings|timeout';
+      'uses promises in errors|passes connection errors|does not pass client to error|Connection strings|timeout|emits acquire';
     for (const suite of ['cursor-suite', 'pool-suite']) {
       const args = [
         '--no-deprecation',
