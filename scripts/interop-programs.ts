@@ -38,9 +38,7 @@ export function installDebianPackages(
   const missing = packages.filter(([isThere]) => !isThere).map(([, name]) => name);
   if (missing.length === 0) return;
   if (!isOnPath('apt-get'))
-    fail(
-      `Not installed: ${missing.join(', ')}. Without apt-get, install etcd3 for /usr/bin/python3 yourself.`,
-    );
+    fail(`Not installed: ${missing.join(', ')}. There is no apt-get here, so install them yourself.`);
   if (asRoot().length > 0 && !isOnPath('sudo'))
     fail(
       `Not installed: ${missing.join(', ')}. Run this as root, or install them: apt-get install ${missing.join(' ')}`,
