@@ -98,7 +98,7 @@ class Consul implements Protocol {
         ...operatorRoutes(host.metricsPage),
         ...aclRoutes(settings.kvPrefix),
       ]),
-      callers: new CallerFinder(host),
+      callers: new CallerFinder({ ...host, commonNameIsUser: config.clientTls?.commonNameIsUser === true }),
       contact: this.contact,
       webAccess: config.webAccess,
       serving: this.serving.promise,

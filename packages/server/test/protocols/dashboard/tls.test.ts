@@ -1,4 +1,4 @@
-/** The dashboard and `synod top` on ports that ask for a certificate. */
+/** The dashboard, Consul's API and `synod top` on ports that ask for a certificate. */
 import assert from 'node:assert/strict';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { run } from '../../cli/client/recorded-terminal.ts';
 import { TestCluster } from '../../member/test-cluster.ts';
+import { SETTINGS as CONSUL_SETTINGS } from '../consul/consul-client.ts';
 import { SETTINGS } from './dashboard-client.ts';
 
 for (const commonNameIsUser of [true, false])
@@ -19,6 +20,7 @@ for (const commonNameIsUser of [true, false])
     const { members } = await TestCluster.started(t, {
       size: 1,
       dashboard: { ...SETTINGS, listenUrls: ['https://127.0.0.1:0'] },
+      consul: { ...CONSUL_SETTINGS, listenUrls: ['https://127.0.0.1:0'] },
       tls: {
         own,
         authoritiesFile,
@@ -54,4 +56,10 @@ for (const commonNameIsUser of [true, false])
       request(url, options, resolve).end('{}'),
     );
     assert.match(await text(response), commonNameIsUser ? /"user":"root"/ : /^Sign in/);
+
+    const keyUrl = `https://127.0.0.1:${protocolPorts['consul']![0]}/v1/kv/key`;
+    const put = await new Promise<IncomingMessage>((resolve) =>
+      request(keyUrl, { ...options, method: 'PUT' }, resolve).end('value'),
+    );
+    assert.equal(put.statusCode, commonNameIsUser ? 200 : 403, await text(put));
   });

@@ -21,6 +21,7 @@ export interface CallerFinderParts {
   readonly service: CoordinationService;
   readonly tokens: Tokens;
   readonly passwords: PasswordHasher;
+  readonly commonNameIsUser: boolean;
 }
 
 export class CallerFinder {
@@ -41,13 +42,13 @@ export class CallerFinder {
     query: URLSearchParams,
     linearizable: boolean,
   ): Promise<Caller | undefined> {
-    const { service } = this.parts;
+    const { service, commonNameIsUser } = this.parts;
     if (!service.authEnabled) return undefined;
     const token = tokenOf(request.headers, query);
-    if (token === '')
-      return (
-        callerOfCertificate(request, service.authRevision) ?? this.callerOfAccessor(ANONYMOUS, linearizable)
-      );
+    if (token === '') {
+      const certified = commonNameIsUser ? callerOfCertificate(request, service.authRevision) : undefined;
+      return certified ?? this.callerOfAccessor(ANONYMOUS, linearizable);
+    }
     const caller = isUuid(token)
       ? await this.callerOfAccessor(accessorOf(token), linearizable)
       : ((await this.callerOfPassword(token, linearizable)) ?? (await this.callerOfToken(token)));
