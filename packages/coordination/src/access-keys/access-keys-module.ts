@@ -39,8 +39,8 @@ const KEY_ROW = rowOf(1, KEY);
 
 export const accessKeysModule: StateModule<AccessKeyCommand, AccessKeyResult, AccessKeys> = {
   ...commandTable<AccessKeyCommand>('accessKeys', {
-    addAccessKey: [222, { key: KEY }],
-    deleteAccessKey: [223, { id: LATIN1 }],
+    addAccessKey: [238, { key: KEY }],
+    deleteAccessKey: [239, { id: LATIN1 }],
   }),
   tables: [{ number: ACCESS_KEYS_TABLE, inNewCluster: 'kept' }],
   since: 3,

@@ -56,7 +56,7 @@ const LISTING_ROW = rowOf(
 export const queueDirectoryModule: StateModule<DefineQueue, QueueDefined, QueueDirectory> = {
   ...commandTable<DefineQueue>('queueDirectory', {
     defineQueue: [
-      221,
+      237,
       { id: COUNT, name: LATIN1, version: COUNT, definition: optional(TEXT), wallMs: COUNT },
     ],
   }),

@@ -54,9 +54,9 @@ const TRANSACTION: FieldCodec<TransactionCommand> = {
 
 export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
   ...commandTable<QueueCommand>('queues', {
-    send: [208, { queue: COUNT, invocation: LATIN1, messages: listOf(NEW_MESSAGE) }],
+    send: [224, { queue: COUNT, invocation: LATIN1, messages: listOf(NEW_MESSAGE) }],
     take: [
-      209,
+      225,
       {
         queue: COUNT,
         attempt: LATIN1,
@@ -66,21 +66,21 @@ export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
         deadLetters: optional(fieldsOf({ receivesMax: COUNT, to: ADDRESS })),
       },
     ],
-    settle: [210, { queue: COUNT, demand: DEMAND, receipts: RECEIPTS }],
+    settle: [226, { queue: COUNT, demand: DEMAND, receipts: RECEIPTS }],
     hide: [
-      211,
+      227,
       { queue: COUNT, demand: DEMAND, receipts: listOf(fieldsOf({ ...RECEIPT_FIELDS, hiddenMs: COUNT })) },
     ],
-    giveBack: [212, { queue: COUNT, receipts: RECEIPTS }],
-    tick: [213, { follows: COUNT, elapsedMs: COUNT, seen: COUNT, seenAgoMs: COUNT }],
-    configure: [214, { queue: COUNT, settings: SETTINGS }],
-    purge: [215, { queue: COUNT, invocation: LATIN1 }],
-    drop: [216, { queue: COUNT }],
-    move: [217, { queue: COUNT, moves: listOf(fieldsOf<MessageMove>({ number: COUNT, to: ADDRESS })) }],
-    adopt: [218, { fromGroup: COUNT, letters: listOf(NUMBERED_LETTER) }],
-    handedOver: [219, { toGroup: COUNT, through: COUNT }],
+    giveBack: [228, { queue: COUNT, receipts: RECEIPTS }],
+    tick: [229, { follows: COUNT, elapsedMs: COUNT, seen: COUNT, seenAgoMs: COUNT }],
+    configure: [230, { queue: COUNT, settings: SETTINGS }],
+    purge: [231, { queue: COUNT, invocation: LATIN1 }],
+    drop: [232, { queue: COUNT }],
+    move: [233, { queue: COUNT, moves: listOf(fieldsOf<MessageMove>({ number: COUNT, to: ADDRESS })) }],
+    adopt: [234, { fromGroup: COUNT, letters: listOf(NUMBERED_LETTER) }],
+    handedOver: [235, { toGroup: COUNT, through: COUNT }],
     commit: [
-      220,
+      236,
       {
         receipts: listOf(fieldsOf({ ...RECEIPT_FIELDS, queue: COUNT, settles: FLAG })),
         transaction: TRANSACTION,
