@@ -28,7 +28,7 @@ export function writeHexId(writer: ByteWriter, id: string): void {
   if (!sound) assert(false, `an id is 16 lower-case hex digits, not ${JSON.stringify(id)}`);
 }
 
-/** The id that was read last. Entries come in runs from one member, and a map finds a string faster that it has seen. */
+/** The id that was read last. Entries come in runs from one member. Reusing the string saves hashing it again. */
 const last = { first: 0, second: 0, id: '0'.repeat(2 * HEX_ID_BYTES) };
 
 export function readHexId(reader: ByteReader): string {

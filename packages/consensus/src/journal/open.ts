@@ -25,7 +25,7 @@ export interface JournalOptions {
   readonly segmentBytes?: number;
   /** The group whose log this is. Default: group 0. */
   readonly group?: GroupNumber;
-  /** A life with which this member is known to have taken part. A journal that does not have it is refused unchanged. */
+  /** This member's last known life. An older or different journal is refused before anything is written. */
   readonly knownLife?: number | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
  * The leader's work for queues: writes the passing of time into the log. Each tick names the tick before it, and claims
- * no more time than this member has measured since. So queue time never runs faster than real time, whichever members
+ * no more time than this member has measured since. So queue time never runs faster than real time, even if two members
  * believe that they lead.
  */
 import type { LeaderHost, LeaderWork } from '../state/state-module.ts';

@@ -1,4 +1,4 @@
-/** One call of an action, whichever way it came, and the rights of its caller. */
+/** One call of an action, from an SQS client or Synod's own, and the rights of its caller. */
 import { hash } from 'node:crypto';
 import type { Access } from '@synod/coordination/auth/auth-commands.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
