@@ -1,0 +1,68 @@
+// What the runner and the workload know of each other. `startWorkload` is in start.ts.
+
+/** Where one member listens for clients. Each address is `host:port`. */
+export interface MemberAddresses {
+  readonly name: string;
+  readonly etcd: string;
+  readonly consul: string;
+  readonly zookeeper: string;
+}
+
+export interface WorkloadOptions {
+  readonly seed: number;
+  /** An existing directory, which receives the history. */
+  readonly directory: string;
+  /** Operations a second that all clients together aim for. */
+  readonly rate: number;
+  /** The current members, running or not. Members come and go, so this is called often. */
+  readonly addresses: () => readonly MemberAddresses[];
+}
+
+/** Before the first fault, during the faults, and after everything has healed. */
+export type Phase = 'before' | 'during' | 'after';
+
+export interface FaultEvent {
+  readonly fault: string;
+  readonly detail: string;
+  /**
+   * Pass true before a member's monotonic clock jumps or runs fast, and false once every clock is
+   * right again. A lease may end early in between.
+   */
+  readonly clocksWrong?: boolean;
+}
+
+export interface Violation {
+  /** The name of a rule in docs/spec/nemesis.md. */
+  readonly rule: string;
+  readonly detail: string;
+}
+
+export interface Verdict {
+  /** True if there is no violation and no shortfall. */
+  readonly passed: boolean;
+  /** How many operations were answered and checked against a rule. */
+  readonly judged: number;
+  /** How many operations got no definite answer. */
+  readonly unknown: number;
+  /** How many operations succeeded, by client library and phase. */
+  readonly succeeded: Readonly<Record<string, Readonly<Record<Phase, number>>>>;
+  readonly violations: readonly Violation[];
+  /** Why the run does not count: too few operations, an undecided search, a failed read-back. */
+  readonly shortfalls: readonly string[];
+}
+
+/** A running workload. It starts in the phase `before`. */
+export interface Workload {
+  enter(phase: Phase): void;
+  /** Whether every client has succeeded often enough in this phase. Wait for it before moving on. */
+  hasEnough(): boolean;
+  /** Writes a fault into the history. */
+  note(event: FaultEvent): void;
+  /** Resolves at the first violation, so that the runner can stop early. */
+  readonly violated: Promise<Violation>;
+  /**
+   * Stops the clients, reads everything back from every member and judges the rest. Every member
+   * must be running. After a violation it skips the read-back and returns at once.
+   */
+  finish(): Promise<Verdict>;
+}
