@@ -210,6 +210,18 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     await see(/^queues-\d/);
   });
 
+  test('files show by bucket, folder and page, beside the disks', async () => {
+    await link('Files').click();
+    await seeRow(/^photos52.*GiB$/);
+    await seeRow(/^m3up/);
+    await link('photos').click();
+    await link('trip/').click();
+    await link('Next page').click();
+    await seeRow(/^150\.jpg/);
+    await link('Up').click();
+    await seeRow(/^<b>cover\.jpg.*KiB/);
+  });
+
   test('PostgreSQL shows its primary and its standbys', { skip: skipLong }, async () => {
     const primary = await shown.database!.settled();
     await link('PostgreSQL').click();
@@ -330,7 +342,9 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
       ['services', 'No services'],
       ['queues', 'No queues'],
       [SHOWN_VIEWS.queues, 'AccessDenied'],
+      [SHOWN_VIEWS.files, 'needs a user with the role root'],
       ['locks', 'No locks'],
+      [SHOWN_VIEWS.folder, 'needs a user with the role root'],
       ['backups', 'needs the role root'],
     ] as const) {
       await open(address);

@@ -36,6 +36,9 @@ export interface DashboardCalls {
   znode(request: { path: ByteString; digest: string }): ShownZnode;
   queues(request: { filter: string }): ShownRows<ShownQueue>;
   messages(request: { queue: string }): readonly ShownMessage[];
+  fileStore(request: Nothing): ShownFileStore;
+  /** `after`: the last key of the previous page, or empty. */
+  folder(request: { bucket: string; prefix: string; after: string }): ShownFolder;
   accounts(request: Nothing): ShownAccounts;
   backups(request: Nothing): readonly ShownBackup[];
   /** A browser's download cannot send a token. The ticket is good for one GET of `api/v1/backup?TICKET`. */
@@ -207,6 +210,42 @@ export interface ShownMessage {
   readonly sentUnixMs: number;
   readonly receiveCount: number;
   readonly body: string;
+}
+
+export interface ShownFileStore {
+  readonly buckets: readonly ShownBucket[];
+  readonly members: readonly ShownDisk[];
+  readonly problems: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+export interface ShownBucket {
+  readonly name: string;
+  readonly files: number;
+  readonly bytes: number;
+  readonly keptBytes: number;
+  /** 0: no quota. */
+  readonly quotaBytes: number;
+}
+
+export interface ShownDisk {
+  readonly name: string;
+  readonly state: string;
+  readonly blobs: number;
+  readonly heldBytes: number;
+  readonly freeBytes: number;
+}
+
+export interface ShownFolder {
+  readonly entries: readonly ShownFile[];
+  readonly isTruncated: boolean;
+}
+
+/** A folder has only its key. */
+export interface ShownFile {
+  readonly key: string;
+  readonly size?: number;
+  readonly modifiedMs?: number;
 }
 
 export interface ShownAccounts {

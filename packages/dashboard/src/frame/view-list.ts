@@ -4,6 +4,7 @@ import type { ViewProps } from '../page/live-overview.ts';
 import type { IconName } from '../parts/icon.tsx';
 import { Accounts } from '../views/accounts.tsx';
 import { Backups } from '../views/backups.tsx';
+import { Files } from '../views/files.tsx';
 import { Groups } from '../views/groups.tsx';
 import { Keys } from '../views/keys.tsx';
 import { Leases } from '../views/leases.tsx';
@@ -33,6 +34,7 @@ export const VIEWS: readonly ListedView[] = [
   { section: 'Data', name: 'keys', title: 'Keys', icon: 'key', View: Keys },
   { section: 'Data', name: 'watch', title: 'Watch', icon: 'watch', View: Watch },
   { section: 'Data', name: 'queues', title: 'Queues', icon: 'queue', View: Queues },
+  { section: 'Data', name: 'files', title: 'Files', icon: 'leaf', View: Files, isOptional: true },
   {
     section: 'Data',
     name: 'postgres',

@@ -36,7 +36,7 @@ export function Backups({ visit, overview }: ViewProps) {
     <>
       <Heading
         title="Backups"
-        about="One file with keys, leases, users, services and znodes, as of one moment. It has no messages of queues and no PostgreSQL data."
+        about="One file with keys, leases, users, services and znodes, as of one moment. It has no messages of queues, no files and no PostgreSQL data."
       />
       <Problem problem={problem} />
       <Card title="The state now" tools={button}>

@@ -10,7 +10,7 @@ import { Cluster, type ClusterOptions } from '../cluster/cluster.ts';
 import { freePorts } from '../cluster/free-ports.ts';
 import { PostgresCluster } from '../postgres/postgres-cluster.ts';
 
-const PROTOCOLS = ['dashboard', 'consul', 'zookeeper'] as const;
+const PROTOCOLS = ['dashboard', 'consul', 'zookeeper', 'webdav'] as const;
 type Served = (typeof PROTOCOLS)[number];
 
 /** `npm run test:interop` installs the client there. */
@@ -62,6 +62,7 @@ export class ShownCluster {
       this.addZnodes(),
       this.addUsers(),
       this.addQueues(),
+      this.addFiles(),
     ]);
   }
 
@@ -101,6 +102,12 @@ export class ShownCluster {
       }
     };
     await Promise.all(Array.from({ length: 8 }, write));
+  }
+
+  private async addFiles(): Promise<void> {
+    await this.command('files bucket photos --quota 1GiB');
+    const names = ['<b>cover.jpg', ...Array.from({ length: 51 }, (_, at) => `trip/${100 + at}.jpg`)];
+    for (const name of names) await this.command(`files cp ${import.meta.filename} files:photos/${name}`);
   }
 
   private async addKeys(): Promise<void> {
@@ -193,6 +200,8 @@ export const SHOWN_VIEWS = {
   watch: 'watch',
   znodes: 'znodes?path=/brokers/ids/1',
   queues: 'queues?queue=mail',
+  files: 'files',
+  folder: 'files?bucket=photos',
   postgres: 'postgres',
   leases: 'leases',
   locks: 'locks',

@@ -3,11 +3,13 @@ import type { DashboardCallName, PageAnswer } from '@synod/dashboard/api/calls.t
 import { escaped } from '@synod/dashboard/text/byte-text.ts';
 import type { ProtocolHost } from '../protocol.ts';
 import type { DashboardAction, DashboardConfig } from './calls/dashboard-config.ts';
+import { actionsOf } from './calls/own-action.ts';
 import type { PageCall } from './calls/page-call.ts';
 import { PageRefusal } from './calls/page-refusal.ts';
 import type { RevisionClock } from './history/revision-clock.ts';
 import { listAccounts } from './views/accounts.ts';
 import type { BackupDownloads } from './views/backup-downloads.ts';
+import { describeFileStore, listFolder } from './views/files.ts';
 import { deleteKey, putKey } from './views/key-edits.ts';
 import { listKeys, readKey, readKeyHistory } from './views/keys.ts';
 import { listLeases } from './views/leases.ts';
@@ -40,6 +42,8 @@ export interface DashboardParts {
 
 export function callTable({ host, config, clock, reports, backups }: DashboardParts): PageCallTable {
   const { allowed } = config.dashboard;
+  const askQueues = actionsOf(host.calls, 'queues');
+  const askFiles = actionsOf(host.calls, 'files');
   const requireAllowed = (action: DashboardAction): void => {
     if (!allowed.includes(action))
       throw new PageRefusal(
@@ -60,9 +64,11 @@ export function callTable({ host, config, clock, reports, backups }: DashboardPa
       user: visitor.caller?.name,
       mayEdit: allowed.includes('edit'),
       mayBackUp: allowed.includes('backup') && visitor.isRoot,
-      optionalViews: [config.zookeeper && 'znodes', config.postgres && 'postgres'].filter(
-        (name) => name !== undefined,
-      ),
+      optionalViews: [
+        config.zookeeper && 'znodes',
+        config.postgres && 'postgres',
+        config.files && 'files',
+      ].filter((name) => name !== undefined),
     }),
     overview: ({ fields }) => reports.overview(fields.count('historyMs')),
     keys: listKeys,
@@ -75,8 +81,10 @@ export function callTable({ host, config, clock, reports, backups }: DashboardPa
     services: listServices,
     znodes: (call) => listZnodes(call, config.zookeeper),
     znode: (call) => readZnode(call, config.zookeeper),
-    queues: (call) => listQueues(call, host.calls),
-    messages: (call) => peekAtQueue(call, host.calls),
+    queues: (call) => listQueues(call, askQueues),
+    messages: (call) => peekAtQueue(call, askQueues),
+    fileStore: (call) => describeFileStore(call, askFiles),
+    folder: (call) => listFolder(call, askFiles),
     accounts: listAccounts,
     backups: ({ visitor }) => backups.list(visitor),
     backupTicket: ({ visitor }) => {

@@ -11,6 +11,7 @@ export interface DashboardConfig {
   readonly clientTls?: TlsConfig;
   readonly zookeeper?: ZooKeeperSettings;
   readonly postgres?: object;
+  readonly files?: object;
   readonly dashboard: DashboardSettings;
 }
 
