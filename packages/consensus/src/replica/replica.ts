@@ -370,7 +370,13 @@ export class Replica implements ReplicaApi {
   private capture() {
     if (!this.driver.isIdle || this.appliedIndex === NO_INDEX) return undefined;
     if (this.appliedIndex !== this.options.machine.appliedIndex) return undefined;
-    return { image: this.options.machine.capture(), meta: this.core.snapshotMeta(this.appliedIndex) };
+    const meta = this.core.snapshotMeta(this.appliedIndex);
+    try {
+      return { image: this.options.machine.capture(), meta };
+    } catch (error) {
+      this.fatal(`the state could not be copied for another member: ${(error as Error).message}`);
+      return undefined;
+    }
   }
 
   private diskFailed(error: DiskError): void {

@@ -59,6 +59,15 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert.equal(laggard.machine.gaps, 0);
   });
 
+  test(`${protocol}: a machine that cannot make an image ends its replica, and throws at nobody`, () => {
+    const { cluster, leader, laggard } = laggingCluster(protocol);
+    leader.machine.capture = () => assert.fail('not JSON');
+    cluster.start(laggard);
+    cluster.tick(10);
+    const fatal = leader.events.find((event) => event.kind === 'fatal');
+    assert.equal(fatal?.reason, 'the state could not be copied for another member: not JSON');
+  });
+
   test(`${protocol}: a transfer that loses messages resumes where it stopped`, () => {
     const padding = 'x'.repeat(9_000);
     const { cluster, leader, laggard } = laggingCluster(protocol, padding);
