@@ -27,7 +27,11 @@ export class ThreadKeeper {
   readonly files: FileAccess = {
     ask: async (kind, question) => (await this.whenOpen()).ask(kind, question),
     change: async (kind, change) => (await this.whenOpen()).change(kind, change),
-    write: async (source, name) => (await this.whenOpen()).write(source, name),
+    write: async (source, name) => {
+      const keeper = await this.whenOpen();
+      await this.firstDisks;
+      return await keeper.write(source, name);
+    },
     // The file comes from `ask`, so the keeper is open.
     read: (file, range) => this.keeper!.read(file, range),
   };
@@ -35,6 +39,7 @@ export class ThreadKeeper {
   private readonly log: Log;
   private readonly totals: Partial<Record<KeeperEvent['kind'], number>> = {};
   private keeper: BlobKeeper | undefined;
+  private firstDisks: Promise<void> | undefined;
 
   constructor(calls: ThreadCalls<MemberThreadCalls>, log: Log) {
     this.calls = calls;
@@ -44,6 +49,7 @@ export class ThreadKeeper {
   async keep(member: string, disk: Omit<BlobDiskOptions, 'failed'>): Promise<void> {
     const keeper = await BlobKeeper.open(this.ports(member, disk));
     this.keeper = keeper;
+    this.firstDisks = untilEnoughDisks(keeper);
     setInterval(
       () => void this.calls.remote.report({ view: keeper.life.watch.view, totals: this.totals }),
       BLOB_TUNING.roundMs,
@@ -111,5 +117,14 @@ export class ThreadKeeper {
         path: event.path,
         total,
       });
+  }
+}
+
+/** The members of a new cluster announce their disks one by one. The first writes wait for that instead of failing. */
+async function untilEnoughDisks({ life }: BlobKeeper): Promise<void> {
+  for (let waitedMs = 0; waitedMs < OPENING_WAIT_MS; waitedMs += OPENING_POLL_MS) {
+    const { disks, receiptsNeeded } = life.watch.view;
+    if (disks.filter(({ status }) => status === 'in').length >= receiptsNeeded) return;
+    await delay(OPENING_POLL_MS);
   }
 }
