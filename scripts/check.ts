@@ -22,6 +22,7 @@ const STEPS: readonly (readonly [title: string, command: string, ...args: string
   ['types: dashboard tests', bin('tsc'), '-p', 'packages/dashboard/test'],
   ['types: server', bin('tsc'), '-p', 'packages/server'],
   ['types: interop tests', bin('tsc'), '-p', 'packages/server/interop'],
+  ['types: nemesis', bin('tsc'), '-p', 'packages/server/nemesis'],
   ['types: examples', bin('tsc'), '-p', 'examples'],
   ['types: scripts', bin('tsc'), '-p', 'scripts'],
   ['lint and format', bin('biome'), 'check', '--error-on-warnings', '.'],

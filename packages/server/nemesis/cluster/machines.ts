@@ -1,0 +1,85 @@
+/**
+ * The places where members run. With namespaces, each has its own network stack on a bridge without a route out, and one has a
+ * small disk. Without them, all share the loopback interface.
+ */
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { freePorts } from '../../interop/cluster/free-ports.ts';
+import type { MemberAddresses } from '../workload/workload.ts';
+import type { Ability } from './abilities.ts';
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface Machine {
+  readonly name: string;
+  readonly addresses: MemberAddresses;
+  /** The member listens at `peer` and advertises `proxy`. */
+  readonly peer: Address;
+  readonly proxy: Address;
+  /** The directory that contains the data directory. */
+  readonly disk: string;
+  readonly hasSmallDisk: boolean;
+  /** Words that run a command on this machine. */
+  readonly commandPrefix: readonly string[];
+}
+
+const NAMES = ['m1', 'm2', 'm3', 'm4', 'm5'];
+const SMALL_DISK_NAME = 'm3';
+export const SMALL_DISK_BYTES = 2 ** 30;
+/** The address of the proxy and the clients. */
+const HUB = '10.77.0.100';
+
+export async function createMachines(directory: string, abilities: readonly Ability[]): Promise<Machine[]> {
+  const isIsolated = abilities.includes('namespaces');
+  if (isIsolated) createHub();
+  const ports = await freePorts(5 * NAMES.length);
+  return NAMES.map((name, at) => {
+    const host = isIsolated ? `10.77.0.${at + 1}` : '127.0.0.1';
+    if (isIsolated) connectToHub(name, host);
+    const disk = join(directory, name);
+    mkdirSync(disk);
+    const hasSmallDisk = isIsolated && name === SMALL_DISK_NAME;
+    if (hasSmallDisk) execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${SMALL_DISK_BYTES}`, 'tmpfs', disk]);
+    const address = (): string => `${host}:${ports.pop()}`;
+    return {
+      name,
+      addresses: { name, etcd: address(), consul: address(), zookeeper: address() },
+      peer: { host, port: ports.pop()! },
+      proxy: { host: isIsolated ? HUB : host, port: ports.pop()! },
+      disk,
+      hasSmallDisk,
+      commandPrefix: isIsolated ? ['ip', 'netns', 'exec', name] : [],
+    };
+  });
+}
+
+/** A small disk disappears with the run's namespaces, so its files need a copy. */
+export function saveSmallDisks(machines: readonly Machine[]): void {
+  for (const { disk, hasSmallDisk } of machines)
+    if (hasSmallDisk) cpSync(disk, `${disk}-saved`, { recursive: true });
+}
+
+function createHub(): void {
+  if (process.pid !== 1) throw new Error('a run may change only its own namespaces: start it with launch()');
+  // `ip netns` keeps its names in /run.
+  shell(`mount -t tmpfs tmpfs /run
+    ip link set lo up
+    ip link add hub up type bridge
+    ip address add ${HUB}/24 dev hub`);
+}
+
+function connectToHub(name: string, host: string): void {
+  shell(`ip netns add ${name}
+    ip link add to-${name} up master hub type veth peer name eth0 netns ${name}
+    ip -n ${name} address add ${host}/24 dev eth0
+    ip -n ${name} link set eth0 up
+    ip -n ${name} link set lo up`);
+}
+
+function shell(script: string): void {
+  execFileSync('sh', ['-ec', script]);
+}

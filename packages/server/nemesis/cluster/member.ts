@@ -1,0 +1,147 @@
+/** A member on its machine, across restarts: its flags, its current process, and an operator's calls to it. */
+import { join } from 'node:path';
+import { parseEndpoint } from '@synod/client/endpoint.ts';
+import { EtcdClient } from '@synod/client/etcd-client.ts';
+import type { PartialMessage } from '@synod/client/protobuf/message-type.ts';
+import type { Rpc } from '@synod/client/rpc.ts';
+import { type Target, targetNamed } from '../../interop/cluster/target.ts';
+import { Life } from './life.ts';
+import type { Address, Machine } from './machines.ts';
+import type { Watchdog } from './watchdog.ts';
+
+/** What all members of a run share. */
+export interface Setting {
+  readonly consensus: string;
+  readonly nodeArguments: readonly string[];
+  readonly memberFlags: readonly string[];
+  readonly directory: string;
+  readonly watchdog: Watchdog;
+}
+
+export interface Origin {
+  /** For `--initial-cluster`. */
+  readonly machines: readonly Machine[];
+  readonly joins: boolean;
+  readonly release: Target;
+}
+
+export const THIS_RELEASE = targetNamed('synod');
+export const urlOf = ({ host, port }: Address): string => `http://${host}:${port}`;
+
+const COMPILE_CACHE = join(import.meta.dirname, '../../node_modules/.cache/synod');
+const CALL_TIMEOUT_MS = 3_000;
+/** Numbers the log files of a run. */
+let starts = 0;
+
+export class Member {
+  readonly machine: Machine;
+  readonly name: string;
+  readonly dataDirectory: string;
+  /** 16 hex digits. The cluster keeps it up to date, because a repair can change it. */
+  id = '';
+  /** The code that the next start runs. */
+  release: Target;
+  /** The latest process. */
+  life: Life;
+  private readonly origin: Origin;
+  private readonly setting: Setting;
+
+  /** Starts the first process. */
+  constructor(machine: Machine, origin: Origin, setting: Setting) {
+    this.machine = machine;
+    this.name = machine.name;
+    this.dataDirectory = join(machine.disk, 'data');
+    this.release = origin.release;
+    this.origin = origin;
+    this.setting = setting;
+    this.life = this.start();
+  }
+
+  /** Does not wait until the member serves. */
+  start(environment: Readonly<Record<string, string>> = {}): Life {
+    const { machine, release, setting } = this;
+    const cache = release === THIS_RELEASE ? COMPILE_CACHE : join(setting.directory, 'compile-cache');
+    const variables = Object.entries({ NODE_COMPILE_CACHE: cache, ...environment });
+    const preload = `--import=${import.meta.resolve('./preload.ts')}`;
+    this.life = new Life(
+      {
+        name: this.name,
+        target: {
+          ...release,
+          leadingArguments: [...setting.nodeArguments, preload, ...release.leadingArguments],
+        },
+        commandPrefix: [...machine.commandPrefix, 'env', ...variables.map((pair) => pair.join('='))],
+        dataDir: this.dataDirectory,
+        logFile: join(setting.directory, `${this.name}-${String(++starts).padStart(4, '0')}.log`),
+        clusterToken: 'nemesis',
+        joins: this.origin.joins,
+        // The extra flags override the addresses.
+        clientPort: 0,
+        peerPort: 0,
+        initialMembers: [],
+        extraFlags: [...this.flags(), ...setting.memberFlags],
+      },
+      setting.watchdog,
+    );
+    return this.life;
+  }
+
+  /** Uses a new connection, which no earlier fault has touched. @throws CallFailure */
+  async call<Request, Response>(
+    rpc: Rpc<Request, Response>,
+    request?: PartialMessage<Request>,
+    timeoutMs = CALL_TIMEOUT_MS,
+  ): Promise<Response> {
+    const client = new EtcdClient({
+      endpoints: [parseEndpoint(this.machine.addresses.etcd)!],
+      dialTimeoutMs: timeoutMs,
+      commandTimeoutMs: timeoutMs,
+      keepaliveTimeMs: timeoutMs,
+      keepaliveTimeoutMs: timeoutMs,
+      user: undefined,
+      tls: {
+        authorities: undefined,
+        certificate: undefined,
+        key: undefined,
+        isVerified: true,
+        isDefault: false,
+      },
+    });
+    return client.call(rpc, request).finally(() => client.close());
+  }
+
+  /** Undefined if the member does not answer. */
+  async metric(name: string): Promise<number | undefined> {
+    const page = await fetch(`http://${this.machine.addresses.etcd}/metrics`, {
+      signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
+    })
+      .then((response) => response.text())
+      .catch(() => '');
+    const value = new RegExp(`^${name} (.+)$`, 'm').exec(page)?.[1];
+    return value === undefined ? undefined : Number(value);
+  }
+
+  toString(): string {
+    return this.name;
+  }
+
+  private flags(): string[] {
+    const { addresses, peer, proxy } = this.machine;
+    return [
+      `--consensus=${this.setting.consensus}`,
+      `--initial-cluster=${this.origin.machines.map((other) => `${other.name}=${urlOf(other.proxy)}`)}`,
+      `--listen-peer-urls=${urlOf(peer)}`,
+      `--initial-advertise-peer-urls=${urlOf(proxy)}`,
+      `--listen-client-urls=http://${addresses.etcd}`,
+      `--advertise-client-urls=http://${addresses.etcd}`,
+      `--listen-consul-urls=http://${addresses.consul}`,
+      `--listen-zookeeper-urls=tcp://${addresses.zookeeper}`,
+      // Consul's clients are then treated alike with and without namespaces.
+      '--consul-client-nodes=false',
+      '--snapshot-count=200',
+      '--corrupt-check-time=15s',
+      '--auto-compaction-mode=revision',
+      '--auto-compaction-retention=50000',
+    ];
+  }
+}

@@ -1,0 +1,76 @@
+/** Changes of the members, and restarts in the way that an operator does them. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SHIPPED_MODULES } from '@synod/coordination';
+import { THIS_RELEASE } from '../cluster/member.ts';
+import type { Fault, Scene } from './fault.ts';
+
+const MEMBERS_MIN = 3;
+
+/** Runs only once, because a cluster cannot return to the earlier release. */
+export const UPGRADE: Fault = {
+  name: 'upgrade',
+  needs: 'release',
+  async run(scene) {
+    for (const member of scene.cluster.members) member.release = THIS_RELEASE;
+    await restartInTurn(scene);
+    await scene.cluster.fromEach(
+      'reach the new cluster version',
+      async (member) => (await member.metric('synod_cluster_version')) === SHIPPED_MODULES.version,
+    );
+    return true;
+  },
+};
+
+export const MEMBERSHIP_FAULTS: readonly Fault[] = [
+  UPGRADE,
+  { name: 'rolling-restart', run: restartInTurn },
+  {
+    name: 'replace',
+    async run({ cluster, victim, say }) {
+      say(`${victim} dies for good`);
+      await victim.life.kill();
+      await cluster.replace(victim);
+      return true;
+    },
+  },
+  {
+    name: 'add-member',
+    async run(scene) {
+      if (scene.cluster.members.length === scene.cluster.machines.length) await remove(scene);
+      await add(scene);
+      return true;
+    },
+  },
+  {
+    name: 'remove-member',
+    async run(scene) {
+      if (scene.cluster.members.length === MEMBERS_MIN) await add(scene);
+      await remove(scene);
+      return true;
+    },
+  },
+];
+
+async function restartInTurn({ cluster, random, durationMs, say }: Scene): Promise<boolean> {
+  for (const member of random.shuffled(cluster.members)) {
+    say(`${member}`);
+    await member.life.stop();
+    await member.start().untilReadyOrEnded();
+    await sleep(durationMs / cluster.members.length);
+  }
+  return true;
+}
+
+async function add({ cluster, random, say }: Scene): Promise<void> {
+  const free = cluster.machines.find((one) => !cluster.members.some(({ machine }) => machine === one))!;
+  const isLearner = random.chance(0.5);
+  say(`${free.name} joins as a ${isLearner ? 'learner' : 'voter'}`);
+  await cluster.add(free, { isLearner });
+}
+
+/** Spares the member with the small disk, which `disk-full` needs. */
+async function remove({ cluster, victim, say }: Scene): Promise<void> {
+  const member = [victim, ...cluster.members].find(({ machine }) => !machine.hasSmallDisk)!;
+  say(`${member} leaves`);
+  await cluster.remove(member);
+}

@@ -1,0 +1,78 @@
+/** The process of one run: starts cluster and workload, injects faults, and sends progress and the report to launch.ts. */
+import { inspect } from 'node:util';
+import type { Ability } from './cluster/abilities.ts';
+import { Cluster } from './cluster/cluster.ts';
+import { compareWholeStates } from './cluster/comparison.ts';
+import { createMachines, saveSmallDisks } from './cluster/machines.ts';
+import { Problem, Watchdog } from './cluster/watchdog.ts';
+import { Schedule } from './faults/schedule.ts';
+import type { Plan } from './plan.ts';
+import type { Report } from './report.ts';
+import { startWorkload } from './workload/start.ts';
+import type { Verdict, Workload } from './workload/workload.ts';
+
+export interface Assignment {
+  readonly plan: Plan;
+  readonly directory: string;
+  readonly abilities: readonly Ability[];
+}
+
+if (!process.connected) process.exit();
+// Exit handlers kill the members.
+for (const event of ['disconnect', 'SIGINT', 'SIGTERM', 'SIGHUP']) process.on(event, () => process.exit());
+
+const { plan, directory, abilities } = JSON.parse(process.argv[2]!) as Assignment;
+const watchdog = new Watchdog(plan.patienceSeconds);
+const schedule = new Schedule(plan, abilities, say);
+const machines = await createMachines(directory, abilities);
+const cluster = new Cluster({ ...plan, directory, watchdog }, machines);
+const problems: string[] = [];
+let verdict: Verdict | undefined;
+try {
+  await Promise.race([run(), watchdog.failed]);
+} catch (error) {
+  problems.push(error instanceof Problem ? error.message : inspect(error));
+}
+const passed = problems.length === 0 && verdict?.passed === true;
+if (!passed || plan.keep) {
+  for (const { life } of cluster.members) life.signal('SIGSTOP');
+  saveSmallDisks(machines);
+}
+process.send!({
+  passed,
+  problems,
+  verdict,
+  faults: schedule.tallies,
+  events: watchdog.events,
+} satisfies Report);
+
+async function run(): Promise<void> {
+  await cluster.found(plan.members, { isReleased: schedule.startsOnRelease });
+  const workload = await startWorkload({
+    seed: plan.seed,
+    rate: plan.rate,
+    directory,
+    addresses: () => cluster.members.map(({ machine }) => machine.addresses),
+  });
+  await Promise.race([runPhases(workload), workload.violated]);
+  say('judging');
+  verdict = await workload.finish();
+  if (!verdict.passed) return;
+  await compareWholeStates(cluster);
+  await Promise.all(cluster.members.map(({ life }) => life.stop()));
+}
+
+async function runPhases(workload: Workload): Promise<void> {
+  const untilEnough = (when: string) =>
+    watchdog.until(`every client to succeed ${when} the faults`, () => workload.hasEnough());
+  await untilEnough('before');
+  workload.enter('during');
+  await schedule.run(cluster, workload);
+  workload.enter('after');
+  await untilEnough('after');
+}
+
+/** Uses the same time of day as the members' logs. */
+function say(line: string): void {
+  if (process.connected) process.send!(`${new Date().toISOString().slice(11, 23)} ${line}`);
+}
