@@ -1,4 +1,8 @@
 // What the runner and the workload know of each other. `startWorkload` is in start.ts.
+import type { Phase } from '../verdict/attendance.ts';
+import type { Violation } from '../verdict/findings.ts';
+
+export type { Phase, Violation };
 
 /** Where one member listens for clients. Each address is `host:port`. */
 export interface MemberAddresses {
@@ -18,9 +22,6 @@ export interface WorkloadOptions {
   readonly addresses: () => readonly MemberAddresses[];
 }
 
-/** Before the first fault, during the faults, and after everything has healed. */
-export type Phase = 'before' | 'during' | 'after';
-
 export interface FaultEvent {
   readonly fault: string;
   readonly detail: string;
@@ -29,12 +30,6 @@ export interface FaultEvent {
    * right again. A lease may end early in between.
    */
   readonly clocksWrong?: boolean;
-}
-
-export interface Violation {
-  /** The name of a rule in docs/spec/nemesis.md. */
-  readonly rule: string;
-  readonly detail: string;
 }
 
 export interface Verdict {

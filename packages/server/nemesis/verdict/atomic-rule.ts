@@ -1,0 +1,18 @@
+/** Changes that belong together are seen together: both sides of a transfer (C3, L4), and both keys of a lease (C20). */
+import { describeChange, type KeyChange } from './change-log.ts';
+import type { Findings } from './findings.ts';
+
+/** Accounts start at 0 and may be overdrawn, so they always add up to 0. */
+export function judgeBalances(findings: Findings, client: string, balances: readonly number[]): void {
+  if (balances.reduce((sum, balance) => sum + balance, 0) !== 0)
+    findings.violate(
+      'atomic',
+      `${client} read the balances ${balances.join(', ')}, which do not add up to 0`,
+    );
+}
+
+/** `changes`: what one revision did to the two keys of a lease. */
+export function judgeLeaseKeys(findings: Findings, changes: readonly KeyChange[]): void {
+  if (changes.length !== 2)
+    findings.violate('atomic', `${describeChange(changes[0])} came without the other key of its lease`);
+}
