@@ -3,7 +3,7 @@ import type { SnapshotMeta } from '../core/effects.ts';
 import type { Clock, Disk, DiskError, Observer, StateImage, StateMachine, Transport } from '../core/ports.ts';
 import { type GroupNumber, type LogIndex, logIndex, type MemberId } from '../vocabulary/numbers.ts';
 import type { ReplicaActivity } from './replica-api.ts';
-import { SNAPSHOT_DIRECTORY, snapshotNameIndex } from './snapshot-files.ts';
+import { SNAPSHOT_DIRECTORY, snapshotNameIndex, snapshotPath } from './snapshot-files.ts';
 import { encodeSnapshotMessage, type SnapshotMessage } from './snapshot-messages.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
@@ -50,7 +50,9 @@ export class SnapshotExchange {
       electionTimeoutTicks: ports.electionTimeoutTicks,
       incarnation: ports.incarnation,
       send,
-      capture: ports.capture,
+      // A slow removal of an old file would hit a new one of the same name.
+      capture: () =>
+        this.removing.has(snapshotPath(ports.machine.appliedIndex, group)) ? undefined : ports.capture(),
       finished: (to, index, bytes, milliseconds) => {
         observer.observe({ kind: 'snapshotSent', to, index, bytes, ok: index > 0, milliseconds });
         ports.transferred(to, index);

@@ -11,7 +11,7 @@ import {
   SNAPSHOT_RETRY_ELECTION_TIMEOUTS,
   SNAPSHOT_WINDOW_BYTES,
 } from './limits.ts';
-import { SnapshotProduction, type SnapshotWritten } from './snapshot-files.ts';
+import { SnapshotProduction, type SnapshotWritten, snapshotPath } from './snapshot-files.ts';
 import { type SnapshotFileId, type SnapshotMessage, sameFile } from './snapshot-messages.ts';
 
 interface SnapshotFile {
@@ -64,7 +64,8 @@ export class SnapshotSender {
   private readonly transfers = new Map<MemberId, Transfer>();
   /** The newest file made since this start of the member. */
   private file: SnapshotFile | undefined;
-  private producing = false;
+  /** The final path of the file that is being made. The file appears there before the disk reports the rename. */
+  private producingPath: string | undefined;
   /** The number of the next file. Rises until the member restarts. */
   private nextNumber = 1;
   private stopped = false;
@@ -118,6 +119,7 @@ export class SnapshotSender {
   /** Files that must not be removed. */
   pathsInUse(): Set<string> {
     const paths = new Set<string>();
+    if (this.producingPath !== undefined) paths.add(this.producingPath);
     if (this.file !== undefined) paths.add(this.file.path);
     for (const { file } of this.transfers.values()) if (file !== undefined) paths.add(file.path);
     return paths;
@@ -190,14 +192,14 @@ export class SnapshotSender {
   }
 
   private produce(): void {
-    if (this.producing) return;
+    if (this.producingPath !== undefined) return;
     const captured = this.ports.capture();
     if (captured === undefined) return;
-    this.producing = true;
     const { meta, image } = captured;
+    this.producingPath = snapshotPath(meta.index, this.ports.group);
     const startedMs = this.ports.clock.nowMs();
     new SnapshotProduction(this.ports, image, meta, (result, written) => {
-      this.producing = false;
+      this.producingPath = undefined;
       if (this.stopped) return;
       switch (result.kind) {
         case 'disk':
