@@ -1,7 +1,7 @@
 /** Loaded into every member with `--import`, so that the shipped code needs no hooks for the nemesis. */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { pathToFileURL } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
+import { TRIMMING_DEFAULTS } from '@synod/consensus/replica/trimming.ts';
 
 export interface ClockReading {
   readonly wallMs: number;
@@ -9,9 +9,8 @@ export interface ClockReading {
 }
 
 if (isMainThread) {
-  // A member that misses a few seconds of writes should need a snapshot. The path is relative to the member's own release.
-  const trimming = new URL('../../consensus/src/replica/trimming.ts', pathToFileURL(process.argv[1]!));
-  (await import(trimming.href)).TRIMMING_DEFAULTS.catchUpEntries = 100;
+  // A member that misses a few seconds of writes should need a snapshot. An earlier release keeps its own default.
+  Object.assign(TRIMMING_DEFAULTS, { catchUpEntries: 100 });
 
   // The other half of `Life.blockLoop`.
   process.on('SIGUSR2', () => {
