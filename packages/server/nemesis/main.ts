@@ -4,14 +4,15 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { FAULTS, faultsNamed } from './faults/catalogue.ts';
 import { launch } from './launch.ts';
 import { PLAN_DEFAULTS, type Plan } from './plan.ts';
+import { huntFor } from './planted/hunts.ts';
 import { describeReport } from './report.ts';
 
-interface Flags extends Pick<Plan, 'seed' | 'faults' | 'rate' | 'members' | 'keep'> {
+interface Flags extends Pick<Plan, 'seed' | 'faults' | 'rate' | 'members' | 'keep' | 'plant'> {
   readonly minutes: number;
   readonly consensus: Plan['consensus'] | 'both';
 }
 
-const { minutes, consensus, ...flags } = new Command('npm run nemesis --')
+const command = new Command('npm run nemesis --')
   .option('--minutes <n>', 'how long faults are injected', numberIn(0.01, 10_000), 2)
   .option('--seed <n>', 'chooses faults and operations', wholeNumberIn(0, 2 ** 32), randomInt(1_000_000))
   .addOption(
@@ -19,14 +20,27 @@ const { minutes, consensus, ...flags } = new Command('npm run nemesis --')
       .choices(['raft', 'paxos', 'both'])
       .default('both'),
   )
-  .option('--faults <list>', 'names separated by commas, "swarm" or "none"', faultList, PLAN_DEFAULTS.faults)
+  .option(
+    '--faults <list>',
+    'names separated by commas, "swarm" or "none"',
+    checkedBy(faultsNamed),
+    PLAN_DEFAULTS.faults,
+  )
   .option('--rate <n>', 'operations a second for each cluster', numberIn(1, 100_000), PLAN_DEFAULTS.rate)
   .option('--members <n>', 'members at the start', wholeNumberIn(3, 5), PLAN_DEFAULTS.members)
   .option('--keep', 'keep the history and logs of a run that passes', PLAN_DEFAULTS.keep)
+  .option(
+    '--plant <names>',
+    'build bugs of the simulator into the members, and choose faults that suit them',
+    checkedBy(huntFor),
+  )
   .addHelpText('after', `\nFaults: ${FAULTS.map(({ name }) => name).join(', ')}`)
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
-  .parse()
-  .opts<Flags>();
+  .parse();
+const { plant } = command.opts<Flags>();
+for (const [name, value] of Object.entries(plant === undefined ? {} : huntFor(plant)))
+  if (command.getOptionValueSource(name) !== 'cli') command.setOptionValue(name, value);
+const { minutes, consensus, ...flags } = command.opts<Flags>();
 
 console.log(`Seed ${flags.seed}`);
 const protocols = consensus === 'both' ? (['raft', 'paxos'] as const) : [consensus];
@@ -57,11 +71,13 @@ function wholeNumberIn(low: number, high: number): (text: string) => number {
   };
 }
 
-function faultList(text: string): string {
-  try {
-    faultsNamed(text);
-    return text;
-  } catch (error) {
-    throw new InvalidArgumentError((error as Error).message);
-  }
+function checkedBy(check: (text: string) => unknown): (text: string) => string {
+  return (text) => {
+    try {
+      check(text);
+      return text;
+    } catch (error) {
+      throw new InvalidArgumentError((error as Error).message);
+    }
+  };
 }

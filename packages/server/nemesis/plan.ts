@@ -19,6 +19,8 @@ export interface Plan {
   readonly patienceSeconds: number;
   /** Keeps the run's directory even if the run passes. */
   readonly keep: boolean;
+  /** The value of `--plant`, for the report. */
+  readonly plant?: string;
 }
 
 export const PLAN_DEFAULTS: Omit<Plan, 'consensus' | 'seed' | 'seconds'> = {

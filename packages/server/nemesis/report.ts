@@ -44,8 +44,16 @@ export function describeReport(plan: Plan, report: Report): string {
   return `\n${plan.consensus}: ${report.passed ? 'passed' : 'FAILED'}\n${lines.join('\n')}\n`;
 }
 
-function commandOf({ seconds, seed, consensus, faults, rate, members }: Plan): string {
-  const flags = Object.entries({ minutes: seconds / 60, seed, consensus, faults, rate, members });
+function commandOf({ seconds, seed, consensus, faults, rate, members, plant }: Plan): string {
+  const flags = Object.entries({
+    minutes: seconds / 60,
+    seed,
+    consensus,
+    faults,
+    rate,
+    members,
+    ...(plant && { plant }),
+  });
   return `npm run nemesis -- ${flags.map(([name, value]) => `--${name} ${value}`).join(' ')}`;
 }
 

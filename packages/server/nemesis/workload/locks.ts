@@ -92,10 +92,13 @@ export function contendForConsulLock(actor: Actor<ConsulClient>, fences: RisingR
     if (!(await actor.call({ kind: 'acquire', session }, (client) => client.kv.set(acquire)))) return;
     const lifetime = new LifetimeRule(stage, `The lock of Consul's session ${ID}`, begunAtMs);
     lifetime.promised(begunAtMs + CONSUL_TTL_SECONDS * 1_000);
+    await stage.pause(actor.random.below(HOLD_MS_MAX));
     const pair = (await actor.call({ kind: 'read', key: CONSUL_KEY }, (client) =>
       client.kv.get(CONSUL_KEY),
     )) as Pair | undefined;
     if (pair?.Session !== ID) return lifetime.ended(performance.now());
+    if (pair.Value !== ID)
+      stage.findings.violate('atomic', `${pair.Value} wrote the key that ${ID} has locked`);
     fences.raise(pair.ModifyIndex);
     const operations = [
       { Verb: 'check-session', Key: CONSUL_KEY, Session: ID },
@@ -103,7 +106,6 @@ export function contendForConsulLock(actor: Actor<ConsulClient>, fences: RisingR
     ];
     const write = (): Promise<boolean> =>
       writeFenced(actor, fences, pair.ModifyIndex, (client) => consulTransaction(client, operations));
-    await stage.pause(actor.random.below(HOLD_MS_MAX));
     if (await write()) worked();
     else lifetime.ended(performance.now());
     await endSession().catch(ignoreUnanswered);

@@ -3,6 +3,7 @@ import { PHASES } from '../verdict/attendance.ts';
 import type { KeyChange } from '../verdict/change-log.ts';
 import { RisingRule } from '../verdict/rising-rule.ts';
 import { Actor, roundedNowMs } from './actor.ts';
+import { awaitDeletions } from './blocking-reads.ts';
 import { chronicle, compactRegularly } from './chronicle.ts';
 import { CONSUL, ETCD3, SDK, ZOOKEEPER } from './drivers.ts';
 import { Leases } from './leases.ts';
@@ -91,6 +92,7 @@ function employClients(
     watch(new Actor(stage, ETCD3, staying));
     sessions.employ(new Actor(stage, ZOOKEEPER, roaming));
   }
+  awaitDeletions(new Actor(stage, CONSUL, { place: 1 }));
   writeBallast(new Actor(stage, SDK, { place: 0, roams: true }));
   stage.loops.push(compactRegularly(new Actor(stage, ETCD3, { place: 0, roams: true })));
 }

@@ -49,12 +49,12 @@ export function watch(actor: Actor<Etcd3Client>): void {
       if (events.length > 0) heardAtMs = performance.now();
     });
     for (
-      let steps = 2 + random.below(8);
+      let steps = (isSlow ? 7 : 2) + random.below(5);
       (steps > 0 || isLagging()) && isOpen() && stage.isRunning;
       steps--
     ) {
       stream.write({ progress_request: {} });
-      if (isSlow && random.chance(0.6)) stream.pause();
+      if (isSlow && steps > 2) stream.pause();
       else stream.resume();
       await stage.pause(200 + random.below(1_500));
     }

@@ -1,10 +1,7 @@
 /** Lock sessions and blocking reads under faults, and that each rule's checker finds a bug planted against it (docs/spec/sessions.md). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CoordinationMember, LeaseId } from '@synod/coordination';
 import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
-import { leasesModule } from '@synod/coordination/leases/leases-module.ts';
-import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
 import {
   type FaultKind,
   type Mutant,
@@ -15,6 +12,7 @@ import {
   SimulatedLocks,
   World,
 } from '@synod/simulator';
+import { LOCK_MUTANTS } from './lock-mutants.ts';
 
 const PROTOCOLS = [raftUnderTest, paxosUnderTest];
 const SEEDS = Number(process.env['SEEDS'] ?? 6);
@@ -81,79 +79,7 @@ for (const protocol of PROTOCOLS)
     for (const [name, count] of Object.entries(totals)) assert.ok(count > SEEDS, `${name}: ${count}`);
   });
 
-const sessionsOf = (life: CoordinationMember) => life.machine.state(sessionsModule);
-
-const PLANTED: readonly Mutant[] = [
-  {
-    name: 'ended-session-locks',
-    of: 'L1',
-    what: 'a session that has ended can still lock',
-    life: (life) => {
-      sessionsOf(life).has = () => true;
-    },
-  },
-  {
-    name: 'session-ends-early',
-    of: 'L2',
-    what: 'the lease of a session has half its time',
-    life: (life) => {
-      const leases = life.machine.state(leasesModule);
-      const grant = leases.grant.bind(leases);
-      leases.grant = (id: LeaseId, seconds) => grant(id, Math.ceil(seconds / 2));
-    },
-  },
-  {
-    name: 'lock-delay-not-noted',
-    of: 'L3',
-    what: 'members do not note lock-delays',
-    life: (life) => {
-      (sessionsOf(life) as unknown as { delayListeners: Set<unknown> }).delayListeners.clear();
-    },
-  },
-  {
-    name: 'late-lock-accepted',
-    of: 'L3',
-    what: 'a lock takes effect although its member did not know of a lock-delay',
-    life: (life) => {
-      const batches = life.machine.state(batchesModule);
-      const apply = batches.applyInSteps.bind(batches);
-      batches.applyInSteps = (entry, command) =>
-        apply(entry, { ...command, knownDelays: Number.MAX_SAFE_INTEGER });
-    },
-  },
-  {
-    name: 'refused-batch-writes',
-    of: 'L4',
-    what: 'a batch that is refused still writes its key',
-    life: (life) => {
-      const batches = life.machine.state(batchesModule);
-      const apply = batches.applyInSteps.bind(batches);
-      batches.applyInSteps = function* (entry, command) {
-        const result = yield* apply(entry, command);
-        const [operation] = command.operations;
-        if (result.kind === 'batch' && !result.succeeded && operation?.kind === 'lock')
-          entry.writeKey({ key: operation.key, value: operation.value, lock: undefined, isCreated: false });
-        return result;
-      };
-    },
-  },
-  {
-    name: 'deletion-wakes-nobody',
-    of: 'L5',
-    what: 'blocking reads do not hear of deletions',
-    life: (life) => {
-      const open = life.service.openWatchStream.bind(life.service);
-      life.service.openWatchStream = (sink) => {
-        const stream = open(sink);
-        const create = stream.create.bind(stream);
-        stream.create = (spec, caller) => create({ ...spec, deletes: false }, caller);
-        return stream;
-      };
-    },
-  },
-];
-
-for (const mutant of PLANTED)
+for (const mutant of LOCK_MUTANTS)
   test(`${mutant.of} a checker finds this bug: ${mutant.what}`, () => {
     for (let seed = 1; seed <= HUNT_SEEDS; seed++) {
       try {
