@@ -100,12 +100,14 @@ export class Http1Connections {
   }
 }
 
-/** Refuses CONNECT. Node has released the socket and expects an answer in bytes. */
+/** Refuses CONNECT. Node has released the socket, and no longer handles its errors and timeouts. */
 function refuseTunnel(socket: Socket): void {
+  socket.on('error', () => socket.destroy());
   const text = '404 page not found\n';
-  socket.end(
+  socket.write(
     `HTTP/1.1 404 Not Found\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\nContent-Length: ${text.length}\r\n\r\n${text}`,
   );
+  socket.destroySoon();
 }
 
 /** Answers requests that RFC 9112 tells a server to refuse and Node's server accepts, and returns true for them. */

@@ -177,3 +177,11 @@ test(
     await once(busy.client, 'close');
   },
 );
+
+test('a client that resets its connection after CONNECT does not end the process', LIMIT, async (t) => {
+  const { client, accepted } = await serve(t);
+  const socket = await accepted;
+  client.write('CONNECT other:443 HTTP/1.1\r\n\r\n', () => client.resetAndDestroy());
+  // `once` would listen for errors, and so hide a missing listener.
+  await new Promise((resolve) => socket.on('close', resolve));
+});
