@@ -222,7 +222,7 @@ export class ProtobufReader {
   }
 }
 
-const strictUtf8 = new TextDecoder('utf-8', { fatal: true });
+const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 function hexOf(half: number): string {
   return (half >>> 0).toString(16).padStart(8, '0');

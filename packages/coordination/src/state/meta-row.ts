@@ -50,5 +50,6 @@ export function decodeMeta(bytes: Uint8Array): Meta {
   const revision = reader.varint();
   const compactedTo = reader.varint() - 1;
   const clusterVersion = format === FIRST_FORMAT ? 1 : reader.varint();
+  if (clusterVersion === 0) throw new MalformedBytes('a state of cluster version 0');
   return { appliedIndex, revision, compactedTo, clusterVersion };
 }

@@ -72,7 +72,7 @@ export function parseHead(bytes: Uint8Array): Parsed<BackupHead> {
   if (facts['version'] !== BACKUP_VERSION)
     return {
       ok: false,
-      reason: `is of version ${String(facts['version'])}, and this version of Synod reads ${BACKUP_VERSION}`,
+      reason: `is of version ${JSON.stringify(facts['version'])}, and this version of Synod reads ${BACKUP_VERSION}`,
     };
   const { index, revision, clusterId, memberId } = facts;
   if (!isCount(index) || !isCount(revision) || !isId(clusterId) || !isId(memberId))

@@ -19,5 +19,6 @@ export function parseDuration(text: string): number | undefined {
     ? [...text.matchAll(/(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g)]
     : [];
   if (parts.length === 0) return undefined;
-  return parts.reduce((sum, [, number, unit]) => sum + Number(number) * UNIT_MS[unit!]!, 0);
+  const totalMs = parts.reduce((sum, [, number, unit]) => sum + Number(number) * UNIT_MS[unit!]!, 0);
+  return Number.isFinite(totalMs) ? totalMs : undefined;
 }

@@ -116,14 +116,12 @@ function testOf({ operator, value }: Match, shape: Shape): (found: unknown) => b
   }
 }
 
+const BOOLEANS = new Map(Object.entries({ true: true, false: false, 1: true, 0: false }));
+
 function comparableTo(value: string, shape: Shape): string | number | boolean {
   if (shape === 'text') return value;
   const converted =
-    shape === 'number'
-      ? /^-?\d+$/.test(value)
-        ? Number(value)
-        : undefined
-      : { true: true, false: false, '1': true, '0': false }[value];
+    shape === 'number' ? (/^-?\d+$/.test(value) ? Number(value) : undefined) : BOOLEANS.get(value);
   if (converted === undefined)
     throw new SyntaxError(`Failed to convert value "${value}" to a ${shape as string}`);
   return converted;

@@ -6,6 +6,7 @@
 /** Repetitions count as often as they may occur. */
 const INSTRUCTIONS_MAX = 500;
 const DEPTH_MAX = 50;
+const SOURCE_LENGTH_MAX = 4_096;
 
 type Accepts = (code: number) => boolean;
 
@@ -29,6 +30,7 @@ export class RegularExpression {
 
   /** @throws SyntaxError */
   constructor(source: string) {
+    if (source.length > SOURCE_LENGTH_MAX) throw new SyntaxError('expression too large');
     const program: Instruction[] = [];
     compile(new Parser(source).parse(), program);
     program.push({ kind: 'match' });
@@ -103,7 +105,12 @@ function compileRepeat(
   { part, least, most }: Extract<Tree, { kind: 'repeat' }>,
   program: Instruction[],
 ): void {
-  for (let count = 0; count < least; count++) compile(part, program);
+  const lengthBefore = program.length;
+  for (let count = 0; count < least; count++) {
+    compile(part, program);
+    // An empty part never reaches INSTRUCTIONS_MAX, and nested counts multiply.
+    if (program.length === lengthBefore) break;
+  }
   if (most === Number.POSITIVE_INFINITY) {
     const split = program.push({ kind: 'match' }) - 1;
     compile(part, program);
@@ -167,6 +174,7 @@ class Parser {
   private readonly rest: readonly string[];
   private at = 0;
   private depth = 0;
+  private repetitions = 0;
   private flags: Flags = { ignoresCase: false, hasLines: false, dotTakesNewline: false };
 
   constructor(source: string) {
@@ -217,6 +225,7 @@ class Parser {
   private repeated(): Tree {
     let part = this.single();
     for (let count = this.repetition(); count !== undefined; count = this.repetition()) {
+      if (++this.repetitions > INSTRUCTIONS_MAX) throw new SyntaxError('expression too large');
       // Whether a repetition takes as much or as little as it can does not change whether there is a match.
       this.take('?');
       part = { kind: 'repeat', part, ...count };
@@ -318,9 +327,10 @@ class Parser {
       const hex = /^(?:\{([\da-f]{1,6})\}|([\da-f]{2}))/i.exec(
         this.rest.slice(this.at, this.at + 8).join(''),
       );
-      if (hex === null) throw this.problem('invalid escape sequence');
+      const code = Number.parseInt(hex?.[1] ?? hex?.[2] ?? '', 16);
+      if (hex === null || code > 0x10ffff) throw this.problem('invalid escape sequence');
       this.at += hex[0].length;
-      return Number.parseInt(hex[1] ?? hex[2]!, 16);
+      return code;
     }
     const control = CONTROLS[letter];
     if (control !== undefined) return control;
@@ -332,14 +342,18 @@ class Parser {
     const isNegated = this.take('^');
     const members: Accepts[] = [];
     for (let isFirst = true; isFirst || !this.take(']'); isFirst = false) members.push(this.setMember());
-    const accepts: Accepts = (code) => members.some((member) => member(code));
-    return isNegated ? not(accepts) : accepts;
+    // A repetition asks the same set hundreds of times about one character.
+    let last = { code: -1, isMember: false };
+    return (code) => {
+      if (code !== last.code) last = { code, isMember: members.some((member) => member(code)) };
+      return last.isMember !== isNegated;
+    };
   }
 
   private setMember(): Accepts {
     const named = /^\[:(\^?)(\w+):\]/.exec(this.rest.slice(this.at, this.at + 12).join(''));
     if (named !== null) {
-      const accepts = NAMED_CLASSES[named[2]!];
+      const accepts = Object.hasOwn(NAMED_CLASSES, named[2]!) ? NAMED_CLASSES[named[2]!] : undefined;
       if (accepts === undefined) throw this.problem('invalid character class range');
       this.at += named[0].length;
       return named[1] === '' ? accepts : not(accepts);

@@ -64,7 +64,7 @@ function isCutOff(text: string): boolean {
   return splitter.push(text).length === 0;
 }
 
-const LONG_INTEGER = /(?<![\w.+-])-?\d{16,}(?![\w.])/g;
+const LONG_INTEGER = /(?<![\w.+-])-?[1-9]\d{15,}(?![\w.]|\s*:)/g;
 
 /** Puts long integers in quotes, which mean the same number in protobuf's JSON. Text inside strings stays as it is. */
 export function quoteLongIntegers(text: string): string {

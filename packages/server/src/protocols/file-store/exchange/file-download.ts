@@ -44,14 +44,21 @@ export async function sendFile(
 
 /** Undefined: the whole file. That is also the answer to several ranges, and to a malformed one. */
 function requestedRange(exchange: DoorExchange, file: StoredFile): FileRange | undefined {
-  const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/i.exec(exchange.header('range') ?? '') ?? [];
-  if (last === '' ? first === '' : Number(first) > Number(last)) return undefined;
+  const range = parseRange(exchange.header('range') ?? '', file.size);
   const ifRange = exchange.header('if-range');
   if (ifRange !== undefined && ifRange !== quotedEtag(file) && ifRange !== httpDate(file.modifiedMs))
     return undefined;
-  const start = first === '' ? Math.max(0, file.size - Number(last)) : Number(first);
-  const end = first === '' || last === '' ? file.size : Math.min(file.size, Number(last) + 1);
-  if (start < end) return { start, end };
+  if (range === undefined || range.start < range.end) return range;
   exchange.response.setHeader('content-range', `bytes */${file.size}`);
   throw new DoorRefusal('badRange', `The range is outside the file, which has ${file.size} bytes.`);
+}
+
+/** Undefined: the header is not one range. A range outside the file does not end after its start. */
+export function parseRange(header: string, size: number): FileRange | undefined {
+  const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/i.exec(header) ?? [];
+  if (last === '' ? first === '' : Number(first) > Number(last)) return undefined;
+  return {
+    start: first === '' ? Math.max(0, size - Number(last)) : Number(first),
+    end: first === '' || last === '' ? size : Math.min(size, Number(last) + 1),
+  };
 }
