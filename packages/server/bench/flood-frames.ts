@@ -2,6 +2,7 @@
  * The frames of known attacks on HTTP/2, for `floods.ts`: how a connection begins, and one step of each attack. Knows
  * no socket.
  */
+
 import {
   FLAG,
   FRAME,
@@ -10,17 +11,19 @@ import {
   SETTING,
   writeFrameHeader,
 } from '@synod/network/http2/frames.ts';
-import { HpackEncoder } from '@synod/network/http2/hpack/encoder.ts';
+import { encodeStateless } from '@synod/network/http2/hpack/encoder.ts';
+import { windowUpdate } from '@synod/network/test/http2/raw-peer.ts';
 
 const GRPC_PREFIX_BYTES = 5;
 const CANCEL = Buffer.from([0, 0, 0, 8]);
-const RANGE_OF_A = message(Buffer.from([0x0a, 1, 0x61]));
-const PUT_OF_A = message(Buffer.from([0x0a, 1, 0x61, 0x12, 1, 0x62]));
-const WATCH_OF_A = message(Buffer.from([0x0a, 3, 0x0a, 1, 0x61]));
+export const RANGE_OF_A = Buffer.from([0x0a, 1, 0x61]);
+export const PUT_OF_A = Buffer.from([0x0a, 1, 0x61, 0x12, 1, 0x62]);
+const WATCH_OF_A = Buffer.from([0x0a, 3, 0x0a, 1, 0x61]);
+const WINDOW_BYTES = 2 ** 30;
 const STREAMS_BEFORE = 10_000;
 
-/** After the first request all fields are in the peer's table, so a request's headers take a few bytes. */
-const encoder = new HpackEncoder();
+/** By path. They use no dynamic table, so that every connection can send them. */
+const blocks = new Map<string, Buffer>();
 
 export interface Flood {
   readonly what: string;
@@ -68,22 +71,25 @@ export const FLOODS = {
   },
 } as const satisfies Readonly<Record<string, Flood>>;
 
-export type FloodName = keyof typeof FLOODS;
-
 /** The first bytes of a connection: the preface, its settings, and the streams that the attack needs. */
-export function greeting({ streamsBefore = 0 }: Flood): Buffer {
+export function greeting(streamsBefore = 0): Buffer {
   const streams = Array.from({ length: streamsBefore }, (_, at) =>
     head(2 * at + 1, '/etcdserverpb.Watch/Watch'),
   );
-  return Buffer.concat([PREFACE, frame(FRAME.settings, 0, 0, Buffer.alloc(0)), ...streams]);
+  const windows = [settings(SETTING.initialWindowSize, WINDOW_BYTES), windowUpdate(0, WINDOW_BYTES)];
+  return Buffer.concat([PREFACE, ...windows, ...streams]);
+}
+
+/** A complete call. */
+export function call(streamId: number, method: string, request: Buffer): Buffer[] {
+  return [
+    head(streamId, `/etcdserverpb.${method}`),
+    frame(FRAME.data, FLAG.endStream, streamId, message(request)),
+  ];
 }
 
 function cancelled(streamId: number, method: string, bytes: Buffer): Buffer[] {
-  return [
-    head(streamId, `/etcdserverpb.${method}`),
-    frame(FRAME.data, FLAG.endStream, streamId, bytes),
-    frame(FRAME.rstStream, 0, streamId, CANCEL),
-  ];
+  return [...call(streamId, method, bytes), frame(FRAME.rstStream, 0, streamId, CANCEL)];
 }
 
 function head(streamId: number, path: string): Buffer {
@@ -94,7 +100,8 @@ function head(streamId: number, path: string): Buffer {
     ['content-type', 'application/grpc'],
     ['te', 'trailers'],
   ] as const;
-  return frame(FRAME.headers, FLAG.endHeaders, streamId, encoder.encode(fields));
+  if (!blocks.has(path)) blocks.set(path, encodeStateless(fields));
+  return frame(FRAME.headers, FLAG.endHeaders, streamId, blocks.get(path)!);
 }
 
 function settings(id: number, value: number): Buffer {
@@ -111,7 +118,7 @@ function message(bytes: Buffer): Buffer {
 }
 
 function frame(type: number, flags: number, streamId: number, payload: Buffer): Buffer {
-  const whole = Buffer.alloc(FRAME_HEADER_BYTES + payload.length);
+  const whole = Buffer.allocUnsafe(FRAME_HEADER_BYTES + payload.length);
   writeFrameHeader(whole, 0, payload.length, type, flags, streamId);
   whole.set(payload, FRAME_HEADER_BYTES);
   return whole;

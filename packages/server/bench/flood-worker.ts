@@ -1,47 +1,78 @@
-/** One attacking connection in its own thread: sends steps of a flood as fast as the server reads them. */
-import { connect } from 'node:net';
+/** The connections of one disturbance, in their own thread. Reports when all are open, and again at every message. */
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
-import { FLOODS, type Flood, type FloodName, greeting } from './flood-frames.ts';
+import { DISTURBANCES } from './disturbances.ts';
+import { LARGE_VALUE_BYTES, SLOW_INTERVAL_MS } from './limits.ts';
 
 const STEPS_A_WRITE = 500;
+const CONNECTING_MAX = 200;
+/** How much nicer this thread is. A real client has its own machine, and takes no processor from the member. */
+const NICENESS = 15;
 
 export interface FloodOrder {
-  readonly name: FloodName;
+  readonly name: string;
   readonly port: number;
 }
 
-/** Sent to the parent after every few steps. */
 export interface FloodReport {
-  readonly steps: number;
-  /** The server ended the connection. */
-  readonly ended: boolean;
+  /** Sent so far, including those that wait in the system's buffers. */
+  steps: number;
+  /** Connections that the member has closed. */
+  closed: number;
 }
 
 const { name, port } = workerData as FloodOrder;
-const flood: Flood = FLOODS[name];
-const socket = connect({ host: '127.0.0.1', port, noDelay: true });
-let steps = 0;
+const { habit, connections, greeting, step } = DISTURBANCES.get(name)!;
+const report: FloodReport = { steps: 0, closed: 0 };
 
-const report = (ended: boolean): void => parentPort?.postMessage({ steps, ended } satisfies FloodReport);
+async function open(): Promise<Socket> {
+  const socket = connect({ host: '127.0.0.1', port, noDelay: true });
+  socket.on('error', () => {});
+  socket.on('close', () => report.closed++);
+  socket.write(greeting);
+  await once(socket, 'data');
+  return socket;
+}
 
-function attack(): void {
-  const frames: Buffer[] = [];
-  for (let at = 0; at < STEPS_A_WRITE; at++) {
-    const streamId = 2 * ((flood.streamsBefore ?? 0) + steps++) + 1;
-    frames.push(...flood.step(streamId));
-  }
-  socket.write(Buffer.concat(frames), () => {
-    report(false);
-    if (!socket.destroyed) setImmediate(attack);
+/** Sends as fast as the member reads. */
+function flood(socket: Socket, first = 0): void {
+  const steps = Array.from({ length: STEPS_A_WRITE }, (_, at) => step(first + at));
+  socket.write(Buffer.concat(steps.flat()), () => {
+    report.steps += STEPS_A_WRITE;
+    if (!socket.destroyed) setImmediate(flood, socket, first + STEPS_A_WRITE);
   });
 }
 
-socket.on('connect', () => {
-  socket.write(greeting(flood));
-  attack();
-});
-socket.on('data', () => {
-  // The answers are read, as a client library does.
-});
-socket.on('error', () => {});
-socket.on('close', () => report(true));
+function misbehave(socket: Socket, place: number): void {
+  const slowly = (job: () => void): void => {
+    setTimeout(
+      () => {
+        job();
+        setInterval(job, SLOW_INTERVAL_MS);
+      },
+      (SLOW_INTERVAL_MS * place) / connections,
+    );
+  };
+  if (habit === 'flood' || habit === 'slowReader') flood(socket);
+  if (habit === 'slowReader') {
+    socket.pause();
+    slowly(() => socket.read(LARGE_VALUE_BYTES));
+  } else if (habit === 'slowWriter') {
+    const request = Buffer.concat(step(0));
+    let sent = 0;
+    slowly(() => socket.write(request.subarray(sent, ++sent)));
+  }
+}
+
+const sockets: Socket[] = [];
+while (sockets.length < connections) {
+  const length = Math.min(CONNECTING_MAX, connections - sockets.length);
+  sockets.push(...(await Promise.all(Array.from({ length }, open))));
+}
+// On Linux, a priority belongs to one thread.
+setPriority(Math.min(19, getPriority() + NICENESS));
+sockets.forEach(misbehave);
+parentPort!.on('message', () => parentPort!.postMessage(report));
+parentPort!.postMessage(report);

@@ -17,3 +17,13 @@ export const DRAIN_TIMEOUT_MS = 15_000;
 export const PROGRESS_INTERVAL_MS = 250;
 /** How many different error texts a result keeps. */
 export const ERROR_TEXTS_MAX = 5;
+
+/** The client that `floods.ts` measures sends a request at this interval, whether or not the last one was answered. */
+export const BYSTANDER_INTERVAL_MS = 2;
+export const IDLE_CONNECTIONS = 10_000;
+/** Each sends one byte of an unfinished request at every interval. */
+export const SLOW_WRITERS = 1_000;
+/** Each asks for a large value without end, and reads one such value at every interval. */
+export const SLOW_READERS = 10;
+export const SLOW_INTERVAL_MS = 1_000;
+export const LARGE_VALUE_BYTES = 64 * 1024;

@@ -34,7 +34,7 @@ function valueOfKey(at: number, bytes: number): Buffer {
   return Buffer.alloc(bytes, `value of key ${at}, `);
 }
 
-function bytesField(fieldNumber: number, content: string | Uint8Array): Buffer {
+export function bytesField(fieldNumber: number, content: string | Uint8Array): Buffer {
   const bytes = Buffer.from(content);
   const length: number[] = [];
   let rest = bytes.length;
