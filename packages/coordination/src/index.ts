@@ -47,6 +47,8 @@ export * from './member/coordination-member-parts.ts';
 export * from './member/leaderless-notice.ts';
 export * from './member/paces.ts';
 export * from './members/member-commands.ts';
+export { REPAIR_VERSION } from './members/members-module.ts';
+export * from './members/replacement-id.ts';
 export * from './order/sorted-runs.ts';
 export type { AutoCompactionPlan } from './service/auto-compaction.ts';
 export {

@@ -27,6 +27,8 @@ export interface JournalOptions {
   readonly group?: GroupNumber;
   /** This member's last known life. An older or different journal is refused before anything is written. */
   readonly knownLife?: number | undefined;
+  /** The owner's own check of what was read, before anything is written. It may throw DiskFailure. */
+  readonly check?: (found: RecoveredJournal) => JournalError | undefined;
 }
 
 export type JournalOpenResult =
@@ -44,22 +46,21 @@ export type JournalOpenResult =
 export function openJournal(options: JournalOptions, done: (result: JournalOpenResult) => void): void {
   const segmentBytes = options.segmentBytes ?? SEGMENT_BYTES_DEFAULT;
   assert(segmentBytes >= SEGMENT_BYTES_MIN, `a segment has at least ${SEGMENT_BYTES_MIN} bytes`);
-  const recovery = readBack(options.disk, options.group ?? GROUP_ZERO);
-  if (!recovery.ok) {
-    done(recovery);
-    return;
-  }
-  const found = recovery.journal;
-  const mismatch =
-    (found.state.identity && compareIdentities(found.state.identity, options.identity)) ??
-    compareLives(found, options.knownLife);
-  if (mismatch === undefined) new JournalOpening(options, found, segmentBytes, done).run();
-  else done({ ok: false, error: mismatch });
+  const recovery = readBack(options);
+  if (recovery.ok) new JournalOpening(options, recovery.journal, segmentBytes, done).run();
+  else done(recovery);
 }
 
-function readBack(disk: Disk, group: GroupNumber): RecoveryResult {
+function readBack({ disk, group, identity, knownLife, check }: JournalOptions): RecoveryResult {
   try {
-    return recoverJournal(disk, group);
+    const recovery = recoverJournal(disk, group);
+    if (!recovery.ok) return recovery;
+    const found = recovery.journal;
+    const error =
+      (found.state.identity && compareIdentities(found.state.identity, identity)) ??
+      compareLives(found, knownLife) ??
+      check?.(found);
+    return error === undefined ? recovery : { ok: false, error };
   } catch (error) {
     if (!(error instanceof DiskFailure)) throw error;
     return { ok: false, error: { kind: 'disk', error: error.diskError } };

@@ -163,6 +163,8 @@ export class SnapshotSender {
         this.finish(transfer, file.meta.index);
         return;
       case 'refused':
+        // The receiver may have found the file damaged. Sending it again would not help.
+        if (transfer.sent === file.sizeBytes && this.file === file) this.file = undefined;
         this.finish(transfer, NO_INDEX);
         return;
       case 'verifying':
@@ -228,6 +230,12 @@ export class SnapshotSender {
   }
 
   private sendChunks(transfer: Transfer, file: SnapshotFile): void {
+    if (this.ports.disk.size(file.path) !== file.sizeBytes) {
+      // The file was cut or deleted. The next transfer makes another.
+      if (this.file === file) this.file = undefined;
+      this.finish(transfer, NO_INDEX);
+      return;
+    }
     while (transfer.sent < file.sizeBytes && transfer.sent - transfer.acknowledged < SNAPSHOT_WINDOW_BYTES) {
       const offset = transfer.sent;
       const bytes = this.ports.disk.read(file.path, offset, SNAPSHOT_MESSAGE_BYTES);

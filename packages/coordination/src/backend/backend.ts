@@ -13,7 +13,7 @@
  * ../../test/backend/contract-suite.ts.
  */
 
-/** The number of a table, from 0 to 255. Part of the store's format. */
+/** The number of a table, from 0 to 254. Part of the store's format. */
 export type Table = number;
 
 /** The tables of the first release. Later modules define their own (state/state-module.ts). */

@@ -27,6 +27,8 @@ type MemberChange =
   /** The id is never used again. */
   | { readonly kind: 'remove'; readonly id: string }
   | { readonly kind: 'update'; readonly id: string; readonly peerUrls: readonly string[] }
+  /** Removes a member that lost its journal, and adds one with its addresses, its role and its `replacementId`. */
+  | { readonly kind: 'replace'; readonly id: string }
   /** Makes a learner a voter. */
   | { readonly kind: 'promote'; readonly id: string }
   /**

@@ -18,6 +18,7 @@ import {
   encodeDirectoryEntry,
   type Standing,
 } from './member-row.ts';
+import { replacementId } from './replacement-id.ts';
 
 type Publish = Extract<MemberCommand, { kind: 'publish' }>;
 type Add = Extract<MemberCommand, { kind: 'add' }>;
@@ -92,7 +93,7 @@ export class MemberDirectory implements ModuleState<MemberCommand, MemberResult>
   apply(entry: EntryInProgress, command: MemberCommand): MemberResult {
     const reason = this.change(command);
     if (reason !== undefined) return { kind: 'failure', reason, revision: entry.current };
-    if (command.kind === 'remove') this.parts.alarms.forget(command.id);
+    if (command.kind === 'remove' || command.kind === 'replace') this.parts.alarms.forget(command.id);
     this.parts.changed();
     return { kind: 'membersChanged', members: this.list(), revision: entry.current };
   }
@@ -105,6 +106,7 @@ export class MemberDirectory implements ModuleState<MemberCommand, MemberResult>
         return undefined;
       case 'add':
       case 'remove':
+      case 'replace':
       case 'update':
       case 'promote':
         return this.parts.rights.refusalOfRoot(caller);
@@ -123,6 +125,8 @@ export class MemberDirectory implements ModuleState<MemberCommand, MemberResult>
         return this.add(command);
       case 'remove':
         return this.remove(command.id);
+      case 'replace':
+        return this.replace(command.id);
       case 'update':
         return this.update(command.id, command.peerUrls);
       case 'promote':
@@ -169,6 +173,17 @@ export class MemberDirectory implements ModuleState<MemberCommand, MemberResult>
     if (isVoter(entry.facts) && this.list().filter(isVoter).length === 1) return { code: 'lastVoter' };
     this.wasChanged = true;
     this.set({ ...entry, standing: 'leaving' });
+    return undefined;
+  }
+
+  private replace(id: string): MemberFailure | undefined {
+    const entry = this.entries.get(id);
+    if (entry?.standing !== 'member') return { code: 'memberNotFound' };
+    const facts = { ...entry.facts, id: replacementId(id), name: '', clientUrls: [] };
+    if (this.entries.has(facts.id)) return { code: 'memberExists' };
+    this.wasChanged = true;
+    this.set({ ...entry, standing: 'leaving' });
+    this.set({ facts, standing: 'member', isRequested: true });
     return undefined;
   }
 

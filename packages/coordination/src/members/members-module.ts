@@ -24,12 +24,17 @@ const MEMBER_TAG = {
   update: 35,
   promote: 36,
   retire: 37,
+  replace: 38,
 } as const satisfies Readonly<Record<MemberCommand['kind'], number>>;
+
+/** The cluster version from which all members know how to detect and repair damage. */
+export const REPAIR_VERSION = 3;
 
 export const membersModule: StateModule<MemberCommand, MemberResult, MemberDirectory> = {
   name: 'members',
   tables: [{ number: TABLE.members, inNewCluster: 'dropped' }],
   tags: Object.values(MEMBER_TAG),
+  newerCommands: { replace: REPAIR_VERSION },
   write: writeMemberCommand,
   read: readMemberCommand,
   mendsMembers: true,
@@ -65,6 +70,7 @@ function writeMemberCommand(writer: ByteWriter, command: MemberCommand): void {
     case 'remove':
     case 'promote':
     case 'retire':
+    case 'replace':
       return;
     default:
       unreachable(command);
@@ -97,6 +103,8 @@ function readMemberCommand(reader: ByteReader, tag: number): MemberCommand {
       return { module: 'members', kind: 'remove', id: readHexId(reader) };
     case MEMBER_TAG.promote:
       return { module: 'members', kind: 'promote', id: readHexId(reader) };
+    case MEMBER_TAG.replace:
+      return { module: 'members', kind: 'replace', id: readHexId(reader) };
     case MEMBER_TAG.retire:
       return { module: 'members', kind: 'retire', id: readHexId(reader) };
     default:

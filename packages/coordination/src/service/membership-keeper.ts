@@ -19,6 +19,7 @@ import {
 } from '@synod/consensus';
 import type { Machine } from '../machine/machine-api.ts';
 import type { MemberCommand } from '../members/member-commands.ts';
+import { replacementIn } from '../members/replacement-id.ts';
 import type { MemberFacts } from '../state/values.ts';
 
 export interface MembershipKeeperParts {
@@ -113,7 +114,14 @@ export class MembershipSteps {
     const learners = ids((member) => !mayVote(member));
     // As long as too few of the wanted voters keep up for a quorum, all current voters stay.
     const isEnough = voters.length >= majoritySize(ids(({ isLearner }) => !isLearner).length);
-    return { voters: isEnough ? voters : sortedIds([...voters, ...membership.voters]), learners };
+    // A replaced voter stays until its replacement may vote. Otherwise quorums would shrink meanwhile: of two voters,
+    // Multi-Paxos needs only one to accept a write.
+    const awaitsReplacement = (id: MemberId): boolean => {
+      const replacement = voters.includes(id) ? undefined : replacementIn(members, id);
+      return replacement !== undefined && !mayVote(replacement);
+    };
+    const staying = membership.voters.filter((id) => !isEnough || awaitsReplacement(id));
+    return { voters: sortedIds([...voters, ...staying]), learners };
   }
 
   private notePace(lastIndex: number): void {

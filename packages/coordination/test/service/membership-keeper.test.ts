@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type MembershipChange, memberId, type ReplicaStatus, simpleMembership } from '@synod/consensus';
-import type { MemberCommand } from '@synod/coordination';
+import { type MemberCommand, replacementId } from '@synod/coordination';
 import { MembershipKeeper } from '../../src/service/membership-keeper.ts';
 import { openDirectory } from '../members/open-directory.ts';
 
@@ -94,6 +94,21 @@ test('a new voter is a learner until it has started and keeps up', () => {
   assert.equal(ticks(3 * ELECTION_TICKS), undefined, 'it was not heard of lately');
   stands({ progress: [follower('d', 100)] });
   assert.equal(ticks(), 'abcd:');
+});
+
+test('RP3 a replaced voter counts until its replacement may vote, so quorums keep their size', () => {
+  const { command, ticks, stands, asked, retired } = keeperUnderTest('abc');
+  const second = memberId(replacementId(replacementId(C)));
+  command({ kind: 'replace', id: C });
+  command({ kind: 'replace', id: replacementId(C) });
+  ticks();
+  assert.deepEqual(asked, [{ voters: [A, B, C], learners: [second] }]);
+  stands({ membership: simpleMembership(asked[0]!), progress: [{ ...follower('c', 100), id: second }] });
+  assert.equal(ticks(3 * ELECTION_TICKS), undefined);
+  assert.ok(!retired.includes(C));
+  command({ kind: 'publish', id: second });
+  ticks();
+  assert.deepEqual(asked, [{ voters: [A, B, second], learners: [] }]);
 });
 
 test('a learner stays one until it is promoted', () => {

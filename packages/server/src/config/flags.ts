@@ -215,6 +215,7 @@ export const FLAGS = {
     'false',
     'continue alone with this member’s data; only if the other members are lost for good',
   ),
+  'auto-repair': works('boolean', 'true', 'repair a damaged journal or store from the other members'),
   'max-learners': works('count', '1', 'maximum number of learners'),
   'initial-cluster-token': works('string', 'etcd-cluster', 'makes clusters with the same addresses distinct'),
   consensus: works('string', 'raft', 'consensus protocol, raft or paxos; the same for all members', {

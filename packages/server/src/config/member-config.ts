@@ -74,6 +74,8 @@ export interface MemberConfig {
   readonly initialClusterState: 'new' | 'existing';
   /** Continue alone with this member's data, because the other members are lost. */
   readonly forceNewCluster: boolean;
+  /** Repair a damaged journal or store from the other members. */
+  readonly autoRepair: boolean;
   /** Refuse membership changes that endanger the quorum. */
   readonly strictReconfiguration: boolean;
   /** The maximum number of learners. */

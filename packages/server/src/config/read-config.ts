@@ -126,6 +126,7 @@ function memberConfig(
     ...founding,
     initialClusterState: values.choice('initial-cluster-state', ['new', 'existing']),
     forceNewCluster: booleanOf(values.of('force-new-cluster')),
+    autoRepair: booleanOf(values.of('auto-repair')),
     strictReconfiguration: booleanOf(values.of('strict-reconfig-check')),
     learnersMax: countOf(values.of('max-learners'), 0),
     ...(discovery === undefined ? {} : { discovery }),

@@ -21,8 +21,8 @@ export interface GroupSurroundings {
   /** These write events to a log, and end the member at fatal ones. */
   readonly reportReplica: (log: Log) => (event: ReplicaEvent) => void;
   readonly reportMember: (log: Log) => (event: MemberEvent) => void;
-  /** Ends the member. */
-  readonly failed: (reason: string) => void;
+  /** Ends the member, or has it repaired. */
+  readonly cannotOpen: (group: string, error: Error) => void;
 }
 
 export interface GroupReplicaRequest

@@ -20,7 +20,7 @@ import {
 } from '@synod/coordination';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { type Log, withFacts } from '../log/log.ts';
-import { NodeDisk } from '../storage/node-disk.ts';
+import { EndRecordingDisk } from '../storage/journal-end.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type { GroupLogOptions } from './groups-api.ts';
 
@@ -91,7 +91,7 @@ export class HostedGroup {
     const record = await this.tellCluster({ module: 'groups', kind: 'found', name });
     const group = groupNumber(record.number);
     this.number = group;
-    const disk = new NodeDisk(this.directory, { [JOURNAL_DIRECTORY]: around.journalDirectory });
+    const disk = new EndRecordingDisk(this.directory, { [JOURNAL_DIRECTORY]: around.journalDirectory });
     this.atClose(() => disk.close());
     const report = around.reportReplica(this.log);
     this.openingReplica = around.openReplica({

@@ -36,6 +36,7 @@ export class HostedGroups implements Groups {
   /** By member: when group 0 was first ready to let it go. */
   private readonly leavingSinceMs = new Map<string, number>();
   private reportMissingAtMs = Number.POSITIVE_INFINITY;
+  private openingCount = 0;
   private closed = false;
 
   constructor(around: GroupSurroundings) {
@@ -114,6 +115,21 @@ export class HostedGroups implements Groups {
     });
   }
 
+  /** The name of a group that a member has hosted, and in which no quorum confirms a read now. */
+  async withoutQuorum(member: string): Promise<string | undefined> {
+    for (const { name } of this.records().filter((record) => isHost(record, member))) {
+      const replica = this.groups.get(name)?.replica;
+      if (replica === undefined || (await new Promise((done) => replica.read(done))) !== undefined)
+        return name;
+    }
+    return undefined;
+  }
+
+  /** Whether this holds for every group that is open or being opened. */
+  every(holds: (replica: Replica) => boolean): boolean {
+    return this.openingCount === 0 && this.replicas.every(holds);
+  }
+
   async close(): Promise<void> {
     this.closed = true;
     this.begun.resolve();
@@ -127,6 +143,7 @@ export class HostedGroups implements Groups {
     await this.begun.promise;
     if (this.closed) return undefined;
     assert(!this.groups.has(name), `the group ${name} is closed before it is opened again`);
+    this.openingCount++;
     try {
       const group = new HostedGroup(name, this.directoryOf(name), this.around);
       this.groups.set(name, group);
@@ -134,8 +151,10 @@ export class HostedGroups implements Groups {
       this.reportMissingAtMs = performance.now() + MISSING_FIRST_MS;
       return await open(group);
     } catch (error) {
-      if (!this.closed) this.around.failed(`the group ${name} cannot be opened: ${(error as Error).message}`);
+      if (!this.closed) this.around.cannotOpen(name, error as Error);
       return undefined;
+    } finally {
+      this.openingCount--;
     }
   }
 

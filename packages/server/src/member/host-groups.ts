@@ -1,10 +1,14 @@
 /** Connects a member's other groups to its files, links, log and metrics. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { JOURNAL_DIRECTORY, type ReplicaStatus, type Transport } from '@synod/consensus';
 import type { CoordinationMember, CoordinationMemberParts } from '@synod/coordination';
 import { HostedGroups } from '../groups/hosted-groups.ts';
 import type { Log } from '../log/log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
+import { groupDirectory } from '../storage/group-directory.ts';
+import { STATE_FILE } from '../storage/lmdb-backend.ts';
+import { Damage } from './damage.ts';
 import { memberObserver, replicaObserver } from './events.ts';
 import { openGroupReplica, type ReplicaOwner } from './open-member-replica.ts';
 import type { PeerBook } from './peer-book.ts';
@@ -16,6 +20,7 @@ export interface GroupHostParts extends ReplicaOwner {
   readonly metrics: MemberMetrics;
   readonly transport: Transport;
   readonly failed: (reason: string) => void;
+  readonly damaged: (damage: Damage) => void;
 }
 
 export function hostGroups(
@@ -43,7 +48,14 @@ export function hostGroups(
     reportReplica: (to) =>
       replicaObserver(to, { ...react, onSynced: () => {}, onSnapshot: () => {} }).observe,
     reportMember: (to) => memberObserver(to, parts.peers, react),
-    failed,
+    cannotOpen(group, error) {
+      const message = `the group ${group} cannot be opened: ${error.message}`;
+      // Only a store can be fetched alone. Any other state comes anew with the journal.
+      const hasStore = existsSync(join(groupDirectory(config.dataDirectory, group), STATE_FILE));
+      if (error instanceof Damage)
+        parts.damaged(new Damage(hasStore ? error.part : 'journal', message, group));
+      else failed(message);
+    },
   });
   const gauge = (name: string, help: string, read: (status: ReplicaStatus) => number | boolean): void =>
     metrics.families.gauges(name, help, () =>

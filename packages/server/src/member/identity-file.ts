@@ -1,6 +1,6 @@
 /**
- * `member.json` in the data directory: the identity of this member. It is written before the journal, and never changes once the
- * member took part in its cluster. So a restart keeps the identity, whatever the flags say by then.
+ * `member.json` in the data directory: the identity of this member. It is written before the journal, and only a repair changes it once
+ * the member took part in its cluster. So a restart keeps the identity, whatever the flags say by then.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,18 +16,20 @@ export interface MemberIdentity {
   readonly founders: readonly ListedMember[];
   /** The members when this one joined. It asks them until it has the list itself. For founders: the founders. */
   readonly acquaintances: readonly ListedMember[];
+  /** This member's id before its last repair. */
+  readonly replaces?: string;
 }
 
-const FILE_NAME = 'member.json';
+export const IDENTITY_FILE = 'member.json';
 const VERSION = 1;
 
 export function hasIdentityFile(directory: string): boolean {
-  return existsSync(join(directory, FILE_NAME));
+  return existsSync(join(directory, IDENTITY_FILE));
 }
 
 /** @returns undefined if there is no file @throws StartFailure if it cannot be read */
 export function readIdentityFile(directory: string): MemberIdentity | undefined {
-  const path = join(directory, FILE_NAME);
+  const path = join(directory, IDENTITY_FILE);
   let text: string;
   try {
     text = readFileSync(path, 'utf8');
@@ -44,19 +46,21 @@ export function readIdentityFile(directory: string): MemberIdentity | undefined 
 }
 
 /** The file is durable when this returns. */
-export function writeIdentityFile(directory: string, identity: MemberIdentity): void {
+export function writeIdentityFile(directory: string, identity: MemberIdentity, name = IDENTITY_FILE): void {
   const text = JSON.stringify({ version: VERSION, ...identity }, undefined, 2);
-  writeWhole(join(directory, FILE_NAME), `${text}\n`);
+  writeWhole(join(directory, name), `${text}\n`);
 }
 
 function parsed(text: string): MemberIdentity | undefined {
   try {
-    const { version, memberId, clusterId, founders, acquaintances } = JSON.parse(text);
+    const { version, memberId, clusterId, founders, acquaintances, replaces } = JSON.parse(text);
     const isSound =
       version === VERSION &&
       /^[0-9a-f]{16}$/.test(memberId) &&
       isClusterFacts({ protocol: 'raft', clusterId, founders, members: acquaintances });
-    return isSound ? { memberId, clusterId, founders, acquaintances } : undefined;
+    return isSound
+      ? { memberId, clusterId, founders, acquaintances, ...(replaces === undefined ? {} : { replaces }) }
+      : undefined;
   } catch {
     return undefined;
   }

@@ -17,7 +17,6 @@ import {
   GROUP_ZERO,
   type GroupNumber,
   JOURNAL_DIRECTORY,
-  type JournalError,
   type JournalOptions,
   openReplica,
   type ProtocolName,
@@ -33,7 +32,9 @@ import { type CoordinationMachine, isNamedCorrupt } from '@synod/coordination';
 import type { MemberConfig } from '../config/member-config.ts';
 import type { GroupReplicaRequest } from '../groups/group-surroundings.ts';
 import type { Log } from '../log/log.ts';
+import { findLostEnd } from '../storage/journal-end.ts';
 import { CLOCK } from './clock.ts';
+import { findMissingEntry, journalFailure } from './damage.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import type { MemberTuning } from './running-member.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
@@ -103,7 +104,7 @@ function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<Opened
       },
       (result) => {
         if (result.ok) resolve({ replica: result.replica, entries: result.recovered.entries });
-        else reject(failureOf(result.error));
+        else reject(journalFailure(result.error));
       },
     );
   });
@@ -149,20 +150,18 @@ function makeCore(
   return makers[config.protocol]();
 }
 
-function failureOf(error: JournalError): StartFailure {
-  const message = describeJournalError(error);
-  const isOfOthers = ['wrongProtocol', 'wrongCluster', 'wrongMember'].includes(error.kind);
-  return isOfOthers ? new ConfigurationFault(message) : new StartFailure(message);
-}
-
 function journalOptions(
   { config, identity, tuning }: ReplicaOwner,
-  { group, founders, knownLife, disk }: GroupReplicaRequest,
+  { group, founders, knownLife, disk, machine }: GroupReplicaRequest,
 ): JournalOptions & { clock: Clock } {
   const { journalSegmentBytes } = tuning;
   return {
     clock: CLOCK,
     knownLife,
+    // An operator who forces a new cluster accepts the loss of the last writes.
+    check: (found) =>
+      (config.forceNewCluster ? undefined : findLostEnd(disk, found)) ??
+      findMissingEntry(found, machine.appliedIndex),
     group,
     disk,
     ...(journalSegmentBytes === undefined ? {} : { segmentBytes: journalSegmentBytes }),

@@ -4,7 +4,7 @@
  * joined, and peers that connect and give their addresses.
  */
 import { type MemberId, memberId as toMemberId } from '@synod/consensus';
-import type { DirectoryFacts } from '@synod/coordination';
+import { type DirectoryFacts, replacementIn } from '@synod/coordination';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import type { ListedMember } from '../transport/cluster-question.ts';
@@ -45,6 +45,12 @@ export class PeerBook {
     if (standing === 'gone') return 'removed';
     if (standing !== undefined || this.acquaintances.has(id) || this.introduced.has(id)) return 'member';
     return this.introduced.size < INTRODUCED_PEERS_MAX ? 'member' : 'unknown';
+  }
+
+  /** A repair gave the peer another id. So its address refuses connections for this one, which is no fault. */
+  isReplaced(id: string): boolean {
+    const members = [...this.directory.list(), ...this.acquaintances.values()];
+    return this.directory.standing(id) !== undefined && replacementIn(members, id) !== undefined;
   }
 
   /** Remembers the addresses that a peer gave. @returns true if they are new */

@@ -27,6 +27,7 @@ import { SimpleTokenKind } from '../tokens/simple-token-kind.ts';
 import { type WebTokenKeys, WebTokenKind } from '../tokens/web-token-kind.ts';
 import type { PeerTransport } from '../transport/peer-transport.ts';
 import { CLOCK } from './clock.ts';
+import type { Damage } from './damage.ts';
 import { memberObserver } from './events.ts';
 import { hostGroups } from './host-groups.ts';
 import type { MemberIdentity } from './identity-file.ts';
@@ -62,6 +63,8 @@ export interface ServingMemberParts {
   /** Undefined: tokens are simple ones. */
   readonly webTokenKeys: WebTokenKeys | undefined;
   readonly failed: (reason: string) => void;
+  readonly damaged: (damage: Damage) => void;
+  readonly ticked: () => void;
 }
 
 export class ServingMember {
@@ -200,6 +203,7 @@ export class ServingMember {
     const tick = (): void => {
       this.member.tick();
       this.groups.tick();
+      this.parts.ticked();
     };
     // After a stall, messages that have arrived are handled before the tick (pitfall 37).
     this.timer = setInterval(() => setImmediate(tick), this.parts.config.heartbeatMs);

@@ -46,7 +46,8 @@ export async function settleIdentity(
     return known;
   }
   const facts = { 'data-dir': dataDirectory, 'member-id': known.memberId, 'cluster-id': known.clusterId };
-  if (hasTakenPart(storage)) {
+  // The flags of a repaired member describe the id that it must never use again.
+  if (known.replaces !== undefined || hasTakenPart(storage)) {
     log.info('this member has data, so the flags for founding or joining a cluster are ignored', facts);
     return known;
   }

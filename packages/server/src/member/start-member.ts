@@ -1,6 +1,14 @@
 /** Assembles a member from its parts and runs it. What one part needs of another is passed in here, as a port or a callback. */
 import type { Duplex } from 'node:stream';
-import { assert, GROUP_ZERO, type MemberId, type Replica, memberId as toMemberId } from '@synod/consensus';
+import {
+  assert,
+  GROUP_ZERO,
+  type GroupNumber,
+  type Lane,
+  type MemberId,
+  type Replica,
+  memberId as toMemberId,
+} from '@synod/consensus';
 import {
   AgreedTransport,
   ConnectedOutputs,
@@ -21,11 +29,16 @@ import type { ClusterFacts } from '../transport/cluster-question.ts';
 import { PeerTransport } from '../transport/peer-transport.ts';
 import { ensureCertificate } from './automatic-certificate.ts';
 import { AwaitingState, livesInLog } from './awaiting-state.ts';
+import { Damage, markOutdated, refuseOutdated } from './damage.ts';
 import { replicaObserver, reportSnapshot, transportObserver } from './events.ts';
+import { grantRepair } from './grant-repair.ts';
 import type { MemberIdentity } from './identity-file.ts';
+import { OldCopyCheck, REPORTS_GROUP } from './old-copy-check.ts';
 import { type OpenedReplica, openMemberReplica } from './open-member-replica.ts';
 import { PeerBook } from './peer-book.ts';
 import { wireProtocols } from './protocol-list.ts';
+import { RepairProgress } from './repair-progress.ts';
+import { type MemberLife, type RepairHistory, RepairingMember } from './repairing-member.ts';
 import type { MemberTuning, RunningMember } from './running-member.ts';
 import { ServingMember } from './serving-member.ts';
 import { keepIdentity, settleIdentity } from './settle-identity.ts';
@@ -40,6 +53,22 @@ export async function startMember(
   log: Log,
   tuning: MemberTuning = {},
 ): Promise<RunningMember> {
+  const member = new RepairingMember({
+    config,
+    log,
+    tuning,
+    startLife: (history) => startLife(config, log, tuning, history),
+  });
+  await member.start();
+  return member;
+}
+
+async function startLife(
+  config: MemberConfig,
+  log: Log,
+  tuning: MemberTuning,
+  history: RepairHistory,
+): Promise<MemberLife> {
   const protocols = tuning.protocols ?? (await wireProtocols(config));
   // Before anything is written there.
   for (const { refuseDirectory } of protocols) {
@@ -75,8 +104,9 @@ export async function startMember(
       { memberId: identity.memberId, features: featuresOf(config) },
       new SlowRequests(config.slowRequests, log, () => performance.now()),
     );
-    member = new Member({ config, protocols, identity, log, metrics, storage, tuning });
+    member = new Member({ config, protocols, identity, log, metrics, storage, tuning, history });
     member.checkName();
+    refuseOutdated(config.dataDirectory, config.forceNewCluster);
     await member.start();
     // If the start fails, only the reason is logged.
     for (const warning of storage.warnings) log.warn(warning);
@@ -112,9 +142,10 @@ interface MemberParts {
   readonly metrics: MemberMetrics;
   readonly storage: MemberStorage;
   readonly tuning: MemberTuning;
+  readonly history: RepairHistory;
 }
 
-class Member implements RunningMember {
+class Member implements MemberLife {
   private readonly config: MemberConfig;
   private readonly protocols: readonly ProtocolPlugin<MemberConfig>[];
   private readonly identity: MemberIdentity;
@@ -133,6 +164,15 @@ class Member implements RunningMember {
   private serving: ServingMember | undefined;
   /** Defined while this member waits for another member's state. */
   private awaiting: AwaitingState | undefined;
+  /** Undefined until the replica is open. */
+  private oldCopyCheck: OldCopyCheck | undefined;
+  /** Whether the journal had no entry at the start. */
+  private wasEmpty = true;
+  private isDamaged = false;
+  private hasKnownLeader = false;
+  private readonly repairProgress: RepairProgress;
+  private readonly damage = Promise.withResolvers<Damage>();
+  readonly damaged = this.damage.promise;
   private announceState: () => void = () => {};
   private stopping: Promise<void> | undefined;
   private announceFailure: (reason: string) => void = () => {};
@@ -142,7 +182,7 @@ class Member implements RunningMember {
   readonly removed: Promise<string>;
   readonly ready: Promise<void>;
 
-  constructor({ config, protocols, identity, log, metrics, storage, tuning }: MemberParts) {
+  constructor({ config, protocols, identity, log, metrics, storage, tuning, history }: MemberParts) {
     this.config = config;
     this.protocols = protocols;
     this.identity = identity;
@@ -167,6 +207,8 @@ class Member implements RunningMember {
       createMachine({ backend: storage.backend, outputs, observer: metrics.applies, founders }),
     );
     const { directory } = this.machine;
+    history.members = () => directory.list();
+    this.repairProgress = new RepairProgress(identity, history.repaired, log, metrics.repairs);
     this.peers = new PeerBook({ self: this.id, directory, acquaintances: identity.acquaintances });
     this.transport = this.makeTransport();
     this.agreedTransport = new AgreedTransport(this.transport);
@@ -174,6 +216,7 @@ class Member implements RunningMember {
 
   private makeTransport(): PeerTransport {
     const { config, identity, log, metrics, tuning } = this;
+    const observer = transportObserver(log, (peer) => this.peers.nameOf(peer), metrics.peers);
     return new PeerTransport({
       ...(config.peerTls === undefined ? {} : { tls: config.peerTls }),
       id: this.id,
@@ -185,28 +228,69 @@ class Member implements RunningMember {
         if (this.peers.introduce(peer, urls)) this.transport.setPeers(this.peers.addresses());
       },
       clusterFacts: () => this.clusterFacts(),
-      // A peer may rely on data that this member lost with an earlier disk. So it is ignored until it has accepted this life.
-      onReceive: (from, lane, bytes, group) => {
-        if (!this.transport.isWelcomeAt(from)) return;
-        if (group === GROUP_ZERO) (this.serving?.member ?? this.awaiting)?.receive(from, lane, bytes);
-        else this.serving?.groups.receive(group, from, lane, bytes);
+      grantRepair: (request) => {
+        if (this.serving === undefined) return undefined;
+        const { member, groups } = this.serving;
+        const isConnected = (peer: string) => this.transport.connectedPeers.includes(toMemberId(peer));
+        return grantRepair(request, { member, groups, isConnected, log });
       },
+      onReceive: (from, lane, bytes, group) => this.receive(from, lane, bytes, group),
       // A peer may open a group before this member knows of it.
       hostsGroup: () => true,
       onUnreachable: (peer) => (this.serving ?? this.awaiting)?.peerUnreachable(peer),
       takesPeers: () => (this.serving ?? this.awaiting) !== undefined,
       knownLife: (peer) => this.machine.latestIncarnation(peer) ?? this.awaiting?.lives.get(peer),
-      onDisowned: (reason) =>
-        this.announceFailure(
-          `${reason}. Give it back its data directory (${config.dataDirectory}), or, to found the cluster anew, remove the data of all its members.`,
-        ),
+      onDisowned: (reason) => this.disowned(reason),
       onRemoved: () =>
         this.announceRemoval(
           `this member has been removed from the cluster. To let it in again: empty its data directory (${config.dataDirectory}), add it with synod member add, and start it with --initial-cluster-state existing.`,
         ),
-      onRefused: tuning.onRefused,
-      observer: transportObserver(log, (peer) => this.peers.nameOf(peer), metrics.peers),
+      onRefused: (peer, refusal) => {
+        if (!this.peers.isReplaced(peer)) tuning.onRefused?.(peer, refusal);
+      },
+      observer: {
+        ...observer,
+        refused: (peer, reason) => {
+          if (!this.peers.isReplaced(peer)) observer.refused(peer, reason);
+        },
+        connected: (peer) => {
+          observer.connected(peer);
+          this.oldCopyCheck?.connected(toMemberId(peer));
+        },
+      },
     });
+  }
+
+  private receive(from: MemberId, lane: Lane, bytes: Uint8Array, group: GroupNumber): void {
+    const { oldCopyCheck } = this;
+    if (this.isDamaged || oldCopyCheck === undefined) return;
+    if (group === REPORTS_GROUP) {
+      oldCopyCheck.receive(from, bytes);
+      return;
+    }
+    // A peer may rely on data that this member lost with an earlier disk. So it is ignored until it has accepted this life.
+    if (!this.transport.isWelcomeAt(from)) return;
+    // Calls are not part of consensus, and an older release can answer only those.
+    if (lane !== 'call' && !oldCopyCheck.mayListenTo(from)) return;
+    if (group === GROUP_ZERO) (this.serving?.member ?? this.awaiting)?.receive(from, lane, bytes);
+    else this.serving?.groups.receive(group, from, lane, bytes);
+  }
+
+  /** A peer knows more about this member than its data directory does. */
+  private disowned(reason: string): void {
+    const { dataDirectory } = this.config;
+    const message = `${reason}. Give it back its data directory (${dataDirectory}), or, to found the cluster anew, remove the data of all its members.`;
+    // An empty directory is not repaired, because the right one may be on a disk that is not mounted.
+    if (this.wasEmpty) this.announceFailure(message);
+    else if (!this.isDamaged) {
+      markOutdated(dataDirectory, reason);
+      this.announceDamage(new Damage('journal', message));
+    }
+  }
+
+  private announceDamage(damage: Damage): void {
+    this.isDamaged = true;
+    this.damage.resolve(damage);
   }
 
   get clientPorts(): readonly number[] {
@@ -259,6 +343,18 @@ class Member implements RunningMember {
     const webTokenKeys = await readWebTokenKeys(config.auth.tokens);
     const { replica, entries } = await this.openReplica(awaitsState);
     keepIdentity(config.dataDirectory, identity);
+    this.wasEmpty = replica.status().lastIndex === 0;
+    this.oldCopyCheck = new OldCopyCheck({
+      machine: this.machine,
+      replica,
+      hasKnownLeader: () => this.hasKnownLeader,
+      connectedPeers: () => this.transport.connectedPeers,
+      send: (to, bytes) => this.transport.send(to, 'call', bytes, REPORTS_GROUP),
+      found: (evidence) =>
+        this.disowned(
+          `this member has already been bootstrapped, and its data directory is new or an old copy: ${evidence}`,
+        ),
+    });
     if (awaitsState) this.inBackground(this.regainState(replica, livesInLog(entries), webTokenKeys));
     else await this.run(replica, webTokenKeys);
   }
@@ -320,6 +416,11 @@ class Member implements RunningMember {
       electionTicks: this.electionTicks,
       webTokenKeys,
       failed: (reason) => this.announceFailure(reason),
+      damaged: (damage) => this.announceDamage(damage),
+      ticked: () => {
+        this.oldCopyCheck?.tick();
+        this.repairProgress.tick(replica, serving);
+      },
     });
     this.serving = serving;
     this.outputs.connect(serving.member);
@@ -370,6 +471,7 @@ class Member implements RunningMember {
     const ready = (): void => {
       log.info('ready to serve client requests');
       serving.groups.begin();
+      this.repairProgress.isServing = true;
       this.announceReady();
     };
     serving.publish(() => {
@@ -391,7 +493,9 @@ class Member implements RunningMember {
 
   private async stopOnce(): Promise<void> {
     this.log.info('stopping');
-    await (this.serving === undefined ? this.awaiting?.stop() : this.serving.stop());
+    if (this.serving === undefined) await this.awaiting?.stop();
+    else await (this.isDamaged ? this.serving.abandon() : this.serving.stop());
+    this.oldCopyCheck?.tick();
     await this.transport.close();
     await this.storage.close();
     this.log.info('stopped');
@@ -428,6 +532,7 @@ class Member implements RunningMember {
       awaitsState,
       observe: (event) => {
         observer.observe(event);
+        if (event.kind === 'roleChanged' && event.leader !== undefined) this.hasKnownLeader = true;
         if (event.kind === 'roleChanged') this.serving?.roleChanged();
         if (event.kind === 'stateRegained') this.announceState();
       },

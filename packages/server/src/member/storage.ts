@@ -3,12 +3,15 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describeDiskError, JOURNAL_DIRECTORY } from '@synod/consensus';
 import { toDiskError } from '../storage/disk-error.ts';
+import { EndRecordingDisk } from '../storage/journal-end.ts';
 import { claimJournalPlace, type JournalPlace } from '../storage/journal-place.ts';
 import { LmdbBackend, type LmdbBackendOptions, STATE_FILE } from '../storage/lmdb-backend.ts';
-import { NodeDisk } from '../storage/node-disk.ts';
+import type { NodeDisk } from '../storage/node-disk.ts';
 import { LOCK_FILE, PROCESS_ID_FILE } from '../storage/node-disk-lock.ts';
-import { describeStoreDamage, describeStoreError } from '../storage/store-error.ts';
+import { describeStoreDamage, describeStoreError, provesDamage } from '../storage/store-error.ts';
 import { prepareStoreFile } from '../storage/store-file.ts';
+import { Damage } from './damage.ts';
+import { finishReplacement } from './replace-identity.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 import { type TakenDirectories, takeDirectories } from './taken-directories.ts';
 
@@ -42,8 +45,9 @@ export function openStorage(
     const refusal = claimJournalPlace(place);
     if (refusal !== undefined)
       throw new (refusal.mayPass ? StartFailure : ConfigurationFault)(refusal.message);
+    finishReplacement(place);
     const elsewhere = journalDirectory === undefined ? {} : { [JOURNAL_DIRECTORY]: journalDirectory };
-    const disk = new NodeDisk(dataDirectory, elsewhere, (path, writeMs, syncMs) => {
+    const disk = new EndRecordingDisk(dataDirectory, elsewhere, (path, writeMs, syncMs) => {
       if (path.startsWith(`${JOURNAL_DIRECTORY}/`)) journalTimed?.(writeMs, syncMs);
     });
     const backend = openBackend({ directory: dataDirectory, ...told }, (warning) => warnings.push(warning));
@@ -56,7 +60,7 @@ export function openStorage(
           return load();
         } catch (error) {
           const damage = describeStoreDamage(error, join(dataDirectory, STATE_FILE));
-          throw damage === undefined ? error : new StartFailure(damage);
+          throw damage === undefined ? error : storeFailure(error as Error, damage);
         }
       },
       async close() {
@@ -86,6 +90,10 @@ export function openBackend(options: LmdbBackendOptions, warn: (warning: string)
     if (mended !== undefined) warn(`the state in ${path}: ${mended}`);
     return new LmdbBackend(options);
   } catch (error) {
-    throw new StartFailure(describeStoreError(error as Error, path));
+    throw storeFailure(error as Error, describeStoreError(error as Error, path));
   }
+}
+
+function storeFailure(cause: Error, message: string): StartFailure {
+  return provesDamage(cause) ? new Damage('state', message) : new StartFailure(message);
 }

@@ -1,6 +1,7 @@
 /** Finds out whether a member ever took part in its cluster. */
 import { type Disk, describeDiskError, JOURNAL_DIRECTORY, recoverJournal } from '@synod/consensus';
 import { type BackendReader, readMeta } from '@synod/coordination';
+import { JOURNAL_END_FILE } from '../storage/journal-end.ts';
 import { StartFailure } from './start-failure.ts';
 
 export interface ReadableStorage {
@@ -37,9 +38,10 @@ function hasState(backend: ReadableStorage['backend']): boolean {
 
 /** For a member that never took part. What is left is equivalent to an empty directory. */
 export async function removeJournal({ disk }: Pick<ReadableStorage, 'disk'>): Promise<void> {
-  for (const name of disk.list(JOURNAL_DIRECTORY))
+  const segments = disk.list(JOURNAL_DIRECTORY).map((name) => `${JOURNAL_DIRECTORY}/${name}`);
+  for (const path of [JOURNAL_END_FILE, ...segments])
     await new Promise<void>((resolve, reject) =>
-      disk.remove(`${JOURNAL_DIRECTORY}/${name}`, (error) =>
+      disk.remove(path, (error) =>
         error === undefined ? resolve() : reject(new StartFailure(describeDiskError(error))),
       ),
     );

@@ -71,6 +71,8 @@ export class MemberMetrics {
   readonly disk: DiskMetrics;
   readonly peers: PeerMetrics;
   readonly page: MetricsPage;
+  /** Written by the member. */
+  readonly repairs = { counts: { journal: 0, state: 0 }, isInProgress: false };
   private isLeader = false;
   private leader: string | undefined;
   private leaderChanges = 0;
@@ -101,6 +103,16 @@ export class MemberMetrics {
       'etcd_server_slow_apply_total',
       'Entries and ranges that took longer than --warning-apply-duration.',
       () => this.applies.slowCount + this.requests.slowCount,
+    );
+    families.counters(
+      'synod_repairs_total',
+      'Repairs that this process has begun, by the damaged part.',
+      () => Object.entries(this.repairs.counts).map(([part, count]) => [{ part }, count] as const),
+    );
+    families.gauge(
+      'synod_repair_in_progress',
+      'Whether this member is catching up after a repair: 1 or 0.',
+      () => Number(this.repairs.isInProgress),
     );
   }
 

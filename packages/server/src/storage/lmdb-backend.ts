@@ -275,7 +275,7 @@ export class LmdbBackend implements Backend {
       // The store was replaced meanwhile. It has no unused pages either, and the copy is outdated.
       if (error !== undefined || this.closed || this.environment !== source) return error;
       chmodSync(path, 0o600);
-      const copy = new LmdbEnvironment(path);
+      const copy = new LmdbEnvironment(path, source);
       try {
         renameSync(path, join(this.options.directory, STATE_FILE));
       } catch (thrown) {

@@ -5,10 +5,11 @@
 import { closeSync, fstatSync, fsync, fsyncSync, openSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { open as openFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { useLatin1Decoder } from '@synod/consensus';
-import type { BackendReader, Row, ScanOptions, Table } from '@synod/coordination';
+import { latin1Decode, useLatin1Decoder } from '@synod/consensus';
+import { type BackendReader, type Row, type ScanOptions, TABLE, type Table } from '@synod/coordination';
 import { open, type RootDatabase } from 'lmdb';
 import { type OverlayWrite, REMOVED } from './overlay.ts';
+import { allowsSum, encodeSum, rowSum, SUM_KEY, SUM_TABLE } from './store-sum.ts';
 
 // Keys are decoded at every start and by every put. This takes a fifth of the time of Node's own method.
 useLatin1Decoder((bytes) => Buffer.prototype.latin1Slice.call(bytes, 0, bytes.length));
@@ -67,8 +68,11 @@ export class LmdbEnvironment implements BackendReader {
   /** Called when the last reader ends, while a close waits for it. */
   private whenUnread: (() => void) | undefined = undefined;
 
+  /** The checksum of the rows, including those of a running transaction (store-sum.ts). */
+  private sum: number;
+
   /** The directory must exist. @throws the error of LMDB if the file cannot be opened */
-  constructor(path: string) {
+  constructor(path: string, copyOf?: LmdbEnvironment) {
     this.path = path;
     makeReaders(path);
     const options = {
@@ -87,6 +91,7 @@ export class LmdbEnvironment implements BackendReader {
     };
     this.database = open<Uint8Array, Uint8Array>(options);
     this.descriptor = openSync(path, 'r+');
+    this.sum = copyOf?.sum ?? this.readSum();
   }
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
@@ -100,12 +105,7 @@ export class LmdbEnvironment implements BackendReader {
   /** Writes rows in one durable transaction. @returns the error, if there was one */
   async write(writes: Iterable<OverlayWrite>): Promise<Error | undefined> {
     try {
-      await this.database.batch(() => {
-        for (const { table, key, value } of writes) {
-          if (value === REMOVED) void this.database.remove(borrowedKey(table, key));
-          else void this.database.put(borrowedKey(table, key), value);
-        }
-      });
+      await this.database.batch(() => this.writeRows(writes));
       await this.database.flushed;
       return undefined;
     } catch (error) {
@@ -185,6 +185,40 @@ export class LmdbEnvironment implements BackendReader {
     closeSync(this.descriptor);
   }
 
+  private readSum(): number {
+    const stored = this.database.get(SUM_KEY);
+    if (stored !== undefined) return Buffer.from(stored).readUInt32LE();
+    let sum = 0;
+    for (let table = 0; table < SUM_TABLE; table++)
+      for (const { key, value } of this.scan(table, { borrowed: true }))
+        sum = (sum + rowSum(prefixed(table, key), value)) >>> 0;
+    return sum;
+  }
+
+  /** Each key may come only once, because reads do not see the running transaction. */
+  private writeRows(writes: Iterable<OverlayWrite>): void {
+    // Most rows are new revisions, which need no lookup.
+    const [last] = this.scan(TABLE.revisions, { reverse: true, limit: 1 });
+    const newAfter = last && latin1Decode(last.key);
+    let hasSum = this.database.doesExist(SUM_KEY);
+    for (const { table, key, value } of writes) {
+      const bytes = borrowedKey(table, key);
+      if (table !== TABLE.revisions || (newAfter !== undefined && key <= newAfter)) this.subtractRow(bytes);
+      if (value === REMOVED) void this.database.remove(bytes);
+      else {
+        this.sum = (this.sum + rowSum(bytes, value)) >>> 0;
+        hasSum ||= table === TABLE.meta && allowsSum(value);
+        void this.database.put(bytes, value);
+      }
+    }
+    if (hasSum) void this.database.put(SUM_KEY, encodeSum(this.sum));
+  }
+
+  private subtractRow(key: Uint8Array): void {
+    const value = this.database.get(key);
+    if (value !== undefined) this.sum = (this.sum - rowSum(key, value)) >>> 0;
+  }
+
   private readEnded(): void {
     this.openReads--;
     if (this.openReads === 0) this.whenUnread?.();
@@ -195,7 +229,14 @@ export class LmdbEnvironment implements BackendReader {
     this.filling = [];
     this.fillingBytes = 0;
     this.database.transactionSync(() => {
-      for (const { key, value } of rows) this.database.putSync(key, value);
+      let hasSum = this.database.doesExist(SUM_KEY);
+      for (const { key, value } of rows) {
+        this.subtractRow(key);
+        this.sum = (this.sum + rowSum(key, value)) >>> 0;
+        hasSum ||= key[0] === TABLE.meta && allowsSum(value);
+        this.database.putSync(key, value);
+      }
+      if (hasSum) this.database.putSync(SUM_KEY, encodeSum(this.sum));
     });
   }
 }

@@ -28,7 +28,7 @@ interface PathQueue {
 }
 
 export class NodeDisk implements Disk {
-  private readonly root: string;
+  protected readonly root: string;
   private readonly elsewhere: Readonly<Record<string, string>>;
   private readonly timed: WriteTimes | undefined;
   /** Files open for writing. Closed when they are renamed or removed, or when the disk is closed. */
@@ -164,7 +164,12 @@ export class NodeDisk implements Disk {
   }
 
   /** As `writeFully`, but small writes are made directly. */
-  private writeSoon(descriptor: number, chunks: readonly Uint8Array[], offset: number, finish: Finish): void {
+  protected writeSoon(
+    descriptor: number,
+    chunks: readonly Uint8Array[],
+    offset: number,
+    finish: Finish,
+  ): void {
     const startedMs = performance.now();
     const isSmall = chunks.length === 1 && chunks[0]!.length <= DIRECT_WRITE_BYTES_MAX;
     let written = 0;

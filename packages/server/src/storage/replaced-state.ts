@@ -12,6 +12,8 @@ const MARK = 'synod.rebuild';
 /** The place for the old state. A state that is already there is removed. */
 const REPLACED_FILE = 'state.replaced.lmdb';
 const SNAPSHOT_DIRECTORY = 'snapshot';
+/** Everything in a directory that belongs to its state. */
+export const STATE_NAMES: readonly string[] = [STATE_FILE, REPLACED_FILE, SNAPSHOT_DIRECTORY, MARK];
 
 /**
  * May be interrupted after any step. Without a state and a mark, a start reports what is missing or replays the whole
@@ -36,7 +38,7 @@ export function setStateAside(directory: string, next: 'members' | 'journal'): s
 function writeMark(directory: string): void {
   writeWhole(
     join(directory, MARK),
-    'The state of this member was set aside by "synod rebuild"; its next start gets it from the others.\n',
+    'The state of this member was set aside; its next start gets it from the others.\n',
   );
 }
 

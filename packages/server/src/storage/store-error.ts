@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { dirname } from 'node:path';
 import { describeDiskError, MalformedBytes } from '@synod/consensus';
 import { toDiskError } from './disk-error.ts';
-import { DamagedStore } from './store-file.ts';
+import { DamagedStore } from './store-pages.ts';
 
 /** LMDB's own codes are at or below this number. Those above come from the operating system. */
 const LMDB_CODE_MAX = -30_700;
@@ -17,6 +17,14 @@ const MISSING_IN_FILE_SYSTEM: ReadonlySet<string> = new Set([
   'EOPNOTSUPP',
   'ENOTSUP',
 ]);
+
+/** MDB_PAGE_NOTFOUND and MDB_CORRUPTED. */
+const LMDB_DAMAGE_CODES = [-30_797, -30_796];
+
+/** False for a row that cannot be read, because a newer release may have written it. */
+export function provesDamage(error: Error): boolean {
+  return error instanceof DamagedStore || LMDB_DAMAGE_CODES.includes(codeOf(error));
+}
 
 /** The problem, if the error means that the store's bytes are damaged. Otherwise undefined. */
 export function describeStoreDamage(error: unknown, path: string): string | undefined {

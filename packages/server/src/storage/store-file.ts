@@ -4,23 +4,11 @@
  * losing data.
  */
 import { closeSync, constants, fstatSync, fsyncSync, ftruncateSync, openSync, writeSync } from 'node:fs';
-import {
-  bytesAt,
-  hasAllPages,
-  hasRoots,
-  KNOWS_LAYOUT,
-  META_BYTES,
-  readMetas,
-  type StoreMeta,
-} from './store-pages.ts';
+import { checkStore } from './store-check.ts';
+import { bytesAt, DamagedStore, KNOWS_LAYOUT, META_BYTES, readMetas, type StoreMeta } from './store-pages.ts';
 
 /** The first write of LMDB: two pages of at most 64 KiB. */
 const EMPTY_STORE_BYTES_MAX = 2 * 65_536;
-
-/** The message completes a sentence about the file. */
-export class DamagedStore extends Error {
-  override readonly name = 'DamagedStore';
-}
 
 /**
  * No other process may have the store open.
@@ -59,11 +47,12 @@ function prepare(descriptor: number): string | undefined {
     return undefined;
   }
   const usedBytes = (newest.lastPage + 1) * newest.pageBytes;
-  const isWhole = size >= usedBytes && older !== undefined;
-  if (!hasRoots(descriptor, newest) || (!isWhole && !hasAllPages(descriptor, newest, size)))
-    throw new DamagedStore(
-      size < usedBytes ? `it was cut short: ${size} bytes of ${usedBytes}` : 'a page of it is not sound',
-    );
+  try {
+    checkStore(descriptor, newest, size);
+  } catch (error) {
+    const isCut = error instanceof DamagedStore && size < usedBytes;
+    throw isCut ? new DamagedStore(`it was cut short: ${size} bytes of ${usedBytes}`) : error;
+  }
   if (size < usedBytes) ftruncateSync(descriptor, usedBytes);
   if (older !== undefined) {
     for (const meta of [older, newest]) writeMeta(descriptor, meta, meta.slot);

@@ -13,32 +13,49 @@ export const KNOWS_LAYOUT = endianness() === 'LE' && !['arm', 'ia32', 'mips'].in
 export const META_BYTES = 168;
 const MAGIC = 0xbeefc0de;
 const VERSION = 2;
+const MAP_BYTES_MAX = 2 ** 43;
+/** The flags for kinds of keys and values, fixed maps and encryption. */
+const FORMAT_FLAGS = 0x207f;
+const INTEGER_KEYS = 0x08;
 const PAGE_BYTES_MIN = 4096;
 const PAGE_BYTES_MAX = 65_536;
 
 /** Offsets of the fields from the first byte of a page. */
-const PAGE = { number: 0, flags: 18, lower: 20, end: 24 } as const;
+export const PAGE = {
+  number: 0,
+  transaction: 8,
+  flags: 18,
+  lower: 20,
+  upper: 22,
+  overflowPages: 20,
+  end: 24,
+} as const;
 const META = {
   magic: 24,
   version: 28,
+  mapBytes: 40,
   pageBytes: 48,
-  freeRoot: 88,
-  rowRoot: 136,
+  free: 48,
+  rows: 96,
   lastPage: 144,
   transaction: 152,
 } as const;
-/**
- * Offsets from the first byte of a node. In a branch the first six bytes are a page number. In a leaf the value follows
- * the key.
- */
-const NODE = { page: 0, flags: 4, keyBytes: 6, key: 8 } as const;
-/** Stands in place of a large value and names its own pages. */
-const BIG = { page: 0, pages: 16, end: 24 } as const;
+/** Offsets in the description of a tree. */
+const TREE = { flags: 4, depth: 6, rowCount: 32, root: 40 } as const;
 
-const PAGE_FLAG = { branch: 0x01, leaf: 0x02, meta: 0x08 } as const;
-const NODE_FLAG = { bigValue: 0x01 } as const;
-/** Deeper than any tree that fits on a disk. */
-const DEPTH_MAX = 32;
+export const PAGE_FLAG = { branch: 0x01, leaf: 0x02, overflow: 0x04, meta: 0x08 } as const;
+
+/** The message completes a sentence about the file. */
+export class DamagedStore extends Error {
+  override readonly name = 'DamagedStore';
+}
+
+export interface StoreTree {
+  /** Undefined if the tree is empty. */
+  readonly root: number | undefined;
+  readonly depth: number;
+  readonly rowCount: number;
+}
 
 export interface StoreMeta {
   /** Which of the two meta pages this is. */
@@ -47,8 +64,9 @@ export interface StoreMeta {
   /** Rises by one with each commit. */
   readonly transaction: bigint;
   readonly lastPage: number;
-  /** Roots of the trees of free pages and of rows. An empty tree has none. */
-  readonly roots: readonly number[];
+  /** The trees of free pages and of rows. */
+  readonly free: StoreTree;
+  readonly rows: StoreTree;
 }
 
 /** Both meta pages, undefined where one is invalid. The first page, or the second one itself, tells where the second is. */
@@ -70,68 +88,32 @@ function readMeta(descriptor: number, slot: number, offset: number): StoreMeta |
   const pageBytes = bytes.readUInt32LE(META.pageBytes);
   const isPageSize = pageBytes >= 256 && pageBytes <= PAGE_BYTES_MAX && (pageBytes & (pageBytes - 1)) === 0;
   const lastPage = Number(bytes.readBigUInt64LE(META.lastPage));
-  const roots = [META.freeRoot, META.rowRoot]
-    .map((field) => bytes.readBigInt64LE(field))
-    .filter((root) => root !== -1n);
-  if (!isPageSize || lastPage < 1 || roots.some((root) => root < 2n || root > lastPage)) return undefined;
+  const [free, rows] = [treeAt(bytes, META.free), treeAt(bytes, META.rows)];
+  const hasRoots = [free, rows].every(({ root }) => root === undefined || (root >= 2 && root <= lastPage));
+  if (!isPageSize || lastPage < 1 || !hasRoots || !hasOurSettings(bytes)) return undefined;
   const transaction = bytes.readBigUInt64LE(META.transaction);
-  return { slot, pageBytes, transaction, lastPage, roots: roots.map(Number) };
+  return { slot, pageBytes, transaction, lastPage, free, rows };
 }
 
-/** Whether the file contains both roots, each on a page that can begin a tree. */
-export function hasRoots(descriptor: number, meta: StoreMeta): boolean {
-  return meta.roots.every((root) => readPage(descriptor, meta, root) !== undefined);
+/** Other flags would make LMDB read the trees in another way. The store must also fit into an address space. */
+function hasOurSettings(meta: Buffer): boolean {
+  return (
+    (meta.readUInt16LE(META.free + TREE.flags) & FORMAT_FLAGS) === INTEGER_KEYS &&
+    meta.readUInt16LE(META.rows + TREE.flags) === 0 &&
+    meta.readBigUInt64LE(META.mapBytes) <= MAP_BYTES_MAX
+  );
 }
 
-/**
- * Whether a file that is shorter than its meta page says contains all pages in use. The last pages may be free and
- * never written. Reads both trees completely.
- */
-export function hasAllPages(descriptor: number, meta: StoreMeta, fileBytes: number): boolean {
-  const pageCount = Math.min(Math.floor(fileBytes / meta.pageBytes), meta.lastPage + 1);
-  const waiting = meta.roots.map((page) => ({ page, depth: 1 }));
-  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
-    const { page, depth } = next;
-    const bytes = page < pageCount && depth <= DEPTH_MAX ? readPage(descriptor, meta, page) : undefined;
-    if (bytes === undefined) return false;
-    const isLeaf = (bytes.readUInt16LE(PAGE.flags) & PAGE_FLAG.leaf) !== 0;
-    for (const node of nodesOf(bytes)) {
-      if (!isLeaf) waiting.push({ page: node.readUIntLE(NODE.page, 6), depth: depth + 1 });
-      else if (!hasValue(node, pageCount)) return false;
-    }
-  }
-  return true;
+function treeAt(bytes: Buffer, offset: number): StoreTree {
+  const root = bytes.readBigInt64LE(offset + TREE.root);
+  return {
+    root: root === -1n ? undefined : Number(root),
+    depth: bytes.readUInt16LE(offset + TREE.depth),
+    rowCount: Number(bytes.readBigUInt64LE(offset + TREE.rowCount)),
+  };
 }
 
-/** Undefined if the file does not contain the page, or it is not part of a tree. */
-function readPage(descriptor: number, { pageBytes }: StoreMeta, page: number): Buffer | undefined {
-  const bytes = bytesAt(descriptor, page * pageBytes, pageBytes);
-  const isOfTree =
-    bytes.length === pageBytes &&
-    bytes.readBigUInt64LE(PAGE.number) === BigInt(page) &&
-    (bytes.readUInt16LE(PAGE.flags) & (PAGE_FLAG.branch | PAGE_FLAG.leaf)) !== 0 &&
-    PAGE.end + bytes.readUInt16LE(PAGE.lower) <= pageBytes;
-  return isOfTree ? bytes : undefined;
-}
-
-/** From each node's header to the end of the page. */
-function* nodesOf(page: Buffer): Generator<Buffer> {
-  const count = page.readUInt16LE(PAGE.lower) / 2;
-  for (let place = 0; place < count; place++) {
-    const offset = PAGE.end + page.readUInt16LE(PAGE.end + 2 * place);
-    yield page.subarray(Math.min(offset, page.length - NODE.key));
-  }
-}
-
-function hasValue(node: Buffer, pageCount: number): boolean {
-  if ((node.readUInt16LE(NODE.flags) & NODE_FLAG.bigValue) === 0) return true;
-  const value = NODE.key + node.readUInt16LE(NODE.keyBytes);
-  if (value + BIG.end > node.length) return false;
-  const end = node.readBigUInt64LE(value + BIG.page) + node.readBigUInt64LE(value + BIG.pages);
-  return end <= BigInt(pageCount);
-}
-
-/** The number of nodes. */
+/** Fewer at the end of the file. */
 export function bytesAt(descriptor: number, offset: number, length: number): Buffer {
   const bytes = Buffer.alloc(length);
   return bytes.subarray(0, readSync(descriptor, bytes, 0, length, offset));

@@ -3,19 +3,30 @@ import type { Socket } from 'node:net';
 import { MalformedBytes } from '@synod/consensus';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
-import { CLUSTER_QUESTION, type ClusterFacts, decodeClusterFacts } from './cluster-question.ts';
+import {
+  CLUSTER_QUESTION,
+  type ClusterFacts,
+  decodeClusterFacts,
+  encodeRepairRequest,
+  type RepairRequest,
+} from './cluster-question.ts';
 import { dialPeer } from './dial-peer.ts';
 
 /** Rejects with a message for operators if there is no valid answer in time. */
 export async function askCluster(
   address: SocketAddress,
-  options: { readonly dialer: SecureDialer | undefined; readonly timeoutMs: number },
+  options: {
+    readonly dialer: SecureDialer | undefined;
+    readonly timeoutMs: number;
+    readonly request?: RepairRequest | undefined;
+  },
 ): Promise<ClusterFacts> {
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), options.timeoutMs);
   try {
     const socket = await dialPeer(address, options.dialer, late.signal);
-    return await answerOn(socket, late.signal);
+    const question = options.request === undefined ? CLUSTER_QUESTION : encodeRepairRequest(options.request);
+    return await answerOn(socket, question, late.signal);
   } catch (error) {
     throw late.signal.aborted ? new Error('no answer in time') : error;
   } finally {
@@ -23,7 +34,7 @@ export async function askCluster(
   }
 }
 
-function answerOn(socket: Socket, late: AbortSignal): Promise<ClusterFacts> {
+function answerOn(socket: Socket, question: Uint8Array, late: AbortSignal): Promise<ClusterFacts> {
   return new Promise((resolve, reject) => {
     let received = Buffer.alloc(0);
     const fail = (error: Error): void => {
@@ -45,6 +56,6 @@ function answerOn(socket: Socket, late: AbortSignal): Promise<ClusterFacts> {
         fail(error);
       }
     });
-    socket.write(CLUSTER_QUESTION);
+    socket.write(question);
   });
 }

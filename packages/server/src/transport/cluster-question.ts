@@ -3,7 +3,10 @@
  * after a header. Question and answer begin with words that nothing else on these ports begins with.
  *
  *     question: SYNODASK\n · version u8
+ *     request:  SYNODASK\n · 2 u8 · cluster, 16 hex digits · member, 16 hex digits · needs a new id u8
  *     answer:   SYNODASK\n · version u8 · length u32 · JSON
+ *
+ * The request is that of a damaged member for its repair. Earlier releases take it for the question.
  */
 import type { ProtocolName } from '@synod/consensus';
 import { MalformedBytes } from '@synod/consensus/bytes/malformed.ts';
@@ -25,10 +28,26 @@ export interface ClusterFacts {
   readonly founders: readonly ListedMember[];
   /** The current members, as far as the answering member knows. */
   readonly members: readonly ListedMember[];
+  /** Only in the answer to a request. */
+  readonly repair?: RepairVerdict;
 }
+
+export interface RepairRequest {
+  readonly clusterId: string;
+  readonly memberId: string;
+  readonly needsNewId: boolean;
+}
+
+export type RepairVerdict =
+  /** `memberId` is the id to go on with. */
+  | { readonly kind: 'granted'; readonly memberId: string }
+  | { readonly kind: 'later'; readonly reason: string }
+  | { readonly kind: 'never'; readonly reason: string };
 
 const MAGIC = 'SYNODASK\n';
 const VERSION = 1;
+const REQUEST_CODE = 2;
+const ID_BYTES = 16;
 const HEAD_BYTES = MAGIC.length + 1 + 4;
 const ANSWER_BYTES_MAX = 1024 * 1024;
 
@@ -38,6 +57,26 @@ export const CLUSTER_QUESTION: Uint8Array = Buffer.from(`${MAGIC}${String.fromCh
 export function mayBeClusterQuestion(bytes: Uint8Array): boolean {
   const start = Buffer.from(bytes.subarray(0, MAGIC.length)).toString('latin1');
   return start.length > MAGIC.indexOf('A') && MAGIC.startsWith(start);
+}
+
+export function encodeRepairRequest({ clusterId, memberId, needsNewId }: RepairRequest): Uint8Array {
+  return Buffer.concat([
+    Buffer.from(MAGIC),
+    Buffer.of(REQUEST_CODE),
+    Buffer.from(clusterId + memberId),
+    Buffer.of(Number(needsNewId)),
+  ]);
+}
+
+/** Undefined if it is incomplete. An invalid request counts as the plain question. */
+export function decodeClusterQuestion(bytes: Buffer): { readonly request?: RepairRequest } | undefined {
+  if (bytes.length < CLUSTER_QUESTION.length) return undefined;
+  if (bytes[MAGIC.length] !== REQUEST_CODE) return {};
+  const body = bytes.subarray(CLUSTER_QUESTION.length);
+  if (body.length <= 2 * ID_BYTES) return undefined;
+  const clusterId = body.toString('latin1', 0, ID_BYTES);
+  const memberId = body.toString('latin1', ID_BYTES, 2 * ID_BYTES);
+  return isId(memberId) ? { request: { clusterId, memberId, needsNewId: body[2 * ID_BYTES] === 1 } } : {};
 }
 
 export function encodeClusterFacts(facts: ClusterFacts): Uint8Array {
@@ -80,12 +119,22 @@ function checkedFacts(json: string): ClusterFacts {
 /** Checks a value from a peer or a file. */
 export function isClusterFacts(value: unknown): value is ClusterFacts {
   if (typeof value !== 'object' || value === null) return false;
-  const { clusterId, protocol, founders, members } = value as Partial<Record<keyof ClusterFacts, unknown>>;
+  const { clusterId, protocol, founders, members, repair } = value as Partial<
+    Record<keyof ClusterFacts, unknown>
+  >;
   return (
     isId(clusterId) &&
+    (repair === undefined || isVerdict(repair)) &&
     (protocol === 'raft' || protocol === 'paxos') &&
     [founders, members].every((list) => Array.isArray(list) && list.length > 0 && list.every(isListedMember))
   );
+}
+
+function isVerdict(value: unknown): value is RepairVerdict {
+  const { kind, memberId, reason } = (value ?? {}) as Record<string, unknown>;
+  return kind === 'granted'
+    ? isId(memberId)
+    : (kind === 'later' || kind === 'never') && typeof reason === 'string';
 }
 
 function isListedMember(value: unknown): value is ListedMember {

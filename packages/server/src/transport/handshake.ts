@@ -157,7 +157,7 @@ export function describeStranger(hello: Hello | ForeignHello, answer: RefusingAn
     case 'wrongCluster':
       return `cluster ID mismatch: member ${hello.from} of cluster ${hello.clusterId} connected to this one of ${answer.clusterId}; check its --initial-cluster and --initial-cluster-token`;
     case 'wrongMember':
-      return `member ${hello.from} looked for member ${hello.to} at the address of ${answer.memberId}; check its --initial-cluster`;
+      return `member ${hello.from} looked for member ${hello.to} at the address of ${answer.memberId}; unless this member was just replaced, check its --initial-cluster`;
     case 'unknownMember':
       return `member ${hello.from} is not in this cluster; check its --initial-cluster`;
     case 'removed':

@@ -7,10 +7,12 @@ import { assert, type GroupNumber, type Lane } from '@synod/consensus';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
 import type { ConnectionRefusal } from '../log/refusal-log.ts';
 import {
-  CLUSTER_QUESTION,
   type ClusterFacts,
+  decodeClusterQuestion,
   encodeClusterFacts,
   mayBeClusterQuestion,
+  type RepairRequest,
+  type RepairVerdict,
 } from './cluster-question.ts';
 import { FrameQueue } from './frame-queue.ts';
 import {
@@ -53,6 +55,8 @@ export interface IncomingLinkOwner {
   life(): number | undefined;
   /** The answer for a member that asks which cluster this is. Undefined if it is not known yet. */
   clusterFacts(): ClusterFacts | undefined;
+  /** Undefined if this member cannot repair others. */
+  grantRepair(request: RepairRequest): Promise<RepairVerdict> | undefined;
   /** The other side is not a member, wanted another member, or sent malformed bytes. The connection is being closed. */
   refused(address: string, refusal: ConnectionRefusal): void;
   /** A member sent bytes that are not frames. */
@@ -140,17 +144,21 @@ export class IncomingLink {
     // This side has already refused the peer and ended the connection.
     if (this.socket.writableEnded) return;
     this.early = Buffer.concat([this.early, chunk]);
-    if (mayBeClusterQuestion(this.early)) this.answerClusterQuestion();
+    if (mayBeClusterQuestion(this.early)) void this.answerClusterQuestion();
     else if (mayBeStreamRequest(this.early)) this.handOverStream();
     else if (!mayBeHello(this.early)) this.refuseForeign();
     else if (this.early.length >= HELLO_BYTES) this.answerHello();
   }
 
-  private answerClusterQuestion(): void {
-    if (this.early.length < CLUSTER_QUESTION.length) return;
+  private async answerClusterQuestion(): Promise<void> {
+    const question = decodeClusterQuestion(this.early);
+    if (question === undefined) return;
+    // A connection has one question.
+    this.socket.removeAllListeners('data');
+    const repair = question.request && (await this.owner.grantRepair(question.request));
     const facts = this.owner.clusterFacts();
     if (facts === undefined) this.socket.destroy();
-    else this.socket.end(encodeClusterFacts(facts));
+    else this.socket.end(encodeClusterFacts(repair === undefined ? facts : { ...facts, repair }));
   }
 
   private handOverStream(): void {

@@ -19,7 +19,7 @@ import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { type ConnectionRefusal, RefusalLog } from '../log/refusal-log.ts';
-import type { ClusterFacts } from './cluster-question.ts';
+import type { ClusterFacts, RepairRequest, RepairVerdict } from './cluster-question.ts';
 import type { ReplicaFrame } from './frames.ts';
 import {
   type Answer,
@@ -61,6 +61,8 @@ export interface PeerTransportOptions {
   /** A peer told its addresses. */
   readonly onIntroduced: (peer: string, urls: readonly string[]) => void;
   readonly clusterFacts: () => ClusterFacts | undefined;
+  /** Answers a damaged member. Undefined if this one cannot. */
+  readonly grantRepair?: (request: RepairRequest) => Promise<RepairVerdict> | undefined;
   readonly onReceive: (from: MemberId, lane: Lane, bytes: Uint8Array, group: GroupNumber) => void;
   /** Whether this member has a replica of a group. Messages for other groups are refused. Default: only group 0. */
   readonly hostsGroup?: (group: GroupNumber) => boolean;
@@ -186,6 +188,10 @@ export class PeerTransport implements Transport {
   queuedBytes(to: MemberId, lane: Lane): number {
     const own = this.links.get(to)?.[kindOf(lane)];
     return own === undefined ? 0 : (this.returnLink(own, to, lane) ?? own).queuedBytes;
+  }
+
+  get connectedPeers(): MemberId[] {
+    return [...this.reached];
   }
 
   traffic(): PeerTraffic[] {
@@ -343,6 +349,7 @@ export class PeerTransport implements Transport {
         },
         life: () => this.life,
         clusterFacts,
+        grantRepair: (request) => this.options.grantRepair?.(request),
         refused: (address, refusal) => this.refusals.report(address, refusal),
         malformed: (peer) => observer.malformed(peer),
         streamRequested: (stream, request) => this.streams.requested(stream, request),

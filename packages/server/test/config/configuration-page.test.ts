@@ -87,6 +87,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'dns-recursors',
       'dns-node-ttl',
       'dns-service-ttls',
+      'auto-repair',
       'consensus',
       'max-client-connections',
       'max-client-connections-per-address',

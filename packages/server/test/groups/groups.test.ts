@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -12,6 +12,7 @@ import { rebuild } from '../../src/cli/rebuild.ts';
 import type { GroupState } from '../../src/groups/groups-api.ts';
 import { etcd } from '../../src/protocols/etcd/etcd.ts';
 import type { Protocol, ProtocolHost } from '../../src/protocols/protocol.ts';
+import { segmentOf } from '../member/damaged-files.ts';
 import { type ClusterOptions, PROTOCOLS, TestCluster, type TestMember } from '../member/test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
@@ -26,16 +27,20 @@ const IDLE: Protocol = {
 
 async function started(t: TestContext, options: ClusterOptions) {
   const hosts = new Map<string, ProtocolHost>();
+  const counter = { name: 'counter', modules: [{ ...counterModule, since: 3 }] };
+  let opened: Promise<GroupState | undefined>[] | undefined;
+  /** From now on starting members open the group by themselves. */
+  const opensAtStart = () => (opened = [] as NonNullable<typeof opened>);
   const create = (host: ProtocolHost): Protocol => {
     hosts.set(host.service.memberId, host);
+    opened?.push(host.groups.openState(counter));
     return IDLE;
   };
   const cluster = await TestCluster.started(t, { ...options, wireProtocols: [etcd, { create }] });
   const hostOf = (member: TestMember) => hosts.get(member.config.memberId)!;
-  const open = async (member: TestMember) =>
-    (await hostOf(member).groups.openState({ name: 'counter', modules: [{ ...counterModule, since: 3 }] }))!;
+  const open = async (member: TestMember) => (await hostOf(member).groups.openState(counter))!;
   const votersAt = (member: TestMember) => hostOf(member).groups.list()[0]!.status!.membership.voters;
-  return { cluster, hostOf, open, votersAt };
+  return { cluster, hostOf, open, opensAtStart, votersAt };
 }
 
 function add({ service }: GroupState, amount: number): Promise<unknown> {
@@ -99,6 +104,33 @@ for (const protocol of PROTOCOLS)
       await cluster.stop(first);
       assert.deepEqual(votersAt(second), [second.config.memberId]);
       assert.equal(await add(atSecond, 1), 8);
+    });
+
+    test('a member repairs the store of a group, and then its journal', LIMIT, async (t) => {
+      const { cluster, open, opensAtStart } = await started(t, { protocol });
+      const [a, , c] = cluster.members as [TestMember, TestMember, TestMember];
+      const [, atB] = await Promise.all(cluster.members.map(open));
+      assert.equal(await add(atB!, 7), 7);
+      const opened = opensAtStart();
+      for (const path of [join(c.config.dataDirectory, 'groups/counter/state.lmdb'), journalFiles(c)[0]!]) {
+        await cluster.stop(c);
+        truncateSync(path, 100);
+        await cluster.startRepaired(c);
+      }
+      await cluster.stop(a);
+      const atC = (await opened.at(-1))!;
+      assert.equal(atC.machine.state(counterModule).value, 7);
+      while (typeof (await add(atC, 0)) !== 'number') await delay(10);
+    });
+
+    test('RP2 a member is not replaced while a group needs its copy', LIMIT, async (t) => {
+      const { cluster, open } = await started(t, { protocol });
+      const [a, , c] = cluster.members as [TestMember, TestMember, TestMember];
+      await Promise.all([open(a), open(c)]);
+      await cluster.stop(c);
+      truncateSync(segmentOf(c), 100);
+      await assert.rejects(cluster.start(c), /cannot repair itself: no other member agreed/);
+      assert.notDeepEqual(journalFiles(c), []);
     });
 
     test('a group is rebuilt from the others, and forced to go on alone', LIMIT, async (t) => {

@@ -165,7 +165,7 @@ for (const protocol of PROTOCOLS) {
   );
 
   test(
-    `K9 ${protocol}: a member without its store refuses to start, says what to do, and gets its state from the others`,
+    `K9 ${protocol}: a member without its store gets its state from the others, or says what to do`,
     LIMIT,
     async (t) => {
       const cluster = await TestCluster.started(t, { protocol, snapshotCount: 500 });
@@ -177,10 +177,10 @@ for (const protocol of PROTOCOLS) {
         );
       await cluster.stop(victim);
       loseStore(victim);
+      Object.assign(victim.config, { autoRepair: false });
       await assert.rejects(cluster.start(victim), /the log begins after entry \d+.*synod rebuild/);
-      const done = await run(t, ['rebuild', '--data-dir', victim.config.dataDirectory, '--yes']);
-      assert.equal(done.code, 0);
-      await (await cluster.start(victim)).ready;
+      Object.assign(victim.config, { autoRepair: true });
+      await cluster.startRepaired(victim);
       await assertEqual(cluster);
     },
   );

@@ -10,7 +10,7 @@ test(
   'pitfall 30 a member without its data ends and says why; the others go on, and accept it again with its data',
   LIMIT,
   async (t) => {
-    const cluster = await TestCluster.started(t);
+    const cluster = await TestCluster.started(t, { autoRepair: false });
     const { followers } = await cluster.roles(cluster.members[0]!);
     const [forgetful, witness] = [followers[0]!, followers[1]!];
     const { dataDirectory } = forgetful.config;
@@ -37,6 +37,8 @@ test(
     }
     giveBack();
     const outdated = await cluster.start(forgetful);
-    assert.match(await outdated.failed, /by a later state of it/);
+    assert.match(await outdated.failed, /already been bootstrapped/);
+    await cluster.stop(forgetful);
+    await assert.rejects(cluster.start(forgetful), /an earlier start found that .* is an old copy/);
   },
 );

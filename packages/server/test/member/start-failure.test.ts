@@ -165,7 +165,7 @@ test('M1 a truncated or damaged state is refused; a single member is repaired fr
   const whole = readFileSync(path);
   const damages: (readonly [Buffer, RegExp])[] = [
     [whole.subarray(0, whole.length / 4), /cut short: \d+ bytes of \d+\./],
-    [hollow(whole), /cannot be read \(a row of version 0\)|MDB_/],
+    [hollow(whole), /a page of it is not sound.*it knows no other member/],
   ];
   for (const [damaged, words] of damages) {
     writeFileSync(path, damaged);

@@ -22,6 +22,9 @@ export const TEST_TUNING = {
   joinPaces: { answerMs: 30_000, pauseMs: 20, silenceMaxMs: 2_000, unknownMaxMs: 2_000 },
 };
 
+/** For a start that must succeed, however long the others need to elect a leader. */
+export const PATIENT = { ...TEST_TUNING, joinPaces: { ...TEST_TUNING.joinPaces, silenceMaxMs: 120_000 } };
+
 /** A single member campaigns as soon as it starts, so a long timeout only keeps it the leader if its process stalls. */
 const ALONE_ELECTION_MS = 10_000;
 
@@ -49,6 +52,7 @@ export interface ClusterOptions {
   readonly dashboard?: MemberConfig['dashboard'] & {};
   readonly dns?: MemberConfig['dns'] & {};
   readonly files?: MemberConfig['files'] & {};
+  readonly autoRepair?: boolean;
   readonly strictReconfiguration?: boolean;
   readonly connectionsMax?: number;
   readonly connectionsPerAddressMax?: number;
@@ -74,6 +78,7 @@ export class TestMember {
   running: RunningMember | undefined;
   process: ChildProcess | undefined;
   private connected: EtcdClient | undefined;
+  private clientPort: number | undefined;
 
   constructor(config: MemberConfig, relay: PeerRelay) {
     this.config = config;
@@ -89,7 +94,10 @@ export class TestMember {
   /** Connects the relay and a client to the member's ports. */
   isAt(ports: { readonly clientPort: number | undefined; readonly peerPort: number }): void {
     this.relay.targetPort = ports.peerPort;
-    if (ports.clientPort !== undefined) this.connected = new EtcdClient(ports.clientPort);
+    if (ports.clientPort === undefined || ports.clientPort === this.clientPort) return;
+    this.clientPort = ports.clientPort;
+    this.connected?.close();
+    this.connected = new EtcdClient(ports.clientPort);
   }
 
   isGone(): void {
@@ -98,6 +106,7 @@ export class TestMember {
     this.relay.cut();
     this.connected?.close();
     this.connected = undefined;
+    this.clientPort = undefined;
   }
 }
 
@@ -152,19 +161,43 @@ export class TestCluster {
   }
 
   /** Starts a member in this process. It serves clients when its `ready` resolves. */
-  async start(member: TestMember): Promise<RunningMember> {
+  async start(member: TestMember, paces = TEST_TUNING): Promise<RunningMember> {
     const { wireProtocols: protocols } = this.options;
-    const tuning = protocols === undefined ? TEST_TUNING : { ...TEST_TUNING, protocols };
-    const running = await startMember(member.config, logInto(member.lines), tuning);
+    const tuning = protocols === undefined ? paces : { ...paces, protocols };
+    const log = logInto(member.lines);
+    const running = await startMember(member.config, log, tuning);
     member.running = running;
     const isThere = (): void => {
       if (member.running === running)
         member.isAt({ clientPort: running.clientPorts[0], peerPort: running.peerPorts[0]! });
     };
     isThere();
+    // After a repair the member has other ports.
+    log.info = (message) => {
+      member.lines.push(message);
+      if (/^(started$|the state of this member was set aside)/.test(message)) setImmediate(isThere);
+    };
     // A member that compares its data first opens the clients' port only afterwards.
     if (running.clientPorts.length === 0) void running.ready.then(isThere);
     return running;
+  }
+
+  /** Starts a damaged member, and waits until it votes again. */
+  async startRepaired(member: TestMember): Promise<void> {
+    const isEnd = (line: string): boolean => line.startsWith('repaired:');
+    const repaired = member.lines.until(isEnd, member.lines.count(isEnd) + 1);
+    const { failed, removed } = await this.start(member, PATIENT);
+    const end = await Promise.race([repaired, failed, removed]);
+    if (!isEnd(end)) throw new Error(end);
+  }
+
+  /** Waits until all members have left the first cluster version. */
+  async upgraded(): Promise<void> {
+    for (const { running } of this.members) {
+      const metrics = async () => (await fetch(`http://127.0.0.1:${running!.clientPorts[0]}/metrics`)).text();
+      while (!/^synod_cluster_version [^1]/m.test(await metrics()))
+        await new Promise((resolve) => setTimeout(resolve, 100));
+    }
   }
 
   /** Starts a member in its own process, and waits until it is ready. */
@@ -258,7 +291,7 @@ export class TestCluster {
 }
 
 /** A log that adds its messages to `lines`. */
-export function logInto(lines: RecordedEvents<string>): Log {
+export function logInto(lines: RecordedEvents<string>): { -readonly [Level in keyof Log]: Log[Level] } {
   const line = (message: string): void => lines.push(message);
   return { debug: () => {}, info: line, warn: line, error: line };
 }
@@ -303,6 +336,7 @@ function configOf(
     advertiseClientUrls: [`http://${name}.test:2379`],
     initialClusterState: 'new',
     forceNewCluster: false,
+    autoRepair: options.autoRepair ?? true,
     strictReconfiguration: options.strictReconfiguration ?? true,
     learnersMax: 1,
     memberId: id,

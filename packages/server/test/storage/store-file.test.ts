@@ -10,7 +10,8 @@ import { after, before, describe, test } from 'node:test';
 import { TABLE } from '@synod/coordination';
 import { LmdbBackend } from '../../src/storage/lmdb-backend.ts';
 import { describeStoreError } from '../../src/storage/store-error.ts';
-import { DamagedStore, prepareStoreFile } from '../../src/storage/store-file.ts';
+import { prepareStoreFile } from '../../src/storage/store-file.ts';
+import { DamagedStore } from '../../src/storage/store-pages.ts';
 
 const COMMITS = 12;
 const ROWS = 60;

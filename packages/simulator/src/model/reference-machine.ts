@@ -230,7 +230,7 @@ export class ReferenceMachine {
   private runMember(command: MemberCommand): CommandResult {
     const reason = this.members.apply(command);
     if (reason !== undefined) return this.failure(reason);
-    if (command.kind === 'remove') this.alarms.forget(command.id);
+    if (command.kind === 'remove' || command.kind === 'replace') this.alarms.forget(command.id);
     return { kind: 'membersChanged', members: this.members.present, revision: this.keyspace.current };
   }
 

@@ -1,5 +1,5 @@
 /** The reference's list of members, including removed ones. Written from the rules, not from the production code. */
-import type { FailureReason, MemberCommand, MemberFacts } from '@synod/coordination';
+import { type FailureReason, type MemberCommand, type MemberFacts, replacementId } from '@synod/coordination';
 
 interface Listed extends MemberFacts {
   readonly isRemoved: boolean;
@@ -49,6 +49,11 @@ export class ReferenceMembers {
       case 'remove':
         if (!known!.isLearner && others.every((one) => one.isLearner)) return { code: 'lastVoter' };
         this.put({ ...known!, isRemoved: true });
+        return undefined;
+      case 'replace':
+        if (this.listed.some((one) => one.id === replacementId(id))) return { code: 'memberExists' };
+        this.put({ ...known!, isRemoved: true });
+        this.put({ ...known!, id: replacementId(id), name: '', clientUrls: [] });
         return undefined;
       case 'update':
         this.put({ ...known!, peerUrls: command.peerUrls });

@@ -1,0 +1,44 @@
+/** Shows repairs in the metrics, and logs when the cluster can afford its next failure again. */
+import { isJoint, type Replica, memberId as toMemberId } from '@synod/consensus';
+import type { Log } from '../log/log.ts';
+import type { MemberMetrics } from '../metrics/member-metrics.ts';
+import type { Damage } from './damage.ts';
+import type { MemberIdentity } from './identity-file.ts';
+import type { ServingMember } from './serving-member.ts';
+
+export class RepairProgress {
+  private readonly identity: MemberIdentity;
+  private readonly repaired: readonly Damage[];
+  private readonly log: Log;
+  private readonly metrics: MemberMetrics['repairs'];
+  /** Set by the owner. Groups are opened only from then on. */
+  isServing = false;
+
+  constructor(
+    identity: MemberIdentity,
+    repaired: readonly Damage[],
+    log: Log,
+    metrics: MemberMetrics['repairs'],
+  ) {
+    this.identity = identity;
+    this.repaired = repaired;
+    this.log = log;
+    this.metrics = metrics;
+    // An earlier process may have begun the replacement.
+    this.metrics.isInProgress = repaired.length > 0 || identity.replaces !== undefined;
+    for (const { part } of repaired) metrics.counts[part]++;
+  }
+
+  tick(replica: Replica, { member, groups }: ServingMember): void {
+    if (!this.metrics.isInProgress || !this.isServing) return;
+    const id = toMemberId(this.identity.memberId);
+    const isLearner = member.machine.directory.member(id)?.isLearner === true;
+    const hasItsRole = (one: Replica): boolean => {
+      const { membership } = one.status();
+      return !isJoint(membership) && (isLearner || membership.voters.includes(id));
+    };
+    if (!hasItsRole(replica) || !groups.every(hasItsRole)) return;
+    this.metrics.isInProgress = false;
+    if (this.repaired.length > 0) this.log.info('repaired: this member has caught up, and takes part again');
+  }
+}

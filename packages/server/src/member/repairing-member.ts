@@ -1,0 +1,142 @@
+/** Runs a member. When that finds damage, stops it, repairs it, and starts it again (docs/spec/repair.md). */
+import type { Duplex } from 'node:stream';
+import type { MemberConfig } from '../config/member-config.ts';
+import type { Log } from '../log/log.ts';
+import type { ListedMember } from '../transport/cluster-question.ts';
+import { Damage } from './damage.ts';
+import { JOIN_PACES } from './join-cluster.ts';
+import { type RepairParts, refusal, repair, wasReplaced } from './repair.ts';
+import type { MemberTuning, RunningMember } from './running-member.ts';
+import { StartFailure } from './start-failure.ts';
+
+/** One start of a member. */
+export interface MemberLife extends RunningMember {
+  /** Resolves when the member has found damage, and ignores its peers. */
+  readonly damaged: Promise<Damage>;
+}
+
+/** What outlasts the lives in one process. */
+export interface RepairHistory {
+  readonly repaired: Damage[];
+  /** Reads the list of members of the last life that could load its state. Written by that life. */
+  members: () => readonly ListedMember[];
+}
+
+export interface RepairingMemberParts {
+  readonly config: MemberConfig;
+  readonly log: Log;
+  readonly tuning: MemberTuning;
+  /** @throws StartFailure (as a rejection) */
+  readonly startLife: (history: RepairHistory) => Promise<MemberLife>;
+}
+
+export class RepairingMember implements RunningMember {
+  private readonly parts: RepairingMemberParts;
+  private readonly history: RepairHistory = { repaired: [], members: () => [] };
+  private readonly stopping = new AbortController();
+  private readonly readiness = Promise.withResolvers<void>();
+  private readonly failure = Promise.withResolvers<string>();
+  private readonly removal = Promise.withResolvers<string>();
+  readonly ready = this.readiness.promise;
+  readonly failed = this.failure.promise;
+  readonly removed = this.removal.promise;
+  /** The latest one. Set by `start`. */
+  private life!: MemberLife;
+  /** The last change from one life to the next. */
+  private restarting: Promise<void> | undefined;
+
+  constructor(parts: RepairingMemberParts) {
+    this.parts = parts;
+  }
+
+  get clientPorts(): readonly number[] {
+    return this.life.clientPorts;
+  }
+
+  get peerPorts(): readonly number[] {
+    return this.life.peerPorts;
+  }
+
+  get httpPorts(): readonly number[] {
+    return this.life.httpPorts;
+  }
+
+  get metricsPorts(): readonly number[] {
+    return this.life.metricsPorts;
+  }
+
+  get protocolPorts(): Readonly<Record<string, readonly number[]>> {
+    return this.life.protocolPorts;
+  }
+
+  get memberNames(): readonly string[] {
+    return this.life.memberNames;
+  }
+
+  connect(): Duplex {
+    return this.life.connect();
+  }
+
+  /** @throws StartFailure (as a rejection) */
+  async start(): Promise<void> {
+    try {
+      this.life = await this.parts.startLife(this.history);
+    } catch (error) {
+      if (!(error instanceof Damage)) throw error;
+      return this.repairAndStart(error);
+    }
+    void this.follow(this.life);
+  }
+
+  async stop(): Promise<void> {
+    this.stopping.abort();
+    if (this.restarting !== undefined) await this.restarting;
+    await this.life.stop();
+  }
+
+  private async follow(life: MemberLife): Promise<void> {
+    void life.ready.then(this.readiness.resolve);
+    void life.failed.then(this.failure.resolve);
+    const end = await Promise.race([life.damaged, life.removed.then((advice) => this.judgeRemoval(advice))]);
+    if (!(end instanceof Damage)) this.removal.resolve(end);
+    else if (!this.stopping.signal.aborted) this.restarting = this.restart(end);
+  }
+
+  private async judgeRemoval(advice: string): Promise<Damage | string> {
+    const isOldCopy = this.mayRepair && (await wasReplaced(this.repairParts()));
+    return isOldCopy
+      ? new Damage('journal', `the data directory is from before a repair, so ${advice}`)
+      : advice;
+  }
+
+  private async restart(damage: Damage): Promise<void> {
+    await this.life.stop();
+    try {
+      await this.repairAndStart(damage);
+    } catch (error) {
+      if (!(error instanceof StartFailure)) throw error;
+      if (!this.stopping.signal.aborted) this.failure.resolve(error.message);
+    }
+  }
+
+  private async repairAndStart(damage: Damage): Promise<void> {
+    const { repaired } = this.history;
+    if (!this.mayRepair) throw damage;
+    if (repaired.some(({ part, group }) => part === damage.part && group === damage.group))
+      throw refusal(damage, 'the damage came back after a repair, so check its disk');
+    await repair(damage, this.repairParts());
+    repaired.push(damage);
+    await this.start();
+  }
+
+  private get mayRepair(): boolean {
+    const { autoRepair, forceNewCluster } = this.parts.config;
+    return autoRepair && !forceNewCluster;
+  }
+
+  private repairParts(): RepairParts {
+    const { config, log, tuning } = this.parts;
+    const stopping = AbortSignal.any([this.stopping.signal, tuning.stopping ?? []].flat());
+    return { config, log, members: this.history.members(), paces: tuning.joinPaces ?? JOIN_PACES, stopping };
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * Turns a data directory into that of a new member, and keeps the old files in `damaged`. The new identity is written
+ * first, under another name. From then on every start finishes the change before it opens a file.
+ */
+import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { JOURNAL_DIRECTORY } from '@synod/consensus';
+import { makeDirectory, syncNames } from '../storage/durable-files.ts';
+import { JOURNAL_END_FILE } from '../storage/journal-end.ts';
+import type { JournalPlace } from '../storage/journal-place.ts';
+import { STATE_NAMES } from '../storage/replaced-state.ts';
+import { OUTDATED_MARK } from './damage.ts';
+import { IDENTITY_FILE, type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
+
+/** In the data directory, and in a separate journal directory. */
+export const DAMAGED_DIRECTORY = 'damaged';
+const NEXT_IDENTITY_FILE = 'member.next.json';
+/** Everything else stays, such as locks and certificates. */
+const DATA_NAMES = [...STATE_NAMES, JOURNAL_DIRECTORY, JOURNAL_END_FILE, OUTDATED_MARK, 'groups'];
+const SEGMENT_NAME = /^([0-9a-f]{4}-)?([0-9a-f]{16}\.log|prepared)$/;
+
+/** Deletes what an earlier replacement kept. The directories must be locked. @throws Error of the file system */
+export function beginReplacement(
+  { dataDirectory, journalDirectory }: JournalPlace,
+  next: MemberIdentity,
+): void {
+  for (const directory of [dataDirectory, journalDirectory ?? []].flat()) {
+    rmSync(join(directory, DAMAGED_DIRECTORY), { recursive: true, force: true });
+    makeDirectory(join(directory, DAMAGED_DIRECTORY));
+  }
+  writeIdentityFile(join(dataDirectory, DAMAGED_DIRECTORY), readIdentityFile(dataDirectory)!);
+  writeIdentityFile(dataDirectory, next, NEXT_IDENTITY_FILE);
+}
+
+/** Does nothing unless a replacement has begun. The directories must be locked. @throws Error of the file system */
+export function finishReplacement({ dataDirectory, journalDirectory }: JournalPlace): void {
+  const next = join(dataDirectory, NEXT_IDENTITY_FILE);
+  if (!existsSync(next)) return;
+  // The last process may have died before the name was durable.
+  syncNames(dataDirectory);
+  if (journalDirectory !== undefined) moveAside(journalDirectory, (name) => SEGMENT_NAME.test(name));
+  moveAside(dataDirectory, (name) => DATA_NAMES.includes(name));
+  renameSync(next, join(dataDirectory, IDENTITY_FILE));
+  syncNames(dataDirectory);
+}
+
+function moveAside(directory: string, isMoved: (name: string) => boolean): void {
+  const aside = join(directory, DAMAGED_DIRECTORY);
+  makeDirectory(aside);
+  for (const name of readdirSync(directory).filter(isMoved))
+    renameSync(join(directory, name), join(aside, name));
+  syncNames(aside);
+  syncNames(directory);
+}
