@@ -13,6 +13,8 @@ export interface CoreOptions {
   readonly electionTimeoutTicks?: number;
   /** Default 1. */
   readonly heartbeatTicks?: number;
+  /** A replica whose disk finishes no write for this long neither leads nor campaigns. Default: the election timeout. */
+  readonly diskTimeoutTicks?: number;
   /** Returns a number in [0, 1). The only source of randomness. */
   readonly random: () => number;
 }
@@ -21,6 +23,7 @@ export interface CoreTiming {
   /** A follower gives up a leader after about this long without a message (R20). Each protocol adds its own random part. */
   readonly electionTimeoutTicks: number;
   readonly heartbeatTicks: number;
+  readonly diskTimeoutTicks: number;
 }
 
 const DEFAULT_ELECTION_TIMEOUT_TICKS = 10;
@@ -31,5 +34,9 @@ export function coreTiming(options: CoreOptions): CoreTiming {
   const heartbeatTicks = options.heartbeatTicks ?? DEFAULT_HEARTBEAT_TICKS;
   assert(heartbeatTicks >= 1, 'a heartbeat interval is at least one tick');
   assert(electionTimeoutTicks > heartbeatTicks, 'an election timeout is longer than a heartbeat interval');
-  return { electionTimeoutTicks, heartbeatTicks };
+  return {
+    electionTimeoutTicks,
+    heartbeatTicks,
+    diskTimeoutTicks: options.diskTimeoutTicks ?? electionTimeoutTicks,
+  };
 }

@@ -79,7 +79,7 @@ export function receivePollReply(state: PaxosState, from: MemberId, message: Pol
 }
 
 function diskHangs(state: PaxosState): boolean {
-  return state.diskSilenceTicks >= state.settings.electionTimeoutTicks;
+  return state.diskSilenceTicks >= state.settings.diskTimeoutTicks;
 }
 
 /** Whether this replica could lead: it reaches a quorum of each phase. */

@@ -127,7 +127,7 @@ function mayStand(state: RaftState): boolean {
  * for itself nor lead (pitfall 31).
  */
 export function campaign(state: RaftState): void {
-  if (!mayStand(state) || state.diskSilenceTicks >= state.settings.electionTimeoutTicks) {
+  if (!mayStand(state) || state.diskSilenceTicks >= state.settings.diskTimeoutTicks) {
     becomeFollower(state, state.term, undefined);
     return;
   }

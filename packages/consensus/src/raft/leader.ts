@@ -183,7 +183,7 @@ export function tickLeader(state: RaftState, leader: RaftLeader): void {
   tickTransfer(state, leader);
   // With a hanging disk this leader would commit nothing, and its heartbeats would keep others from campaigning
   // (pitfall 31).
-  if (state.diskSilenceTicks >= state.settings.electionTimeoutTicks) {
+  if (state.diskSilenceTicks >= state.settings.diskTimeoutTicks) {
     stepDown(state);
     return;
   }

@@ -68,3 +68,9 @@ export const SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS = 10;
 
 /** Proposals of one member that wait for their results. */
 export const PENDING_PROPOSALS_MAX = 100_000;
+
+/** A thrifty leader holds messages only after an interval with this many rounds. So a quorum that stalls is given up. */
+export const THRIFTY_ROUNDS_MIN = 2;
+
+/** After this many thrifty intervals, all followers compete again for one interval. */
+export const THRIFTY_INTERVALS_MAX = 25;

@@ -26,6 +26,7 @@ import { type ProposalBatch, ProposalQueue } from './proposal-queue.ts';
 import { ReadBarrier } from './read-barrier.ts';
 import type { ReadBarrierFailure, ReplicaActivity, ReplicaApi, ReplicaStatus } from './replica-api.ts';
 import { SnapshotExchange } from './snapshot-exchange.ts';
+import { ThriftySends } from './thrifty-sends.ts';
 import { LogTrimmer, TRIMMING_DEFAULTS, type TrimmingOptions } from './trimming.ts';
 
 export interface ReplicaOptions {
@@ -44,6 +45,8 @@ export interface ReplicaOptions {
   readonly awaitsState?: boolean;
   /** Whether to send this member's state to members that lost theirs. Default: true. */
   readonly mayGiveState?: () => boolean;
+  /** A timer of much less than a tick. With it, a busy leader sends in batches to followers that its quorum does not need. */
+  readonly thriftyTimer?: (job: () => void) => void;
 }
 
 export class Replica implements ReplicaApi {
@@ -59,6 +62,7 @@ export class Replica implements ReplicaApi {
   private readonly trimmer: LogTrimmer;
   private readonly awaitedState: AwaitedState;
   private readonly heldSends = new HeldSends();
+  private readonly thrifty: ThriftySends | undefined;
   private readonly stepper: CoreStepper;
   /** Whether `endTurn` is running. It flushes the journal itself. */
   private endingTurn = false;
@@ -85,6 +89,7 @@ export class Replica implements ReplicaApi {
     this.reads = new ReadBarrier(options.electionTimeoutTicks);
     this.ticks = new TickWatch(options);
     this.queue = new ProposalQueue(options.transport, this.group);
+    this.thrifty = this.thriftySends();
     this.stepper = new CoreStepper({
       core,
       carryOut: (effects) => this.carryOut(effects),
@@ -171,7 +176,9 @@ export class Replica implements ReplicaApi {
   }
 
   receive(from: MemberId, lane: Lane, bytes: Uint8Array): void {
-    if (!this.ended) this.inbox.receive(from, lane, bytes);
+    if (this.ended) return;
+    if (this.thrifty === undefined) this.inbox.receive(from, lane, bytes);
+    else this.thrifty.receive(from, () => this.inbox.receive(from, lane, bytes));
   }
 
   peerUnreachable(peer: MemberId): void {
@@ -237,9 +244,11 @@ export class Replica implements ReplicaApi {
         else this.heldSends.hold(effect);
         return;
       case 'apply':
+        this.roundCompleted();
         this.driver.apply(effect.entries);
         return;
       case 'readable':
+        this.roundCompleted();
         this.reads.readable(effect.tokens, effect.index, this.options.machine.appliedIndex);
         return;
       case 'readFailed':
@@ -299,7 +308,27 @@ export class Replica implements ReplicaApi {
     if (!this.ended) this.driver.logReached();
   }
 
+  private thriftySends(): ThriftySends | undefined {
+    const { thriftyTimer } = this.options;
+    if (thriftyTimer === undefined) return undefined;
+    return new ThriftySends({
+      self: this.core.id,
+      membership: () => this.core.status().membership,
+      send: (to, message) => this.sendNow(to, message),
+      afterInterval: thriftyTimer,
+    });
+  }
+
+  private roundCompleted(): void {
+    if (this.leader === this.core.id) this.thrifty?.roundCompleted();
+  }
+
   private send(to: MemberId, message: PeerMessage): void {
+    if (this.thrifty === undefined) this.sendNow(to, message);
+    else this.thrifty.send(to, message);
+  }
+
+  private sendNow(to: MemberId, message: PeerMessage): void {
     this.options.transport.send(to, 'consensus', this.core.codec.encode(message), this.group);
   }
 
@@ -314,6 +343,8 @@ export class Replica implements ReplicaApi {
   }
 
   private relay(payloads: readonly Uint8Array[]): void {
+    // The follower waits for the commit notice.
+    this.thrifty?.pause();
     this.queue.relay(payloads);
     this.scheduleTurn();
   }
@@ -394,6 +425,7 @@ export class Replica implements ReplicaApi {
     this.ended = true;
     this.stepper.stop();
     this.heldSends.clear();
+    this.thrifty?.pause();
     this.driver.stop();
     this.trimmer.stop();
     this.snapshots.stop();

@@ -29,5 +29,6 @@ export interface GroupReplicaRequest
   extends Omit<ReplicaOptions, 'clock' | 'electionTimeoutTicks' | 'tickMs'> {
   readonly group: GroupNumber;
   readonly founders: readonly string[];
+  readonly diskTimeoutMs?: number;
   readonly knownLife?: number | undefined;
 }

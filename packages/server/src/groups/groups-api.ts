@@ -37,6 +37,10 @@ export interface GroupLogOptions {
   /** Gets what other members send with `GroupLog.tell`. */
   readonly hear?: (from: MemberId, bytes: Uint8Array) => void;
   readonly trimming?: Partial<TrimmingOptions>;
+  /** See `ReplicaOptions`. */
+  readonly thriftyTimer?: (job: () => void) => void;
+  /** A leader steps down if a write to its journal takes longer than both this and the election timeout. */
+  readonly diskTimeoutMs?: number;
   /** The machine has lost its state. The replica votes, and applies nothing until another member has sent one. */
   readonly awaitsState?: boolean;
   /** Whether to send this member's state to a member that lost its own. Default: true. */

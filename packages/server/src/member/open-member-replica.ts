@@ -15,7 +15,6 @@ import {
   forcedPaxosMembership,
   forcedRaftMembership,
   GROUP_ZERO,
-  type GroupNumber,
   JOURNAL_DIRECTORY,
   type JournalOptions,
   openReplica,
@@ -100,7 +99,7 @@ function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<Opened
         electionTimeoutTicks: electionTicks,
         tickMs: config.heartbeatMs,
         trimming: { snapshotCount: config.snapshotCount, ...request.trimming },
-        makeCore: (recovered, incarnation) => makeCore(owner, request.group, recovered, incarnation),
+        makeCore: (recovered, incarnation) => makeCore(owner, request, recovered, incarnation),
       },
       (result) => {
         if (result.ok) resolve({ replica: result.replica, entries: result.recovered.entries });
@@ -125,7 +124,7 @@ function isOnlyMember({ snapshot, entries }: RecoveredLog): boolean {
 
 function makeCore(
   { config, identity, electionTicks }: ReplicaOwner,
-  group: GroupNumber,
+  { group, diskTimeoutMs = 0 }: GroupReplicaRequest,
   recovered: RecoveredLog,
   incarnation: number,
 ): ConsensusCore {
@@ -135,6 +134,7 @@ function makeCore(
     protocolRecovered: recovered,
     electionTimeoutTicks: electionTicks,
     heartbeatTicks: 1,
+    diskTimeoutTicks: Math.max(electionTicks, Math.ceil(diskTimeoutMs / config.heartbeatMs)),
     random: Math.random,
     // A starting member may campaign after one tick instead of a whole timeout, plus the random delay that keeps members apart.
     // The only member needs no delay: minus a timeout cancels it.
