@@ -13,6 +13,7 @@ import {
   statSync,
   writeSync,
 } from 'node:fs';
+import { open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 /** Replaces the file if it exists. @throws Error of the file system */
@@ -39,6 +40,21 @@ export function syncNames(directory: string): void {
   } finally {
     closeSync(descriptor);
   }
+}
+
+/** As `writeWhole`, for a member that is serving and must not block. */
+export async function replaceFile(path: string, text: string): Promise<void> {
+  const aside = `${path}.new`;
+  await rm(aside, { force: true });
+  await writeFile(aside, text, { flag: 'wx', mode: 0o600, flush: true });
+  await rename(aside, path);
+  await syncPath(dirname(path));
+}
+
+/** Syncs a file, or the names in a directory, without blocking. */
+export async function syncPath(path: string): Promise<void> {
+  const file = await open(path, 'r');
+  await file.sync().finally(() => file.close());
 }
 
 /**

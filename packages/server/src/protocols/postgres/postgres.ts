@@ -17,7 +17,13 @@ import { PostgresPeers, STREAM_NAME } from './roles/peers.ts';
 import { Supervisor } from './roles/supervisor.ts';
 import { checkFits, findPrograms } from './server/programs.ts';
 import { ServerDirectory } from './server/server-directory.ts';
-import { DRAIN_MS, LOG_TRIMMING, PRIMARY_WAIT_MS } from './settings/limits.ts';
+import {
+  DRAIN_MS,
+  LOG_TRIMMING,
+  PRIMARY_WAIT_MS,
+  SLOW_DISK_MS,
+  THRIFTY_INTERVAL_MS,
+} from './settings/limits.ts';
 import { GROUP_NAME, type PostgresSettings } from './settings/settings.ts';
 import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';
@@ -159,6 +165,8 @@ class Postgres implements Protocol {
       name: GROUP_NAME,
       machine: this.files!.archive,
       trimming: LOG_TRIMMING,
+      thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
+      diskTimeoutMs: SLOW_DISK_MS,
       observe: ({ kind }) => {
         if (kind === 'roleChanged') changes.notify();
       },

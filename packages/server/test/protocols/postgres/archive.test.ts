@@ -1,12 +1,13 @@
 /** The log of PostgreSQL's group and its files, without a PostgreSQL (docs/spec/postgres.md). */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { type Epoch, logIndex, memberId } from '@synod/consensus';
 import { WalArchive } from '../../../src/protocols/postgres/log/archive.ts';
+import { ArchiveFiles } from '../../../src/protocols/postgres/log/archive-files.ts';
 import { encodeEntry, type WalCommand } from '../../../src/protocols/postgres/log/log-state.ts';
 import {
   historyFile,
@@ -42,8 +43,8 @@ class TestLog {
       for (const listener of this.listeners) listener();
     };
     this.archive = new WalArchive(directory, { changed, failed: assert.ifError });
-    context.after(() => {
-      this.archive.files.close();
+    context.after(async () => {
+      await this.archive.files.written();
       rmSync(directory, { recursive: true, force: true });
     });
   }
@@ -131,6 +132,32 @@ test('an image is unaffected by a later timeline and base copy, and survives a r
   assert.equal(restarted.wal, 'abcdef');
   assert.equal(restarted.archive.appliedIndex, image.index);
   assert.equal(String(archive.files.read(restarted.archive.content.baseName, 0, 4)), 'base');
+});
+
+test('applying touches no file, and readers get bytes from both the file and the queue', async (context) => {
+  const log = new TestLog(context).found('abc');
+  const { files } = log.archive;
+  const fetch = async (from: number): Promise<string> =>
+    String(Buffer.from(await files.fetchWal(DATABASE, START + from, START + 6)));
+  assert.deepEqual(readdirSync(files.directory), []);
+  await files.written();
+  log.add(1, { kind: 'wal', lsn: START + 3 }, 'de').add(1, { kind: 'wal', lsn: START + 5 }, 'fg');
+  assert.equal(log.wal, 'abcdefg');
+  assert.equal(String(files.readWal(DATABASE, START + 4, START + 6).bytes), 'ef');
+  assert.equal(await fetch(4), 'ef');
+  assert.equal(await fetch(1), 'bcdef');
+});
+
+test('PG3 after a write has failed in the background, no sync succeeds', async (context) => {
+  const failures: Error[] = [];
+  const files = new ArchiveFiles(new TestLog(context).archive.files.directory, (error) =>
+    failures.push(error),
+  );
+  mkdirSync(files.pathOf('taken'));
+  files.write('taken', 0, Buffer.of(1));
+  await assert.rejects(files.sync(), /EISDIR/);
+  await assert.rejects(files.sync(), /EISDIR/);
+  assert.equal(failures.length, 1);
 });
 
 test('names and histories are those of PostgreSQL', () => {

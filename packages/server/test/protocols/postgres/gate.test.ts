@@ -1,9 +1,12 @@
 /** The gate, with a log and a probe that the test moves by hand (docs/spec/postgres.md). */
 import assert from 'node:assert/strict';
+import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { AnswerGate } from '../../../src/protocols/postgres/replication/gate.ts';
+import { GatedStream } from '../../../src/protocols/postgres/replication/gated-stream.ts';
 import { QUORUM_WAIT_MS } from '../../../src/protocols/postgres/settings/limits.ts';
+import { message } from '../../../src/protocols/postgres/wire/messages.ts';
 
 function world() {
   const probes: ((lsn: number) => void)[] = [];
@@ -21,11 +24,12 @@ function world() {
     reign,
     questions,
     verdicts,
-    hold(name: string) {
-      gate.hold((mayPass) => verdicts.push(mayPass ? name : `not ${name}`));
+    hold(name: string, expectsWal = true) {
+      gate.hold((mayPass) => verdicts.push(mayPass ? name : `not ${name}`), expectsWal);
       return nextTurn();
     },
-    probed(lsn: number) {
+    async probed(lsn: number) {
+      while (probes.length === 0) await nextTurn();
       probes.shift()!(lsn);
       return nextTurn();
     },
@@ -59,6 +63,33 @@ test('PG2 WAL that was proposed before an answer does not prove the reign', asyn
   assert.equal(verdicts.join(), '');
   questions[0]!(true);
   assert.equal(verdicts.join(), 'read');
+});
+
+test('PG1 a quorum that is asked during the probe does not replace the probe', async () => {
+  const { hold, probed, accept, verdicts, questions } = world();
+  await hold('read', false);
+  questions[0]!(true);
+  await probed(200);
+  assert.equal(verdicts.join(), '');
+  accept(200);
+  assert.equal(verdicts.join(), 'read');
+});
+
+test('PG1 only the answer to a plain BEGIN passes at once, and it overtakes nothing', async () => {
+  const answer = (tag: string) => Buffer.concat([message('C', tag), message('Z', Buffer.from('T'))]);
+  const passes = async (sql: string, ...tags: string[]): Promise<boolean> => {
+    const socket = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
+    const session = new GatedStream(socket, world().gate);
+    for (const tag of tags) {
+      session.write(message('Q', sql));
+      socket.push(answer(tag));
+      await nextTurn();
+    }
+    return session.readableLength > 0;
+  };
+  assert.equal(await passes('BEGIN;', 'BEGIN'), true);
+  assert.equal(await passes('table t', 'BEGIN'), false);
+  assert.equal(await passes('begin', 'COMMIT', 'BEGIN'), false);
 });
 
 test('answers pass in order when their rounds are confirmed out of order', async () => {

@@ -1,13 +1,21 @@
 /**
  * The files in which a member keeps base copies and accepted WAL. PostgreSQL never touches them. A byte in them never
- * changes, so an entry can be applied twice, and a reader needs no lock.
+ * changes, so an entry can be applied twice, and a reader needs no lock. Writes run in the background: the journal has
+ * the bytes until `sync`, and a busy disk must not stop the event loop.
  */
-import { closeSync, constants, mkdirSync, openSync, readSync, writeSync } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { PIECE_BYTES } from '../settings/limits.ts';
+import { closeSync, constants, existsSync, openSync, readSync, writeSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { makeDirectory, syncPath } from '../../../storage/durable-files.ts';
+import {
+  ARCHIVE_QUEUED_BYTES_MAX,
+  ARCHIVE_SYNC_BYTES,
+  ARCHIVE_WRITE_BYTES,
+  FEED_BYTES,
+  PIECE_BYTES,
+} from '../settings/limits.ts';
 import type { DatabaseFacts } from './log-state.ts';
-import { SEGMENT_BYTES, segmentName, segmentStart, startOfSegmentNamed, timelineAfter } from './positions.ts';
+import { SEGMENT_BYTES, segmentName, startOfSegmentNamed, timelineAfter } from './positions.ts';
 
 export interface WalPlace {
   readonly founding: number;
@@ -15,45 +23,78 @@ export interface WalPlace {
   readonly lsn: number;
 }
 
+/** Adjacent bytes of one file, from `offset` to `end`. */
+interface QueuedWrite {
+  readonly name: string;
+  readonly offset: number;
+  end: number;
+  readonly chunks: Uint8Array[];
+}
+
+const FOR_WRITING = constants.O_WRONLY | constants.O_CREAT;
+
 export class ArchiveFiles {
   readonly directory: string;
+  private readonly failed: (error: Error) => void;
   /** Names of the files that were written since the last sync began. */
   private readonly unsynced = new Set<string>();
-  /** The file of the last write. */
-  private current: { readonly name: string; readonly descriptor: number } | undefined;
+  /** Writes that have not finished. */
+  private readonly queued = new Set<QueuedWrite>();
+  private queuedBytes = 0;
+  /** The last queued write, while it takes more bytes. */
+  private filling: QueuedWrite | undefined;
+  /** The other queued writes. They run in turn, and none runs after one has failed. */
+  private writing: Promise<void> = Promise.resolve();
 
-  constructor(directory: string) {
+  /** @param failed is called at the first failed write. `written` and `sync` reject from then on. */
+  constructor(directory: string, failed: (error: Error) => void = () => {}) {
     this.directory = directory;
-    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    this.failed = failed;
+    makeDirectory(directory);
   }
 
   pathOf(name: string): string {
     return join(this.directory, name);
   }
 
+  /** The caller must not change the bytes afterwards. */
   write(name: string, offset: number, bytes: Uint8Array): void {
-    if (this.current?.name !== name) {
-      this.close();
-      this.current = {
-        name,
-        descriptor: openSync(this.pathOf(name), constants.O_WRONLY | constants.O_CREAT, 0o600),
-      };
-    }
     this.unsynced.add(name);
-    for (let at = 0; at < bytes.length; )
-      at += writeSync(this.current.descriptor, bytes, at, bytes.length - at, offset + at);
+    if (this.queuedBytes > ARCHIVE_QUEUED_BYTES_MAX) {
+      withFile(this.pathOf(name), FOR_WRITING, (descriptor) => {
+        for (let at = 0; at < bytes.length; )
+          at += writeSync(descriptor, bytes, at, bytes.length - at, offset + at);
+      });
+      return;
+    }
+    if (this.filling?.name !== name || this.filling.end !== offset) {
+      this.startWrite();
+      this.filling = { name, offset, end: offset, chunks: [] };
+      this.queued.add(this.filling);
+    }
+    this.filling.chunks.push(bytes);
+    this.filling.end += bytes.length;
+    this.queuedBytes += bytes.length;
+    // While the disk is behind, fewer and larger writes let it catch up.
+    const enoughBytes = this.queued.size > 1 ? ARCHIVE_SYNC_BYTES : ARCHIVE_WRITE_BYTES;
+    if (this.filling.end - this.filling.offset >= enoughBytes) this.startWrite();
   }
 
-  /** Bytes beyond the end of the file are zeros, like the padding of a segment. */
+  /** Includes queued writes. Bytes beyond the end of the file are zeros, like the padding of a segment. */
   read(name: string, offset: number, length: number): Buffer {
-    const descriptor = openSync(this.pathOf(name), 'r');
-    try {
-      const bytes = Buffer.alloc(length);
-      readSync(descriptor, bytes, 0, length, offset);
-      return bytes;
-    } finally {
-      closeSync(descriptor);
+    const bytes = Buffer.alloc(length);
+    const path = this.pathOf(name);
+    const writes = [...this.queued].filter((write) => write.name === name);
+    if (writes.length === 0 || existsSync(path))
+      withFile(path, constants.O_RDONLY, (descriptor) => readSync(descriptor, bytes, 0, length, offset));
+    for (const write of writes) {
+      let at = write.offset - offset;
+      for (const chunk of write.chunks) {
+        if (at < length) bytes.set(chunk.subarray(Math.max(0, -at), length - at), Math.max(0, at));
+        at += chunk.length;
+      }
     }
+    return bytes;
   }
 
   writeWal(place: WalPlace, bytes: Uint8Array): void {
@@ -64,23 +105,41 @@ export class ArchiveFiles {
   }
 
   /** The next piece of WAL from `lsn`. It ends at `endLsn` at the latest, and lies in one segment and one timeline. */
-  readWal(
-    { founding, timelines }: DatabaseFacts,
-    lsn: number,
-    endLsn: number,
-  ): { place: WalPlace; bytes: Buffer } {
-    const timeline = timelines.findLast(({ startLsn }) => startLsn <= lsn)!.id;
-    const timelineEnd = timelineAfter(timelines, timeline)?.startLsn ?? endLsn;
-    const pieceEnd = lsn - (lsn % PIECE_BYTES) + PIECE_BYTES;
-    const place = { founding, timeline, lsn };
-    const length = Math.min(endLsn, timelineEnd, pieceEnd) - lsn;
-    return { place, bytes: this.read(walFileName(place), lsn - segmentStart(lsn), length) };
+  readWal(database: DatabaseFacts, lsn: number, endLsn: number): { place: WalPlace; bytes: Buffer } {
+    const { place, length } = pieceOfWal(database, { lsn, endLsn }, PIECE_BYTES);
+    return { place, bytes: this.read(walFileName(place), lsn % SEGMENT_BYTES, length) };
+  }
+
+  /** As `readWal`, in larger pieces and without blocking. */
+  async fetchWal(database: DatabaseFacts, lsn: number, endLsn: number): Promise<Uint8Array> {
+    const { place, length } = pieceOfWal(database, { lsn, endLsn }, FEED_BYTES);
+    const name = walFileName(place);
+    const offset = lsn % SEGMENT_BYTES;
+    const writes = [...this.queued].filter((write) => write.name === name && write.offset < offset + length);
+    // A standby that keeps up needs no file.
+    const whole = writes.find((write) => write.offset <= offset && offset + length <= write.end);
+    if (whole !== undefined) {
+      if (whole.chunks.length > 1) whole.chunks.push(Buffer.concat(whole.chunks.splice(0)));
+      return whole.chunks[0]!.subarray(offset - whole.offset, offset - whole.offset + length);
+    }
+    if (writes.length > 0) await this.written();
+    const bytes = Buffer.alloc(length);
+    const file = await open(this.pathOf(name), 'r');
+    await file.read(bytes, 0, length, offset).finally(() => file.close());
+    return bytes;
+  }
+
+  /** Resolves when the files have everything that was written before the call. */
+  written(): Promise<void> {
+    this.startWrite();
+    return this.writing;
   }
 
   /** Makes everything durable that was written before the call. */
   async sync(): Promise<void> {
     const names = [...this.unsynced];
     this.unsynced.clear();
+    await this.written();
     for (const name of names) await syncPath(this.pathOf(name));
     await syncPath(this.directory);
   }
@@ -88,13 +147,56 @@ export class ArchiveFiles {
   /** The file is about to be removed. */
   forget(name: string): void {
     this.unsynced.delete(name);
-    if (this.current?.name === name) this.close();
   }
 
-  close(): void {
-    if (this.current !== undefined) closeSync(this.current.descriptor);
-    this.current = undefined;
+  private startWrite(): void {
+    const write = this.filling;
+    if (write === undefined) return;
+    this.filling = undefined;
+    this.writing = this.writing.then(async () => {
+      try {
+        await writeOut(this.pathOf(write.name), write);
+      } catch (error) {
+        this.failed(error as Error);
+        throw error;
+      }
+      this.queued.delete(write);
+      this.queuedBytes -= write.end - write.offset;
+    });
+    this.writing.catch(() => {});
   }
+}
+
+async function writeOut(path: string, { offset, end, chunks }: QueuedWrite): Promise<void> {
+  const bytes = Buffer.concat(chunks);
+  const file = await open(path, FOR_WRITING, 0o600);
+  try {
+    for (let at = 0; at < bytes.length; )
+      at += (await file.write(bytes, at, bytes.length - at, offset + at)).bytesWritten;
+    if (end - (end % ARCHIVE_SYNC_BYTES) > offset) await file.datasync();
+  } finally {
+    await file.close();
+  }
+}
+
+function withFile(path: string, flags: number, use: (descriptor: number) => void): void {
+  const descriptor = openSync(path, flags, 0o600);
+  try {
+    use(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+function pieceOfWal(
+  { founding, timelines }: DatabaseFacts,
+  { lsn, endLsn }: { lsn: number; endLsn: number },
+  pieceBytes: number,
+): { place: WalPlace; length: number } {
+  const timeline = timelines.findLast(({ startLsn }) => startLsn <= lsn)!.id;
+  const timelineEnd = timelineAfter(timelines, timeline)?.startLsn ?? endLsn;
+  const pieceEnd = lsn - (lsn % pieceBytes) + pieceBytes;
+  return { place: { founding, timeline, lsn }, length: Math.min(endLsn, timelineEnd, pieceEnd) - lsn };
 }
 
 function walFileName({ founding, timeline, lsn }: WalPlace): string {
@@ -107,23 +209,4 @@ export function placeOfWalFile(name: string): Omit<WalPlace, 'timeline'> | undef
   return segment === undefined
     ? undefined
     : { founding: Number(founding), lsn: startOfSegmentNamed(segment) };
-}
-
-/** Syncs a file, or the names in a directory. */
-export async function syncPath(path: string): Promise<void> {
-  const file = await open(path, 'r');
-  await file.sync().finally(() => file.close());
-}
-
-/** The file appears whole and durable, or stays as it was. */
-export async function replaceFile(path: string, text: string): Promise<void> {
-  const file = await open(`${path}.new`, 'w', 0o600);
-  try {
-    await file.writeFile(text);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await rename(`${path}.new`, path);
-  await syncPath(dirname(path));
 }

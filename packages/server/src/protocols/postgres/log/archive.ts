@@ -4,7 +4,6 @@
  */
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import {
   type Entry,
   type LogIndex,
@@ -14,8 +13,9 @@ import {
   type StateMachine,
   type StateRestore,
 } from '@synod/consensus';
+import { replaceFile } from '../../../storage/durable-files.ts';
 import { KEPT_WAL_BYTES } from '../settings/limits.ts';
-import { ArchiveFiles, placeOfWalFile, replaceFile, syncPath } from './archive-files.ts';
+import { ArchiveFiles, placeOfWalFile } from './archive-files.ts';
 import { type ArchiveContent, ArchiveImageReader, newBaseName, wholeImage } from './archive-image.ts';
 import {
   type BaseCopy,
@@ -52,7 +52,7 @@ export class WalArchive implements StateMachine {
 
   /** @throws Error if the directory cannot be used */
   constructor(directory: string, events: ArchiveEvents) {
-    this.files = new ArchiveFiles(directory);
+    this.files = new ArchiveFiles(directory, (error) => this.fail(error));
     this.events = events;
     const path = this.files.pathOf(MANIFEST);
     if (!existsSync(path)) return;
@@ -157,14 +157,12 @@ export class WalArchive implements StateMachine {
   /** Call it after the group is closed. Saving only shortens the next start, so it may fail. */
   async close(): Promise<void> {
     await this.save().catch(() => {});
-    this.files.close();
   }
 
   private save(): Promise<void> {
     this.saving = this.saving.then(async () => {
       const { appliedIndex: index, content, files } = this;
       await files.sync();
-      if (this.durableIndex === NO_INDEX) await syncPath(dirname(files.directory));
       await replaceFile(
         files.pathOf(MANIFEST),
         JSON.stringify({ version: MANIFEST_VERSION, index, content }),

@@ -116,12 +116,16 @@ export function stateAfter(state: WalLogState, { reign, command, bytes }: WalEnt
 }
 
 const ENTRY_VERSION = 1;
+/** Nearly all entries are WAL, and have only a position. The others have their command as JSON. */
+const FORM = { wal: 0, json: 1 } as const;
 
 export function encodeEntry({ reign, command, bytes }: WalEntry): Uint8Array {
   const writer = new ByteWriter();
   writer.u8(ENTRY_VERSION);
   writer.varint(reign);
-  writer.bytes(Buffer.from(JSON.stringify(command)));
+  writer.u8(command.kind === 'wal' ? FORM.wal : FORM.json);
+  if (command.kind === 'wal') writer.varint(command.lsn);
+  else writer.bytes(Buffer.from(JSON.stringify(command)));
   writePadded(writer, bytes);
   return writer.finish();
 }
@@ -132,7 +136,10 @@ export function decodeEntry(payload: Uint8Array): WalEntry {
   const version = reader.u8();
   if (version !== ENTRY_VERSION)
     throw new MalformedBytes(`an entry of version ${version} needs a newer Synod`);
-  return { reign: reader.varint(), command: readJson(reader), bytes: readPadded(reader) };
+  const reign = reader.varint();
+  const command: WalCommand =
+    reader.u8() === FORM.wal ? { kind: 'wal', lsn: reader.varint() } : readJson(reader);
+  return { reign, command, bytes: readPadded(reader) };
 }
 
 const UTF8 = new TextDecoder();

@@ -111,7 +111,7 @@ export class StandbyFeed {
       const endLsn = next?.startLsn ?? state.endLsn;
       if (lsn >= endLsn && next !== undefined) return standby.send(message(COPY.done));
       if (lsn < endLsn) {
-        const bytes = this.read(lsn, endLsn);
+        const bytes = await this.read(lsn, endLsn);
         await standby.send(
           message(
             COPY.data,
@@ -124,15 +124,17 @@ export class StandbyFeed {
         );
         lsn += bytes.length;
       }
-      await (lsn < endLsn || next !== undefined ? nextTurn() : this.changes.next(FEED_INTERVAL_MS));
+      // A takeover during the read must not wait for the interval.
+      const isDue = lsn < endLsn || next !== undefined || this.archive.state.phase !== state.phase;
+      await (isDue ? nextTurn() : this.changes.next(FEED_INTERVAL_MS));
     }
   }
 
-  private read(lsn: number, endLsn: number): Buffer {
+  private async read(lsn: number, endLsn: number): Promise<Uint8Array> {
     const { files, content } = this.archive;
     try {
       if (lsn < content.firstLsn) throw new Error('the standby is further behind than the archive reaches');
-      return files.readWal(content.state.database!, lsn, endLsn).bytes;
+      return await files.fetchWal(content.state.database!, lsn, endLsn);
     } catch (error) {
       this.failure = error as Error;
       throw error;

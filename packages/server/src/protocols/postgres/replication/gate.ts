@@ -5,10 +5,10 @@
  * 2. a quorum has shown since then that no other member has taken over.
  *
  * The rule does not look at SQL. So it holds for cancelled commits, for any `synchronous_commit`, for notifications and
- * for errors that betray a row. All bytes that arrive during one probe share the next round.
+ * for errors that betray a row. All bytes that arrive during one round share the next.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { QUORUM_WAIT_MS, RETRY_FIRST_MS } from '../settings/limits.ts';
+import { GATHER_MS, QUORUM_WAIT_MS, RETRY_FIRST_MS } from '../settings/limits.ts';
 import type { Reign } from './reign.ts';
 
 /** False: the bytes must never leave. */
@@ -30,7 +30,11 @@ export class AnswerGate {
   private gathered: Verdict[] = [];
   /** In the order in which they began, and in which they pass. */
   private readonly rounds: Round[] = [];
+  /** Whether one of the gathered answers looks like that of a commit. */
+  private expectsWal = false;
   private isProbing = false;
+  /** Set while the next round waits for an earlier one. */
+  private gatherTimer: NodeJS.Timeout | undefined;
   private isClosed = false;
   /** When the oldest round last came closer to passing. */
   private progressAtMs = 0;
@@ -46,17 +50,19 @@ export class AnswerGate {
     });
   }
 
-  /** Verdicts come in the order of the calls. */
-  hold(verdict: Verdict): void {
+  /**
+   * Verdicts come in the order of the calls.
+   * @param expectsWal a guess that affects only speed. If no WAL is expected, the quorum is asked during the probe.
+   */
+  hold(verdict: Verdict, expectsWal = true): void {
     if (this.isClosed) {
       verdict(false);
       return;
     }
     if (this.isEmpty) this.progressAtMs = performance.now();
     this.gathered.push(verdict);
-    if (this.isProbing) return;
-    this.isProbing = true;
-    setImmediate(() => this.runRounds());
+    this.expectsWal ||= expectsWal;
+    this.planRound();
   }
 
   /** Refuses all that wait if nothing has moved for too long. Returns whether it did. */
@@ -75,19 +81,33 @@ export class AnswerGate {
     return this.rounds.length === 0 && this.gathered.length === 0;
   }
 
-  private async runRounds(): Promise<void> {
-    while (this.gathered.length > 0) {
-      const round: Round = { verdicts: this.gathered, lsn: Number.POSITIVE_INFINITY, isConfirmed: false };
-      this.gathered = [];
-      this.rounds.push(round);
-      const proposedBefore = this.reign.proposedLsn;
-      round.lsn = await this.measure();
-      // An entry that is proposed after the round began, and accepted, proves the reign as well as a question does.
-      round.isConfirmed = round.lsn > proposedBefore;
-      if (round.isConfirmed) this.release();
-      else this.confirm(round);
-    }
+  private planRound(): void {
+    if (this.isProbing || this.gathered.length === 0) return;
+    if (this.rounds.length === 0) this.beginRound();
+    else this.gatherTimer ??= setTimeout(() => this.beginRound(), GATHER_MS);
+  }
+
+  private beginRound(): void {
+    clearTimeout(this.gatherTimer);
+    this.gatherTimer = undefined;
+    this.isProbing = true;
+    setImmediate(() => this.runRound());
+  }
+
+  private async runRound(): Promise<void> {
+    const round: Round = { verdicts: this.gathered, lsn: Number.POSITIVE_INFINITY, isConfirmed: false };
+    const { expectsWal } = this;
+    this.gathered = [];
+    this.expectsWal = false;
+    this.rounds.push(round);
+    const proposedBefore = this.reign.proposedLsn;
+    if (!expectsWal) this.confirm(round);
+    round.lsn = await this.measure();
     this.isProbing = false;
+    // An entry that is proposed after the round began, and accepted, proves the reign as well as a question does.
+    if (round.lsn > proposedBefore) round.isConfirmed = true;
+    else if (expectsWal) this.confirm(round);
+    this.release();
   }
 
   private async measure(): Promise<number> {
@@ -107,8 +127,8 @@ export class AnswerGate {
   private confirm(round: Round): void {
     if (!this.rounds.includes(round)) return;
     this.reign.confirm((isConfirmed) => {
-      round.isConfirmed = isConfirmed;
-      if (isConfirmed) this.release();
+      round.isConfirmed ||= isConfirmed;
+      if (round.isConfirmed) this.release();
       else setTimeout(() => this.confirm(round), RETRY_FIRST_MS);
     });
   }
@@ -119,6 +139,7 @@ export class AnswerGate {
       this.rounds.findLastIndex(({ isConfirmed, lsn }) => isConfirmed && lsn <= this.reign.acceptedLsn) + 1;
     if (count > 0) this.progressAtMs = performance.now();
     for (const { verdicts } of this.rounds.splice(0, count)) for (const verdict of verdicts) verdict(true);
+    this.planRound();
   }
 
   private refuseAll(): void {

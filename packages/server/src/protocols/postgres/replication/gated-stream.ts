@@ -1,20 +1,33 @@
 /** A connection to the primary whose answers pass the gate. Clients get no other kind. */
 import { Duplex } from 'node:stream';
 import { HELD_BYTES_MAX } from '../settings/limits.ts';
+import { ANSWER, message } from '../wire/messages.ts';
 import type { AnswerGate } from './gate.ts';
+
+/** The end of an answer that has probably committed: the tag of a write, and then no open transaction. */
+const COMMITTED = /(COMMIT|INSERT|UPDATE|DELETE|MERGE)[ \d]*\0Z.{4}I$/s;
+const COMMITTED_BYTES_MAX = 24;
+/** A plain BEGIN, and its whole answer. That answer says nothing about the database, so it need not wait. */
+const BEGIN = /^Q.{4}begin[ ;]?\0$/is;
+const BEGUN = Buffer.concat([message(ANSWER.complete, 'BEGIN'), message(ANSWER.ready, Buffer.from('T'))]);
 
 export class GatedStream extends Duplex {
   private readonly socket: Duplex;
   private heldBytes = 0;
+  private isLastRequestBegin = false;
   private isReaderFull = false;
 
   constructor(socket: Duplex, gate: AnswerGate) {
     super({ allowHalfOpen: false });
     this.socket = socket;
     socket.on('data', (chunk: Buffer) => {
+      const isHarmless = this.isLastRequestBegin && this.heldBytes === 0 && chunk.equals(BEGUN);
+      this.isLastRequestBegin = false;
       this.heldBytes += chunk.length;
+      if (isHarmless) return this.pass(true, chunk);
       this.pace();
-      gate.hold((mayPass) => this.pass(mayPass, chunk));
+      const end = chunk.toString('latin1', Math.max(0, chunk.length - COMMITTED_BYTES_MAX));
+      gate.hold((mayPass) => this.pass(mayPass, chunk), COMMITTED.test(end));
     });
     // The `close` event follows. It waits its turn behind the last answers.
     socket.on('error', () => {});
@@ -42,7 +55,9 @@ export class GatedStream extends Duplex {
   }
 
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
-    this.socket.write(chunk, () => done());
+    this.isLastRequestBegin = chunk.length < BEGUN.length && BEGIN.test(chunk.toString('latin1'));
+    if (this.socket.write(chunk)) done();
+    else this.socket.once('drain', done);
   }
 
   override _final(done: () => void): void {

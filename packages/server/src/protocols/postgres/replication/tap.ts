@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { lsnText, type WalTimeline } from '../log/positions.ts';
 import { REPLICATION } from '../server/base-copy.ts';
 import type { ServerProcess } from '../server/server-process.ts';
-import { RETRY_FIRST_MS } from '../settings/limits.ts';
+import { ACKNOWLEDGE_MS, RETRY_FIRST_MS } from '../settings/limits.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
 import { ANSWER, COPY, int64, message, REQUEST } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
@@ -15,6 +15,8 @@ export interface TapOptions {
   readonly timeline: WalTimeline;
   readonly fromLsn: number;
   readonly broke: (error: Error) => void;
+  /** The last position that the gate has flushed. */
+  readonly probedLsn?: () => number;
 }
 
 /** Its kind, the position of its bytes, the end of the WAL, and a time. */
@@ -48,14 +50,20 @@ export async function runTap(options: TapOptions): Promise<boolean> {
 
 async function stream(
   connection: SqlConnection,
-  { server, reign, timeline, fromLsn }: TapOptions,
+  { server, reign, timeline, fromLsn, probedLsn }: TapOptions,
 ): Promise<void> {
   const nextLsn = (): number => Math.max(fromLsn, reign.proposedLsn);
+  let timer: NodeJS.Timeout | undefined;
   const acknowledge = (): void => {
-    const accepted = int64(reign.acceptedLsn);
-    connection.stream.write(
-      message(COPY.data, Buffer.from('r'), accepted, accepted, accepted, int64(0), Buffer.of(0)),
-    );
+    clearTimeout(timer);
+    timer = undefined;
+    const lsn = int64(reign.acceptedLsn);
+    connection.stream.write(message(COPY.data, Buffer.from('r'), lsn, lsn, lsn, int64(0), Buffer.of(0)));
+  };
+  // A session that waits for the acknowledgement has flushed its commit itself, usually beyond the gate's position.
+  const accepted = (): void => {
+    if (reign.acceptedLsn > (probedLsn?.() ?? 0)) acknowledge();
+    else timer ??= setTimeout(acknowledge, ACKNOWLEDGE_MS);
   };
   await connection.send(
     message(
@@ -63,7 +71,7 @@ async function stream(
       `START_REPLICATION SLOT ${MEMBER_NAME} PHYSICAL ${lsnText(nextLsn())} TIMELINE ${timeline.id}`,
     ),
   );
-  reign.onAccepted.add(acknowledge);
+  reign.onAccepted.add(accepted);
   try {
     for (;;) {
       const { type, body } = await connection.next();
@@ -83,6 +91,7 @@ async function stream(
       await reign.room();
     }
   } finally {
-    reign.onAccepted.delete(acknowledge);
+    clearTimeout(timer);
+    reign.onAccepted.delete(accepted);
   }
 }

@@ -9,7 +9,7 @@ import { GatedStream } from '../replication/gated-stream.ts';
 import type { Reign } from '../replication/reign.ts';
 import { runTap } from '../replication/tap.ts';
 import { refuseMemberRole, type ServerProcess } from '../server/server-process.ts';
-import { CLEAN_STOP_MS, DRAIN_MS, QUESTION_MS, STALL_MS } from '../settings/limits.ts';
+import { CLEAN_STOP_MS, DRAIN_MS, PRIMARY_SYNC_MS, QUESTION_MS, STALL_MS } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
 import type { StartupRequest } from '../wire/messages.ts';
 import { provenSecret } from '../wire/scram.ts';
@@ -30,6 +30,11 @@ export class Primary {
   private verifiers: Promise<Map<string, string>> | undefined;
   /** When the tap last had nothing to read, or a reason not to read. */
   private tapSeen = { lsn: 0, atMs: performance.now() };
+  /** When the journal last finished a write, or had none. */
+  private journalSeen = { index: 0, atMs: performance.now() };
+  /** When the server's files are next synced. */
+  private syncAtMs = performance.now() + PRIMARY_SYNC_MS;
+  private syncFailure: Error | undefined;
   private isReadOnly = false;
 
   constructor(parts: RoleParts, server: ServerProcess, reign: Reign, timeline: WalTimeline) {
@@ -40,7 +45,14 @@ export class Primary {
     this.gate = new AnswerGate(reign, () => probe.measure());
     const broke = ({ message }: Error): void =>
       parts.log.warn(`reads PostgreSQL's WAL again after an error: ${message}`);
-    this.tap = runTap({ server, reign, timeline, fromLsn: timeline.startLsn, broke });
+    this.tap = runTap({
+      server,
+      reign,
+      timeline,
+      fromLsn: timeline.startLsn,
+      broke,
+      probedLsn: () => this.gate.lastProbe.lsn,
+    });
     this.gate.hold(() => {});
   }
 
@@ -59,11 +71,33 @@ export class Primary {
     if (!isTapDue || reign.proposedLsn !== this.tapSeen.lsn)
       this.tapSeen = { lsn: reign.proposedLsn, atMs: nowMs };
     if (nowMs - this.tapSeen.atMs > STALL_MS) throw new Error('PostgreSQL does not send its WAL');
+    this.watchDisk(nowMs);
+  }
+
+  /** The server does not sync, so it would notice neither a disk that hangs nor one that loses writes. */
+  private watchDisk(nowMs: number): void {
+    const { durableIndex, lastIndex } = this.parts.replica.status();
+    if (durableIndex >= lastIndex || durableIndex !== this.journalSeen.index)
+      this.journalSeen = { index: durableIndex, atMs: nowMs };
+    if (nowMs - this.journalSeen.atMs > STALL_MS) throw new Error("the journal's disk does not answer");
+    if (this.syncFailure !== undefined) throw this.syncFailure;
+    if (nowMs > this.syncAtMs) void this.syncFiles();
+  }
+
+  /** Resolves to whether all of the server's writes have reached the disk. */
+  async syncFiles(): Promise<boolean> {
+    this.syncAtMs = Number.POSITIVE_INFINITY;
+    await this.server.directory.syncData().catch((error) => {
+      this.syncFailure = error;
+    });
+    this.syncAtMs = performance.now() + PRIMARY_SYNC_MS;
+    return this.syncFailure === undefined;
   }
 
   setReadOnly(isReadOnly: boolean): void {
-    if (isReadOnly !== this.isReadOnly)
-      this.server.reload(isReadOnly ? { default_transaction_read_only: 'on' } : {});
+    const name = 'default_transaction_read_only';
+    const usual = this.parts.settings.parameters[name] ?? 'off';
+    if (isReadOnly !== this.isReadOnly) this.server.reload({ [name]: isReadOnly ? 'on' : usual });
     this.isReadOnly = isReadOnly;
   }
 

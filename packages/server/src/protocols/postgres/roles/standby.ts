@@ -105,6 +105,8 @@ export class Standby {
       await this.whileReplaying(connection, async () => !reign.isCurrent || this.feed.hasDelivered(endLsn));
       reign.check();
       await directory.distrust();
+      // A crash discards these files from here on, so syncing them would only delay commits.
+      this.server.reload({ fsync: 'off' });
       await unlink(join(directory.data, PROMOTION_FILE));
       // A session that waits inside pg_promote can hold up the replay that it waits for.
       await ask('select pg_promote(false)');

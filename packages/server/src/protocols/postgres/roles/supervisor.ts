@@ -18,9 +18,11 @@ import {
   RETRY_FIRST_MS,
   RETRY_LAST_MS,
   SIGN_OF_LIFE_MS,
+  STALL_MS,
   TAKEOVER_LAG_BYTES_MAX,
   WATCH_MS,
 } from '../settings/limits.ts';
+import { inTime } from '../waiting/changes.ts';
 import { DiskKeeper } from './disk-keeper.ts';
 import { finishFounding, found, hasRestored } from './founding.ts';
 import type { PostgresReport } from './peers.ts';
@@ -235,7 +237,7 @@ export class Supervisor {
     return undefined;
   }
 
-  /** Resolves to whether the server has stopped with all of its WAL in the log. */
+  /** Resolves to whether the server has stopped with all of its WAL in the log, and its files are durable. */
   private async lead(standby: Standby, reign: Reign): Promise<boolean> {
     const { parts, disk } = this;
     const timeline = await standby.promote(reign);
@@ -251,15 +253,21 @@ export class Supervisor {
         reign.check();
         primary.watch();
         primary.setReadOnly(disk.shortage !== undefined);
-        disk.copyIfDue(standby.server, () => primary.isInLog());
+        disk.copyIfDue(standby.server, async () => (await primary.syncFiles()) && primary.isInLog());
         if (disk.shortage !== undefined && (await this.handOver())) break;
-        await Promise.all([disk.measure(), parts.changes.next(WATCH_MS)]);
+        await Promise.all([
+          inTime(disk.measure(), STALL_MS, 'a question to the disk'),
+          parts.changes.next(WATCH_MS),
+        ]);
       }
       parts.log.info('PostgreSQL steps down as the primary');
-      return await primary.stepDown(this.successor);
+      if (!(await primary.stepDown(this.successor))) return false;
     } finally {
       this.primary = undefined;
       primary.close();
     }
+    // The successor does not wait for the sync.
+    this.become('waiting');
+    return primary.syncFiles();
   }
 }

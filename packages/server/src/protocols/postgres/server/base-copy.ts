@@ -71,6 +71,7 @@ export async function unpackBaseCopy(
   check: () => void,
 ): Promise<void> {
   await directory.emptyData();
+  await files.written();
   const tar = new MessageStream(createGunzip({ chunkSize: UNPACKED_BYTES }));
   const source = createReadStream(files.pathOf(baseName)).on('error', (error) => tar.stream.destroy(error));
   source.pipe(tar.stream);

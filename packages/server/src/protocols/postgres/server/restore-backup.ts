@@ -5,7 +5,8 @@ import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MalformedBytes } from '@synod/consensus';
-import { ArchiveFiles, syncPath } from '../log/archive-files.ts';
+import { syncPath } from '../../../storage/durable-files.ts';
+import { ArchiveFiles } from '../log/archive-files.ts';
 import { type ArchiveContent, ArchiveImageReader, BACKUP_MAGIC } from '../log/archive-image.ts';
 import { lsnText, SEGMENT_BYTES, segmentName, segmentStart, timelineAfter } from '../log/positions.ts';
 import { isUnfinishedRecord } from '../log/wal-tail.ts';
@@ -66,7 +67,7 @@ export async function restoreDatabase({
     await syncPath(home);
     return lsn;
   } finally {
-    files.close();
+    await files.written().catch(() => {});
     directory.close();
     await rm(aside, { recursive: true, force: true });
   }
@@ -85,7 +86,10 @@ async function readBackup(
       throw new Error(
         `${file} is not a file of "synod postgres backup". Load a dump with psql or pg_restore`,
       );
-    for await (const piece of source) reader.write(piece);
+    for await (const piece of source) {
+      reader.write(piece);
+      await files.written();
+    }
   } catch (error) {
     throw error instanceof MalformedBytes ? new Error(`${file} is damaged: ${error.message}`) : error;
   } finally {

@@ -24,7 +24,7 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SOCKET_PATH_BYTES_MAX } from '@synod/network/sockets/socket-address.ts';
-import { replaceFile, syncPath } from '../log/archive-files.ts';
+import { replaceFile, syncPath } from '../../../storage/durable-files.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
 import type { PostgresPrograms } from './programs.ts';
@@ -75,6 +75,11 @@ export class ServerDirectory {
 
   trust(systemId: string): Promise<void> {
     return replaceFile(join(this.path, TRUST_MARK), systemId);
+  }
+
+  /** Makes the server's files durable. Rejects if the system reports that an earlier write to one has failed. */
+  syncData(): Promise<void> {
+    return this.run('initdb', ['--sync-only', `--pgdata=${this.inside}/data`]);
   }
 
   /** Durable when it resolves. */

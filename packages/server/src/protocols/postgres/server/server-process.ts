@@ -48,7 +48,7 @@ export class ServerProcess {
   readonly capacities: Readonly<Record<string, number>>;
   /** Resolves to whether the server ended without an error. */
   readonly ended: Promise<boolean>;
-  private readonly parameters: ServerParameters;
+  private parameters: ServerParameters;
   private readonly child: ChildProcess;
   private readonly connections = new Set<{ destroy(): void }>();
   /** How the process ended. Undefined while it runs. */
@@ -148,9 +148,10 @@ export class ServerProcess {
     return new Promise((resolve) => socket.once('close', () => resolve()));
   }
 
-  /** Runs on with these parameters over those of its start. */
-  reload(overrides: ServerParameters): void {
-    this.directory.configure({ ...this.parameters, ...overrides });
+  /** Runs on with these parameters changed. */
+  reload(changed: ServerParameters): void {
+    this.parameters = { ...this.parameters, ...changed };
+    this.directory.configure(this.parameters);
     this.child.kill('SIGHUP');
   }
 

@@ -11,6 +11,23 @@ export const PROPOSED_BYTES_MAX = 2 * MIB;
 export const PROPOSE_AGAIN_MS = 300;
 /** A standby gets new WAL this often. It syncs each time, so a shorter interval costs the journal's disk more. */
 export const FEED_INTERVAL_MS = 50;
+/** Bytes of WAL in one message to the standby. */
+export const FEED_BYTES = MIB;
+/** Under load, a member that the quorum does not need gets entries this often. */
+export const THRIFTY_INTERVAL_MS = 20;
+/** The gate's next round waits at most this long for the one before it, and gathers answers meanwhile. */
+export const GATHER_MS = 4;
+/** PostgreSQL hears of accepted WAL this late, unless a session may be waiting for it. */
+export const ACKNOWLEDGE_MS = 10;
+
+/** The archive collects this many bytes for one write, unless a reader needs them sooner. */
+export const ARCHIVE_WRITE_BYTES = 256 * KIB;
+/** It syncs a file in steps of this size, because one large sync would hold up the journal. */
+export const ARCHIVE_SYNC_BYTES = 4 * MIB;
+/** Bytes that wait for the archive's disk. Beyond this the member waits too. */
+export const ARCHIVE_QUEUED_BYTES_MAX = 128 * MIB;
+/** A primary syncs its files this often, to learn of failed writes. This is PostgreSQL's usual time between checkpoints. */
+export const PRIMARY_SYNC_MS = 300_000;
 
 /** A snapshot is the whole database, so this group keeps more of its log than others: half of these bytes. */
 export const LOG_TRIMMING = { logBytesMax: 128 * MIB, catchUpEntries: 200_000 };
@@ -45,6 +62,8 @@ export const FIRST_PRIMARY_WAIT_MS = 120_000;
 export const QUORUM_WAIT_MS = 10_000;
 /** A PostgreSQL that neither answers nor makes progress for this time counts as failed. */
 export const STALL_MS = 30_000;
+/** A bulk load can hold up the journal for seconds. A leader steps down only after this time. */
+export const SLOW_DISK_MS = 10_000;
 /** A hand-over waits this long for open transactions. */
 export const DRAIN_MS = 5_000;
 /** A clean stop may take this long. After that the server is ended, and its files are rebuilt. */

@@ -50,7 +50,6 @@ export const FIXED_PARAMETERS: ServerParameters = {
   listen_addresses: '',
   port: '5432',
   ssl: 'off',
-  fsync: 'on',
   full_page_writes: 'on',
   restart_after_crash: 'off',
   synchronous_standby_names: MEMBER_NAME,
@@ -69,7 +68,7 @@ export const FIXED_PARAMETERS: ServerParameters = {
 };
 
 const MANAGED =
-  /^(unix_socket_|recovery_|primary_|archive_|include|restore_command|data_directory|allow_alter_system|(config|hba|ident|external_pid)_file)/;
+  /^(fsync$|unix_socket_|recovery_|primary_|archive_|include|restore_command|data_directory|allow_alter_system|(config|hba|ident|external_pid)_file)/;
 
 export function isManagedParameter(name: string): boolean {
   return Object.hasOwn(FIXED_PARAMETERS, name) || MANAGED.test(name);
