@@ -1,6 +1,6 @@
 /** PostgreSQL under faults: no client is told what a quorum lacks, and all that a client was told stays (docs/spec/postgres.md). */
 import assert from 'node:assert/strict';
-import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect as connectSocket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { int32, message, OPENING } from '../src/protocols/postgres/wire/messages.ts';
@@ -147,6 +147,40 @@ describe('PostgreSQL under faults', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
       whilePaused([await senderOf(primary)], () => cluster.settled(cluster.others(primary))),
     );
     await eventually('the log says why', () => primary.log().includes('does not send its WAL'));
+    await bank.verify();
+  });
+
+  test('a primary whose main process hangs is replaced, although its sessions work', {
+    skip: skipLong,
+  }, async () => {
+    const primary = await cluster.settled();
+    await bank.during(() =>
+      whilePaused([primary.postmasterId], () => cluster.primary(cluster.others(primary))),
+    );
+    assert.match(primary.log(), /takes no connections/);
+    await bank.verify();
+  });
+
+  test('a primary whose files are removed is replaced, and builds them again', {
+    skip: skipLong,
+  }, async () => {
+    const primary = await cluster.settled();
+    await bank.during(async () => {
+      rmSync(primary.pathOf('server/data'), { recursive: true, maxRetries: 5 });
+      await cluster.primary(cluster.others(primary));
+    });
+    await bank.verify();
+  });
+
+  test('a standby whose WAL and lock file are empty starts again by itself', { skip: skipLong }, async () => {
+    const standby = cluster.others(await cluster.settled())[0]!;
+    await standby.stop();
+    for (const path of [
+      ...globSync(standby.pathOf('server/data/pg_wal/0*')),
+      standby.pathOf('server/data/postmaster.pid'),
+    ])
+      writeFileSync(path, '');
+    await bank.during(() => cluster.start());
     await bank.verify();
   });
 

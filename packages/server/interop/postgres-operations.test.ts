@@ -14,6 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Bank } from './postgres/bank.ts';
 import {
   connect,
@@ -30,6 +31,7 @@ import {
 } from './postgres/postgres-cluster.ts';
 
 const MIB = 2 ** 20;
+const BULK_INSERT = "create table bulk as select repeat('x', 1000) from generate_series(1, 80000)";
 const isRoot = process.getuid?.() === 0;
 
 async function prepared(
@@ -185,17 +187,18 @@ test('PG7 a member ends a server that has outlived it and its watchdog', {
   assert.ok(!isAlive(postmasterId));
 });
 
-/** A cluster on a file system of its own. */
+/** A cluster whose named members share a file system of their own. */
 async function mounted(
   context: TestContext,
   mount: (disk: string) => Promise<unknown>,
   memberCount: number,
+  names = ['m1', 'm2', 'm3'],
 ): Promise<[PostgresCluster, string]> {
   const directory = mkdtempSync(join(tmpdir(), 'synod-disk-'));
   const disk = join(directory, 'disk');
   mkdirSync(disk);
   await mount(disk);
-  const dataDirectories = Object.fromEntries(['m1', 'm2', 'm3'].map((name) => [name, join(disk, name)]));
+  const dataDirectories = Object.fromEntries(names.map((name) => [name, join(disk, name)]));
   const cluster = await prepared(context, {
     memberCount,
     dataDirectories,
@@ -203,6 +206,7 @@ async function mounted(
   });
   context.after(async () => {
     await execute('umount', ['--lazy', disk]);
+    if (existsSync(`${disk}.below`)) await execute('umount', ['--lazy', `${disk}.below`]);
     rmSync(directory, { recursive: true });
   });
   return [cluster, disk];
@@ -255,9 +259,7 @@ test('PG3 a power cut of all members loses nothing', {
   for (const member of cluster.members) member.addFlags('--snapshot-count=100');
   const bank = await bankOn(cluster);
   await bank.during(async () => {
-    const fourMegabytes = "select pg_logical_emit_message(true, '', repeat('x', 4000000))";
-    for (let count = 0; count < 20; count++)
-      await eventually('more WAL', () => valueAt(cluster.url, fourMegabytes));
+    await valueAt(cluster.url, BULK_INSERT);
     await bank.progress();
     await cluster.killAll();
     // The image has what has reached the device, and nothing of the file system's cache.
@@ -267,5 +269,39 @@ test('PG3 a power cut of all members loses nothing', {
     await mount(disk);
     await cluster.start();
   });
+  await bank.verify();
+});
+
+test('a slow disk at the primary causes no election, and one that hangs causes a fail-over', {
+  skip: skipLong || (!hasLoopDevices && 'needs root, loop devices and mkfs.ext4'),
+}, async (context) => {
+  const mountNew = async (image: string, place: string): Promise<void> => {
+    await execute('mkfs.ext4', ['-q', image, '3G']);
+    await execute('mount', ['-o', 'loop,X-mount.mkdir', image, place]);
+  };
+  const mountBoth = async (place: string): Promise<void> => {
+    await mountNew(`${place}.image`, `${place}.below`);
+    await mountNew(`${place}.below/image`, place);
+  };
+  const [cluster, disk] = await mounted(context, mountBoth, 3, ['m1']);
+  // The device stands still while the file system with its image is frozen.
+  const whileStalled = async (work: () => Promise<unknown>): Promise<void> => {
+    await execute('fsfreeze', ['--freeze', `${disk}.below`]);
+    await work().finally(() => execute('fsfreeze', ['--unfreeze', `${disk}.below`]));
+  };
+  const bank = await bankOn(cluster);
+  const primary = cluster.members[0]!;
+  if ((await cluster.settled()) !== primary) await synodPostgres('hand-over', 'm1', '--url', cluster.url);
+  await cluster.settled();
+  const logLength = primary.log().length;
+  const before = await primary.metric('wal_position_bytes');
+  const inserting = valueAt(primary.url, BULK_INSERT);
+  await eventually(
+    'the insert runs',
+    async () => (await primary.metric('wal_position_bytes')) > before + MIB,
+  );
+  await Promise.all([inserting, whileStalled(() => sleep(3_000))]);
+  assert.doesNotMatch(primary.log().slice(logLength), /"group":"postgres".*is now follower/);
+  await bank.during(() => whileStalled(() => cluster.primary(cluster.others(primary))));
   await bank.verify();
 });

@@ -15,22 +15,25 @@ try {
   const bank = new Bank(cluster);
   await bank.create();
   const faults = Object.entries(FAULTS);
-  const end = performance.now() + minutes * 60_000;
-  let count = 0;
+  const count = Math.ceil((minutes * 60_000) / FAULT_INTERVAL_MS);
+  const startMs = performance.now();
+  const seconds = (): number => Math.round((performance.now() - startMs) / 1000);
   await bank.during(async () => {
-    while (performance.now() < end) {
-      const [name, fault] = faults[count++ % faults.length]!;
-      const interval = sleep(FAULT_INTERVAL_MS);
-      await fault(cluster, await cluster.settled());
-      const primary = await cluster.start();
+    // A fault waits for transfers to go on, but not for the last victim to recover. A late one does not delay the rest.
+    for (let at = 0; at < count; at++) {
+      const [name, fault] = faults[at % faults.length]!;
+      const primary = await cluster.primary();
+      say(`${seconds()} s, ${bank.acknowledged.length} transfers, ${primary.name} leads: ${name}`);
+      await fault(cluster, primary);
+      cluster.spawn();
       await bank.progress();
-      say(`${name}: ${primary.name} is the primary, ${bank.acknowledged.length} transfers`);
-      await interval;
+      await sleep(Math.max(0, startMs + (at + 1) * FAULT_INTERVAL_MS - performance.now()));
     }
   });
+  const duration = seconds();
   await bank.verify();
   say(
-    `${count} faults, ${bank.acknowledged.length} transfers acknowledged, ${bank.errors.length} attempts failed.`,
+    `${count} faults in ${duration} s, ${bank.acknowledged.length} transfers acknowledged, ${bank.errors.length} attempts failed.`,
   );
   say('None is lost, no read was stale, the sum is right, the members are equal, amcheck is clean.');
 } finally {

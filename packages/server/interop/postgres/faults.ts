@@ -20,13 +20,13 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     const { postmasterId } = primary;
     await primary.kill();
     await eventually('its PostgreSQL ends with it', () => !isAlive(postmasterId));
-    await cluster.settled();
+    await cluster.primary();
   },
   'the leader is paused': (cluster, primary) =>
-    whilePaused([primary.processId], () => cluster.settled(cluster.others(primary))),
+    whilePaused([primary.processId], () => cluster.primary(cluster.others(primary))),
   'the leader is cut off': async (cluster, primary) => {
     cluster.network.cut(primary.id);
-    await cluster.settled(cluster.others(primary)).finally(() => cluster.network.heal());
+    await cluster.primary(cluster.others(primary)).finally(() => cluster.network.heal());
   },
   'the tap is delayed and cut': async (_, primary) => {
     const sender = await senderOf(primary);
@@ -45,6 +45,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     await eventually('a rebuild', async () => (await primary.metric('rebuilds_total')) > rebuilds);
   },
   'the next leader is killed in its promotion': async (cluster, primary) => {
+    await cluster.settled();
     await primary.kill();
     // PostgreSQL removes this file when it has chosen its timeline, before it writes the first record.
     const isPromoted = (member: PostgresMember): boolean =>

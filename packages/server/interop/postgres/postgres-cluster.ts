@@ -153,16 +153,28 @@ export class PostgresCluster {
 
   /** Starts the members that do not run. Resolves to the primary. */
   start(): Promise<PostgresMember> {
-    for (const member of this.members) if (!member.isRunning) member.spawn();
+    this.spawn();
     return this.settled();
   }
 
+  spawn(): void {
+    for (const member of this.members) if (!member.isRunning) member.spawn();
+  }
+
   /** Waits until one of these members is the primary and the others are standbys. Resolves to the primary. */
-  async settled(members = this.members.filter(({ isRunning }) => isRunning)): Promise<PostgresMember> {
+  settled(members = this.members.filter(({ isRunning }) => isRunning)): Promise<PostgresMember> {
+    return this.primary(members, (roles) => roles.filter((role) => role !== 'standby').length === 1);
+  }
+
+  /** Waits until one of these members is the primary and answers. */
+  async primary(
+    members = this.members,
+    isReady = (_roles: string[]): boolean => true,
+  ): Promise<PostgresMember> {
     try {
-      return await eventually('a primary with standbys', async () => {
-        const roles = await Promise.all(members.map((member) => member.role()));
-        if (roles.filter((role) => role !== 'standby').join() !== 'primary') return undefined;
+      return await eventually('the members have their roles', async () => {
+        const roles = await Promise.all(members.map((member) => member.role().catch(() => 'down')));
+        if (!roles.includes('primary') || !isReady(roles)) return undefined;
         const primary = members[roles.indexOf('primary')]!;
         await valueAt(primary.url, 'select');
         return (await primary.role()) === 'primary' ? primary : undefined;

@@ -9,9 +9,16 @@ import { GatedStream } from '../replication/gated-stream.ts';
 import type { Reign } from '../replication/reign.ts';
 import { runTap } from '../replication/tap.ts';
 import { refuseMemberRole, type ServerProcess } from '../server/server-process.ts';
-import { CLEAN_STOP_MS, DRAIN_MS, PRIMARY_SYNC_MS, QUESTION_MS, STALL_MS } from '../settings/limits.ts';
+import {
+  ADMISSION_CHECK_MS,
+  CLEAN_STOP_MS,
+  DRAIN_MS,
+  PRIMARY_SYNC_MS,
+  QUESTION_MS,
+  STALL_MS,
+} from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
-import type { StartupRequest } from '../wire/messages.ts';
+import { SqlFailure, type StartupRequest } from '../wire/messages.ts';
 import { provenSecret } from '../wire/scram.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
 import type { SqlSessionRequest } from './peers.ts';
@@ -32,6 +39,8 @@ export class Primary {
   private tapSeen = { lsn: 0, atMs: performance.now() };
   /** When the journal last finished a write, or had none. */
   private journalSeen = { index: 0, atMs: performance.now() };
+  /** When the member last tried a new connection, and when the server last answered one. */
+  private readonly admission = { triedAtMs: performance.now(), answeredAtMs: performance.now() };
   /** When the server's files are next synced. */
   private syncAtMs = performance.now() + PRIMARY_SYNC_MS;
   private syncFailure: Error | undefined;
@@ -71,7 +80,22 @@ export class Primary {
     if (!isTapDue || reign.proposedLsn !== this.tapSeen.lsn)
       this.tapSeen = { lsn: reign.proposedLsn, atMs: nowMs };
     if (nowMs - this.tapSeen.atMs > STALL_MS) throw new Error('PostgreSQL does not send its WAL');
+    this.watchAdmission(nowMs);
     this.watchDisk(nowMs);
+  }
+
+  /** The probe's session goes on working when the server's main process hangs. A refusal counts as an answer. */
+  private watchAdmission(nowMs: number): void {
+    const { admission } = this;
+    if (nowMs - admission.answeredAtMs > STALL_MS) throw new Error('PostgreSQL takes no connections');
+    if (nowMs - admission.triedAtMs < ADMISSION_CHECK_MS) return;
+    admission.triedAtMs = nowMs;
+    const answered = async (): Promise<void> => {
+      admission.answeredAtMs = performance.now();
+    };
+    this.server
+      .withConnection(answered)
+      .catch((error) => (error instanceof SqlFailure ? answered() : undefined));
   }
 
   /** The server does not sync, so it would notice neither a disk that hangs nor one that loses writes. */

@@ -62,6 +62,8 @@ export const FIRST_PRIMARY_WAIT_MS = 120_000;
 export const QUORUM_WAIT_MS = 10_000;
 /** A PostgreSQL that neither answers nor makes progress for this time counts as failed. */
 export const STALL_MS = 30_000;
+/** How often a member checks that its primary takes new connections. */
+export const ADMISSION_CHECK_MS = 5_000;
 /** A bulk load can hold up the journal for seconds. A leader steps down only after this time. */
 export const SLOW_DISK_MS = 10_000;
 /** A hand-over waits this long for open transactions. */
