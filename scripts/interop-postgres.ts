@@ -19,6 +19,9 @@ const CLIENTS = {
 };
 /** Releases of node-postgres's packages that include their tests, and what those need. */
 const SUITES = {
+  'pg-suite': 'npm:pg@4.5.7',
+  async: '0.9.0',
+  'pg-copy-streams': '0.3.0',
   'pool-suite': 'npm:pg-pool@3.6.2',
   'cursor-suite': 'npm:pg-cursor@2.5.2',
   mocha: '11.7.5',
