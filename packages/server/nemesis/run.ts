@@ -64,7 +64,9 @@ async function run(): Promise<void> {
 
 async function runPhases(workload: Workload): Promise<void> {
   const untilEnough = (when: string) =>
-    watchdog.until(`every client to succeed ${when} the faults`, () => workload.hasEnough());
+    watchdog
+      .until(`every client to succeed ${when} the faults`, () => workload.hasEnough())
+      .finally(() => problems.push(...workload.lacking()));
   await untilEnough('before');
   workload.enter('during');
   await schedule.run(cluster, workload);

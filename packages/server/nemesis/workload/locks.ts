@@ -13,6 +13,8 @@ const NAME = 'nemesis';
 const TTL_SECONDS = 3;
 const HOLD_MS_MAX = 600;
 const CONSUL_KEY = 'consul-lock';
+/** A session on a member's node would end when that member is removed. */
+const CONSUL_NODE = { node: 'nemesis', address: '127.0.0.1' };
 /** The least that Consul allows. */
 const CONSUL_TTL_SECONDS = 10;
 
@@ -75,6 +77,7 @@ async function hold(actor: Actor<Synod>, lock: Lock, fences: RisingRule): Promis
 
 export function contendForConsulLock(actor: Actor<ConsulClient>, fences: RisingRule): void {
   const { stage } = actor;
+  let hasNode = false;
   let session: string | undefined;
   const endSession = async (): Promise<void> => {
     if (session !== undefined)
@@ -82,10 +85,13 @@ export function contendForConsulLock(actor: Actor<ConsulClient>, fences: RisingR
     session = undefined;
   };
   actor.repeat('locks', async (worked) => {
+    if (!hasNode)
+      await actor.call({ kind: 'registerNode' }, (client) => client.catalog.register(CONSUL_NODE));
+    hasNode = true;
     await endSession();
     await stage.pause(actor.random.below(2 * HOLD_MS_MAX));
     const begunAtMs = performance.now();
-    const options = { ttl: `${CONSUL_TTL_SECONDS}s`, lockdelay: '1ms', checks: [] };
+    const options = { ttl: `${CONSUL_TTL_SECONDS}s`, lockdelay: '1ms', checks: [], node: CONSUL_NODE.node };
     const { ID } = await actor.call({ kind: 'createSession' }, (client) => client.session.create(options));
     session = ID;
     const acquire = { key: CONSUL_KEY, value: ID, acquire: ID };

@@ -46,6 +46,7 @@ export async function startWorkload(options: WorkloadOptions): Promise<Workload>
       mark({ phase });
     },
     hasEnough: () => attendance.shortfalls(attendance.phase).length === 0,
+    lacking: () => attendance.shortfalls(attendance.phase),
     note(event) {
       if (event.clocksWrong !== undefined)
         stage.clocksWrongUntilMs = event.clocksWrong ? Number.POSITIVE_INFINITY : performance.now();

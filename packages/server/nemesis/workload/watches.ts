@@ -14,7 +14,7 @@ import { REGISTER_PREFIX } from './registers.ts';
 import { ACCOUNT_PREFIX } from './transfers.ts';
 
 const BALLAST_PREFIX = 'ballast/';
-const BALLAST_BYTES = 8_192;
+const BALLAST_BYTES = 3_000;
 const BALLAST_EVERY_MS = 500;
 /** Each watch multiplies the ballast, until the member has no room to send and lets the watches fall behind. */
 const BALLAST_WATCHES = 10;
@@ -87,7 +87,10 @@ export async function replayHistory(actor: Actor<Etcd3Client>, revision: number)
 export function writeBallast(actor: Actor<Synod>): void {
   actor.repeat('ballast', async (worked) => {
     const value = `${actor.stage.uniqueNumber()}`.padEnd(BALLAST_BYTES, '.');
-    await actor.call({ kind: 'ballast' }, (client) => client.put(`${BALLAST_PREFIX}0`, value));
+    // Neighbouring revisions expose a watch that resumes one revision too early or too late.
+    await actor.call({ kind: 'ballast' }, (client) =>
+      Promise.all([0, 1, 2, 3].map((i) => client.put(`${BALLAST_PREFIX}${i}`, value))),
+    );
     worked();
     await actor.stage.pause(BALLAST_EVERY_MS);
   });

@@ -51,6 +51,8 @@ export interface Workload {
   enter(phase: Phase): void;
   /** Whether every client has succeeded often enough in this phase. Wait for it before moving on. */
   hasEnough(): boolean;
+  /** Why `hasEnough` is false. */
+  lacking(): readonly string[];
   /** Writes a fault into the history. */
   note(event: FaultEvent): void;
   /** Resolves at the first violation, so that the runner can stop early. */
