@@ -91,6 +91,8 @@ export class LmdbEnvironment implements BackendReader {
     };
     this.database = open<Uint8Array, Uint8Array>(options);
     this.descriptor = openSync(path, 'r+');
+    // LMDB does not sync the meta pages of a new file. Without them, the pages of the first commit would look like damage.
+    fsyncSync(this.descriptor);
     this.sum = copyOf?.sum ?? this.readSum();
   }
 

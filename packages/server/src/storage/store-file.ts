@@ -47,6 +47,11 @@ function prepare(descriptor: number): string | undefined {
     return undefined;
   }
   const usedBytes = (newest.lastPage + 1) * newest.pageBytes;
+  if (newest.transaction === 0n && older === undefined && size <= usedBytes) {
+    // A power cut during the first start left only one of the two pages of an empty store.
+    ftruncateSync(descriptor, 0);
+    return undefined;
+  }
   try {
     checkStore(descriptor, newest, size);
   } catch (error) {

@@ -125,6 +125,15 @@ describe('before LMDB opens a store', () => {
     );
   });
 
+  test('a new store of which a power cut left only one page is not taken for damaged', async () => {
+    rmSync(path, { force: true });
+    for (const slot of [0, 1]) {
+      await new LmdbBackend({ directory: damaged }).close();
+      overwrite(slot * pageBytes, new Uint8Array(pageBytes));
+      assert.equal(prepareStoreFile(path), undefined);
+    }
+  });
+
   test('a store that a power cut left without any bytes is started anew', () => {
     writeFileSync(path, new Uint8Array(2 * pageBytes));
     assert.equal(prepareStoreFile(path), undefined);
