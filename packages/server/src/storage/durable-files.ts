@@ -8,6 +8,8 @@ import {
   fsyncSync,
   mkdirSync,
   openSync,
+  readdirSync,
+  realpathSync,
   renameSync,
   rmSync,
   statSync,
@@ -63,24 +65,32 @@ export async function syncPath(path: string): Promise<void> {
  * @throws Error of the file system
  */
 export function makeDirectory(directory: string): void {
-  if (isDirectory(directory)) return;
+  if (!isDirectory(directory)) makeWithParents(directory);
+  else if (readdirSync(directory).length > 0) return;
+  // An operator, or a start that was killed, may have created any part of the path without a sync.
+  for (let path = realpathSync(directory); path !== dirname(path); path = dirname(path))
+    syncNamesIfPossible(dirname(path));
+}
+
+function makeWithParents(directory: string): void {
   const parent = dirname(directory);
   try {
     mkdirSync(directory, { mode: 0o700 });
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || isDirectory(parent)) throw error;
-    makeDirectory(parent);
+    makeWithParents(parent);
     mkdirSync(directory, { mode: 0o700 });
   }
-  syncNamesIfReadable(parent);
 }
 
-/** Creating a name in a directory does not need permission to read it, but syncing it does. */
-function syncNamesIfReadable(directory: string): void {
+/** A parent may be unreadable, or on a file system that cannot sync, such as a read-only root. */
+const CANNOT_SYNC = new Set(['EACCES', 'EPERM', 'EINVAL', 'EROFS', 'ENOTSUP', 'ERR_ACCESS_DENIED']);
+
+function syncNamesIfPossible(directory: string): void {
   try {
     syncNames(directory);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
+    if (!CANNOT_SYNC.has((error as NodeJS.ErrnoException).code ?? '')) throw error;
   }
 }
 

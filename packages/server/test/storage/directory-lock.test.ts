@@ -128,8 +128,8 @@ test('a lock on a file that was removed meanwhile does not count', (t) => {
   assert.deepEqual({ tries, closed }, { tries: 2, closed: 1 });
 });
 
-test('only the owner can read the lock file, and names of new directories are synced from the top', (t) => {
-  const root = scratch(t);
+test('only the owner can read the lock file, and the whole path of a new or empty directory is synced', (t) => {
+  const root = fs.realpathSync(scratch(t));
   const synced: string[] = [];
   const opened = new Map<number, string>();
   const { openSync, fsyncSync } = fs;
@@ -145,11 +145,16 @@ test('only the owner can read the lock file, and names of new directories are sy
   syncBuiltinESMExports();
   try {
     makeDirectory(join(root, 'a/b/c'));
+    makeDirectory(join(root, 'a/b/c'));
   } finally {
     t.mock.restoreAll();
     syncBuiltinESMExports();
   }
-  assert.deepEqual(synced, [root, join(root, 'a'), join(root, 'a/b')]);
+  const parents = [join(root, 'a/b'), join(root, 'a'), root];
+  assert.deepEqual(
+    synced.filter((path) => path.startsWith(root)),
+    [...parents, ...parents],
+  );
   const taken = lockDataDirectory(join(root, 'a/b/c'));
   assert.ok(taken.ok);
   assert.equal(statSync(join(root, 'a/b/c', LOCK_FILE)).mode & 0o777, 0o600);
