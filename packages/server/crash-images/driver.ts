@@ -61,10 +61,11 @@ export class Driver {
   /** The writer's own key makes a retry safe, and tells the revision of an attempt whose answer was lost. */
   private async transact(member: Member, writer: string, changes: KeyChanges): Promise<void> {
     const key = Buffer.from(writer);
-    const operations = Object.entries(changes).map(([name, value]): TableMessage =>
-      value === null
-        ? { request_delete_range: { key: Buffer.from(name) } }
-        : { request_put: { key: Buffer.from(name), value: Buffer.from(value) } },
+    const operations = Object.entries(changes).map(
+      ([name, value]): TableMessage =>
+        value === null
+          ? { request_delete_range: { key: Buffer.from(name) } }
+          : { request_put: { key: Buffer.from(name), value: Buffer.from(value) } },
     );
     const read = { request_range: { key } };
     // Without its last character, an id sorts between the previous id and itself.

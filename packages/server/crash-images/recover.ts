@@ -23,7 +23,7 @@ export async function recover(config: MemberConfig, inspect: (recovered: Recover
   // Warnings about the place of the directories, such as a file system in memory, are not about the image.
   const storage = openStorage(config, {}, { ...takeDirectories(config), warnings: [] });
   try {
-    assert.equal(storage.warnings.length, 0, `a crash was taken for damage: ${storage.warnings.join()}`);
+    assert.ok(storage.warnings.length === 0, `a crash was taken for damage: ${storage.warnings.join()}`);
     const found = recoverJournal(storage.disk);
     if (!found.ok) assert.fail(describeJournalError(found.error));
     const identity = await settleIdentity(config, storage, NO_LOG);

@@ -41,7 +41,7 @@ async function maintenance(driver: Driver): Promise<void> {
   await driver.write(member, 'a', 1, [10]);
   await member.stop();
   await member.start();
-  await driver.write(member, 'a', 1, [10]);
+  await driver.write(member, 'a', 1, [2500]);
 }
 
 async function alone(driver: Driver): Promise<void> {
