@@ -7,16 +7,16 @@ import { type DiskChange, ROOT } from './recording.ts';
 /** Contents by relative path, each directory before what is in it. */
 export type Image = ReadonlyMap<string, Buffer | 'directory'>;
 
-/** Lock files and process ids. Images that differ only in them count as one. */
-export function isLockFile(path: string): boolean {
-  return /synod\.(lock|pid)|-lock$/.test(path);
+/** Lock files, process ids and the mark of the journal's end. Images that differ only in them count as one. */
+export function isNeverSynced(path: string): boolean {
+  return /synod\.(lock|pid)|-lock$|journal\.end$/.test(path);
 }
 
 export function digestOf(image: Image): string {
   const hash = createHash('sha1');
   for (const path of [...image.keys()].sort()) {
     const contents = image.get(path)!;
-    if (!isLockFile(path)) hash.update(`${path} ${contents.length} `).update(contents);
+    if (!isNeverSynced(path)) hash.update(`${path} ${contents.length} `).update(contents);
   }
   return hash.digest('base64');
 }

@@ -61,6 +61,7 @@ export function membersOf({ directory, protocol, size, hasJournalDirectory }: Se
       ...(hasJournalDirectory ? ['--wal-dir', join(disk, 'wal')] : []),
       ...['--listen-peer-urls', peerUrl(name), '--initial-advertise-peer-urls', peerUrl(name)],
       ...['--initial-cluster', names.map((one) => `${one}=${peerUrl(one)}`).join()],
+      '--auto-repair=false',
       ...['--heartbeat-interval', '50', '--election-timeout', '500', '--snapshot-count', '12'],
     ]);
     return new Member({ ...config, listenClientUrls: ['http://127.0.0.1:0'] }, disk);

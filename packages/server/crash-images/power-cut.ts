@@ -3,7 +3,7 @@
  * kept or lost, and each sector and each file size has any value that it had since its last sync, all independently.
  */
 import type { SeededRandom } from '../interop/seeded-random.ts';
-import { type Image, isLockFile } from './image.ts';
+import { type Image, isNeverSynced } from './image.ts';
 import { Names } from './names.ts';
 import type { DiskHistory, TimedChange } from './recording.ts';
 
@@ -38,7 +38,7 @@ export class PowerCut {
   /** Whether each change of a name is kept. */
   private readonly names = new Map<TimedChange, Choice<boolean>>();
   private readonly files = new Map<number, FileChoices>();
-  /** The open choices, without those of lock files: one group for the names, and one for each file. */
+  /** The open choices, without those of files that are never synced: one group for the names, and one for each file. */
   private readonly groups: readonly (readonly Choice[])[];
 
   constructor(history: DiskHistory, time: number) {
@@ -59,7 +59,7 @@ export class PowerCut {
       const own = byFile.get(file)!;
       const choices = fileChoices(own, time);
       this.files.set(file, choices);
-      if (own.some((change) => change.kind === 'name' && isLockFile(change.to?.name ?? ''))) continue;
+      if (own.some((change) => change.kind === 'name' && isNeverSynced(change.to?.name ?? ''))) continue;
       groups.push([choices.size, ...choices.sectors.values()]);
       nameChoices.push(...own.map((change) => this.names.get(change) ?? []));
     }
@@ -80,10 +80,10 @@ export class PowerCut {
   *images(countMax: number, random: SeededRandom): Generator<Image> {
     const { count } = this;
     if (count <= countMax) {
-      for (let number = 0; number < count; number++) yield this.numbered(number, random);
+      for (let number = 0; number < count; number++) yield this.numbered(number);
       return;
     }
-    yield this.image((choice) => choice[0]!);
+    yield this.numbered(0);
     yield this.newest();
     for (let made = 2; made < countMax; made++) yield this.sample(random);
   }
@@ -104,21 +104,18 @@ export class PowerCut {
       for (const [place, choice] of group.entries())
         places.set(choice, isNewest(place) ? choice.length - 1 : random.below(choice.length - 1));
     }
-    return this.chosen(places, random);
+    const usuallyNewest = (choice: Choice): number => (random.chance(0.7) ? -1 : random.below(choice.length));
+    return this.image((choice) => choice.at(places.get(choice) ?? usuallyNewest(choice))!);
   }
 
-  private numbered(number: number, random: SeededRandom): Image {
+  /** Files that are never synced lose nothing. That is the hardest case, because they then claim the most. */
+  private numbered(number: number): Image {
     const places = new Map<Choice, number>();
     for (const choice of this.groups.flat()) {
       places.set(choice, number % choice.length);
       number = Math.floor(number / choice.length);
     }
-    return this.chosen(places, random);
-  }
-
-  /** The choices of lock files are made at random. */
-  private chosen(places: ReadonlyMap<Choice, number>, random: SeededRandom): Image {
-    return this.image((choice) => choice[places.get(choice) ?? random.below(choice.length)]!);
+    return this.image((choice) => choice.at(places.get(choice) ?? -1)!);
   }
 
   private image(choose: Chooser): Image {
@@ -155,7 +152,8 @@ function fileChoices(changes: readonly TimedChange[], time: number): FileChoices
     cached.set(bytes, offset);
     for (const at of isDurable ? [] : touched) {
       const newest = sectorAt(at);
-      sectors.set(at, [...sectors.get(at)!.filter((older) => !older.equals(newest)), newest]);
+      const versions = sectors.get(at)!;
+      if (!newest.equals(versions.at(-1)!)) versions.push(newest);
     }
     if (change.kind === 'resize')
       sizes = isDurable ? [end] : [...sizes.filter((older) => older !== end), end];
