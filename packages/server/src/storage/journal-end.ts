@@ -24,7 +24,8 @@ export class EndRecordingDisk extends NodeDisk {
     done: DiskCallback,
   ): void {
     super.writeDurably(path, offset, chunks, (error) => {
-      if (error !== undefined || !path.endsWith('.log')) done(error);
+      // Recovery may rewrite the first frame of a segment whose name is not durable yet.
+      if (error !== undefined || !path.endsWith('.log') || offset === 0) done(error);
       else this.recordEnd(chunks[0]!.subarray(0, FRAME_HEADER_BYTES), done);
     });
   }
