@@ -126,10 +126,16 @@ export class DnsListener {
     this.open.add(socket);
     let received: Buffer = Buffer.alloc(0);
     let unanswered = 0;
-    // An answer counts until the system has taken it, so a client that does not read cannot fill the memory.
+    let sentThisTurn = 0;
+    // An answer counts until the system has taken it, so a client that does not read cannot fill the memory. It also
+    // counts until the end of that turn, so a client that reads fast cannot fill the turn.
     const sent = (): void => {
-      unanswered--;
-      setImmediate(take);
+      if (sentThisTurn++ > 0) return;
+      setImmediate(() => {
+        unanswered -= sentThisTurn;
+        sentThisTurn = 0;
+        take();
+      });
     };
     const take = (): void => {
       while (!socket.destroyed && unanswered < TCP_UNANSWERED_MAX && received.length >= 2) {

@@ -1,11 +1,13 @@
 /** A DNS server of our own, asked by Node's resolver and by hand. */
+
 import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { Resolver } from 'node:dns/promises';
 import { EventEmitter, once } from 'node:events';
 import { connect } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { type DnsHandler, DnsListener } from '../../src/dns/dns-listener.ts';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { type DnsHandler, DnsListener, withLength } from '../../src/dns/dns-listener.ts';
 import { DNS_TYPES, type DnsRecord, decodeQuery, encodeAnswer } from '../../src/dns/dns-message.ts';
 import { askOverUdp, headerOf, queryBytes } from './raw-query.ts';
 
@@ -237,4 +239,28 @@ test('an answer that comes after the listener was closed is dropped', LIMIT, asy
   const [answer] = await once(asked, 'question');
   listener.close();
   assert.doesNotThrow(() => answer({}));
+});
+
+test('a flood over TCP gets only a few answers in each turn of the event loop', LIMIT, async (t) => {
+  let asked = 0;
+  const listener = await DnsListener.open({
+    address: { host: '127.0.0.1', port: 0 },
+    handler(_, answer) {
+      asked++;
+      answer({});
+    },
+    onTrouble: (error) => assert.fail(error),
+  });
+  const client = connect(listener.port, '127.0.0.1').resume();
+  t.after(() => {
+    client.destroy();
+    listener.close();
+  });
+  const query = withLength(queryBytes(NAME));
+  client.write(Buffer.alloc(1_000 * query.length, query));
+  while (asked < 1_000) {
+    const before = asked;
+    await nextTurn();
+    assert.ok(asked - before < 100, `${asked - before} questions in one turn`);
+  }
 });
