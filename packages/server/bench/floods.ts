@@ -94,7 +94,7 @@ async function compare(member: MeasuredMember, name: string): Promise<void> {
     const workerData: FloodOrder = { name, port: member.port };
     const worker = new Worker(new URL('./flood-worker.ts', import.meta.url), { workerData });
     await once(worker, 'message');
-    await sleep(DISTURBANCES.get(name)!.warmUpMs);
+    await measure(member, new Phase(), DISTURBANCES.get(name)!.warmUpMs);
     const before = await reportOf(worker);
     await measure(member, disturbed);
     const after = await reportOf(worker);
@@ -116,7 +116,11 @@ async function compare(member: MeasuredMember, name: string): Promise<void> {
 }
 
 /** Does not wait for an answer before the next request, so that a stall counts for every request that it delays. */
-async function measure({ bystander, processId }: MeasuredMember, phase: Phase): Promise<void> {
+async function measure(
+  { bystander, processId }: MeasuredMember,
+  phase: Phase,
+  durationMs = seconds * 1000,
+): Promise<void> {
   const cpuBefore = cpuSeconds([processId]);
   const requests: Promise<void>[] = [];
   let answered = 0;
@@ -130,7 +134,7 @@ async function measure({ bystander, processId }: MeasuredMember, phase: Phase): 
     () => requests.push(send(requests.length % 2 === 0).catch(() => {})),
     BYSTANDER_INTERVAL_MS,
   );
-  await sleep(seconds * 1000);
+  await sleep(durationMs);
   clearInterval(timer);
   phase.cpuSeconds += cpuSeconds([processId]) - cpuBefore;
   await Promise.race([Promise.all(requests), sleep(DRAIN_TIMEOUT_MS, undefined, { ref: false })]);

@@ -11,7 +11,7 @@ const MEMORY_BYTES = { fixed: 8 * 1024 * 1024, perByte: 2048 };
 /** Compilation and garbage collection make single runs costly, so an input must exceed a limit this often in a row. */
 const COST_TRIES = 3;
 const BATCH_INPUTS = 500;
-const BATCH_TIMEOUT_MS = 60_000;
+const BATCH_TIMEOUT_MS = 120_000;
 const SHRINK_TIMEOUT_MS = 5_000;
 
 export interface FuzzPlan {

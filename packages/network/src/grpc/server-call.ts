@@ -6,6 +6,7 @@
 
 import type { HeaderList } from '../http2/hpack/header-field.ts';
 import type { Http2Stream, StreamHandler, WriteInto } from '../http2/stream.ts';
+import { ANSWER_BYTES_A_REQUEST } from '../sockets/fair-turns.ts';
 import type { DeadlineLinks, DeadlineWheel } from './deadline-wheel.ts';
 import type { GrpcLimits } from './limits.ts';
 import { MessageReader, type MessageSink, type PartialMessages, PREFIX_BYTES } from './message-reader.ts';
@@ -229,6 +230,7 @@ export class GrpcUnaryCall extends Call {
   respond(bytes: Uint8Array): void {
     if (this.over) return;
     this.stream.sendHeaders(RESPONSE_HEAD);
+    if (bytes.length > ANSWER_BYTES_A_REQUEST) this.stream.spendTurn(bytes.length / ANSWER_BYTES_A_REQUEST);
     this.sendMessage(bytes);
     this.succeed();
   }
@@ -336,6 +338,7 @@ export class GrpcStreamCall extends Call {
 
   messageReceived(bytes: Uint8Array): void {
     this.messagesReceived++;
+    this.stream.spendTurn(1);
     this.listener.onMessage(bytes);
   }
 

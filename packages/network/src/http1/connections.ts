@@ -5,14 +5,14 @@
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { DEAD_PEER_MS, HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, STALL_MS, TICK_MS } from './limits.ts';
+import { DEAD_PEER_MS, HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, TICK_MS } from './limits.ts';
+import { Pipeline } from './pipeline.ts';
 
 // An import would read all exports of the module, and its WebSocket loads Node's fetch: a tenth of the start of a member.
 const { createServer } = process.getBuiltinModule('node:http');
 
 interface OpenConnection {
-  /** Requests whose answers are not complete. */
-  unanswered: number;
+  readonly pipeline: Pipeline;
   /** Bytes received when the connection began to wait for a request. */
   bytesBeforeHead: number;
   /** When the head of the next request was first seen; undefined: it has not begun. */
@@ -39,8 +39,9 @@ export class Http1Connections {
     });
     this.server.on('connection', (socket: Socket) => this.begin(socket));
     this.server.on('request', (request: IncomingMessage, response: ServerResponse) => {
-      this.count(request.socket, response);
-      if (!refusesForm(request, response)) handler(request, response);
+      this.admit(request.socket, response, () => {
+        if (!refusesForm(request, response)) handler(request, response);
+      });
     });
     this.server.on('connect', (_: IncomingMessage, socket: Socket) => refuseTunnel(socket));
     this.timer = setInterval(() => this.tick(), TICK_MS);
@@ -50,7 +51,7 @@ export class Http1Connections {
   /** Closes idle connections now, and the others after their answers. */
   shutDown(): void {
     this.stopping = true;
-    for (const [socket, { unanswered }] of this.open) if (unanswered === 0) socket.destroy();
+    for (const [socket, { pipeline }] of this.open) if (pipeline.isEmpty) socket.destroy();
   }
 
   /** Closes all connections now. */
@@ -63,8 +64,8 @@ export class Http1Connections {
   tick(): void {
     const nowMs = this.clock();
     for (const [socket, connection] of this.open) {
-      if (connection.unanswered > 0) continue;
-      if (connection.headSinceMs === undefined) {
+      if (!connection.pipeline.isEmpty) connection.pipeline.restoreTimeout();
+      else if (connection.headSinceMs === undefined) {
         if (socket.bytesRead > connection.bytesBeforeHead) connection.headSinceMs = nowMs;
       } else if (nowMs - connection.headSinceMs >= HEAD_MS) {
         socket.write('HTTP/1.1 408 Request Timeout\r\nConnection: close\r\nContent-Length: 0\r\n\r\n');
@@ -77,7 +78,7 @@ export class Http1Connections {
     // The first bytes may have been read already and put back.
     const hasBegun = socket.readableLength > 0;
     this.open.set(socket, {
-      unanswered: 0,
+      pipeline: new Pipeline(socket),
       bytesBeforeHead: socket.bytesRead,
       headSinceMs: hasBegun ? this.clock() : undefined,
     });
@@ -86,17 +87,17 @@ export class Http1Connections {
     socket.on('close', () => this.open.delete(socket));
   }
 
-  private count(socket: Socket, response: ServerResponse): void {
+  private admit(socket: Socket, response: ServerResponse, serve: () => void): void {
     const connection = this.open.get(socket);
     if (connection === undefined) return;
-    // Handlers of slow requests extend the timeout themselves. A pipelined request must not undo that.
-    if (connection.unanswered++ === 0) socket.setTimeout(STALL_MS);
     connection.headSinceMs = undefined;
     if (this.stopping) response.setHeader('connection', 'close');
     response.on('close', () => {
       connection.bytesBeforeHead = socket.bytesRead;
-      if (--connection.unanswered === 0 && this.stopping) socket.destroySoon();
+      connection.pipeline.answered();
+      if (connection.pipeline.isEmpty && this.stopping) socket.destroySoon();
     });
+    connection.pipeline.add(response, serve);
   }
 }
 

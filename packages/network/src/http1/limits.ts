@@ -18,5 +18,14 @@ export const STALL_MS = 60_000;
 /** The longest head of a request. A longer one is answered with 431, as over HTTP/2. */
 export const HEAD_BYTES_MAX = 64 * 1024;
 
+/** With this many pipelined requests waiting, a connection is not read. It is closed if none starts for STALL_MS. */
+export const PIPELINED_MAX = 32;
+
+/**
+ * The pause between the requests of such a connection while other clients are active. Node parses all requests of a
+ * 64 KiB read at once, which takes milliseconds, so those reads must be rare.
+ */
+export const PIPELINED_PAUSE_MS = 1;
+
 /** How often connections check their deadlines. */
 export const TICK_MS = 1_000;

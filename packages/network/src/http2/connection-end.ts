@@ -2,7 +2,11 @@
 import type { Http2Limits } from './limits.ts';
 
 /** Limits that end the connection when the peer breaks them. */
-export type ConnectionLimit = 'headerBlockBytesMax' | 'continuationFramesMax' | 'pingIntervalMsMin';
+export type ConnectionLimit =
+  | 'headerBlockBytesMax'
+  | 'continuationFramesMax'
+  | 'pingIntervalMsMin'
+  | 'listenerQueueBytesMax';
 
 /** Deadlines for the peer. Missing one ends the connection. */
 export type ConnectionDeadline =

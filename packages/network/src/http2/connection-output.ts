@@ -174,11 +174,6 @@ export class TurnFlusher {
     if (this.waiting.length === 1) this.atEndOfTurn(() => this.flushAll());
   }
 
-  /** Runs the function in the next turn, after other connections. */
-  nextTurn(run: () => void): void {
-    this.atEndOfTurn(run);
-  }
-
   private flushAll(): void {
     const due = this.waiting;
     this.waiting = [];

@@ -3,7 +3,9 @@
  * connection alive and ends it. inbound-frames.ts handles the frames that arrive, send-scheduler.ts those that leave.
  * Knows nothing of what streams carry.
  */
+
 import type { Duplex } from 'node:stream';
+import { type FairTurns, SYSTEM_TURNS } from '../sockets/fair-turns.ts';
 import type { Breach, ConnectionDeadline, ConnectionEnd, ConnectionLimit } from './connection-end.ts';
 import {
   ConnectionOutput,
@@ -47,6 +49,8 @@ export interface ConnectionOptions {
   readonly limits: Http2Limits;
   readonly keepalive: KeepaliveLimits;
   readonly flusher: TurnFlusher;
+  /** Server only. Default: those of the system's event loop. */
+  readonly turns?: FairTurns;
   /** A monotonic clock, in milliseconds. */
   readonly clock: () => number;
   /** Runs a function once, after this many milliseconds. */
@@ -106,20 +110,21 @@ export class Http2Connection implements Http2StreamOwner {
     this.streams = new StreamTable(role);
     this.receiveWindow = new ReceiveWindow(limits.connectionWindowBytes);
     this.output = new ConnectionOutput(socket, options.flusher, () => {
-      this.gate.outputDrained();
       this.sender.sendReady();
+      this.gate.outputDrained();
     });
+    this.sender = new SendScheduler(this.output, limits, this.peer, this.pings);
     this.gate = new ReadGate({
       socket,
       output: this.output,
-      flusher: options.flusher,
+      sender: this.sender,
+      turns: options.turns ?? SYSTEM_TURNS,
       limits,
       clock,
       later: options.later,
       readOn: () => this.readOn(),
       slowedDown: () => options.host.slowedDown(),
     });
-    this.sender = new SendScheduler(this.output, limits, this.peer, this.pings);
     this.inbound = new InboundFrames(this);
     this.reader = new FrameReader(this.inbound, limits.frameBytesMax);
     this.start();
@@ -261,6 +266,7 @@ export class Http2Connection implements Http2StreamOwner {
   }
 
   queueOverflowed(stream: Http2Stream): void {
+    this.gate.spend('droppedAnswer');
     this.abandonStream(stream, ERROR_CODE.enhanceYourCalm);
   }
 

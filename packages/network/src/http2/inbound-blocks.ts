@@ -114,7 +114,7 @@ export class InboundBlocks {
     const stream = connection.newStream(streamId);
     if (!headers.isRequest || !stateContentLength(stream, headers, ends))
       return connection.refuseStream(streamId, ERROR_CODE.protocolError);
-    connection.gate.callBegun();
+    connection.gate.spendTurn(1);
     streams.add(stream);
     stream.headersReceived = true;
     // Set before the handler runs: a request that is complete and answered at once needs no reset after the answer.

@@ -1,5 +1,5 @@
 /**
- * The limits of HTTP/2, each with what happens there. All hold for one connection. docs/spec/http2.md has a line and
+ * The limits of HTTP/2, each with what happens there. Most hold for one connection. docs/spec/http2.md has a line and
  * a test for each of them.
  */
 
@@ -46,6 +46,8 @@ export interface Http2Limits {
    * until the peer has caught up.
    */
   readonly unreadFrameBytesMax: number;
+  /** If answers queue up behind this much DATA, we stop reading until as many bytes have left, or the window is used up. */
+  readonly unreadDataBytesMax: number;
   /** Above it `write` returns false; at half of it `onWritable` is called. A write is never split. */
   readonly streamQueueBytes: number;
   /**
@@ -53,6 +55,8 @@ export interface Http2Limits {
    * ENHANCE_YOUR_CALM. One message may exceed it, so that a peer that reads can get an answer of any size.
    */
   readonly connectionQueueBytesMax: number;
+  /** The same over all connections of a listener. Above it, those with the most are closed at the next tick. */
+  readonly listenerQueueBytesMax: number;
   /**
    * A new connection that sends nothing is closed after this time. It is long because pools open connections ahead of
    * need.
@@ -77,8 +81,10 @@ export const SERVER_LIMITS: Http2Limits = {
   overhead: { burstMs: 600, share: 0.1 },
   requests: undefined,
   unreadFrameBytesMax: 1024 * 1024,
+  unreadDataBytesMax: 4 * 1024 * 1024,
   streamQueueBytes: 1024 * 1024,
   connectionQueueBytesMax: 256 * 1024 * 1024,
+  listenerQueueBytesMax: 1024 * 1024 * 1024,
   silenceMaxMs: 2 * 60 * 60 * 1000,
   prefaceTimeoutMs: 10_000,
   headerBlockTimeoutMs: 10_000,
@@ -93,6 +99,8 @@ export const CLIENT_LIMITS: Http2Limits = {
   connectionWindowBytes: 64 * 1024 * 1024,
   // Queued bytes come from the caller, who controls how much that is.
   connectionQueueBytesMax: Number.POSITIVE_INFINITY,
+  unreadDataBytesMax: Number.POSITIVE_INFINITY,
+
   overhead: { burstMs: Number.POSITIVE_INFINITY, share: 1 },
 };
 
@@ -129,9 +137,6 @@ export const PROBE_WAIT_MS_MAX = 5_000;
 
 /** The shortest pause of a connection that has used up its overhead budget: a pause has a cost, too. */
 export const OVERHEAD_PAUSE_MS_MIN = 20;
-
-/** Calls of one connection that may begin in one turn of the event loop. Then other connections have their turn. */
-export const TURN_CALLS_MAX = 500;
 
 /** Bytes written for one connection in one turn of the event loop. The rest waits for the next write. */
 export const TURN_BYTES_MAX = 256 * 1024;

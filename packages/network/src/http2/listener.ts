@@ -3,8 +3,10 @@
  * method goes to Node's server, anything else is closed. Owns the connections with their ticks, counters and
  * shutdown.
  */
+
 import type { Server as Http1Server } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { FairTurns, SYSTEM_TURNS } from '../sockets/fair-turns.ts';
 import { SYSTEM_CLOCK, type Timer, type TimerClock } from '../timers/timer-clock.ts';
 import { Http2Connection } from './connection.ts';
 import type { ConnectionEnd } from './connection-end.ts';
@@ -102,6 +104,7 @@ class Listener implements Http2Listener {
   private readonly keepalive: KeepaliveLimits;
   private readonly clock: TimerClock;
   private readonly flusher: TurnFlusher;
+  private readonly turns: FairTurns;
   private readonly undecided = new Set<UndecidedSocket>();
   /** Kept until their sockets are closed; some have ended before. */
   private readonly connections = new Set<Http2Connection>();
@@ -117,6 +120,7 @@ class Listener implements Http2Listener {
     this.keepalive = { ...SERVER_KEEPALIVE, ...options.keepalive };
     this.clock = options.clock ?? SYSTEM_CLOCK;
     this.flusher = new TurnFlusher((run) => this.clock.defer(run));
+    this.turns = this.clock === SYSTEM_CLOCK ? SYSTEM_TURNS : new FairTurns(this.clock);
     this.timer = this.clock.setInterval(() => this.tick(), TICK_MS);
     this.timer.unref();
   }
@@ -181,6 +185,7 @@ class Listener implements Http2Listener {
       limits: this.limits,
       keepalive: this.keepalive,
       flusher: this.flusher,
+      turns: this.turns,
       clock: () => this.clock.nowMs(),
       later: (run, milliseconds) => this.clock.setTimeout(run, milliseconds).unref(),
       peerCommonName,
@@ -208,7 +213,22 @@ class Listener implements Http2Listener {
   tick(): void {
     const nowMs = this.clock.nowMs();
     for (const { socket, closesAtMs } of this.undecided) if (nowMs >= closesAtMs) socket.destroy();
-    for (const connection of this.connections) connection.tick();
+    let excessBytes = -this.limits.listenerQueueBytesMax;
+    for (const connection of this.connections) {
+      connection.tick();
+      excessBytes += connection.sender.queuedBytes;
+    }
+    if (excessBytes > 0) this.closeSlowestReaders(excessBytes);
+  }
+
+  private closeSlowestReaders(excessBytes: number): void {
+    for (const connection of [...this.connections].sort(
+      (a, b) => b.sender.queuedBytes - a.sender.queuedBytes,
+    )) {
+      if (excessBytes <= 0) return;
+      excessBytes -= connection.sender.queuedBytes;
+      connection.fail({ kind: 'limitReached', limit: 'listenerQueueBytesMax' });
+    }
   }
 
   shutDown(): Promise<void> {

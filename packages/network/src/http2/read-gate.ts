@@ -2,14 +2,18 @@
  * Decides when a connection reads. If a peer floods us, sends many requests at once or does not read our answers, we
  * read more slowly instead of closing the connection. TCP then slows the peer down, and its other calls survive.
  */
+
 import type { Duplex } from 'node:stream';
-import type { ConnectionOutput, TurnFlusher } from './connection-output.ts';
-import { type Http2Limits, OVERHEAD_PAUSE_MS_MIN, type OverheadRate, TURN_CALLS_MAX } from './limits.ts';
+import { type FairTurns, TurnShare } from '../sockets/fair-turns.ts';
+import type { ConnectionOutput } from './connection-output.ts';
+import { type Http2Limits, OVERHEAD_PAUSE_MS_MIN, type OverheadRate } from './limits.ts';
+import type { SendScheduler } from './send-scheduler.ts';
 
 export interface ReadGateParts {
   readonly socket: Duplex;
   readonly output: ConnectionOutput;
-  readonly flusher: TurnFlusher;
+  readonly sender: Pick<SendScheduler, 'queuedBytes'>;
+  readonly turns: FairTurns;
   readonly limits: Http2Limits;
   readonly clock: () => number;
   /** Runs a function once, after this many milliseconds. */
@@ -26,7 +30,7 @@ type State =
   | 'yielding'
   /** The overhead budget is used up. A timer ends this. */
   | 'overdrawn'
-  /** Too many of our frames wait for the peer. The socket's `drain` ends this. */
+  /** Too many of our frames wait for the peer. Sending them ends this. */
   | 'unread'
   | 'ended';
 
@@ -34,8 +38,9 @@ export class ReadGate {
   private readonly parts: ReadGateParts;
   private readonly overhead: OverheadBudget;
   private state: State = 'reading';
-  /** Since reading last stopped. */
-  private callsBegun = 0;
+  private readonly share = new TurnShare(() => this.end('yielding'));
+  /** The value that `output.bytesSent` must reach to make up for answers beyond `unreadDataBytesMax`. Only rises. */
+  private owedUntilBytes = 0;
 
   constructor(parts: ReadGateParts) {
     this.parts = parts;
@@ -46,36 +51,52 @@ export class ReadGate {
     this.overhead.spend(kind, times);
   }
 
-  callBegun(): void {
-    this.callsBegun++;
+  spendTurn(requests: number): void {
+    this.parts.turns.spend(this.share, requests);
+  }
+
+  /** So many bytes of a complete answer wait in its stream. */
+  answerQueued(bytes: number): void {
+    const { output, sender, limits } = this.parts;
+    if (sender.queuedBytes - bytes > limits.unreadDataBytesMax)
+      this.owedUntilBytes = Math.max(this.owedUntilBytes, output.bytesSent) + bytes;
   }
 
   /** Called after every frame: whether to read the next one now. If not, `readOn` is called later. */
   mayReadOn(): boolean {
-    if (this.state !== 'reading') return false;
+    if (!this.mayBegin()) return false;
     if (this.overhead.isOverdrawn && !this.passesOverhead()) return false;
-    if (this.callsBegun < TURN_CALLS_MAX) return true;
+    if (!this.share.isUsedUp) return true;
     this.stop('yielding');
-    this.parts.flusher.nextTurn(() => this.end('yielding'));
     return false;
   }
 
   /** Called before the bytes of a chunk are parsed. */
   mayBegin(): boolean {
-    const { output, limits } = this.parts;
-    if (this.state === 'reading' && output.unreadBytes > limits.unreadFrameBytesMax) this.stop('unread');
+    if (this.state === 'reading' && this.isPeerBehind()) this.stop('unread');
     return this.state === 'reading';
   }
 
   /** The socket has room for our answers again. */
   outputDrained(): void {
-    this.end('unread');
+    if (this.state === 'unread' && !this.isPeerBehind()) this.end('unread');
   }
 
   /** The connection has ended. Incoming bytes are dropped, and for that the socket must keep reading. */
   close(): void {
     this.state = 'ended';
     this.parts.socket.resume();
+  }
+
+  private isPeerBehind(): boolean {
+    const { output, sender, limits } = this.parts;
+    if (output.unreadBytes > limits.unreadFrameBytesMax) return true;
+    // If the output has room, queued DATA waits for a WINDOW_UPDATE, which we must read.
+    return (
+      output.bytesSent < this.owedUntilBytes &&
+      sender.queuedBytes > limits.unreadDataBytesMax &&
+      !output.hasRoom
+    );
   }
 
   private passesOverhead(): boolean {
@@ -90,7 +111,6 @@ export class ReadGate {
 
   private stop(why: Exclude<State, 'reading' | 'ended'>): void {
     this.state = why;
-    this.callsBegun = 0;
     this.parts.socket.pause();
   }
 
@@ -106,6 +126,8 @@ export class ReadGate {
 export type OverheadKind =
   /** A call that was reset before its answer, by either side. */
   | 'reset'
+  /** An answer that was made and then dropped, because too many wait for the peer. */
+  | 'droppedAnswer'
   | 'settings'
   | 'ping'
   /**
@@ -116,6 +138,7 @@ export type OverheadKind =
 /** Measured by `bench/floods.ts` and rounded up. A reset includes the cost of its call. */
 export const OVERHEAD_MICROSECONDS: Readonly<Record<OverheadKind, number>> = {
   reset: 5,
+  droppedAnswer: 100,
   settings: 0.5,
   ping: 0.5,
   smallFrame: 0.1,

@@ -2,9 +2,11 @@
  * One stream of a connection: its send queue, its windows and the events for its user (RFC 9113 section 5). The
  * connection owns the shared window and the socket. Knows nothing of incoming frames.
  */
+
 import { writeWindowUpdate } from './connection-output.ts';
 import { FLAG, FRAME, FRAME_HEADER_BYTES, writeFrameHeader } from './frames.ts';
 import type { HeaderList } from './hpack/header-field.ts';
+import type { ReadGate } from './read-gate.ts';
 import type { SendScheduler } from './send-scheduler.ts';
 
 /** Receives the events of a stream, in the order of the frames. After `onReset` nothing more comes. */
@@ -30,6 +32,7 @@ export interface Http2StreamOwner {
   readonly peerCommonName: string | undefined;
   /** Whether the connection may make another request now. Called once for each request. */
   takeRequest(): boolean;
+  readonly gate: Pick<ReadGate, 'spendTurn' | 'answerQueued'>;
   /** Everything that we send on the stream is in the output. */
   localSideEnded(stream: Http2Stream): void;
   /** The stream's user cancels it. */
@@ -88,6 +91,11 @@ export class Http2Stream {
   /** Whether its connection may make another request now. Called once for each request. */
   takeRequest(): boolean {
     return this.owner.takeRequest();
+  }
+
+  /** Counts work, as so many requests, against the connection's share of this turn of the event loop. */
+  spendTurn(requests: number): void {
+    this.owner.gate.spendTurn(requests);
   }
 
   get peerCommonName(): string | undefined {
@@ -158,6 +166,7 @@ export class Http2Stream {
     this.localEnded = true;
     this.queuedTrailers = trailers;
     if (this.queuedBytes === 0) this.sendEnd();
+    else this.owner.gate.answerQueued(this.queuedBytes);
   }
 
   /** Cancels the stream. Queued data is dropped, and no more events come. */

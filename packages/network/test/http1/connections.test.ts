@@ -1,11 +1,13 @@
 /** What pools, proxies and old clients can rely on over HTTP/1.1, with real sockets and the test's own clock. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Http1Connections } from '../../src/http1/connections.ts';
-import { HEAD_BYTES_MAX, HEAD_MS, IDLE_MS } from '../../src/http1/limits.ts';
+import { HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, STALL_MS } from '../../src/http1/limits.ts';
 import { RecordedEvents } from '../recorded-events.ts';
 
 const LIMIT = { timeout: 300_000 };
@@ -124,14 +126,42 @@ test('HEAD_BYTES_MAX: tokens and cookies of many kilobytes fit', LIMIT, async (t
   await until(/^HTTP\/1\.1 431 /);
 });
 
-test('pipelined requests are answered in order', LIMIT, async (t) => {
+test('a pipelined request starts when the one before it is answered', LIMIT, async (t) => {
   const asked = new RecordedEvents<ServerResponse>();
   const { client, until } = await serve(t, (_, response) => asked.push(response));
   client.write(get('/one') + get('/two'));
-  await asked.until(() => true, 2);
-  asked.all[1]!.end('second');
-  asked.all[0]!.end('first');
+  const first = await asked.until(() => true);
+  await nextTurn();
+  assert.equal(asked.all.length, 1);
+  first.end('first');
+  (await asked.until(() => true, 2)).end('second');
   assert.match(await until(/second/), /first.*second/s);
+});
+
+test('PIPELINED_MAX: requests are read no faster than they are answered', LIMIT, async (t) => {
+  const request = get(`/${'x'.repeat(1_000)}`);
+  let answered = 0;
+  let aheadBytesMax = 0;
+  const { client, until } = await serve(t, ({ socket }, response) => {
+    aheadBytesMax = Math.max(aheadBytesMax, socket.bytesRead - answered++ * request.length);
+    setImmediate(() => response.end(`answer ${answered}.`));
+  });
+  client.write(request.repeat(500));
+  await until(/answer 500\./);
+  assert.ok(aheadBytesMax < 200_000, `read ${aheadBytesMax} bytes ahead`);
+});
+
+test('STALL_MS: applies to the answer of a request that was allowed to take long', LIMIT, async (t) => {
+  const asked = new RecordedEvents<ServerResponse>();
+  const { connections, client } = await serve(t, (_, response) => asked.push(response));
+  client.pause().write(get('/long'));
+  const response = await asked.until(() => true);
+  const socket = response.req.socket.setTimeout(0);
+  connections.tick();
+  assert.equal(socket.timeout, 0);
+  response.end(Buffer.alloc(2 ** 25));
+  connections.tick();
+  assert.equal(socket.timeout, STALL_MS);
 });
 
 test(

@@ -2,6 +2,7 @@
  * Each limit, and what happens when it is exceeded. Names are those of limits.ts; the attacks are those of
  * docs/spec/http2.md.
  */
+
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
@@ -14,10 +15,22 @@ import {
   PROBE_DATA_BYTES_MIN,
   PROBE_WAIT_MS_MAX,
   SERVER_LIMITS,
-  TURN_CALLS_MAX,
 } from '../../src/http2/limits.ts';
+import { createHttp2Listener } from '../../src/http2/listener.ts';
 import { OVERHEAD_MICROSECONDS } from '../../src/http2/read-gate.ts';
-import { data, frame, head, RawPeer, request, rstStream, settingsFrame, windowUpdate } from './raw-peer.ts';
+import { TURN_REQUESTS_MAX } from '../../src/sockets/fair-turns.ts';
+import {
+  data,
+  FakeSocket,
+  frame,
+  handlerOf,
+  head,
+  RawPeer,
+  request,
+  rstStream,
+  settingsFrame,
+  windowUpdate,
+} from './raw-peer.ts';
 
 const ANSWER = encodeStateless([[':status', '200']]);
 const GOOD_REQUEST: readonly FieldPair[] = [
@@ -123,14 +136,14 @@ describe('overhead: a flood is read more slowly and does not end the connection'
   });
 });
 
-it('TURN_CALLS_MAX: one connection leaves time for the others', () => {
+it('TURN_REQUESTS_MAX: one connection leaves time for the others', () => {
   const peer = new RawPeer().greet();
-  const calls = Array.from({ length: 3 * TURN_CALLS_MAX }, (_, step) => request(2 * step + 1, END));
+  const calls = Array.from({ length: 3 * TURN_REQUESTS_MAX }, (_, step) => request(2 * step + 1, END));
   peer.connection.receive(Buffer.concat(calls));
-  assert.equal(peer.streams.length, TURN_CALLS_MAX);
+  assert.equal(peer.streams.length, TURN_REQUESTS_MAX);
   assert.ok(peer.socket.isPaused());
   peer.endTurn();
-  assert.equal(peer.streams.length, 3 * TURN_CALLS_MAX);
+  assert.equal(peer.streams.length, 3 * TURN_REQUESTS_MAX);
   assert.ok(!peer.socket.isPaused());
 });
 
@@ -220,6 +233,57 @@ describe('peers that do not read', () => {
     assert.deepEqual(peer.take(), ['RST_STREAM 5 enhanceYourCalm', 'RST_STREAM 7 enhanceYourCalm']);
     assert.equal(peer.connection.sender.queuedBytes, 12_000);
     assert.deepEqual(peer.streams[3]!.events.at(-1), 'reset enhanceYourCalm');
+  });
+
+  for (const [windowBytes, taken] of [
+    [10_000_000, 3],
+    [0, 10],
+  ] as const)
+    it(`unreadDataBytesMax: a peer with a window of ${windowBytes} that does not read gets ${taken} calls`, async () => {
+      const peer = new RawPeer({ socketBufferBytes: 1000, limits: { unreadDataBytesMax: 500_000 } }).greet(
+        settingsFrame([[SETTING.initialWindowSize, windowBytes]]),
+        windowUpdate(0, 10_000_000),
+      );
+      peer.socket.stuck = true;
+      for (let call = 0; call < 10; call++) {
+        peer.send(request(2 * call + 1, END));
+        peer.streams[call]?.stream.writeAndEnd(Buffer.alloc(500_000));
+      }
+      assert.equal(peer.streams.length, taken);
+      peer.socket.release();
+      while (peer.streams.length < 10) {
+        peer.endTurn();
+        await turn();
+      }
+    });
+
+  it('listenerQueueBytesMax: the connections with the most queued data are closed', (t) => {
+    const listener = createHttp2Listener({
+      limits: { listenerQueueBytesMax: 4_000 },
+      onStream(stream, headers) {
+        stream.write(Buffer.alloc(Number(headers.get('bytes'))));
+        return handlerOf({ events: [], dataBytes: 0 });
+      },
+    });
+    t.after(() => listener.destroy());
+    const sockets = ['1000', '3000', '2000'].map((bytes) => {
+      const socket = new FakeSocket();
+      listener.accept(socket);
+      socket.emit(
+        'data',
+        Buffer.concat([
+          PREFACE,
+          settingsFrame([[SETTING.initialWindowSize, 0]]),
+          request(1, END, [['bytes', bytes]]),
+        ]),
+      );
+      return socket;
+    });
+    listener.tick();
+    assert.deepEqual(
+      sockets.map(({ writableEnded }) => writableEnded),
+      [false, true, false],
+    );
   });
 
   it('TURN_BYTES_MAX: a full socket gets no more DATA until it has drained', async () => {

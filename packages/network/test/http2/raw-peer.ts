@@ -2,6 +2,7 @@
  * A peer that sends exactly the frames of a test, and shows our connection's answers as lines of text. It has no
  * socket and no clock of its own, so a test is fully deterministic.
  */
+
 import { Duplex } from 'node:stream';
 import { Http2Connection } from '../../src/http2/connection.ts';
 import type { ConnectionEnd } from '../../src/http2/connection-end.ts';
@@ -18,6 +19,7 @@ import {
 } from '../../src/http2/limits.ts';
 import type { ConnectionRole } from '../../src/http2/settings.ts';
 import type { Http2Stream, StreamHandler } from '../../src/http2/stream.ts';
+import { FairTurns } from '../../src/sockets/fair-turns.ts';
 
 /** A socket that stores what is written to it, and blocks while `stuck`. */
 export class FakeSocket extends Duplex {
@@ -106,6 +108,7 @@ export class RawPeer {
       limits: { ...SERVER_LIMITS, ...options.limits },
       keepalive: { ...SERVER_KEEPALIVE, ...options.keepalive },
       flusher: new TurnFlusher((run) => this.endOfTurn.push(run)),
+      turns: new FairTurns({ nowMs: () => this.nowMs, defer: (run) => this.endOfTurn.push(run) }),
       clock: () => this.nowMs,
       later: (run, milliseconds) => this.later.push({ run, atMs: this.nowMs + milliseconds }),
     });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { OPEN_ACL, zkSessionId } from '@synod/coordination/tree/znode.ts';
-import type { JuteWriter } from '../../../src/protocols/zookeeper/records/jute.ts';
+import { framed, type JuteWriter } from '../../../src/protocols/zookeeper/records/jute.ts';
 import { OPCODE } from '../../../src/protocols/zookeeper/records/opcodes.ts';
 import { REQUEST_HEADER, REQUESTS } from '../../../src/protocols/zookeeper/records/records.ts';
 import type { TestCluster } from '../../member/test-cluster.ts';
@@ -27,6 +27,16 @@ after(async () => {
 });
 
 const port = (): number => zookeeperPort(cluster.members[0]);
+
+const framesReceived = async (): Promise<number> =>
+  Number(/Received: (\d+)/.exec(await askWord(port(), 'srvr'))![1]);
+
+/** Waits until the member has read more frames than `before`, and reads no further. @returns how many more */
+async function framesUntilStalled(before: number): Promise<number> {
+  let [last, now] = [before, before];
+  while (now === before || now > last) [last, now] = [now, await framesReceived()];
+  return now - before;
+}
 
 /** Runs with a client that has a session, and then checks that the bystander is served as before. */
 function served(title: string, run: (client: FrameClient) => Promise<void>): void {
@@ -117,12 +127,11 @@ served('large answers are made only as fast as their client reads them', async (
     data: Buffer.alloc(1_000_000),
     flags: 0,
   });
+  const before = await framesReceived();
   client.socket.pause().cork();
   const xids = Array.from({ length: 80 }, () => client.send(OPCODE.getData, REQUESTS.watch, large));
   client.socket.uncork();
-  let queued: string | undefined;
-  while (queued === undefined) queued = /queued=(\d+),recved=82,/.exec(await askWord(port(), 'cons'))?.[1];
-  assert.notEqual(queued, '0');
+  assert.ok((await framesUntilStalled(before)) < xids.length);
   client.socket.resume();
   for (const xid of xids) assert.equal((await client.reply(xid)).err, 0);
   const all = await client.ask(
@@ -203,4 +212,24 @@ test('bytes that are no request to connect end the connection', { timeout: 60_00
     client.socket.write(bytes, 'latin1');
     await client.closed();
   }
+});
+
+test('pings are not read while their answers pile up', { timeout: 120_000 }, async (t) => {
+  const client = new FrameClient(port());
+  const { socket } = client;
+  t.after(() => socket.destroy());
+  await client.begin({ timeOut: 60_000 });
+  const ping = framed((writer) => REQUEST_HEADER.write(writer, { xid: -2, type: OPCODE.ping }));
+  const pings = 1_000_000;
+  const answerBytes = 20;
+  const before = await framesReceived();
+  socket.removeAllListeners('data').pause();
+  socket.write(Buffer.alloc(pings * ping.length, ping));
+  assert.ok((await framesUntilStalled(before)) < pings);
+  let missingBytes = pings * answerBytes;
+  for await (const bytes of socket) {
+    missingBytes -= bytes.length;
+    if (missingBytes <= 0) break;
+  }
+  assert.equal(missingBytes, 0);
 });

@@ -19,7 +19,8 @@ test(
     const { followers } = await cluster.roles(cluster.members[0]!);
     const client = new FrameClient(zookeeperPort(followers[0]));
     t.after(() => client.socket.destroy());
-    await client.begin();
+    // This client sends no pings while it waits for 300 commits in a row.
+    await client.begin({ timeOut: 60_000 });
     client.send(OPCODE.create, REQUESTS.create, node('/a'));
     const reads: number[] = [];
     for (let at = 0; at < 300; at++) {

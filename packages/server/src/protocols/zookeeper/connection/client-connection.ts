@@ -2,11 +2,13 @@
  * One client: its frames in, the answers and events out. The first frame asks for a session or is a four-letter word. Pings and
  * authentication are answered here, without waiting for anything.
  */
+
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { ConnectedSession } from '@synod/coordination/tree/session-connection.ts';
 import { NO_SESSION, type ZkIdentity, type ZkSessionId } from '@synod/coordination/tree/znode.ts';
 import type { TurnFlusher } from '@synod/network/http2/connection-output.ts';
+import { ANSWER_BYTES_A_REQUEST, SYSTEM_TURNS, TurnShare } from '@synod/network/sockets/fair-turns.ts';
 import type { RefusalLog } from '../../../log/refusal-log.ts';
 import { ERROR } from '../records/error-codes.ts';
 import { JuteReader, UndecodableRecord } from '../records/jute.ts';
@@ -71,8 +73,7 @@ export class ClientConnection implements Requester {
   isReadOnly = false;
   lastOpcode: number | undefined;
   lastXid = 0;
-  /** Frames that arrived before the session was there. */
-  private early: Buffer[] = [];
+  private readonly share = new TurnShare(() => this.regulate());
   /** Closes the connection if its client does not begin, or does not take the last answer. */
   private deadline: NodeJS.Timeout;
   private isEnding = false;
@@ -88,9 +89,13 @@ export class ClientConnection implements Requester {
     this.splitter = new FrameSplitter(host.settings.frameBytesMax, {
       onFrame: (frame) => this.receive(frame),
       onBadLength: (length) => this.receiveBadLength(length),
+      isBusy: () => socket.isPaused(),
     });
     this.deadline = setTimeout(() => socket.destroy(), FIRST_FRAME_TIMEOUT_MS).unref();
-    socket.on('data', (bytes: Buffer) => this.splitter.push(bytes));
+    socket.on('data', (bytes: Buffer) => {
+      const left = this.splitter.push(bytes);
+      if (left.length > 0) socket.unshift(left);
+    });
     socket.on('drain', () => this.proceed());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
@@ -148,7 +153,6 @@ export class ClientConnection implements Requester {
     this.phase = 'ended';
     clearTimeout(this.deadline);
     this.splitter.stop();
-    this.early = [];
     this.host.watches.removeAllOf(this);
     this.requests?.close();
     this.connected?.leave();
@@ -178,7 +182,13 @@ export class ClientConnection implements Requester {
   private receive(frame: Buffer): void {
     this.traffic.received++;
     this.host.traffic.received++;
+    const bytesBefore = this.output.turnBytes;
     this.take(frame);
+    SYSTEM_TURNS.spend(
+      this.share,
+      1 + Math.max(0, this.output.turnBytes - bytesBefore) / ANSWER_BYTES_A_REQUEST,
+    );
+    this.regulate();
   }
 
   private take(frame: Buffer): void {
@@ -186,7 +196,6 @@ export class ClientConnection implements Requester {
     try {
       if (this.phase === 'served') this.serve(frame);
       else if (this.phase === 'new') this.connect(CONNECT_REQUEST.read(new JuteReader(frame)));
-      else if (this.phase === 'connecting') this.early.push(frame);
     } catch (error) {
       // Without a header there is nothing to answer.
       if (!(error instanceof UndecodableRecord)) throw error;
@@ -244,9 +253,6 @@ export class ClientConnection implements Requester {
     this.respond(request, { timeoutMs, session, password: Buffer.from(password, 'latin1') });
     this.phase = 'served';
     this.socket.resume();
-    const { early } = this;
-    this.early = [];
-    for (const frame of early) this.take(frame);
   }
 
   private respond(
@@ -281,7 +287,6 @@ export class ClientConnection implements Requester {
     } else {
       this.lastXid = xid;
       this.requests?.handle({ xid, opcode, body, receivedMs: performance.now() });
-      this.regulate();
     }
   }
 
@@ -335,10 +340,10 @@ export class ClientConnection implements Requester {
     this.regulate();
   }
 
-  /** Reads on only while the client reads its answers and few of its requests wait. */
+  /** Reads on only while the client reads its answers, few of its requests wait, and its share of the turn lasts. */
   private regulate(): void {
     if (this.phase !== 'served') return;
-    const isBusy = this.outstanding >= WAITING_REQUESTS_MAX || this.output.isFull;
+    const isBusy = this.outstanding >= WAITING_REQUESTS_MAX || this.output.isFull || this.share.isUsedUp;
     if (isBusy && !this.socket.isPaused()) this.socket.pause();
     else if (!isBusy && this.socket.isPaused()) this.socket.resume();
   }

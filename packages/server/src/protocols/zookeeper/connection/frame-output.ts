@@ -24,7 +24,12 @@ export class FrameOutput implements Flushable {
 
   /** Bytes that the client has not read yet. */
   get unreadBytes(): number {
-    return this.socket.writableLength + (this.writer?.length ?? 0);
+    return this.socket.writableLength + this.turnBytes;
+  }
+
+  /** Bytes that wait for the end of this turn. */
+  get turnBytes(): number {
+    return this.writer?.length ?? 0;
   }
 
   get isFull(): boolean {

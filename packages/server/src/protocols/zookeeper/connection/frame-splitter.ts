@@ -8,6 +8,8 @@ export interface FrameReceiver {
   onFrame(frame: Buffer): void;
   /** A frame cannot have this length. Nothing after it is read. */
   onBadLength(length: number): void;
+  /** Asked after each frame. If true, `push` stops there. */
+  isBusy?(): boolean;
 }
 
 export class FrameSplitter {
@@ -25,18 +27,19 @@ export class FrameSplitter {
     this.receiver = receiver;
   }
 
-  push(received: Buffer): void {
-    if (this.isOver) return;
+  /** @returns the bytes that a busy receiver has left. They must be pushed again before any others */
+  push(received: Buffer): Buffer {
+    if (this.isOver) return NOTHING;
     let bytes = received;
     if (this.heldBytes > 0) {
       this.hold(received);
-      if (this.heldBytes < this.awaitedBytes) return;
+      if (this.heldBytes < this.awaitedBytes) return NOTHING;
       bytes = this.held.subarray(0, this.heldBytes);
       // Frames are views, so the memory cannot be used again.
       this.held = NOTHING;
       this.heldBytes = 0;
     }
-    this.split(bytes);
+    return this.split(bytes);
   }
 
   /** No frame is reported any more. */
@@ -46,7 +49,7 @@ export class FrameSplitter {
     this.heldBytes = 0;
   }
 
-  private split(bytes: Buffer): void {
+  private split(bytes: Buffer): Buffer {
     let at = 0;
     this.awaitedBytes = LENGTH_BYTES;
     while (bytes.length - at >= LENGTH_BYTES) {
@@ -54,7 +57,7 @@ export class FrameSplitter {
       if (length < 0 || length > this.frameBytesMax) {
         this.stop();
         this.receiver.onBadLength(length);
-        return;
+        return NOTHING;
       }
       const end = at + LENGTH_BYTES + length;
       if (end > bytes.length) {
@@ -62,10 +65,12 @@ export class FrameSplitter {
         break;
       }
       this.receiver.onFrame(bytes.subarray(at + LENGTH_BYTES, end));
-      if (this.isOver) return;
+      if (this.isOver) return NOTHING;
+      if (this.receiver.isBusy?.()) return bytes.subarray(end);
       at = end;
     }
     if (at < bytes.length) this.hold(bytes.subarray(at));
+    return NOTHING;
   }
 
   private hold(bytes: Buffer): void {

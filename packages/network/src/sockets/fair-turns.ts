@@ -1,0 +1,86 @@
+/**
+ * Shares the turns of the event loop between connections. A request takes several turns, so long turns delay every
+ * client. A connection that fills a turn counts as greedy, and gets short turns while other clients are active. It
+ * never waits for a timer, so it still gets all the time that the others leave.
+ */
+import { SYSTEM_CLOCK, type TimerClock } from '../timers/timer-clock.ts';
+
+/** Requests of one connection in one turn. */
+export const TURN_REQUESTS_MAX = 500;
+/** The same for a greedy connection while others are active. */
+export const GREEDY_TURN_REQUESTS = 16;
+/** If other work makes turns long, greedy connections together still get this rate. */
+const GREEDY_REQUESTS_A_MS = 10;
+/** How long a connection counts as greedy, or as active. */
+export const REMEMBERED_MS = 1_000;
+/** So many bytes of a large answer count as one more request. */
+export const ANSWER_BYTES_A_REQUEST = 4_096;
+
+/** What one connection has used. Only FairTurns writes it. */
+export class TurnShare {
+  /** In the current turn. */
+  requests = 0;
+  requestsMax = TURN_REQUESTS_MAX;
+  greedyUntilMs = Number.NEGATIVE_INFINITY;
+  readonly onRenewed: () => void;
+
+  /** @param onRenewed is called at the end of each turn in which the share was used up */
+  constructor(onRenewed: () => void) {
+    this.onRenewed = onRenewed;
+  }
+
+  get isUsedUp(): boolean {
+    return this.requests >= this.requestsMax;
+  }
+}
+
+export class FairTurns {
+  private readonly clock: Pick<TimerClock, 'nowMs' | 'defer'>;
+  /** The connections with requests in this turn. */
+  private active: TurnShare[] = [];
+  private lastTurnEndedMs = 0;
+  /** When a connection that is not greedy last had a request. */
+  private modestSeenMs = Number.NEGATIVE_INFINITY;
+  private lastModest: TurnShare | undefined;
+
+  constructor(clock: Pick<TimerClock, 'nowMs' | 'defer'>) {
+    this.clock = clock;
+  }
+
+  /** @param requests above 0 */
+  spend(share: TurnShare, requests = 1): void {
+    if (share.requests === 0 && this.active.push(share) === 1) this.clock.defer(this.endTurn);
+    share.requests += requests;
+  }
+
+  /** Whether another connection, which is not greedy, has had a request lately. */
+  hasRivals(share: TurnShare): boolean {
+    return this.lastModest !== share && this.lastTurnEndedMs - this.modestSeenMs < REMEMBERED_MS;
+  }
+
+  private readonly endTurn = (): void => {
+    const nowMs = this.clock.nowMs();
+    const turnMs = nowMs - this.lastTurnEndedMs;
+    this.lastTurnEndedMs = nowMs;
+    const usedUp: TurnShare[] = [];
+    for (const share of this.active) {
+      if (share.isUsedUp) usedUp.push(share);
+      else if (nowMs >= share.greedyUntilMs) {
+        share.requestsMax = TURN_REQUESTS_MAX;
+        this.lastModest = share;
+        this.modestSeenMs = nowMs;
+      }
+      share.requests = 0;
+    }
+    this.active = [];
+    for (const share of usedUp) {
+      const shortTurn = Math.max(GREEDY_TURN_REQUESTS, (turnMs * GREEDY_REQUESTS_A_MS) / usedUp.length);
+      share.requestsMax = this.hasRivals(share) ? Math.min(shortTurn, TURN_REQUESTS_MAX) : TURN_REQUESTS_MAX;
+      share.greedyUntilMs = nowMs + REMEMBERED_MS;
+      share.onRenewed();
+    }
+  };
+}
+
+/** All ports of a thread share its event loop. */
+export const SYSTEM_TURNS = new FairTurns(SYSTEM_CLOCK);
