@@ -91,8 +91,14 @@ export class LmdbEnvironment implements BackendReader {
     };
     this.database = open<Uint8Array, Uint8Array>(options);
     this.descriptor = openSync(path, 'r+');
-    // LMDB does not sync the meta pages of a new file. Without them, the pages of the first commit would look like damage.
-    fsyncSync(this.descriptor);
+    try {
+      // LMDB does not sync the meta pages of a new file. Without them, the pages of the first commit would look like damage.
+      fsyncSync(this.descriptor);
+      this.startFreeList();
+    } catch (error) {
+      void this.close();
+      throw error;
+    }
     this.sum = copyOf?.sum ?? this.readSum();
   }
 
@@ -185,6 +191,23 @@ export class LmdbEnvironment implements BackendReader {
     if (this.openReads > 0) await new Promise<void>((resolve) => (this.whenUnread = resolve));
     await this.database.close();
     closeSync(this.descriptor);
+  }
+
+  /**
+   * Works around a bug of lmdb 3.5. A defragmented file has an empty tree of free pages. If the first record of that tree
+   * is too large for a leaf, `mdb_page_alloc` reads the empty leaf and crashes. Rewriting one row adds a small record
+   * first, and the tree never becomes empty again.
+   */
+  private startFreeList(): void {
+    const { database } = this;
+    const { free, entryCount } = database.getStats() as { free: { entryCount: number }; entryCount: number };
+    if (free.entryCount > 0 || entryCount === 0) return;
+    for (let table = 0; table < SUM_TABLE; table++) {
+      const [row] = this.scan(table, { limit: 1 });
+      if (row === undefined) continue;
+      database.transactionSync(() => void database.putSync(prefixed(table, row.key), row.value));
+      return;
+    }
   }
 
   private readSum(): number {
