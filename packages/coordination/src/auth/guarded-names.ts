@@ -3,8 +3,10 @@
  * `//service/web`. No such key is stored, and the two slashes keep it apart from keys that are paths.
  * Members decide by these keys when they apply the log, so never change them.
  */
+
 import { plain } from '../state/plain-name.ts';
 import { type Key, key } from '../state/values.ts';
+import type { Permission } from './auth-commands.ts';
 
 export interface GuardedName {
   /** Sessions go by the name of their node. The name of `operator` is empty. */
@@ -15,6 +17,11 @@ export interface GuardedName {
 /** In lower case and UTF-8. */
 export function keyOfName({ kind, name }: GuardedName): Key {
   return key(`//${kind}/${plain(name).replace(/[^\0-\x7f]+/gu, utf8Of)}`);
+}
+
+/** Only a permission that begins with two slashes counts for queues and files. A role for the keys below `/` gets none. */
+export function reachesQueuesAndFiles({ span }: Permission): boolean {
+  return span.from.startsWith('//');
 }
 
 /** Names of queues are ASCII, and their case counts. */

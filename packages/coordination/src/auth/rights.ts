@@ -6,7 +6,7 @@ import type { Caller, Refusal } from '../state/caller.ts';
 import type { Key, KeySpan } from '../state/values.ts';
 import type { Role, User } from './accounts.ts';
 import { type Access, type Permission, ROOT } from './auth-commands.ts';
-import { type GuardedName, keyOfName } from './guarded-names.ts';
+import { type GuardedName, keyOfName, keyOfQueue, reachesQueuesAndFiles } from './guarded-names.ts';
 import { MergedSpans } from './merged-spans.ts';
 
 /** The users and roles that rights are derived from. */
@@ -22,7 +22,7 @@ const UNKNOWN_USER: Refusal = { code: 'userNotFound' };
 const DENIED: Refusal = { code: 'permissionDenied' };
 const STALE_CALLER: Refusal = { code: 'authRevisionOld' };
 
-type UserRights = Readonly<Record<Access, MergedSpans>>;
+type UserRights = Readonly<Record<'keys' | 'queues', Record<Access, MergedSpans>>>;
 
 export class Rights {
   private readonly auth: RightsSource;
@@ -88,6 +88,11 @@ export class Rights {
     return names.every((name) => reach.has(keyOfName(name))) ? undefined : DENIED;
   }
 
+  permitsQueue(userName: string, access: Access, queue: string): boolean {
+    const user = this.auth.user(userName);
+    return user !== undefined && (isRoot(user) || this.rightsOf(user).queues[access].has(keyOfQueue(queue)));
+  }
+
   /** Clears the cache, after the state was replaced. */
   forget(): void {
     this.cache.clear();
@@ -100,7 +105,7 @@ export class Rights {
     if (caller.authRevision < this.auth.revision) return STALE_CALLER;
     const user = this.auth.user(caller.name);
     if (user === undefined) return DENIED;
-    return isRoot(user) ? undefined : this.rightsOf(user)[access];
+    return isRoot(user) ? undefined : this.rightsOf(user).keys[access];
   }
 
   private rightsOf(user: User): UserRights {
@@ -111,7 +116,10 @@ export class Rights {
     const known = this.cache.get(user.name);
     if (known !== undefined) return known;
     const permissions = user.roles.flatMap((name) => this.auth.role(name)?.permissions ?? []);
-    const rights: UserRights = { read: allowing(permissions, 'read'), write: allowing(permissions, 'write') };
+    const rights = {
+      keys: spansByAccess(permissions),
+      queues: spansByAccess(permissions.filter(reachesQueuesAndFiles)),
+    };
     this.cache.set(user.name, rights);
     return rights;
   }
@@ -119,6 +127,10 @@ export class Rights {
 
 function isRoot(user: User): boolean {
   return user.roles.includes(ROOT);
+}
+
+export function spansByAccess(permissions: readonly Permission[]): Record<Access, MergedSpans> {
+  return { read: allowing(permissions, 'read'), write: allowing(permissions, 'write') };
 }
 
 function allowing(permissions: readonly Permission[], access: Access): MergedSpans {

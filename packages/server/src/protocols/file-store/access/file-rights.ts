@@ -2,8 +2,9 @@
  * What a user may do with files. Roles have permissions for keys only, so each file stands for the key
  * `//files/BUCKET/KEY`. No such key is stored.
  */
-import type { Access, Permission } from '@synod/coordination/auth/auth-commands.ts';
-import { MergedSpans } from '@synod/coordination/auth/merged-spans.ts';
+import type { Permission } from '@synod/coordination/auth/auth-commands.ts';
+import { reachesQueuesAndFiles } from '@synod/coordination/auth/guarded-names.ts';
+import { spansByAccess } from '@synod/coordination/auth/rights.ts';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
 import { type Key, key } from '@synod/coordination/state/values.ts';
 
@@ -17,12 +18,7 @@ export type FileRights = (right: FileRight, place: FilePlace) => boolean;
 
 export function rightsOf(permissions: readonly Permission[] | 'all'): FileRights {
   if (permissions === 'all') return () => true;
-  const spansFor = (wanted: Access): MergedSpans =>
-    new MergedSpans(
-      permissions.filter(({ access }) => access === wanted || access === 'readWrite').map(({ span }) => span),
-    );
-  const readable = spansFor('read');
-  const writable = spansFor('write');
+  const { read: readable, write: writable } = spansByAccess(permissions.filter(reachesQueuesAndFiles));
   // UTF-8 has no byte 0xff.
   const below = (from: Key) => ({ from, to: key(`${from}\xff`) });
   const checks: Readonly<Record<FileRight, (name: Key) => boolean>> = {

@@ -51,9 +51,7 @@ export function isPermitted(
 ): boolean {
   if (!auth.isEnabled) return true;
   if (user === undefined) return false;
-  const caller = { kind: 'user', name: user, authRevision: auth.revision } as const;
-  const has = (access: Access): boolean =>
-    auth.rights.refusalOfKeys(caller, [keyOfQueue(name)], access) === undefined;
+  const has = (access: Access): boolean => auth.rights.permitsQueue(user, access, name);
   if (right === 'readwrite') return has('read') && has('write');
   return right === 'read or write' ? has('read') || has('write') : has(right);
 }
@@ -62,7 +60,7 @@ export function demand(caller: QueueCaller, name: string, right: QueueRight): vo
   if (!isPermitted(caller, name, right))
     throw new SqsError(
       'AccessDenied',
-      `The user ${caller.user ?? '(none)'} needs a role with the permission ${right} for the key ${shown(keyOfQueue(name))}.`,
+      `The user ${caller.user ?? '(none)'} needs a role with the permission ${right} for the key ${shown(keyOfQueue(name))}, or for a prefix of it that begins with //.`,
     );
 }
 
