@@ -254,9 +254,14 @@ test('the command line and the metrics', async () => {
 });
 
 test('without access keys, other machines and web pages are refused', async () => {
-  await assert.rejects(client.call('ListQueues', {}, { headers: { origin: 'https://page.test' } }), {
-    code: 'InvalidSecurity',
-  });
+  for (const headers of [
+    { origin: 'https://page.test' },
+    { 'sec-fetch-site': 'cross-site' },
+    { host: 'rebound.test' },
+  ])
+    await assert.rejects(client.call('ListQueues', {}, { headers }), {
+      code: 'InvalidSecurity',
+    });
   const request = { socket: { remoteAddress: '192.0.2.1' }, headers: {} } as IncomingMessage;
   const find = (flags: string) =>
     new Signers(services[0]!, { byId: new Map() }, accepted(flags)).find(request, Buffer.of());

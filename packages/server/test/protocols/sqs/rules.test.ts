@@ -321,9 +321,13 @@ test('Q26 creating a queue again compares the given attributes with the present 
   const queue = await client.queue({ DelaySeconds: 1 });
   await queue.set({ DelaySeconds: 2 });
   const again = (Attributes: object) =>
-    client.call('CreateQueue', { QueueName: queue.name, Attributes }, { headers: { host: 'queues.test:1' } });
+    client.call(
+      'CreateQueue',
+      { QueueName: queue.name, Attributes },
+      { headers: { host: 'queues.localhost:1' } },
+    );
   for (const same of [{}, { DelaySeconds: '02' }, { Policy: '' }])
-    assert.deepEqual(await again(same), { QueueUrl: `http://queues.test:1/000000000000/${queue.name}` });
+    assert.deepEqual(await again(same), { QueueUrl: `http://queues.localhost:1/000000000000/${queue.name}` });
   await assert.rejects(again({ DelaySeconds: 1 }), { code: 'QueueAlreadyExists', message: /DelaySeconds/ });
 });
 

@@ -1,8 +1,10 @@
 /** Decides who may use the doors. Keeps accounts for a moment, so that most requests do not ask the member's thread. */
+
 import type { IncomingMessage } from 'node:http';
 import type { AccessKey } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
+import { isLocalProgram } from '../../http/local-program.ts';
 import { DoorRefusal } from '../exchange/door-refusal.ts';
 import type { AccountClaim, AccountSource } from './account-lookup.ts';
 import { type FileRight, type FileRights, guardOf, rightsOf } from './file-rights.ts';
@@ -16,9 +18,6 @@ export interface DoorVisitor {
   /** Rejects unless the user has the right. Sees a right that was granted a moment ago. */
   require(right: FileRight, place: FilePlace): Promise<void>;
 }
-
-const LOOPBACK_ADDRESS = /^(::1$|(::ffff:)?127\.)/;
-const LOOPBACK_HOST = /^((.*\.)?localhost|127\.[\d.]+|\[::1\])(:\d+)?$/i;
 
 export class DoorAdmission {
   private readonly source: AccountSource;
@@ -43,7 +42,7 @@ export class DoorAdmission {
     const visitor =
       known !== undefined && performance.now() < known.endMs ? known.visitor : await this.lookUp(claim);
     if (visitor?.user !== '' || this.allowsAnonymous) return visitor;
-    if (isFromThisMachine(request) && (isPageInvited || !isFromPage(request))) return visitor;
+    if (isLocalProgram(request, isPageInvited ? 'all' : 'links')) return visitor;
     throw new DoorRefusal(
       'denied',
       'Without access keys or authentication, this member serves only programs on its own machine. Run `synod access-key add USER`, or start it with --files-allow-anonymous.',
@@ -79,20 +78,6 @@ function denial(user: string, right: FileRight, place: FilePlace): DoorRefusal {
   const what = right === access ? 'key' : 'prefix';
   return new DoorRefusal(
     'denied',
-    `The user ${user} needs a role that may ${access} the ${what} ${guardOf(place)}. See \`synod role grant-permission\`.`,
+    `The user ${user} needs a role that may ${access} the ${what} ${guardOf(place)}, by a permission that begins with //. See \`synod role grant-permission\`.`,
   );
-}
-
-/** Another host name means a proxy, or a web page that has pointed its own name at this machine. */
-function isFromThisMachine({ socket, headers }: IncomingMessage): boolean {
-  const isUnixSocket = socket.localAddress === undefined && !socket.destroyed;
-  return (
-    isUnixSocket ||
-    (LOOPBACK_ADDRESS.test(socket.remoteAddress ?? '') && LOOPBACK_HOST.test(headers.host ?? 'localhost'))
-  );
-}
-
-/** A user who follows a link shows nothing to the page that has it. */
-function isFromPage({ headers }: IncomingMessage): boolean {
-  return headers.origin !== undefined || (headers['sec-fetch-dest'] ?? 'document') !== 'document';
 }

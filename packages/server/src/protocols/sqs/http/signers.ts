@@ -1,9 +1,11 @@
 /** Finds out who sends a request. Signatures are checked once the cluster has an access key or authentication. */
+
 import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { AccessKeys } from '@synod/coordination/access-keys/access-keys-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { SignatureCheck, type SignatureRefusal } from '../../../access-keys/signature-check.ts';
+import { isLocalProgram } from '../../http/local-program.ts';
 import type { ActionCall } from '../actions/action-call.ts';
 import { catchUp } from '../broker/service-calls.ts';
 import type { SqsConfig } from '../model/settings.ts';
@@ -19,8 +21,6 @@ const ERROR_NAMES: Readonly<Record<SignatureRefusal['code'], SqsErrorName>> = {
   mismatch: 'SignatureDoesNotMatch',
   sealed: 'ServiceUnavailable',
 };
-
-const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
 
 export class Signers {
   private readonly service: CoordinationService;
@@ -59,18 +59,12 @@ export class Signers {
     return { user: key.user, sender: key.id };
   }
 
-  private unchecked({ socket, headers }: IncomingMessage): Signer {
-    // A Unix socket has no address at either end. A connection that was reset has lost the remote one.
-    const isUnix =
-      socket.remoteAddress === undefined && socket.localAddress === undefined && !socket.destroyed;
-    const sender = isUnix ? '127.0.0.1' : (socket.remoteAddress ?? 'unknown');
-    // Any web page can make a browser on this machine send a form.
-    const isFromPage = headers.origin !== undefined || (headers['sec-fetch-site'] ?? 'none') !== 'none';
-    if (this.config.sqs.allowsUnsigned || (LOOPBACK.test(sender) && !isFromPage))
-      return { user: undefined, sender };
+  private unchecked(request: IncomingMessage): Signer {
+    if (this.config.sqs.allowsUnsigned || isLocalProgram(request, 'none'))
+      return { user: undefined, sender: request.socket.remoteAddress ?? '127.0.0.1' };
     throw new SqsError(
       'InvalidSecurity',
-      'Without access keys, this member serves only programs on its own machine. Run `synod access-key add USER`, or start it with --sqs-allow-unsigned.',
+      'Without access keys, this member serves only programs on its own machine, under the name localhost or a loopback address. Run `synod access-key add USER`, or start it with --sqs-allow-unsigned.',
     );
   }
 }
