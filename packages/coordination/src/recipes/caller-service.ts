@@ -14,12 +14,13 @@ import type { Command, CommandResult, Failure } from '../machine/commands.ts';
 import type {
   Completion,
   CoordinationService,
+  GuardedCreation,
   ServiceFailure,
   WatchRefused,
   WatchStream,
 } from '../service/service-api.ts';
 import type { Caller } from '../state/caller.ts';
-import type { WatchCreation, WatchSink, WatchSpec } from '../watches/watch.ts';
+import type { WatchSink, WatchSpec } from '../watches/watch.ts';
 
 /** The requested result, or the reason for its absence. */
 export type Outcome<Wanted> = Wanted | Failure | ServiceFailure;
@@ -62,7 +63,7 @@ export class CallerService {
   }
 
   /** Creates a watch on a stream from `openWatchStream`. */
-  watch(stream: WatchStream, spec: WatchSpec): WatchCreation | WatchRefused {
+  watch(stream: WatchStream, spec: WatchSpec): GuardedCreation | WatchRefused {
     return stream.create(spec, this.caller());
   }
 

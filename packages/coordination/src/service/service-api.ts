@@ -201,7 +201,7 @@ export interface MemberStatus {
 
 /** Watches of one client connection. */
 export interface WatchStream {
-  create(spec: WatchSpec, caller?: Caller): WatchCreation | WatchRefused;
+  create(spec: WatchSpec, caller?: Caller): GuardedCreation | WatchRefused;
   /** Ends a watch. The sink gets nothing more of it. @returns false if there is no such watch */
   cancel(id: number): boolean;
   /** Asks for `progress` of one watch. The sink gets it only if the watch is up to date. */
@@ -213,6 +213,11 @@ export interface WatchStream {
   resume(): void;
   close(): void;
 }
+
+export type GuardedCreation = WatchCreation & {
+  /** Whether the user has lost the right to read since. Ask before passing events on (A12). Absent: the watch has no user. */
+  readonly isRevoked?: () => boolean;
+};
 
 /** The command did not take effect, because the outcome of an earlier one is unknown or the order was closed. */
 export interface RequestAbandoned {

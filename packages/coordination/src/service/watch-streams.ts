@@ -4,10 +4,10 @@
  */
 import type { Machine } from '../machine/machine-api.ts';
 import type { Caller } from '../state/caller.ts';
-import type { WatchCreation, WatchSpec } from '../watches/watch.ts';
+import type { WatchSpec } from '../watches/watch.ts';
 import type { WatchHub } from '../watches/watch-hub.ts';
 import type { HubStream } from '../watches/watch-stream.ts';
-import type { WatchRefused, WatchStream } from './service-api.ts';
+import type { GuardedCreation, WatchRefused, WatchStream } from './service-api.ts';
 
 export class GuardedWatchStream implements WatchStream {
   private readonly stream: HubStream;
@@ -28,14 +28,19 @@ export class GuardedWatchStream implements WatchStream {
     this.wakeHub = wakeHub;
   }
 
-  create(spec: WatchSpec, caller?: Caller): WatchCreation | WatchRefused {
+  create(spec: WatchSpec, caller?: Caller): GuardedCreation | WatchRefused {
     if (this.isCorrupt()) return { kind: 'forbidden', reason: { code: 'corrupt' } };
     const { auth, rights } = this.machine;
     const reason = auth.isEnabled ? rights.refusalOfSpan(caller, spec.span, 'read') : undefined;
     if (reason !== undefined) return { kind: 'forbidden', reason };
     const creation = this.stream.create(spec);
     this.wakeHub();
-    return creation;
+    if (caller?.kind !== 'user') return creation;
+    const isRevoked = (): boolean =>
+      auth.isEnabled &&
+      auth.revision !== caller.authRevision &&
+      rights.refusalOfSpan({ ...caller, authRevision: auth.revision }, spec.span, 'read') !== undefined;
+    return { ...creation, isRevoked };
   }
 
   cancel(id: number): boolean {

@@ -37,6 +37,7 @@ class Observation implements StreamListener, LeaderBoundStream, WatchSink {
   private name: string | undefined;
   /** The only open watch; undefined while the leader is being read. */
   private watch: { readonly id: number; readonly waitsFor: 'newLeader' | 'leadersKey' } | undefined;
+  private isRevoked: (() => boolean) | undefined;
   /** Nothing may be sent any more. Monotonic. */
   private isOver = false;
 
@@ -94,13 +95,15 @@ class Observation implements StreamListener, LeaderBoundStream, WatchSink {
     }
     if (creation.kind !== 'created') throw new Error('a span of at least one key was refused');
     this.watch = { id: creation.id, waitsFor };
+    this.isRevoked = creation.isRevoked;
   }
 
   events(id: number, _revision: Revision, events: readonly WatchEvent[]): void {
     for (const { kind, record } of events) {
       const { watch } = this;
       if (watch === undefined || watch.id !== id) return;
-      if (kind === 'delete') {
+      // The next read refuses a caller who has lost the right.
+      if (kind === 'delete' || this.isRevoked?.()) {
         this.readAgain(id);
         return;
       }

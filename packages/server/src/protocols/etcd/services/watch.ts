@@ -125,6 +125,7 @@ interface OpenWatch {
   readonly progressNotify: boolean;
   /** Events were sent since the last round of bookmarks, so the next round leaves this watch out. */
   hadEvents: boolean;
+  readonly isRevoked: (() => boolean) | undefined;
 }
 
 export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundStream {
@@ -216,6 +217,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
       fragment: request.fragment,
       progressNotify: request.progressNotify,
       hadEvents: false,
+      isRevoked: creation.isRevoked,
     });
     if (request.progressNotify) this.progressRounds.opened(this);
     this.respond({ watchId: creation.id, created: true });
@@ -226,10 +228,10 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
   }
 
   /** Cancelling an unknown watch has no response. */
-  private cancel(watchId: number): void {
+  private cancel(watchId: number, cancelReason = ''): void {
     if (!this.hubStream.cancel(watchId)) return;
     this.watches.delete(watchId);
-    this.respond({ watchId, canceled: true });
+    this.respond({ watchId, canceled: true, cancelReason });
   }
 
   /** Responds to a creation or a cancellation. */
@@ -252,6 +254,10 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
   events(id: number, revision: Revision, events: readonly WatchEvent[]): void {
     const watch = this.watches.get(id);
     if (watch === undefined) return;
+    if (watch.isRevoked?.()) {
+      this.cancel(id, statusText('permissionDenied'));
+      return;
+    }
     watch.hadEvents = true;
     if (this.watches.size >= BATCHING_WATCHES_MIN && this.batches.add(id, revision, events)) return;
     this.batches.flush();
