@@ -141,7 +141,7 @@ export class ServingMember {
       tokens:
         webTokenKeys === undefined
           ? new SimpleTokenKind(simpleTokens, service)
-          : new WebTokenKind({ keys: webTokenKeys, nowMs: Date.now }),
+          : new WebTokenKind({ keys: webTokenKeys, nowMs: Date.now, accounts: this.parts.machine.auth }),
       readPeerUrls,
       failed: this.parts.failed,
       rangeAnswered: (query, milliseconds, succeeded) =>

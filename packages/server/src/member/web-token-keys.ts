@@ -15,7 +15,11 @@ export async function readWebTokenKeys(options: TokenOptions): Promise<WebTokenK
     privateKey: await contentOf(options.privateKeyFile),
   };
   try {
-    await new WebTokenKind({ keys, nowMs: Date.now }).tryKeys();
+    await new WebTokenKind({
+      keys,
+      nowMs: Date.now,
+      accounts: { revision: 0, user: () => undefined },
+    }).tryKeys();
   } catch (error) {
     throw new ConfigurationFault(
       `the keys of --auth-token do not fit ${options.signMethod}: ${(error as Error).message}. Give a pair of keys of that kind as PEM files.`,

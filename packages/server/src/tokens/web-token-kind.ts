@@ -3,8 +3,9 @@
  * the private key can issue them. Signing and verifying run in the platform's thread pool. The library is loaded with
  * the first token, because most members use simple tokens.
  */
-import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
-import type { Caller } from '@synod/coordination';
+
+import { createPrivateKey, createPublicKey, createSecretKey, hash, type KeyObject } from 'node:crypto';
+import type { AuthFacts, Caller } from '@synod/coordination';
 import { TOKEN_CHARACTERS_MAX, VERIFIED_TOKENS_MAX } from './limits.ts';
 import type { TokenIssue, TokenOwner, Tokens } from './tokens.ts';
 import type { SignMethod } from './web-token-options.ts';
@@ -21,11 +22,14 @@ export interface WebTokenParts {
   readonly keys: WebTokenKeys;
   /** The wall clock, because the expiry in a token is also for other machines. */
   readonly nowMs: () => number;
+  readonly accounts: Pick<AuthFacts, 'revision' | 'user'>;
 }
 
 /** A verified token, valid until it expires. */
 interface Verified {
-  readonly caller: Caller;
+  readonly caller: Extract<Caller, { kind: 'user' }>;
+  /** Names the password that the user signed in with. Tokens of other issuers have none. */
+  readonly stamp: unknown;
   /** Infinity: the token does not expire. */
   readonly expiresAtMs: number;
 }
@@ -84,14 +88,30 @@ export class WebTokenKind implements Tokens {
       );
   }
 
-  private ownerOf({ caller, expiresAtMs }: Verified): TokenOwner {
-    return { caller: () => (expiresAtMs > this.parts.nowMs() ? caller : undefined) };
+  private ownerOf(token: Verified): TokenOwner {
+    return { caller: () => (this.isValid(token) ? token.caller : undefined) };
+  }
+
+  /** Calls for root do not compare the auth revision, so only the stamp keeps a token from outliving its password (A7). */
+  private isValid({ caller, stamp, expiresAtMs }: Verified): boolean {
+    const { accounts, nowMs } = this.parts;
+    if (expiresAtMs <= nowMs()) return false;
+    return (
+      stamp === undefined || caller.authRevision >= accounts.revision || stamp === this.stampOf(caller.name)
+    );
+  }
+
+  /** Does not help to guess the password, because the salt stays secret. */
+  private stampOf(user: string): string {
+    return hash('sha256', this.parts.accounts.user(user)?.passwordHash ?? '', 'base64url');
   }
 
   private async sign(username: string, revision: number): Promise<string> {
+    // The password may change during the import.
+    const stamp = this.stampOf(username);
     const { SignJWT } = await import('jose');
     const { signMethod, ttlMs } = this.parts.keys;
-    return new SignJWT({ username, revision })
+    return new SignJWT({ username, revision, synod_stamp: stamp })
       .setProtectedHeader({ alg: signMethod, typ: 'JWT' })
       .setExpirationTime(Math.floor((this.parts.nowMs() + ttlMs) / 1000))
       .sign(this.signKey!);
@@ -104,11 +124,15 @@ export class WebTokenKind implements Tokens {
       algorithms: [this.parts.keys.signMethod],
       currentDate: new Date(this.parts.nowMs()),
     });
-    const { username, revision, exp } = payload;
+    const { username, revision, exp, synod_stamp: stamp } = payload;
     if (typeof username !== 'string' || typeof revision !== 'number' || !Number.isSafeInteger(revision))
       throw new Error('a token without a user and an auth revision');
     const expiresAtMs = exp === undefined ? Number.POSITIVE_INFINITY : exp * 1000;
-    return { caller: { kind: 'user', name: username, authRevision: Math.max(0, revision) }, expiresAtMs };
+    return {
+      caller: { kind: 'user', name: username, authRevision: Math.max(0, revision) },
+      stamp,
+      expiresAtMs,
+    };
   }
 
   private remember(token: string, verified: Verified): void {

@@ -337,6 +337,9 @@ test('A7 A5 web tokens are valid until rights change, and only if signed with th
     (await user.call('KV/Range', { key: ALLOWED_KEY })).text,
     'etcdserver: revision of auth store is old',
   );
+  // A7: the token outlives other changes, but not its password.
+  const change = ['Auth/UserChangePassword', { name: 'root', password: 'new' }] as const;
+  assert.deepEqual(await root.texts(change, change), ['OK', INVALID_TOKEN]);
 });
 
 test('a missing or invalid key for web tokens ends the start with an explanation', LIMIT, async (t) => {

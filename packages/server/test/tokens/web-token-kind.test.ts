@@ -23,7 +23,11 @@ const EDWARDS = pem(generateKeyPairSync('ed25519'));
 const SECRET: Pair = { publicKey: undefined, privateKey: randomBytes(64) };
 
 function kindOf(signMethod: SignMethod, keys: Pair, clock = { nowMs: NOW_MS }): WebTokenKind {
-  return new WebTokenKind({ keys: { signMethod, ttlMs: 60_000, ...keys }, nowMs: () => clock.nowMs });
+  return new WebTokenKind({
+    keys: { signMethod, ttlMs: 60_000, ...keys },
+    nowMs: () => clock.nowMs,
+    accounts: { revision: 0, user: () => undefined },
+  });
 }
 
 function issue(kind: WebTokenKind, user = 'u', authRevision = 5): Promise<string> {
