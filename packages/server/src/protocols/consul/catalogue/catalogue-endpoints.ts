@@ -71,6 +71,16 @@ function nodes(call: ConsulCall): Promise<ConsulAnswer> {
   });
 }
 
+/** What filters see of a node that the caller may not read. Otherwise their matches would reveal it. */
+const HIDDEN_NODE: CatalogueNode = {
+  name: '',
+  id: '',
+  address: '',
+  taggedAddresses: undefined,
+  meta: undefined,
+  member: '',
+};
+
 /** The names of all services, each with the tags of all its instances. */
 function services(call: ConsulCall): Promise<ConsulAnswer> {
   const [isWanted, passes] = [nodeFilterOf(call), filterOf(call, SERVICE_NODE)];
@@ -80,7 +90,9 @@ function services(call: ConsulCall): Promise<ConsulAnswer> {
     for (const one of catalogue.services()) {
       if (!permits.sees('service', one.facts.name)) continue;
       if (!isPlain) {
-        const on = nodeOf(catalogue, one.facts.node);
+        const on = permits.has('read', { kind: 'node', name: one.facts.node })
+          ? nodeOf(catalogue, one.facts.node)
+          : { ...one, facts: HIDDEN_NODE };
         if (!isWanted(on.facts) || !passes(serviceNodeAnswer(one, on, call.member.datacenter))) continue;
       }
       const known = tags.get(one.facts.name) ?? new Set();

@@ -1,4 +1,5 @@
 /** Sets a client's watches again after it has reconnected, and tells it what it missed since. */
+import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
 import type { TreeReading } from '@synod/coordination/tree/tree-reading.ts';
 import { PERMISSION, type ZkIdentity, type ZnodeView } from '@synod/coordination/tree/znode.ts';
 import type { SetWatches } from '../records/records.ts';
@@ -10,19 +11,24 @@ type Request = Omit<SetWatches, 'persistentWatches' | 'persistentRecursiveWatche
 
 export function setWatches(request: Request, { tree, watches, requester }: ReadContext): void {
   const { relativeZxid, persistentWatches = [], persistentRecursiveWatches = [] } = request;
+  // A client may name any path here. As with other events, one that it may not read only uses up the watch.
+  const tell = (event: Parameters<typeof eventFrame>[0], path: string): void => {
+    if (tree.find(path, PERMISSION.read, requester.identities) !== TREE_ERROR.noPermission)
+      requester.sendEvent(eventFrame(event, path));
+  };
   for (const path of request.dataWatches) {
     const znode = znodeAt(tree, path);
-    if (znode === undefined) requester.sendEvent(eventFrame('deleted', path));
-    else if (znode.mzxid > relativeZxid) requester.sendEvent(eventFrame('dataChanged', path));
+    if (znode === undefined) tell('deleted', path);
+    else if (znode.mzxid > relativeZxid) tell('dataChanged', path);
     else watches.add(path, requester, WATCH.data);
   }
   for (const path of request.existWatches)
     if (znodeAt(tree, path) === undefined) watches.add(path, requester, WATCH.data);
-    else requester.sendEvent(eventFrame('created', path));
+    else tell('created', path);
   for (const path of request.childWatches) {
     const znode = znodeAt(tree, path);
-    if (znode === undefined) requester.sendEvent(eventFrame('deleted', path));
-    else if (znode.pzxid > relativeZxid) requester.sendEvent(eventFrame('childrenChanged', path));
+    if (znode === undefined) tell('deleted', path);
+    else if (znode.pzxid > relativeZxid) tell('childrenChanged', path);
     else watches.add(path, requester, WATCH.child);
   }
   // ZooKeeper tells nothing of what these missed.
@@ -30,7 +36,6 @@ export function setWatches(request: Request, { tree, watches, requester }: ReadC
   for (const path of persistentRecursiveWatches) watches.add(path, requester, WATCH.recursive);
 }
 
-/** The client could read the znode when it set the watch, so its rights are not looked at again. */
 const ANYBODY: readonly ZkIdentity[] = [{ scheme: 'super', id: '' }];
 
 function znodeAt(tree: TreeReading, path: string): ZnodeView | undefined {
