@@ -81,6 +81,14 @@ export function tlsConfigs(sources: TlsSources): TlsConfigs {
     shared,
   );
   const peerTls = tlsOf({ ...PEERS, urls: sources.listenPeerUrls }, sources, shared);
+  if (
+    peerTls?.authoritiesFile !== undefined &&
+    peerTls.authoritiesFile === clientTls?.authoritiesFile &&
+    peerTls.allowedNames === undefined
+  )
+    sources.warn(
+      'clients and members have one certificate authority, so a client can connect as a member: give --peer-trusted-ca-file an authority of its own, or set --peer-cert-allowed-cn',
+    );
   return {
     ...(clientTls === undefined ? {} : { clientTls }),
     ...(peerTls === undefined ? {} : { peerTls: { ...peerTls, ...outgoing(sources) } }),
@@ -126,6 +134,10 @@ function tlsOf(
   if (!isGiven) return selfMade(side, sources, shared);
   const authoritiesFile = path(side.authorities);
   const requested = booleanOf(sources.flagValue(side.required));
+  if (requested && authoritiesFile === undefined)
+    sources.warn(
+      `--${side.required} accepts certificates of every public authority: give --${side.authorities}`,
+    );
   const revocationFile = path(side.revocations);
   return {
     ...shared,

@@ -189,6 +189,17 @@ describe('zeros and limits', () => {
     assert.match(warning!, /^scheme is unix while key and cert files are present/);
   });
 
+  test('certificates that let in more than they seem to get a warning', () => {
+    const about = (flags: string) =>
+      warnings(`--cert-file a --key-file b --peer-cert-file a --peer-key-file b ${flags}`)
+        .filter((text) => text.includes('authority'))
+        .join();
+    assert.match(about('--client-cert-auth'), /every public authority/);
+    assert.match(about('--trusted-ca-file c --peer-trusted-ca-file c'), /a client can connect as a member/);
+    assert.equal(about('--trusted-ca-file c --peer-trusted-ca-file c --peer-cert-allowed-cn m'), '');
+    assert.equal(about('--client-cert-auth --trusted-ca-file c --peer-trusted-ca-file d'), '');
+  });
+
   test('automatic compaction: hours, a duration, or revisions; 0 means none', () => {
     const plan = (text: string) => accepted(text).autoCompaction;
     assert.equal(plan(''), undefined);
