@@ -146,7 +146,7 @@ const crst: Word = ({ sources }) => {
   return 'Connection stats reset.\n';
 };
 
-const WORDS: ReadonlyMap<string, Word> = new Map<string, Word>([
+export const WORDS: ReadonlyMap<string, Word> = new Map<string, Word>([
   ['ruok', () => 'imok'],
   ['isro', ({ mode }) => (mode === 'read-only' ? 'ro' : 'rw')],
   ['srvr', srvr],

@@ -75,7 +75,7 @@ const ROWS: readonly Row[] = [
   ),
 ];
 
-const OPERATIONS = new Map(
+export const OPERATIONS = new Map(
   ROWS.map((row): [string, S3Operation] => {
     const [route, name, right, run] = row;
     return [route, { name, right, run, readsPast: ROWS_WITH_PAST.includes(row) }];
