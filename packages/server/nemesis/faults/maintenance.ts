@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RPC } from '@synod/client/rpc.ts';
+import { THIS_RELEASE } from '../cluster/member.ts';
 import { Problem } from '../cluster/watchdog.ts';
 import type { Fault } from './fault.ts';
 
@@ -34,7 +35,9 @@ export const MAINTENANCE_FAULTS: readonly Fault[] = [
   },
   {
     name: 'defragment',
-    run({ victim, say }) {
+    async run({ victim, say }) {
+      // The previous release can crash in the first commit after a defragmentation.
+      if (victim.release !== THIS_RELEASE) return false;
       say(`${victim}`);
       return succeeded(victim.call(RPC.defragment));
     },

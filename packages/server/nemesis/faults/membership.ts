@@ -11,7 +11,6 @@ export const UPGRADE: Fault = {
   name: 'upgrade',
   needs: 'release',
   async run(scene) {
-    for (const member of scene.cluster.members) member.release = THIS_RELEASE;
     await restartInTurn(scene);
     await scene.cluster.fromEach(
       'reach the new cluster version',
@@ -55,6 +54,7 @@ async function restartInTurn({ cluster, random, durationMs, say }: Scene): Promi
   for (const member of random.shuffled(cluster.members)) {
     say(`${member}`);
     await member.life.stop();
+    member.release = THIS_RELEASE;
     await member.start().untilReadyOrEnded();
     await sleep(durationMs / cluster.members.length);
   }
