@@ -1,6 +1,7 @@
 /** `npm run nemesis`: runs real members and clients under faults, and judges what the clients saw. See docs/nemesis.md. */
 import { randomInt } from 'node:crypto';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { installTools } from './cluster/abilities.ts';
 import { FAULTS, faultsNamed } from './faults/catalogue.ts';
 import { launch } from './launch.ts';
 import { PLAN_DEFAULTS, type Plan } from './plan.ts';
@@ -9,6 +10,7 @@ import { describeReport } from './report.ts';
 
 interface Flags extends Pick<Plan, 'seed' | 'faults' | 'rate' | 'members' | 'keep' | 'plant'> {
   readonly minutes: number;
+  readonly install: boolean;
   readonly consensus: Plan['consensus'] | 'both';
 }
 
@@ -34,13 +36,15 @@ const command = new Command('npm run nemesis --')
     'build bugs of the simulator into the members, and choose faults that suit them',
     checkedBy(huntFor),
   )
+  .option('--install', 'install missing tools with apt-get instead of skipping their faults', false)
   .addHelpText('after', `\nFaults: ${FAULTS.map(({ name }) => name).join(', ')}`)
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse();
 const { plant } = command.opts<Flags>();
 for (const [name, value] of Object.entries(plant === undefined ? {} : huntFor(plant)))
   if (command.getOptionValueSource(name) !== 'cli') command.setOptionValue(name, value);
-const { minutes, consensus, ...flags } = command.opts<Flags>();
+const { minutes, consensus, install, ...flags } = command.opts<Flags>();
+if (install) installTools();
 
 console.log(`Seed ${flags.seed}`);
 const protocols = consensus === 'both' ? (['raft', 'paxos'] as const) : [consensus];

@@ -1,6 +1,6 @@
 /** Finds out what this machine lets a run do, by trying each thing. */
 import { globSync } from 'node:fs';
-import { succeeds } from '../../../../scripts/interop-programs.ts';
+import { installDebianPackages, isOnPath, succeeds } from '../../../../scripts/interop-programs.ts';
 import { EARLIER_RELEASES } from '../../interop/cluster/earlier-release.ts';
 
 export const UNSHARE: readonly string[] = [
@@ -8,7 +8,8 @@ export const UNSHARE: readonly string[] = [
   ...(process.getuid?.() === 0 ? [] : ['--map-root-user']),
   ...['--net', '--mount', '--pid', '--mount-proc', '--kill-child'],
 ];
-export const LIBFAKETIME = globSync('/usr/{lib,lib64,lib/*,local/lib}/faketime/libfaketimeMT.so.1')[0];
+export const findLibfaketime = (): string | undefined =>
+  globSync('/usr/{lib,lib64,lib/*,local/lib}/faketime/libfaketimeMT.so.1')[0];
 export const RELEASED_COMMIT = Object.values(EARLIER_RELEASES).at(-1)!;
 
 const NAMESPACES_PROBE = `mount -t tmpfs tmpfs /run; ip netns add probe; ip netns exec probe true
@@ -34,7 +35,7 @@ export const ABILITIES = {
     needs: 'strace, and permission to attach to a process',
     isPresent: () => succeeds(['strace', '-V']) && succeeds(['sh', '-c', STRACE_PROBE]),
   },
-  faketime: { needs: 'libfaketime', isPresent: () => LIBFAKETIME !== undefined },
+  faketime: { needs: 'libfaketime', isPresent: () => findLibfaketime() !== undefined },
   release: {
     needs: `commit ${RELEASED_COMMIT} (git fetch --unshallow)`,
     isPresent: () => succeeds(['git', 'cat-file', '-e', RELEASED_COMMIT]),
@@ -42,6 +43,15 @@ export const ABILITIES = {
 } as const;
 
 export type Ability = keyof typeof ABILITIES;
+
+export function installTools(): void {
+  installDebianPackages([
+    [isOnPath('ip'), 'iproute2'],
+    [isOnPath('nft'), 'nftables'],
+    [isOnPath('strace'), 'strace'],
+    [findLibfaketime() !== undefined, 'faketime'],
+  ]);
+}
 
 export function detectAbilities(): Ability[] {
   return (Object.keys(ABILITIES) as Ability[]).filter((name) => ABILITIES[name].isPresent());

@@ -2,7 +2,7 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LIBFAKETIME } from '../cluster/abilities.ts';
+import { findLibfaketime } from '../cluster/abilities.ts';
 import type { ClockReading } from '../cluster/preload.ts';
 import type { Fault, Scene } from './fault.ts';
 
@@ -55,7 +55,7 @@ async function falsify(scene: Scene, clock: keyof ClockReading, times: FakeTimes
   writeFileSync(file, times.first);
   await victim.life.stop();
   const life = victim.start({
-    LD_PRELOAD: LIBFAKETIME!,
+    LD_PRELOAD: findLibfaketime()!,
     FAKETIME_TIMESTAMP_FILE: file,
     FAKETIME_CACHE_DURATION: '1',
     FAKETIME_DONT_FAKE_MONOTONIC: clock === 'wallMs' ? '1' : '0',
