@@ -6,8 +6,9 @@
 
 import type { CoreStatus } from '../core/core.ts';
 import type { SnapshotMeta } from '../core/effects.ts';
-import type { Clock, Disk, StateMachine } from '../core/ports.ts';
+import type { Clock, Disk, DiskError, StateMachine } from '../core/ports.ts';
 import { successorOf } from '../core/successor.ts';
+import { DiskFailure, describeDiskError } from '../journal/journal-error.ts';
 import { assert } from '../vocabulary/assert.ts';
 import type { Entry } from '../vocabulary/entry.ts';
 import { allMembers } from '../vocabulary/membership.ts';
@@ -212,26 +213,33 @@ export class MachineDriver {
 export function restoreFromFile(
   ports: Pick<MachineDriverPorts, 'machine' | 'disk' | 'clock' | 'group'>,
   path: string,
-  done: (failure: string | undefined) => void,
+  done: (failure: string | undefined, diskError?: DiskError) => void,
 ): void {
   let restore: ReturnType<StateMachine['beginRestore']> | undefined;
   const index = snapshotNameIndex(path.slice(path.lastIndexOf('/') + 1), ports.group);
   assert(index !== undefined, 'a state is restored from a verified snapshot file');
+  const fail = (detail: string, diskError?: DiskError): void =>
+    done(`the snapshot file ${path} cannot be restored: ${detail}`, diskError);
   readWholeFile(ports, path, {
     piece: (bytes) => {
       restore ??= ports.machine.beginRestore(index);
       restore.write(bytes);
     },
     end: () => {
-      restore ??= ports.machine.beginRestore(index);
-      restore.finish((error) =>
-        done(error && `the state of ${path} could not be made durable: ${error.message}`),
-      );
+      try {
+        restore ??= ports.machine.beginRestore(index);
+        restore.finish((error) =>
+          done(error && `the state of ${path} could not be made durable: ${error.message}`),
+        );
+      } catch (error) {
+        if (!(error instanceof DiskFailure)) throw error;
+        fail(describeDiskError(error.diskError), error.diskError);
+      }
     },
     failed: (result) => {
       restore?.abort();
-      const detail = result.kind === 'malformed' ? result.detail : result.error.detail;
-      done(`the snapshot file ${path} cannot be restored: ${detail}`);
+      if (result.kind === 'disk') fail(describeDiskError(result.error), result.error);
+      else fail(result.detail);
     },
   });
 }

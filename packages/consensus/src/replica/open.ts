@@ -133,8 +133,9 @@ function restoreIfNeeded(
     return;
   }
   const restore = (): void =>
-    restoreFromFile(ports, path, (failure) => {
+    restoreFromFile(ports, path, (failure, error) => {
       if (failure === undefined) done(undefined);
+      else if (error !== undefined) done({ kind: 'disk', error });
       else done({ kind: 'damaged', path, offset: 0, detail: `${failure} (the log begins after ${index})` });
     });
   // Verify the file before replacing the state, so that a damaged file does not cost the existing state.

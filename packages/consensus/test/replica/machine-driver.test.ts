@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Effect } from '../../src/core/effects.ts';
+import { DiskFailure } from '../../src/journal/journal-error.ts';
 import { APPLY_ENTRIES_PER_TURN } from '../../src/replica/limits.ts';
-import { logIndex, ticket } from '../../src/vocabulary/numbers.ts';
+import { restoreFromFile } from '../../src/replica/machine-driver.ts';
+import { GROUP_ZERO, logIndex, ticket } from '../../src/vocabulary/numbers.ts';
 import { entries, putSnapshot, ReplicaBench } from './scripted-core.ts';
 
 /** A replica whose core returns these effects at the next tick. */
@@ -108,3 +110,22 @@ test('a long replay pauses between its parts', () => {
   assert.deepEqual(appliedInputs(bench).at(-1), 3 * APPLY_ENTRIES_PER_TURN);
   assert.equal(bench.machine.gaps, 0);
 });
+
+for (const step of ['write', 'finish'] as const)
+  test(`pitfall 26 a disk that is full at the ${step} of a restore is reported as a full disk`, () => {
+    const bench = ReplicaBench.opened();
+    const beginRestore = bench.machine.beginRestore.bind(bench.machine);
+    bench.machine.beginRestore = (index) => ({
+      ...beginRestore(index),
+      [step]: () => {
+        throw new DiskFailure({ kind: 'full', path: 'state', detail: 'ENOSPC' });
+      },
+    });
+    const { machine, disk } = bench;
+    const ports = { machine, disk, group: GROUP_ZERO, clock: { nowMs: () => 0, defer: () => {} } };
+    const reports: string[] = [];
+    restoreFromFile(ports, putSnapshot(bench, 5, ['a']), (failure, error) =>
+      reports.push(`${error?.kind}: ${failure}`),
+    );
+    assert.match(reports.join(), /^full: .* no space is left for state/);
+  });

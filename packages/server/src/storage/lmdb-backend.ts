@@ -8,8 +8,9 @@
  * sees the tree as it was when it began.
  */
 import { chmodSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { assert } from '@synod/consensus';
+import { DiskFailure } from '@synod/consensus/journal/journal-error.ts';
 import type {
   Backend,
   BackendReader,
@@ -20,8 +21,9 @@ import type {
   Table,
 } from '@synod/coordination';
 import { commitParts } from './commit-parts.ts';
+import { toDiskError } from './disk-error.ts';
 import { closeToOthers } from './durable-files.ts';
-import { LmdbEnvironment, removeEnvironment, syncDirectory } from './lmdb-environment.ts';
+import { inPlainWords, LmdbEnvironment, removeEnvironment, syncDirectory } from './lmdb-environment.ts';
 import { mergedScan } from './merged-scan.ts';
 import { Overlay, REMOVED } from './overlay.ts';
 
@@ -166,13 +168,14 @@ export class LmdbBackend implements Backend {
     };
   }
 
+  /** @throws DiskFailure, as do `put` and `finish` */
   beginReplace(): BackendReplacement {
     const aside = join(this.options.directory, ASIDE);
     removeEnvironment(aside);
-    const environment = new LmdbEnvironment(aside);
+    const environment = onDisk(aside, () => new LmdbEnvironment(aside));
     return {
-      put: (table, key, value) => environment.fill(table, key, value),
-      finish: (done) => this.finishReplace(environment, done),
+      put: (table, key, value) => onDisk(aside, () => environment.fill(table, key, value)),
+      finish: (done) => onDisk(aside, () => this.finishReplace(environment, done)),
       abort: () => void environment.close().then(() => removeEnvironment(aside)),
     };
   }
@@ -315,6 +318,16 @@ export class LmdbBackend implements Backend {
 }
 
 function waitsNoMore(): void {}
+
+/** Marks errors of the system and of LMDB, which have a code, so that they are not reported as bugs. */
+function onDisk<Result>(path: string, step: () => Result): Result {
+  try {
+    return step();
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error)) throw error;
+    throw new DiskFailure(toDiskError(path, inPlainWords(error, dirname(path))));
+  }
+}
 
 /** Removes unfinished copies of an earlier start, and makes the stores readable for their owner only. */
 function tidy(directory: string): void {

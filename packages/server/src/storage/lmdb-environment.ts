@@ -56,6 +56,8 @@ function makeReaders(path: string): void {
 export class LmdbEnvironment implements BackendReader {
   /** Path of the data file. The file stays open, so renaming it has no effect here. */
   readonly path: string;
+  /** Where the store stays. A copy is opened in a directory that is then removed. */
+  private readonly directory: string;
   private readonly database: Database;
   /** Open as long as the environment, to sync the file whatever its current name is. */
   private readonly descriptor: number;
@@ -74,6 +76,7 @@ export class LmdbEnvironment implements BackendReader {
   /** The directory must exist. @throws the error of LMDB if the file cannot be opened */
   constructor(path: string, copyOf?: LmdbEnvironment) {
     this.path = path;
+    this.directory = copyOf?.directory ?? dirname(path);
     makeReaders(path);
     const options = {
       path,
@@ -117,7 +120,7 @@ export class LmdbEnvironment implements BackendReader {
       await this.database.flushed;
       return undefined;
     } catch (error) {
-      return inPlainWords(await reasonOf(error), this.path);
+      return inPlainWords(await reasonOf(error), this.directory);
     }
   }
 
@@ -167,7 +170,7 @@ export class LmdbEnvironment implements BackendReader {
       await syncFile(path);
       return undefined;
     } catch (error) {
-      return inPlainWords(asError(error), path);
+      return inPlainWords(asError(error), this.directory);
     } finally {
       this.readEnded();
     }
@@ -276,13 +279,12 @@ async function reasonOf(error: unknown): Promise<Error> {
 }
 
 /** LMDB reports a write that a full disk cut short as an input/output error. Name the real cause for operators. */
-function inPlainWords(reason: Error, path: string): Error {
-  const { bavail, bsize } = statfsSync(dirname(path));
+export function inPlainWords(reason: Error, directory: string): Error {
+  const { bavail, bsize } = statfsSync(directory);
   const freeBytes = bavail * bsize;
   if (freeBytes > FULL_DISK_FREE_BYTES_MAX) return reason;
-  return new Error(`no space left on the device: ${freeBytes} bytes free (${reason.message})`, {
-    cause: reason,
-  });
+  const message = `no space left on the device: ${freeBytes} bytes free (${reason.message})`;
+  return Object.assign(new Error(message, { cause: reason }), { code: 'ENOSPC' });
 }
 
 function ended(): void {}

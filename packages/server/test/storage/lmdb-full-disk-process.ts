@@ -23,6 +23,20 @@ function writeRound(round: number): void {
   backend.put(TABLE.meta, Uint8Array.of(0), row(round));
 }
 
+function failedReplacement(): string | undefined {
+  const replacement = backend.beginReplace();
+  try {
+    for (let at = 0; at < ROUNDS_MAX * ROWS_A_ROUND; at++)
+      replacement.put(TABLE.revisions, row(at), new Uint8Array(VALUE_BYTES));
+    return undefined;
+  } catch (error) {
+    replacement.abort();
+    return (error as Error).name;
+  }
+}
+
+// A defragmented store was opened under a path that no longer exists.
+await new Promise((resolve) => backend.defragment(resolve));
 let acknowledged = 0;
 let failure: Error | undefined;
 for (let round = 1; round <= ROUNDS_MAX && failure === undefined; round++) {
@@ -40,6 +54,7 @@ process.stdout.write(
     acknowledged,
     failure: failure?.message,
     later: later?.message,
+    replacement: failedReplacement(),
     visible: visibleRounds[0]! * 256 + visibleRounds[1]!,
   }),
 );

@@ -23,6 +23,7 @@ interface Told {
   readonly acknowledged: number;
   readonly failure: string;
   readonly later: string;
+  readonly replacement: string;
   readonly visible: number;
 }
 
@@ -40,6 +41,7 @@ test('S8 LMDB: a failed commit is reported and final, and the store holds everyt
     assert.ok(told.acknowledged > 0);
     assert.match(told.failure, /error|large|space/i, 'the reason comes from the operating system');
     assert.equal(told.later, told.failure, 'nothing is written after a failure');
+    assert.equal(told.replacement, 'DiskFailure', 'any other error would be reported as a bug');
     assert.equal(told.visible, told.acknowledged + 1, 'written rows stay visible');
     const backend = new LmdbBackend({ directory });
     const last = Buffer.from(backend.get(TABLE.meta, Uint8Array.of(0))!).readUInt16BE();
