@@ -24,6 +24,11 @@ export interface TrimmingOptions {
   readonly catchUpEntries: number;
   /** Bytes of log in memory that trigger a persist. */
   readonly logBytesMax: number;
+  /**
+   * For a large state. Up to this size of the log, a leader trims nothing that a running member lacks: neither while its
+   * snapshot is made and sent, nor while it catches up afterwards. Default: 0.
+   */
+  readonly laggardLogBytesMax?: number;
 }
 
 export const TRIMMING_DEFAULTS: TrimmingOptions = {
@@ -106,7 +111,7 @@ export class LogTrimmer {
   consider(): void {
     if (this.persisting || this.stopped) return;
     const facts = this.facts();
-    if (!shouldPersist(facts, this.persistedIndex, this.ports.options)) return;
+    if (!shouldPersist(facts, this.persistedIndex, this.ports.options) || this.awaitsLaggard(facts)) return;
     this.persisting = true;
     this.persistedIndex = facts.appliedIndex;
     this.ports.machine.persist((error) => {
@@ -121,10 +126,20 @@ export class LogTrimmer {
     const { core, journal, machine, options } = this.ports;
     const facts = this.facts();
     const target = trimTarget(facts, machine.durableIndex, this.ports.neededAfter(), options);
-    if (target <= facts.trimmedIndex) return;
+    if (target <= facts.trimmedIndex || this.awaitsLaggard(facts)) return;
     const index = logIndex(target);
     journal.trim(core.snapshotMeta(index));
     this.ports.trimmed(index);
+  }
+
+  private awaitsLaggard(facts: TrimmingFacts): boolean {
+    const { core, options } = this.ports;
+    if (facts.logBytes >= (options.laggardLogBytesMax ?? 0)) return false;
+    if (this.ports.neededAfter() !== undefined) return true;
+    const target = trimTarget(facts, facts.appliedIndex, undefined, options);
+    return core
+      .status()
+      .progress.some(({ recentlyActive, matchIndex }) => recentlyActive && matchIndex < target);
   }
 
   private facts(): TrimmingFacts {

@@ -8,6 +8,7 @@ import {
   type TrimmingOptions,
   trimTarget,
 } from '../../src/replica/trimming.ts';
+import { Cluster, ELECTION_TIMEOUT_TICKS } from './cluster-harness.ts';
 
 const OPTIONS: TrimmingOptions = { snapshotCount: 100, catchUpEntries: 20, logBytesMax: 10_000 };
 
@@ -70,3 +71,27 @@ test('R9 the trim is never above the durable state or the applied index', () => 
     { seed: 1, numRuns: 500 },
   );
 });
+
+for (const protocol of ['raft', 'paxos'] as const)
+  test(`${protocol}: the log is kept for a laggard that runs, up to the limit`, () => {
+    const trimming = { snapshotCount: 5, catchUpEntries: 2, logBytesMax: 2_000, laggardLogBytesMax: 50_000 };
+    const cluster = new Cluster({ protocol, trimming });
+    const leader = cluster.elect();
+    const laggard = cluster.followers()[0]!;
+    const trimmedAfter = (kilobytes: number): number => {
+      for (let count = 0; count < kilobytes; count++) {
+        cluster.propose(leader, '.'.repeat(1_000));
+        cluster.tick();
+      }
+      return leader.replica!.status().trimmedIndex;
+    };
+    cluster.crash(laggard);
+    const trimmed = trimmedAfter(2 * ELECTION_TIMEOUT_TICKS);
+    assert.ok(trimmed > 0);
+    // It hears heartbeats, and gets no data.
+    cluster.loses = (_from, to, _lane, bytes) => to === laggard && bytes.length > 500;
+    cluster.start(laggard);
+    cluster.tick();
+    assert.equal(trimmedAfter(30), trimmed);
+    assert.ok(trimmedAfter(30) > trimmed);
+  });

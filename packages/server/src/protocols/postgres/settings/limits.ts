@@ -1,7 +1,9 @@
 /** Limits and intervals of replicated PostgreSQL. */
+import { totalmem } from 'node:os';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
+const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 
 /** Bytes of a base copy or of WAL that are read or sent at once. */
 export const PIECE_BYTES = 64 * KIB;
@@ -29,8 +31,12 @@ export const ARCHIVE_QUEUED_BYTES_MAX = 128 * MIB;
 /** A primary syncs its files this often, to learn of failed writes. This is PostgreSQL's usual time between checkpoints. */
 export const PRIMARY_SYNC_MS = 300_000;
 
-/** A snapshot is the whole database, so this group keeps more of its log than others: half of these bytes. */
-export const LOG_TRIMMING = { logBytesMax: 128 * MIB, catchUpEntries: 200_000 };
+/** A snapshot is the whole database, so this group keeps more of its log than others. The log is in memory. */
+export const LOG_TRIMMING = {
+  logBytesMax: 128 * MIB,
+  catchUpEntries: 200_000,
+  laggardLogBytesMax: Math.max(512 * MIB, MEMORY_BYTES / 8),
+};
 
 /** A new base copy is due after this much WAL, or as much as the old copy has if that is more. */
 export const REBASE_WAL_BYTES = 128 * MIB;
