@@ -41,7 +41,6 @@ export class ThriftySends {
   }
 
   send(to: MemberId, message: PeerMessage): void {
-    if (!ROUTINE.has(message.kind)) this.pause();
     if (this.prompt === undefined) {
       this.ports.send(to, message);
       return;
@@ -49,7 +48,8 @@ export class ThriftySends {
     const messages = (this.held.get(to) ?? []).filter((older) => !replaces(message, older));
     messages.push(message);
     this.held.set(to, messages);
-    if (message.kind !== 'commitNotice' && this.prompt.includes(to)) this.release(to);
+    const mayWait = this.prompt.includes(to) ? message.kind === 'commitNotice' : ROUTINE.has(message.kind);
+    if (!mayWait) this.release(to);
   }
 
   /** `handle` passes a message of this member to the core. */
@@ -104,5 +104,6 @@ export class ThriftySends {
 }
 
 function replaces(newer: PeerMessage, older: PeerMessage): boolean {
-  return older.kind === 'commitNotice' || (older.kind === 'heartbeat' && newer.kind === 'heartbeat');
+  if (older.kind === 'commitNotice') return ROUTINE.has(newer.kind);
+  return older.kind === 'heartbeat' && newer.kind === 'heartbeat';
 }

@@ -32,6 +32,8 @@ export interface ClusterOptions {
   readonly members?: number;
   readonly seed?: number;
   readonly trimming?: Partial<TrimmingOptions>;
+  /** Leaders are thrifty, with an interval of one tick. */
+  readonly isThrifty?: boolean;
   readonly segmentBytes?: number;
   /** The replicas belong to this group and share disks, network and time with those of another group. */
   readonly beside?: { readonly cluster: Cluster; readonly group: GroupNumber };
@@ -73,6 +75,7 @@ export class Cluster {
   loses: (from: Member, to: Member, lane: Lane, bytes: Uint8Array) => boolean = () => false;
   private readonly options: ClusterOptions;
   private readonly jobs: (() => void)[];
+  private readonly atNextTick: (() => void)[] = [];
   private readonly group: GroupNumber;
   /** All groups that share these disks and this network, including this one. */
   private readonly groups: Map<GroupNumber, Cluster>;
@@ -135,6 +138,7 @@ export class Cluster {
         electionTimeoutTicks: ELECTION_TIMEOUT_TICKS,
         tickMs: TICK_MS,
         trimming: this.options.trimming ?? {},
+        ...(this.options.isThrifty && { thriftyTimer: (job) => this.atNextTick.push(() => defer(job)) }),
         awaitsState: member.hasLostState && member.machine.appliedIndex === 0,
         mayGiveState: () => member.givesState,
         identity: {
@@ -233,6 +237,7 @@ export class Cluster {
   tick(count = 1): void {
     for (let i = 0; i < count; i++) {
       this.nowMs += TICK_MS;
+      for (const job of this.atNextTick.splice(0)) job();
       for (const member of this.members) {
         member.replica?.tick();
         member.proposals?.tick();

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { memberId, simpleMembership } from '../../src/index.ts';
 import { THRIFTY_INTERVALS_MAX, THRIFTY_ROUNDS_MIN } from '../../src/replica/limits.ts';
 import { ThriftySends } from '../../src/replica/thrifty-sends.ts';
+import { Cluster } from './cluster-harness.ts';
 
 const id = (number: number) => memberId(String(number).padStart(16, '0'));
 
@@ -69,5 +70,31 @@ test('other messages neither wait nor overtake', () => {
   const { broadcast, interval } = leaderOf(2, 3);
   interval(2);
   broadcast('append');
-  assert.equal(broadcast('timeoutNow'), 'append 3,timeoutNow 2,timeoutNow 3');
+  assert.equal(broadcast('timeoutNow'), 'timeoutNow 2,append 3,timeoutNow 3');
 });
+
+for (const protocol of ['raft', 'paxos'] as const)
+  test(`${protocol}: a thrifty leader commits with one follower, and with the other when that one dies`, () => {
+    const cluster = new Cluster({ protocol, isThrifty: true });
+    const leader = cluster.elect();
+    const commitSome = (): void => {
+      for (let count = 0; count < 5; count++) {
+        const outcome = cluster.propose(leader, 'entry');
+        cluster.settle();
+        assert.notEqual(outcome.position, undefined);
+      }
+    };
+    commitSome();
+    cluster.tick();
+    commitSome();
+    const [late, prompt] = cluster
+      .followers()
+      .sort((one, other) => one.machine.appliedIndex - other.machine.appliedIndex);
+    assert.equal(late!.machine.bodies.length, 5);
+    cluster.crash(prompt!);
+    cluster.propose(leader, 'last');
+    cluster.settle();
+    cluster.tick(2);
+    assert.equal(late!.machine.bodies.length, 11);
+    commitSome();
+  });
