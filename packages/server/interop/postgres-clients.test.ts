@@ -1,6 +1,6 @@
 /** Real clients of PostgreSQL at a cluster's addresses: their own suites, migrations, TLS, passwords, and a hand-over under load. */
 import assert from 'node:assert/strict';
-import { cpSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, statSync, writeFileSync } from 'node:fs';
 import { connect as connectSocket } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -92,6 +92,18 @@ describe('clients of PostgreSQL', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
     await valueAt(entry.url, "create role app login password 'app'");
   });
   after(() => cluster.destroy());
+
+  test('node-postgres: the integration tests of release 4.5.7', { skip: skipLong }, async () => {
+    // These use other hosts or the native binding, or never connect. The last fails on plain PostgreSQL too.
+    const leftOut = /\/(heroku|api|error-handling|force-native|981|ssl|configuration|type-coercion)-/;
+    const cwd = join(CLIENTS, 'node_modules/pg-suite');
+    const files = globSync('test/integration/**/*-tests.js', { cwd }).filter((file) => !leftOut.test(file));
+    assert.equal(files.length, 50);
+    const preload = `--import=${import.meta.dirname}/postgres/old-pg-preload.ts`;
+    await valueAt(entry.url, 'create database pg_suite');
+    for (const file of ['script/create-test-tables.js', ...files])
+      await client(process.execPath, [preload, file], cwd, { PGDATABASE: 'pg_suite', TEST_TIMEOUT: '30000' });
+  });
 
   test('node-postgres: the suites of pg-cursor and pg-pool', { skip: skipLong }, async (context) => {
     // These connect to ports that are not the cluster's, or race with timers of a few milliseconds.

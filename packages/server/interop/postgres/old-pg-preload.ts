@@ -14,7 +14,8 @@ interface OldConnection {
 }
 
 const { PGHOST, PGPORT, PGPASSWORD } = process.env;
-const { prototype } = createRequire(`${process.cwd()}/`)('./lib/connection.js');
+const require = createRequire(`${process.cwd()}/`);
+const { prototype } = require('./lib/connection.js');
 const { connect } = prototype;
 
 prototype.connect = function (this: OldConnection, port: number, host: string): void {
@@ -37,3 +38,8 @@ prototype.parseR = function (this: OldConnection, body: Buffer): { name: string 
   else if (step === AUTHENTICATION.saslFinal) this.login.verify(text);
   return { name: step === AUTHENTICATION.ok ? 'authenticationOk' : 'scram' };
 };
+
+// The tests expect three numbers in PostgreSQL's version.
+const semver = require('semver');
+const { gte } = semver;
+semver.gte = (version: string, least: string): boolean => gte(version.replace(/^\d+\.\d+$/, '$&.0'), least);
