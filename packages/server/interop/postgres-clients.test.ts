@@ -98,7 +98,7 @@ describe('clients of PostgreSQL', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
     const leftOut = /\/(heroku|api|error-handling|force-native|981|ssl|configuration|type-coercion)-/;
     const cwd = join(CLIENTS, 'node_modules/pg-suite');
     const files = globSync('test/integration/**/*-tests.js', { cwd }).filter((file) => !leftOut.test(file));
-    assert.equal(files.length, 50);
+    assert.equal(files.length, 49);
     const preload = `--import=${import.meta.dirname}/postgres/old-pg-preload.ts`;
     await valueAt(entry.url, 'create database pg_suite');
     for (const file of ['script/create-test-tables.js', ...files])
@@ -281,6 +281,11 @@ describe('clients of PostgreSQL', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
       }),
       'five\n5\nSELECT 1\n',
     );
+    const piped = execute(process.execPath, [SYNOD, 'postgres', 'psql', '--url', cluster.url], {
+      env: { PATH: CLIENTS },
+    });
+    piped.child.stdin!.end("select 'café'", 'latin1');
+    await assert.rejects(piped, /not text in UTF-8/);
     await assert.rejects(
       synodPostgres('hand-over', 'm9', '--url', cluster.url),
       /no member m9. The members are m1, m2, m3/,

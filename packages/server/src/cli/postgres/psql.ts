@@ -1,7 +1,8 @@
 /** `synod postgres psql`. npm's PostgreSQL has no psql, so a small shell stands in where the machine has none either. */
 import { spawnSync } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
+import { textOfFile } from '@synod/network/files/file-text.ts';
 import {
   ANSWER,
   COPY,
@@ -37,10 +38,22 @@ export async function psql(words: readonly string[], options: DatabaseUrlOption)
   const connection = await connectTo(url);
   try {
     if (words.length === 0 && process.stdin.isTTY) return await converse(connection);
-    return await runSql(connection, words[1] ?? (await text(process.stdin)));
+    return await runSql(connection, words[1] ?? (await scriptOnStdin()));
   } finally {
     connection.close();
   }
+}
+
+/** Refuses what the small shell would misread. */
+async function scriptOnStdin(): Promise<string> {
+  const script = textOfFile(await buffer(process.stdin));
+  if (script === undefined || script.includes('\0'))
+    throw new Error(
+      'the input is not text in UTF-8 or UTF-16. Convert it, or install the package postgresql-client',
+    );
+  if (/^\\(\.\r?$|connect |restrict )/m.test(script))
+    throw new Error('a dump needs the real psql. Install the package postgresql-client');
+  return script;
 }
 
 /** Unlike arguments, variables are hidden from other users. */

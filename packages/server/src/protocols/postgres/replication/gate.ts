@@ -95,6 +95,7 @@ export class AnswerGate {
   }
 
   private async runRound(): Promise<void> {
+    if (this.isClosed) return;
     const round: Round = { verdicts: this.gathered, lsn: Number.POSITIVE_INFINITY, isConfirmed: false };
     const { expectsWal } = this;
     this.gathered = [];

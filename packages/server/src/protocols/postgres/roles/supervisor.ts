@@ -185,7 +185,7 @@ export class Supervisor {
   private async prepareFiles({ systemId }: DatabaseFacts): Promise<void> {
     const { directory, archive, log, stopped } = this.parts;
     await directory.endOrphan();
-    if (directory.isTrusted(systemId)) return;
+    if (directory.isTrusted(systemId) && (await directory.hasWholeSegments())) return;
     this.become('rebuilding');
     this.rebuilds++;
     log.info("builds PostgreSQL's files from the base copy and the log");

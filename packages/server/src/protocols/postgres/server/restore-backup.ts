@@ -159,6 +159,11 @@ async function recover(
     // If this takes too long, the founder's start finishes it.
     await server.stop(STALL_MS);
     return timelines.at(-1)!.startLsn;
+  } catch (error) {
+    if (!(error as Error).message.includes('before configured recovery target')) throw error;
+    throw new Error(
+      'the backup has no commit after this target, or no point of this name. Leave the target out to restore all of it',
+    );
   } finally {
     await server.kill();
   }

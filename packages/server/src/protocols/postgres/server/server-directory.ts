@@ -19,12 +19,13 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { readFile, readlink, realpath, rm } from 'node:fs/promises';
+import { readdir, readFile, readlink, realpath, rm, stat } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SOCKET_PATH_BYTES_MAX } from '@synod/network/sockets/socket-address.ts';
 import { replaceFile, syncPath } from '../../../storage/durable-files.ts';
+import { SEGMENT_BYTES } from '../log/positions.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
 import type { PostgresPrograms } from './programs.ts';
@@ -71,6 +72,14 @@ export class ServerDirectory {
   isTrusted(systemId: string): boolean {
     const mark = join(this.path, TRUST_MARK);
     return existsSync(mark) && readFileSync(mark, 'utf8') === systemId;
+  }
+
+  /** With a segment that is cut short, a standby starts and then never replays its last page. */
+  async hasWholeSegments(): Promise<boolean> {
+    const wal = join(this.data, 'pg_wal');
+    const names = (await readdir(wal).catch(() => [])).filter((name) => /^[\dA-F]{24}$/.test(name));
+    for (const name of names) if ((await stat(join(wal, name))).size !== SEGMENT_BYTES) return false;
+    return names.length > 0;
   }
 
   trust(systemId: string): Promise<void> {
