@@ -48,11 +48,11 @@ export const PLANTED_BUGS: Readonly<Record<string, SourceEdit & { readonly workl
     find: 'overlappingSync: false,',
     replacement: '$& noSync: true,',
   },
-  'defragmented-copy-not-synced': {
-    workload: 'alone',
+  'store-name-not-synced': {
+    workload: 'cluster',
     file: 'storage/lmdb-environment.ts',
-    find: 'await syncFile(path);',
-    replacement: '',
+    find: 'fsync(descriptor, (error)',
+    replacement: 'setImmediate((error)',
   },
   'snapshot-not-synced': {
     workload: 'cluster',
