@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { installNpmClients } from '../../../scripts/interop-programs.ts';
 import { detectAbilities, UNSHARE } from './cluster/abilities.ts';
+import { reservePorts } from './cluster/machines.ts';
 import { PLAN_DEFAULTS, type Plan } from './plan.ts';
 import { describeReport, type Report } from './report.ts';
 import type { Assignment } from './run.ts';
@@ -20,9 +21,10 @@ export async function launch(
   installNpmClients(join(import.meta.dirname, '../../../node_modules/.cache/interop'));
   const plan = { ...PLAN_DEFAULTS, ...wanted };
   const abilities = detectAbilities();
+  const ports = await reservePorts();
   const directory = mkdtempSync(join(tmpdir(), `synod-nemesis-${plan.consensus}-`));
   const record = (line: string): void => appendFileSync(join(directory, 'nemesis.log'), `${line}\n`);
-  const { report, isInterrupted } = await runInChild({ plan, directory, abilities }, (line) => {
+  const { report, isInterrupted } = await runInChild({ plan, directory, abilities, ports }, (line) => {
     record(line);
     onLine(line);
   });

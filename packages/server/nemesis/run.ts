@@ -15,16 +15,18 @@ export interface Assignment {
   readonly plan: Plan;
   readonly directory: string;
   readonly abilities: readonly Ability[];
+  readonly ports: number[];
 }
 
 if (!process.connected) process.exit();
 // Exit handlers kill the members.
 for (const event of ['disconnect', 'SIGINT', 'SIGTERM', 'SIGHUP']) process.on(event, () => process.exit());
 
-const { plan, directory, abilities } = JSON.parse(process.argv[2]!) as Assignment;
+const { plan, directory, abilities, ports } = JSON.parse(process.argv[2]!) as Assignment;
 const watchdog = new Watchdog(plan.patienceSeconds);
+const stall = setTimeout(() => watchdog.fail('the run hangs'), 5 * plan.patienceSeconds * 1_000);
 const schedule = new Schedule(plan, abilities, say);
-const machines = await createMachines(directory, abilities);
+const machines = createMachines(directory, abilities, ports);
 const cluster = new Cluster({ ...plan, directory, watchdog }, machines);
 const problems: string[] = [];
 let verdict: Verdict | undefined;
@@ -76,5 +78,6 @@ async function runPhases(workload: Workload): Promise<void> {
 
 /** Uses the same time of day as the members' logs. */
 function say(line: string): void {
+  stall.refresh();
   if (process.connected) process.send!(`${new Date().toISOString().slice(11, 23)} ${line}`);
 }

@@ -19,6 +19,8 @@ export class Cluster {
   readonly watchdog: Watchdog;
   /** The voters, running or not. */
   members: readonly Member[] = [];
+  /** False once a member has come, gone or changed its id. */
+  isAsFounded = true;
   private readonly setting: Setting;
 
   constructor(setting: Setting, machines: readonly Machine[]) {
@@ -52,6 +54,7 @@ export class Cluster {
 
   /** Call it after the list of members has changed. Until the consensus core has followed, one failure may cost the quorum. */
   async untilAllVote(): Promise<void> {
+    this.isAsFounded = false;
     const wanted = this.members
       .map(({ id }) => id)
       .sort()

@@ -134,7 +134,7 @@ export class Life {
     return (
       this.process
         .log()
-        .match(/^.*("level":"error"|FATAL ERROR).*/gm)
+        .match(/^.*("level":"error"|FATAL ERROR|# Fatal).*/gm)
         ?.at(-1) ?? ''
     );
   }

@@ -33,10 +33,19 @@ export const SMALL_DISK_BYTES = 2 ** 30;
 /** The address of the proxy and the clients. */
 const HUB = '10.77.0.100';
 
-export async function createMachines(directory: string, abilities: readonly Ability[]): Promise<Machine[]> {
+const reservedPorts = new Set<number>();
+
+/** Ports for one run. Many stay unused for a while, so a second run on the loopback interface could find them free too. */
+export async function reservePorts(): Promise<number[]> {
+  const ports = await freePorts(5 * NAMES.length);
+  if (ports.some((port) => reservedPorts.has(port))) return reservePorts();
+  for (const port of ports) reservedPorts.add(port);
+  return ports;
+}
+
+export function createMachines(directory: string, abilities: readonly Ability[], ports: number[]): Machine[] {
   const isIsolated = abilities.includes('namespaces');
   if (isIsolated) createHub();
-  const ports = await freePorts(5 * NAMES.length);
   return NAMES.map((name, at) => {
     const host = isIsolated ? `10.77.0.${at + 1}` : '127.0.0.1';
     if (isIsolated) connectToHub(name, host);

@@ -43,7 +43,8 @@ export class Member {
   release: Target;
   /** The latest process. */
   life: Life;
-  private readonly origin: Origin;
+  /** Matters only for a start without data. */
+  origin: Origin;
   private readonly setting: Setting;
 
   /** Starts the first process. */

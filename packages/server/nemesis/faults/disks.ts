@@ -33,6 +33,8 @@ export const DISK_FAULTS: readonly Fault[] = [
       const injection = `${random.pick([SYNCS, WRITES])}:error=${error}:when=${random.whole(1, 20)}`;
       say(`${victim}, ${injection}`);
       victim.life.excuse(DISK_ERROR);
+      // A call fails with ENOSYS if strace detaches in the middle of changing it.
+      victim.life.excuse(/function not implemented/i);
       const trace = await inject(victim, injection, durationMs);
       // A member must not continue after an error in its journal (D6).
       if (/journal\/\w+\.log>.*\(INJECTED\)/.test(trace)) await victim.life.untilEnded();

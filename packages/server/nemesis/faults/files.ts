@@ -32,8 +32,11 @@ export const FILE_FAULTS: readonly Fault[] = [
       say(`${victim} starts with an empty directory`);
       await victim.life.kill();
       await rm(victim.dataDirectory, { recursive: true });
+      // With outdated flags it might reach nobody who can refuse it.
+      const machines = cluster.members.map(({ machine }) => machine);
+      if (!cluster.isAsFounded) victim.origin = { ...victim.origin, machines, joins: true };
       const life = victim.start();
-      life.excuse(/has already been bootstrapped|has been removed from the cluster/);
+      life.excuse(/has already been bootstrapped/);
       await life.untilEnded();
       await cluster.replace(victim);
       return true;

@@ -31,15 +31,16 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   onVictims('block-loop', ({ life }, { durationMs }) => life.blockLoop(durationMs)),
   {
     name: 'small-heap',
-    async run({ victim, random, durationMs, say }) {
+    async run({ cluster, victim, random, durationMs, say }) {
       const mebibytes = random.whole(20, 48);
       say(`${victim} gets ${mebibytes} MiB`);
       await victim.life.kill();
       const life = victim.start({
         NODE_OPTIONS: `--max-old-space-size=${mebibytes} --max-semi-space-size=1`,
       });
-      life.excuse(/heap out of memory/);
-      await life.untilReadyOrEnded();
+      life.excuse(/out of memory/);
+      // The member may be too busy collecting garbage to ever serve.
+      await cluster.watchdog.until(`${victim} to start`, () => !life.isRunning || life.hasLogged(/./));
       await sleep(durationMs);
       await life.kill();
       victim.start();
