@@ -11,7 +11,7 @@ import { freePorts } from './cluster/free-ports.ts';
 import type { MemberProcess } from './cluster/member-process.ts';
 import { target } from './cluster/target.ts';
 import { HeldCall, NEEDS_STRACE } from './etcd-bugs/held-call.ts';
-import { PeerNetwork } from './etcd-bugs/peer-network.ts';
+import { BEHIND_RELAY, PeerNetwork } from './etcd-bugs/peer-network.ts';
 import { currentRevision, journalFiles, put, succeeds, times, until } from './etcd-bugs/requests.ts';
 import { isProgress, WatchLog } from './etcd-bugs/watch-log.ts';
 import { expectNothingLost } from './nothing-lost.ts';
@@ -30,7 +30,7 @@ before(async () => {
   const ports = await freePorts(3);
   cluster = await Cluster.prepare({
     extraFlags: ['--snapshot-count', '200', '--bcrypt-cost', '4', '--pre-vote'],
-    flagsOf: (place) => ['--listen-peer-urls', `http://127.0.0.1:${ports[place]}`],
+    flagsOf: (place) => ['--listen-peer-urls', `http://${BEHIND_RELAY}:${ports[place]}`],
   });
   await Promise.all(cluster.members.map((member, place) => network.relay(member, ports[place]!)));
   await cluster.startAll();

@@ -4,6 +4,9 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { MemberProcess } from '../cluster/member-process.ts';
 
+/** Members listen here, so their ports cannot collide with those of the relays. */
+export const BEHIND_RELAY = '127.0.0.2';
+
 interface Link {
   readonly caller: Socket;
   readonly onward: Socket;
@@ -19,7 +22,7 @@ export class PeerNetwork {
   async relay(callee: MemberProcess, port: number): Promise<void> {
     const server = createServer({ noDelay: true }, (caller) => {
       if (this.isCut({ caller, callee })) return void caller.destroy();
-      const onward = connect({ host: '127.0.0.1', port, noDelay: true });
+      const onward = connect({ host: BEHIND_RELAY, port, noDelay: true });
       const link = { caller, onward, callee };
       this.links.add(link);
       caller.pipe(onward).pipe(caller);
