@@ -9,6 +9,7 @@ import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, write
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
+import { SHIPPED_MODULES } from '@synod/coordination';
 import { Cluster } from './cluster/cluster.ts';
 import type { MemberProcess } from './cluster/member-process.ts';
 import { target } from './cluster/target.ts';
@@ -144,18 +145,22 @@ describe('a damaged journal', () => {
   let cluster: Cluster;
   after(() => cluster?.destroy());
 
-  test('prevents the start, since acknowledged writes could be missing; the others continue', async () => {
+  test('is never served from: Synod repairs it, etcd refuses to start; the others continue', async () => {
     cluster = await Cluster.start();
     const acknowledged = await putMany(cluster.members, 'kept/', 300, 1_000);
+    if (target.name !== 'etcd') await cluster.untilVersion(SHIPPED_MODULES.version);
     const damaged = await cluster.follower();
     const others = cluster.members.filter((member) => member !== damaged);
     await damaged.stop();
     const { file, offset } = flipByteInTheMiddle(damaged.options.dataDir);
 
     damaged.spawn();
-    const { code } = await damaged.untilExit(EXIT_TIMEOUT_MS);
-    assert.notEqual(code, 0);
-    assert.match(damaged.logTail(), target.refusal.damagedJournal, `byte ${offset} of ${file} was flipped`);
+    if (target.name === 'etcd') assert.notEqual((await damaged.untilExit(EXIT_TIMEOUT_MS)).code, 0);
+    else {
+      await damaged.untilServing();
+      await expectAll(damaged, 'kept/', acknowledged);
+    }
+    assert.match(damaged.log(), target.refusal.damagedJournal, `byte ${offset} of ${file} was flipped`);
     for (const member of others) await expectAll(member, 'kept/', acknowledged);
     await putMany(others, 'later/', 20, 100);
   });

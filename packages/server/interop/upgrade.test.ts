@@ -14,14 +14,6 @@ const IN_FLIGHT = 20;
 /** Between two upgrades: old and new members work together meanwhile. */
 const MIXED_MS = 1_500;
 
-async function untilVersion({ members }: Cluster, version: number): Promise<void> {
-  for (const { clientUrl } of members)
-    while (
-      !(await (await fetch(`${clientUrl}/metrics`)).text()).includes(`\nsynod_cluster_version ${version}\n`)
-    )
-      await sleep(100);
-}
-
 for (const [version, commit] of Object.entries(EARLIER_RELEASES))
   test(`upgrades a cluster of version ${version} one member at a time, under load`, {
     skip: target.name === 'etcd' && 'it is about releases of Synod',
@@ -33,7 +25,7 @@ for (const [version, commit] of Object.entries(EARLIER_RELEASES))
     const writer = new Writer(cluster.members, { prefix: 'upgrade/', inFlight: IN_FLIGHT });
     context.after(() => writer.stop());
     await writer.nextAcknowledged();
-    if (version !== '1') await untilVersion(cluster, Number(version));
+    if (version !== '1') await cluster.untilVersion(Number(version));
     for (const [place, old] of [...cluster.members.entries()]) {
       await old.stop();
       const upgraded = new MemberProcess({ ...old.options, target });
@@ -42,7 +34,7 @@ for (const [version, commit] of Object.entries(EARLIER_RELEASES))
       await writer.nextAcknowledged();
       await sleep(MIXED_MS);
     }
-    await untilVersion(cluster, SHIPPED_MODULES.version);
+    await cluster.untilVersion(SHIPPED_MODULES.version);
     await writer.stop();
     await cluster.leader();
     await expectNothingLost(cluster.members, writer, 2);

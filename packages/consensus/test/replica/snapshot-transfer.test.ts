@@ -89,6 +89,23 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert.equal(offsets.filter((offset) => offset === 0).length, 1, 'the first chunk was sent once');
   });
 
+  for (const harm of ['flipped', 'cut', 'deleted'] as const)
+    test(`${protocol}: a file that is ${harm} at its sender is made again`, () => {
+      const { cluster, leader, laggard } = laggingCluster(protocol);
+      cluster.loses = (_from, _to, lane) => lane === 'snapshot';
+      cluster.start(laggard);
+      cluster.tick(10);
+      const path = `snapshot/${leader.disk.list('snapshot')[0]}`;
+      if (harm === 'flipped') leader.disk.write(path, 200, [Uint8Array.of(0xff)], assert.ifError);
+      else if (harm === 'cut') leader.disk.truncate(path, 200, assert.ifError);
+      else leader.disk.remove(path, assert.ifError);
+      cluster.settle();
+      cluster.loses = () => false;
+      cluster.tick(100);
+      assertSameState(laggard, leader);
+      assert.equal(kinds(leader).filter((kind) => kind === 'snapshotWritten').length, 2);
+    });
+
   test(`${protocol}: one file serves several receivers`, () => {
     const cluster = new Cluster({ protocol, members: 5, trimming: TRIMMING });
     const leader = cluster.elect();

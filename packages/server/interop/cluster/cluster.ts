@@ -145,6 +145,15 @@ export class Cluster {
     }
   }
 
+  /** Waits until all members have this cluster version of Synod. */
+  async untilVersion(version: number): Promise<void> {
+    for (const { clientUrl } of this.members)
+      while (
+        !(await (await fetch(`${clientUrl}/metrics`)).text()).includes(`\nsynod_cluster_version ${version}\n`)
+      )
+        await sleep(100);
+  }
+
   async follower(): Promise<MemberProcess> {
     const leader = await this.leader();
     return this.members.find((member) => member !== leader && member.isRunning)!;

@@ -3,6 +3,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describeJournalError, type JournalError, type RecoveredJournal } from '@synod/consensus';
 import { replacementIn } from '@synod/coordination';
+import type { Log } from '../log/log.ts';
 import { writeWhole } from '../storage/durable-files.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 
@@ -70,8 +71,12 @@ export function findMissingEntry(
 /** In a data directory that a peer found to be an old copy. The next start might not reach a peer that knows. */
 export const OUTDATED_MARK = 'synod.outdated';
 
-export function markOutdated(dataDirectory: string, reason: string): void {
-  writeWhole(join(dataDirectory, OUTDATED_MARK), `${reason}\n`);
+export function markOutdated(dataDirectory: string, reason: string, log: Log): void {
+  try {
+    writeWhole(join(dataDirectory, OUTDATED_MARK), `${reason}\n`);
+  } catch (error) {
+    log.warn(`could not mark the data directory as an old copy: ${(error as Error).message}`);
+  }
 }
 
 /** @param isForced the operator accepts the loss @throws Damage */

@@ -44,7 +44,8 @@ export function hostGroups(
       opened.add(request.group);
       return openGroupReplica(parts, request, isForced);
     },
-    openBackend: (directory) => openBackend({ directory }, (warning) => log.warn(warning)),
+    openBackend: (directory) =>
+      openBackend({ directory, acceptsWrongRows: config.forceNewCluster }, (warning) => log.warn(warning)),
     reportReplica: (to) =>
       replicaObserver(to, { ...react, onSynced: () => {}, onSnapshot: () => {} }).observe,
     reportMember: (to) => memberObserver(to, parts.peers, react),

@@ -31,8 +31,12 @@ export class RepairProgress {
 
   tick(replica: Replica, { member, groups }: ServingMember): void {
     if (!this.metrics.isInProgress || !this.isServing) return;
+    const { directory } = member.machine;
+    const { replaces } = this.identity;
+    // The old id retires when no group needs it any more (G3).
+    if (replaces !== undefined && directory.standing(replaces) !== 'gone') return;
     const id = toMemberId(this.identity.memberId);
-    const isLearner = member.machine.directory.member(id)?.isLearner === true;
+    const isLearner = directory.member(id)?.isLearner === true;
     const hasItsRole = (one: Replica): boolean => {
       const { membership } = one.status();
       return !isJoint(membership) && (isLearner || membership.voters.includes(id));

@@ -13,6 +13,8 @@ import { StartFailure } from './start-failure.ts';
 export interface MemberLife extends RunningMember {
   /** Resolves when the member has found damage, and ignores its peers. */
   readonly damaged: Promise<Damage>;
+  /** A peer knows more about this member than its data directory does. */
+  disowned(reason: string): void;
 }
 
 /** What outlasts the lives in one process. */
@@ -97,16 +99,19 @@ export class RepairingMember implements RunningMember {
   private async follow(life: MemberLife): Promise<void> {
     void life.ready.then(this.readiness.resolve);
     void life.failed.then(this.failure.resolve);
-    const end = await Promise.race([life.damaged, life.removed.then((advice) => this.judgeRemoval(advice))]);
-    if (!(end instanceof Damage)) this.removal.resolve(end);
-    else if (!this.stopping.signal.aborted) this.restarting = this.restart(end);
-  }
-
-  private async judgeRemoval(advice: string): Promise<Damage | string> {
-    const isOldCopy = this.mayRepair && (await wasReplaced(this.repairParts()));
-    return isOldCopy
-      ? new Damage('journal', `the data directory is from before a repair, so ${advice}`)
-      : advice;
+    let isOver = false;
+    void life.removed.then(async (advice) => {
+      const isReplaced = await wasReplaced(this.repairParts());
+      if (isOver) return;
+      if (!isReplaced) this.removal.resolve(advice);
+      else
+        life.disowned(
+          'this member has already been bootstrapped: a repair gave it another id, so its data directory is new or an old copy',
+        );
+    });
+    const damage = await life.damaged;
+    isOver = true;
+    if (!this.stopping.signal.aborted) this.restarting = this.restart(damage);
   }
 
   private async restart(damage: Damage): Promise<void> {
@@ -121,17 +126,13 @@ export class RepairingMember implements RunningMember {
 
   private async repairAndStart(damage: Damage): Promise<void> {
     const { repaired } = this.history;
-    if (!this.mayRepair) throw damage;
+    const { autoRepair, forceNewCluster } = this.parts.config;
+    if (!autoRepair || forceNewCluster) throw damage;
     if (repaired.some(({ part, group }) => part === damage.part && group === damage.group))
       throw refusal(damage, 'the damage came back after a repair, so check its disk');
     await repair(damage, this.repairParts());
     repaired.push(damage);
     await this.start();
-  }
-
-  private get mayRepair(): boolean {
-    const { autoRepair, forceNewCluster } = this.parts.config;
-    return autoRepair && !forceNewCluster;
   }
 
   private repairParts(): RepairParts {

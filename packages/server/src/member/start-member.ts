@@ -276,14 +276,13 @@ class Member implements MemberLife {
     else this.serving?.groups.receive(group, from, lane, bytes);
   }
 
-  /** A peer knows more about this member than its data directory does. */
-  private disowned(reason: string): void {
+  disowned(reason: string): void {
     const { dataDirectory } = this.config;
     const message = `${reason}. Give it back its data directory (${dataDirectory}), or, to found the cluster anew, remove the data of all its members.`;
     // An empty directory is not repaired, because the right one may be on a disk that is not mounted.
     if (this.wasEmpty) this.announceFailure(message);
-    else if (!this.isDamaged) {
-      markOutdated(dataDirectory, reason);
+    else if (!this.isDamaged && this.stopping === undefined) {
+      markOutdated(dataDirectory, reason, this.log);
       this.announceDamage(new Damage('journal', message));
     }
   }

@@ -34,7 +34,7 @@ export interface StorageObserver
 
 /** @param directories are released with the storage, or if it cannot be opened @throws StartFailure */
 export function openStorage(
-  place: JournalPlace,
+  place: JournalPlace & { readonly forceNewCluster?: boolean },
   { journalTimed, ...told }: StorageObserver,
   directories: TakenDirectories = takeDirectories(place),
 ): MemberStorage {
@@ -50,7 +50,10 @@ export function openStorage(
     const disk = new EndRecordingDisk(dataDirectory, elsewhere, (path, writeMs, syncMs) => {
       if (path.startsWith(`${JOURNAL_DIRECTORY}/`)) journalTimed?.(writeMs, syncMs);
     });
-    const backend = openBackend({ directory: dataDirectory, ...told }, (warning) => warnings.push(warning));
+    const backend = openBackend(
+      { directory: dataDirectory, acceptsWrongRows: place.forceNewCluster === true, ...told },
+      (warning) => warnings.push(warning),
+    );
     return {
       disk,
       backend,
@@ -86,7 +89,7 @@ function removeUnfinished(directory: string): void {
 export function openBackend(options: LmdbBackendOptions, warn: (warning: string) => void): LmdbBackend {
   const path = join(options.directory, STATE_FILE);
   try {
-    const mended = prepareStoreFile(path);
+    const mended = prepareStoreFile(path, options.acceptsWrongRows);
     if (mended !== undefined) warn(`the state in ${path}: ${mended}`);
     return new LmdbBackend(options);
   } catch (error) {

@@ -48,6 +48,8 @@ export interface DefragmentationFacts {
 export interface LmdbBackendOptions {
   /** Absolute. Must exist. */
   readonly directory: string;
+  /** The operator has no better copy, so rows that do not match their checksum get a new one. */
+  readonly acceptsWrongRows?: boolean;
   /** Called with the duration of each commit. */
   readonly committed?: (facts: { readonly rows: number; readonly milliseconds: number }) => void;
   /** Called with the duration of each defragmentation, and the size of the store on disk before and after. */
@@ -94,6 +96,7 @@ export class LmdbBackend implements Backend {
     removeEnvironment(join(options.directory, ASIDE));
     tidy(options.directory);
     this.environment = new LmdbEnvironment(join(options.directory, STATE_FILE));
+    if (options.acceptsWrongRows) this.environment.acceptRows();
   }
 
   get openViewCount(): number {

@@ -131,6 +131,11 @@ export class LmdbEnvironment implements BackendReader {
     if (this.filling.length >= FILL_ROWS || this.fillingBytes >= FILL_BYTES) this.writeFilling();
   }
 
+  /** Makes the rows count as correct from the next transaction on. */
+  acceptRows(): void {
+    this.sum = this.sumOfRows();
+  }
+
   syncNow(): void {
     this.writeFilling();
     fsyncSync(this.descriptor);
@@ -215,7 +220,10 @@ export class LmdbEnvironment implements BackendReader {
 
   private readSum(): number {
     const stored = this.database.get(SUM_KEY);
-    if (stored !== undefined) return Buffer.from(stored).readUInt32LE();
+    return stored === undefined ? this.sumOfRows() : Buffer.from(stored).readUInt32LE();
+  }
+
+  private sumOfRows(): number {
     let sum = 0;
     for (let table = 0; table < SUM_TABLE; table++)
       for (const { key, value } of this.scan(table, { borrowed: true }))

@@ -21,8 +21,8 @@ interface TreeVisitor {
   row(key: Buffer, value: Buffer): void;
 }
 
-/** @throws DamagedStore, Error of the file system */
-export function checkStore(descriptor: number, meta: StoreMeta, fileBytes: number): void {
+/** @returns whether the rows match their checksum, if they have one @throws DamagedStore, Error of the file system */
+export function checkStore(descriptor: number, meta: StoreMeta, fileBytes: number): boolean {
   expect(meta.lastPage * meta.pageBytes <= fileBytes + UNWRITTEN_BYTES_MAX);
   const pages = new PageWalk(descriptor, meta, fileBytes);
   const rows = new RowCheck();
@@ -30,8 +30,7 @@ export function checkStore(descriptor: number, meta: StoreMeta, fileBytes: numbe
   pages.walk(meta.rows, rows);
   pages.walk(meta.free, { divider: () => {}, row: (_key, list) => freeLists.push(list) });
   for (const list of freeLists) pages.checkFree(list);
-  if (rows.storedSum?.equals(encodeSum(rows.sum)) === false)
-    throw new DamagedStore('its rows do not match their checksum');
+  return rows.storedSum?.equals(encodeSum(rows.sum)) ?? true;
 }
 
 class RowCheck implements TreeVisitor {
@@ -58,12 +57,14 @@ class RowCheck implements TreeVisitor {
 class PageWalk {
   private readonly descriptor: number;
   private readonly meta: StoreMeta;
+  private readonly fileBytes: number;
   /** By page: 1 once a tree has used it. The last pages of a store may be free and beyond the file. */
   private readonly used: Uint8Array;
 
   constructor(descriptor: number, meta: StoreMeta, fileBytes: number) {
     this.descriptor = descriptor;
     this.meta = meta;
+    this.fileBytes = fileBytes;
     this.used = new Uint8Array(Math.min(Math.floor(fileBytes / meta.pageBytes), meta.lastPage + 1)).fill(
       1,
       0,
@@ -128,7 +129,9 @@ class PageWalk {
   }
 
   private read(first: number, count: number, kind: number): Buffer {
-    const { pageBytes, transaction } = this.meta;
+    const { pageBytes, lastPage, transaction } = this.meta;
+    if (first + count > this.used.length && first + count <= lastPage + 1)
+      throw new DamagedStore(`it was cut short: ${this.fileBytes} bytes of ${(lastPage + 1) * pageBytes}`);
     const marks = this.used.subarray(first, first + count);
     expect(count > 0 && marks.length === count && !marks.includes(1));
     marks.fill(1);

@@ -10,16 +10,18 @@ import { bytesAt, DamagedStore, KNOWS_LAYOUT, META_BYTES, readMetas, type StoreM
 /** The first write of LMDB: two pages of at most 64 KiB. */
 const EMPTY_STORE_BYTES_MAX = 2 * 65_536;
 
+const WRONG_ROWS = 'its rows do not match their checksum';
+
 /**
  * No other process may have the store open.
  * @returns what was repaired, to complete a sentence about the file
  * @throws DamagedStore, Error of the file system
  */
-export function prepareStoreFile(path: string): string | undefined {
+export function prepareStoreFile(path: string, acceptsWrongRows = false): string | undefined {
   const descriptor = openExisting(path);
   if (descriptor === undefined) return undefined;
   try {
-    return KNOWS_LAYOUT ? prepare(descriptor) : undefined;
+    return KNOWS_LAYOUT ? prepare(descriptor, acceptsWrongRows) : undefined;
   } finally {
     closeSync(descriptor);
   }
@@ -34,7 +36,7 @@ function openExisting(path: string): number | undefined {
   }
 }
 
-function prepare(descriptor: number): string | undefined {
+function prepare(descriptor: number, acceptsWrongRows: boolean): string | undefined {
   const { size } = fstatSync(descriptor);
   const metas = readMetas(descriptor);
   const [newest, older] = metas
@@ -52,19 +54,19 @@ function prepare(descriptor: number): string | undefined {
     ftruncateSync(descriptor, 0);
     return undefined;
   }
-  try {
-    checkStore(descriptor, newest, size);
-  } catch (error) {
-    const isCut = error instanceof DamagedStore && size < usedBytes;
-    throw isCut ? new DamagedStore(`it was cut short: ${size} bytes of ${usedBytes}`) : error;
-  }
+  const matchesSum = checkStore(descriptor, newest, size);
+  if (!matchesSum && !acceptsWrongRows) throw new DamagedStore(WRONG_ROWS);
+  const accepted = matchesSum ? undefined : `${WRONG_ROWS}, and --force-new-cluster takes them as they are`;
   if (size < usedBytes) ftruncateSync(descriptor, usedBytes);
   if (older !== undefined) {
     for (const meta of [older, newest]) writeMeta(descriptor, meta, meta.slot);
-    return undefined;
+    return accepted;
   }
   writeMeta(descriptor, newest, 1 - newest.slot);
-  return 'one of its first two pages was not sound: the commit of the other one counts, and the journal has what is later';
+  return (
+    accepted ??
+    'one of its first two pages was not sound: the commit of the other one counts, and the journal has what is later'
+  );
 }
 
 /**

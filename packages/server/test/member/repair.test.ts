@@ -20,6 +20,7 @@ async function started(t: TestContext, options: ClusterOptions) {
   const [a, b, c] = cluster.members as [TestMember, TestMember, TestMember];
   await cluster.upgraded();
   await put(c, 'key', VALUE);
+  for (const member of [a, b]) await get(member, 'key');
   return { cluster, a, b, c };
 }
 
@@ -58,7 +59,7 @@ const HARMS: Record<'journal' | 'state', Record<string, (member: TestMember) => 
   },
 };
 
-describe('repair', { concurrency: 6 }, () => {
+describe('repair', { concurrency: 9 }, () => {
   for (const protocol of PROTOCOLS) {
     for (const [part, harms] of Object.entries(HARMS))
       for (const [name, prepare] of Object.entries(harms))
@@ -123,22 +124,29 @@ describe('repair', { concurrency: 6 }, () => {
       );
   }
 
-  test('a directory from before a repair is repaired too, but a removed member is not', LIMIT, async (t) => {
-    const { cluster, a, c } = await started(t, { strictReconfiguration: false });
-    await cluster.stop(c);
-    const putBack = keepCopy(c, '.');
-    zeroLastFrame(c);
-    await cluster.startRepaired(c);
-    await cluster.stop(c);
-    putBack();
-    await cluster.startRepaired(c);
-    assert.equal(idOf(c), replacementId(replacementId(c.config.memberId)));
-    await cluster.stop(c);
-    await put(a, 'has a leader', 'yes');
-    await a.client.call('Cluster', 'MemberRemove', { ID: BigInt(`0x${idOf(c)}`) });
-    zeroLastFrame(c);
-    await assert.rejects(cluster.start(c, PATIENT), /cannot repair itself: this member has been removed/);
-  });
+  test(
+    'RP5 a copy from before a repair is repaired; an empty directory or removed member is not',
+    LIMIT,
+    async (t) => {
+      const { cluster, a, c } = await started(t, { strictReconfiguration: false });
+      await cluster.stop(c);
+      const putBack = keepCopy(c, '.');
+      zeroLastFrame(c);
+      await cluster.startRepaired(c);
+      await cluster.stop(c);
+      rmSync(c.config.dataDirectory, { recursive: true });
+      assert.match(await (await cluster.start(c)).failed, /already been bootstrapped/);
+      await cluster.stop(c);
+      putBack();
+      await cluster.startRepaired(c);
+      assert.equal(idOf(c), replacementId(replacementId(c.config.memberId)));
+      await cluster.stop(c);
+      await put(a, 'has a leader', 'yes');
+      await a.client.call('Cluster', 'MemberRemove', { ID: BigInt(`0x${idOf(c)}`) });
+      zeroLastFrame(c);
+      await assert.rejects(cluster.start(c, PATIENT), /cannot repair itself: this member has been removed/);
+    },
+  );
 
   test(
     'RP5 an unreadable file is no damage, and --auto-repair=false leaves damage alone',
@@ -158,6 +166,50 @@ describe('repair', { concurrency: 6 }, () => {
       assert.ok(!c.lines.all.some((line) => line.startsWith('found damage')));
     },
   );
+
+  test('an old copy is found although it was started often where no peer saw it', LIMIT, async (t) => {
+    const { cluster, c } = await started(t, {});
+    await cluster.stop(c);
+    const putBack = keepCopy(c, '.');
+    await (await cluster.start(c)).ready;
+    await cluster.stop(c);
+    putBack();
+    for (const { relay } of cluster.members) relay.isHidden = true;
+    for (let start = 0; start < 3; start++) {
+      await cluster.start(c);
+      await cluster.stop(c);
+    }
+    for (const { relay } of cluster.members) relay.isHidden = false;
+    await cluster.startRepaired(c);
+  });
+
+  test('an old copy is found by peers that have restarted since', LIMIT, async (t) => {
+    const { cluster, a, b, c } = await started(t, {});
+    await cluster.stop(c);
+    const putBack = keepCopy(c, '.');
+    await (await cluster.start(c)).ready;
+    await Promise.all(cluster.members.map((member) => cluster.stop(member)));
+    putBack();
+    await Promise.all([a, b].map(async (member) => (await cluster.start(member)).ready));
+    await cluster.startRepaired(c);
+  });
+
+  test('the only member refuses wrong rows until it is forced to accept them', LIMIT, async (t) => {
+    const cluster = await TestCluster.started(t, { size: 1, electionTimeoutMs: 500 });
+    const member = cluster.members[0]!;
+    await cluster.upgraded();
+    await put(member, 'harmed', VALUE);
+    await put(member, 'other', 'kept');
+    await cluster.stop(member);
+    flipText(pathIn(member, 'state.lmdb'), VALUE);
+    await assert.rejects(cluster.start(member), /their checksum.*it knows no other member/);
+    for (const forceNewCluster of [true, false]) {
+      Object.assign(member.config, { forceNewCluster });
+      await (await cluster.start(member)).ready;
+      assert.equal(await get(member, 'other'), 'kept');
+      await cluster.stop(member);
+    }
+  });
 
   test('a member is repaired with authentication and peer certificates', LIMIT, async (t) => {
     const authority = new TestAuthority();
