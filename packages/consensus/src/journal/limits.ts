@@ -12,6 +12,9 @@ export const SEGMENT_GROWTH_MAX = 4;
 /** A smaller segment has no room for a preamble and a useful frame. */
 export const SEGMENT_BYTES_MIN = 4096;
 
+/** Recovery reads a segment whole. It takes a longer file for damage of the file system, and does not try. */
+export const SEGMENT_BYTES_MAX = 4 * 1024 * 1024 * 1024;
+
 /** A frame of this size takes no further append. A single append may be larger. */
 export const FRAME_BYTES_SOFT_MAX = 8 * 1024 * 1024;
 

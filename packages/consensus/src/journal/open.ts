@@ -10,7 +10,7 @@ import { GROUP_ZERO, type GroupNumber } from '../vocabulary/numbers.ts';
 import { continuesLife, type JournalIdentity, lifeOf } from './identity.ts';
 import { Journal, type JournalStart } from './journal.ts';
 import { DiskFailure, type JournalError } from './journal-error.ts';
-import { SEGMENT_BYTES_DEFAULT, SEGMENT_BYTES_MIN } from './limits.ts';
+import { SEGMENT_BYTES_DEFAULT, SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN } from './limits.ts';
 import { type RecoveredJournal, type RecoveryResult, recoverJournal } from './recovery.ts';
 import { SegmentFiles } from './segment-files.ts';
 import { preparedSegmentPath } from './segment-name.ts';
@@ -46,6 +46,7 @@ export type JournalOpenResult =
 export function openJournal(options: JournalOptions, done: (result: JournalOpenResult) => void): void {
   const segmentBytes = options.segmentBytes ?? SEGMENT_BYTES_DEFAULT;
   assert(segmentBytes >= SEGMENT_BYTES_MIN, `a segment has at least ${SEGMENT_BYTES_MIN} bytes`);
+  assert(segmentBytes <= SEGMENT_BYTES_MAX, `a segment has at most ${SEGMENT_BYTES_MAX} bytes`);
   const recovery = readBack(options);
   if (recovery.ok) new JournalOpening(options, recovery.journal, segmentBytes, done).run();
   else done(recovery);

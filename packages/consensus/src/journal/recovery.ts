@@ -25,6 +25,7 @@ import {
 } from './frame.ts';
 import { JOURNAL_FORMAT_VERSION, type JournalIdentity } from './identity.ts';
 import type { JournalError } from './journal-error.ts';
+import { SEGMENT_BYTES_MAX } from './limits.ts';
 import { type JournalRecord, readRecord } from './records.ts';
 import { JOURNAL_DIRECTORY, segmentFirstSequence, segmentPath } from './segment-name.ts';
 
@@ -84,6 +85,7 @@ export function recoverJournal(disk: Disk, group: GroupNumber = GROUP_ZERO): Rec
         `frame ${nextSequence} is missing or unsound, and ${path} shows that it was durable`,
       );
     const sizeBytes = disk.size(path) ?? 0;
+    if (sizeBytes > SEGMENT_BYTES_MAX) return damaged(path, 0, `no segment has ${sizeBytes} bytes`);
     const bytes = disk.read(path, 0, sizeBytes);
     const found = readFrameHeader(bytes, 0)?.group ?? group;
     if (found !== group) return { ok: false, error: { kind: 'wrongGroup', path, found, expected: group } };

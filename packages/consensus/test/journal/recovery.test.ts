@@ -51,6 +51,12 @@ test('a torn last frame is removed and its size reported, and the journal contin
   assert.deepEqual(indexes(last.recovered), [1, 2, 3, 4, 5]);
 });
 
+test('a segment of an absurd length is damage, and is not read', () => {
+  const disk = written(1);
+  disk.size = () => 2 ** 40;
+  assert.match(describeJournalError(openError(disk)), /is damaged.*no segment has/);
+});
+
 test('pitfall 29 a flipped bit in any frame but the last is refused as damage, with its place', () => {
   const offsets = frameOffsets(written(4), FIRST);
   for (const [position, offset] of offsets.slice(0, -1).entries())

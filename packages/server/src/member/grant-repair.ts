@@ -1,4 +1,5 @@
 /** A healthy member's part in a repair: it proves that the cluster works without the damaged one, and replaces its id. */
+import { setTimeout as delay } from 'node:timers/promises';
 import {
   type CommandResult,
   type CoordinationMember,
@@ -11,6 +12,13 @@ import type { HostedGroups } from '../groups/hosted-groups.ts';
 import type { Log } from '../log/log.ts';
 import type { RepairRequest, RepairVerdict } from '../transport/cluster-question.ts';
 
+/** Shorter than the time after which the transport closes the connection. */
+const VERDICT_TIMEOUT_MS = 4_000;
+const NO_QUORUM: RepairVerdict = {
+  kind: 'later',
+  reason: 'it reaches no quorum, in the cluster or in one of its groups',
+};
+
 export interface GrantingParts {
   readonly member: CoordinationMember;
   readonly groups: HostedGroups;
@@ -19,7 +27,11 @@ export interface GrantingParts {
 }
 
 /** The damaged member does not run while it asks, so every quorum here consists of others. */
-export async function grantRepair(request: RepairRequest, parts: GrantingParts): Promise<RepairVerdict> {
+export function grantRepair(request: RepairRequest, parts: GrantingParts): Promise<RepairVerdict> {
+  return Promise.race([judge(request, parts), delay(VERDICT_TIMEOUT_MS, NO_QUORUM, { ref: false })]);
+}
+
+async function judge(request: RepairRequest, parts: GrantingParts): Promise<RepairVerdict> {
   const { service, machine } = parts.member;
   if (request.clusterId !== service.clusterId)
     return { kind: 'later', reason: 'it belongs to another cluster' };
@@ -29,17 +41,20 @@ export async function grantRepair(request: RepairRequest, parts: GrantingParts):
   const holder = directory.member(request.memberId) ?? replacementIn(directory.list(), request.memberId);
   if (holder === undefined) return { kind: 'never', reason: 'this member has been removed from the cluster' };
   const { id, name } = holder;
-  if (id === service.memberId || parts.isConnected(id))
-    return { kind: 'later', reason: `member ${id} still runs, with another data directory` };
+  if (id === service.memberId || parts.isConnected(id)) return stillRuns(id);
   const isReplaced = id !== request.memberId;
   // The answer to an earlier request was lost. A member without a name has never been a voter (G3).
   if (isReplaced && name === '') return { kind: 'granted', memberId: id };
   const group = await parts.groups.withoutQuorum(id);
   if (group !== undefined) return { kind: 'later', reason: `it reaches no quorum of the group ${group}` };
+  // The reads may have taken long, and another member may have answered a repeated request.
+  if (parts.isConnected(id)) return stillRuns(id);
   return request.needsNewId || isReplaced ? replace(id, parts) : { kind: 'granted', memberId: id };
 }
 
-const NO_QUORUM: RepairVerdict = { kind: 'later', reason: 'it reaches no quorum' };
+function stillRuns(id: string): RepairVerdict {
+  return { kind: 'later', reason: `member ${id} still runs, with another data directory` };
+}
 
 async function replace(id: string, { member, log }: GrantingParts): Promise<RepairVerdict> {
   const result = await new Promise<CommandResult | ServiceFailure>((complete) =>

@@ -8,7 +8,7 @@ import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-a
 import { readIdentityFile } from '../../src/member/identity-file.ts';
 import { AuthClient } from './auth-client.ts';
 import { editFile, flipText, keepCopy, pathIn, segmentOf } from './damaged-files.ts';
-import { type ClusterOptions, PATIENT, PROTOCOLS, TestCluster, type TestMember } from './test-cluster.ts';
+import { type ClusterOptions, PATIENT, PROTOCOLS, TestCluster, TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 const VALUE = 'an acknowledged value';
@@ -192,6 +192,19 @@ describe('repair', { concurrency: 9 }, () => {
     putBack();
     await Promise.all([a, b].map(async (member) => (await cluster.start(member)).ready));
     await cluster.startRepaired(c);
+  });
+
+  test('a second process with a damaged copy does not replace a member that runs', LIMIT, async (t) => {
+    const { cluster, c } = await started(t, {});
+    await cluster.stop(c);
+    const dataDirectory = `${c.config.dataDirectory}.twin`;
+    fs.cpSync(c.config.dataDirectory, dataDirectory, { recursive: true });
+    const isLink = (line: string): boolean => line === 'connected to a peer';
+    const linked = c.lines.until(isLink, c.lines.count(isLink) + 2);
+    await Promise.all([(await cluster.start(c)).ready, linked]);
+    const twin = new TestMember({ ...c.config, dataDirectory }, c.relay);
+    zeroLastFrame(twin);
+    await assert.rejects(cluster.start(twin), /no other member agreed/);
   });
 
   test('the only member refuses wrong rows until it is forced to accept them', LIMIT, async (t) => {
