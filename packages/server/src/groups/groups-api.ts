@@ -63,6 +63,8 @@ export interface GroupStateOptions {
   readonly trimming?: Partial<TrimmingOptions>;
   /** Whether a removed member must go on running, because it has data beside the log. */
   readonly needsMember?: (member: string) => boolean;
+  /** Whether these members have such data that no reachable member has. Then no repair sets their files aside. */
+  readonly haveLastCopy?: (isOneOfThem: (member: string) => boolean) => boolean;
 }
 
 export interface GroupState {

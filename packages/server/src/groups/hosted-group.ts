@@ -22,7 +22,7 @@ import type { CoordinationService, ServiceFailure } from '@synod/coordination/se
 import { type Log, withFacts } from '../log/log.ts';
 import { EndRecordingDisk } from '../storage/journal-end.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
-import type { GroupLogOptions } from './groups-api.ts';
+import type { GroupLogOptions, GroupStateOptions } from './groups-api.ts';
 
 /** What gets a group's ticks and messages: its replica, or something around it. */
 export type GroupDriver = Pick<ReplicaApi, 'tick' | 'receive' | 'peerUnreachable' | 'stop'>;
@@ -54,6 +54,7 @@ export class HostedGroup {
   /** Defined while this member takes part. */
   driver: GroupDriver | undefined;
   needsMember: ((member: string) => boolean) | undefined;
+  haveLastCopy: GroupStateOptions['haveLastCopy'];
   private readonly around: GroupSurroundings;
   private readonly steps: MembershipSteps;
   private readonly closing = new AbortController();

@@ -8,7 +8,7 @@ import {
   type Replica,
   memberId as toMemberId,
 } from '@synod/consensus';
-import { type GroupRecord, groupsModule } from '@synod/coordination';
+import { type GroupRecord, groupsModule, replacementIn } from '@synod/coordination';
 import { makeDirectory } from '../storage/durable-files.ts';
 import { groupDirectory, isGroupName } from '../storage/group-directory.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
@@ -123,6 +123,12 @@ export class HostedGroups implements Groups {
         return name;
     }
     return undefined;
+  }
+
+  /** Includes what the member's last repair has set aside, which the next one deletes. */
+  hasLastCopy(id: string): boolean {
+    const isIt = (member: string): boolean => member === id || replacementIn([{ id }], member) !== undefined;
+    return [...this.groups.values()].some((group) => group.haveLastCopy?.(isIt));
   }
 
   /** Whether this holds for every group that is open or being opened. */

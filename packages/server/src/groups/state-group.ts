@@ -24,6 +24,7 @@ export async function openStateGroup(
 ): Promise<GroupState> {
   const { name, directory, transport, signal } = group;
   group.needsMember = options.needsMember;
+  group.haveLastCopy = options.haveLastCopy;
   const backend = around.openBackend(directory);
   group.atClose(() => backend.close());
   const modules = new StateModules([...BASE_MODULES, ...options.modules]);

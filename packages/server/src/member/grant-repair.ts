@@ -49,7 +49,10 @@ async function judge(request: RepairRequest, parts: GrantingParts): Promise<Repa
   if (group !== undefined) return { kind: 'later', reason: `it reaches no quorum of the group ${group}` };
   // The reads may have taken long, and another member may have answered a repeated request.
   if (parts.isConnected(id)) return stillRuns(id);
-  return request.needsNewId || isReplaced ? replace(id, parts) : { kind: 'granted', memberId: id };
+  if (!request.needsNewId && !isReplaced) return { kind: 'granted', memberId: id };
+  if (parts.groups.hasLastCopy(id))
+    return { kind: 'later', reason: 'it reaches no other copy of some files' };
+  return replace(id, parts);
 }
 
 function stillRuns(id: string): RepairVerdict {

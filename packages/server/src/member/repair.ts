@@ -50,9 +50,7 @@ export async function repair(damage: Damage, parts: RepairParts): Promise<void> 
 }
 
 /** Whether a removed member's place has gone to a replacement. Then its directory is a copy from before that repair. */
-export async function wasReplaced(parts: RepairParts): Promise<boolean> {
-  const identity = readIdentityFile(parts.config.dataDirectory);
-  if (identity === undefined) return false;
+export async function wasReplaced(identity: MemberIdentity, parts: RepairParts): Promise<boolean> {
   const answers = await Promise.all(otherUrls(identity, parts).map((url) => ask(url, parts.config)));
   return answers.some(
     (facts) => typeof facts !== 'string' && replacementIn(facts.members, identity.memberId) !== undefined,

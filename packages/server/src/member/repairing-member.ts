@@ -1,16 +1,18 @@
 /** Runs a member. When that finds damage, stops it, repairs it, and starts it again (docs/spec/repair.md). */
 import type { Duplex } from 'node:stream';
+import { AssertionFailure } from '@synod/consensus';
 import type { MemberConfig } from '../config/member-config.ts';
 import type { Log } from '../log/log.ts';
 import type { ListedMember } from '../transport/cluster-question.ts';
 import { Damage } from './damage.ts';
+import type { MemberIdentity } from './identity-file.ts';
 import { JOIN_PACES } from './join-cluster.ts';
 import { type RepairParts, refusal, repair, wasReplaced } from './repair.ts';
 import type { MemberTuning, RunningMember } from './running-member.ts';
-import { StartFailure } from './start-failure.ts';
 
 /** One start of a member. */
 export interface MemberLife extends RunningMember {
+  readonly identity: MemberIdentity;
   /** Resolves when the member has found damage, and ignores its peers. */
   readonly damaged: Promise<Damage>;
   /** A peer knows more about this member than its data directory does. */
@@ -101,7 +103,7 @@ export class RepairingMember implements RunningMember {
     void life.failed.then(this.failure.resolve);
     let isOver = false;
     void life.removed.then(async (advice) => {
-      const isReplaced = await wasReplaced(this.repairParts());
+      const isReplaced = await wasReplaced(life.identity, this.repairParts());
       if (isOver) return;
       if (!isReplaced) this.removal.resolve(advice);
       else
@@ -115,12 +117,12 @@ export class RepairingMember implements RunningMember {
   }
 
   private async restart(damage: Damage): Promise<void> {
-    await this.life.stop();
     try {
+      await this.life.stop();
       await this.repairAndStart(damage);
     } catch (error) {
-      if (!(error instanceof StartFailure)) throw error;
-      if (!this.stopping.signal.aborted) this.failure.resolve(error.message);
+      if (error instanceof AssertionFailure) throw error;
+      if (!this.stopping.signal.aborted) this.failure.resolve((error as Error).message);
     }
   }
 

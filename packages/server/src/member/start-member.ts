@@ -148,7 +148,7 @@ interface MemberParts {
 class Member implements MemberLife {
   private readonly config: MemberConfig;
   private readonly protocols: readonly ProtocolPlugin<MemberConfig>[];
-  private readonly identity: MemberIdentity;
+  readonly identity: MemberIdentity;
   private readonly log: Log;
   private readonly metrics: MemberMetrics;
   private readonly storage: MemberStorage;

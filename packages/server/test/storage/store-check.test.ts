@@ -52,19 +52,25 @@ test('a store passes after commits, open views, an upgrade, defragmentations and
   const { below, change, path, open } = world(t);
   for (let round = 0; round < 15 * SCALE; round++) {
     const backend = open();
+    const version = round < 6 ? 2 : 3;
     const view = backend.view();
     for (let commits = below(8); commits >= 0; commits--) {
-      await change(backend, below(600), round < 6 ? 2 : 3);
+      await change(backend, below(600), version);
       if (below(3) === 0) view.close();
     }
     view.close();
-    if (below(4 * SCALE) === 0) await promisify(backend.defragment.bind(backend))();
+    if (below(4 * SCALE) === 0)
+      await Promise.all([
+        change(backend, 50, version),
+        promisify(backend.defragment.bind(backend))(),
+        change(backend, 50, version),
+      ]);
     if (below(4 * SCALE) === 0) {
       const replacement = backend.beginReplace();
       for (const { table, key, value } of rowsOf(backend)) replacement.put(table, key, value);
       await promisify(replacement.finish)();
     }
-    if (below(2) === 0) await change(backend, 5, round < 6 ? 2 : 3);
+    if (below(2) === 0) await change(backend, 5, version);
     await backend.close();
     assert.equal(prepareStoreFile(path), undefined, `round ${round}`);
   }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nextCopySteps } from '@synod/coordination/files/blobs/copy-plans.ts';
 import type { DiskView, StoreView } from '@synod/coordination/files/blobs/disk-watch.ts';
-import { isMemberNeeded, roomFor } from '@synod/coordination/files/blobs/store-health.ts';
+import { haveLastCopy, isMemberNeeded, roomFor } from '@synod/coordination/files/blobs/store-health.ts';
 
 /** Four disks and 100 blobs. Only disk 0 is special. */
 function view(have: number[], first: Partial<DiskView> = {}, join: number[] = []): StoreView {
@@ -53,4 +53,11 @@ test('a removed member is kept while it can hand blobs over, or while they depen
 
 test('a huge disk takes only one copy', () => {
   assert.equal(roomFor(view([], { freeBytes: 1e9 }), 3), 15_000);
+});
+
+test('a member has the last copy of a blob if its other holders do not answer', () => {
+  const isAtSecond = (store: StoreView) => haveLastCopy(store, (member) => member === 'm1');
+  assert.equal(isAtSecond(view([0, 1], {})), false);
+  assert.equal(isAtSecond(view([0, 1], { isReachable: false })), true);
+  assert.equal(isAtSecond(view([0], { isReachable: false })), false);
 });

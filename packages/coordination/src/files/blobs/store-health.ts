@@ -37,6 +37,14 @@ export function roomFor({ disks }: StoreView, copies: number): number {
   return Math.floor(Math.min(...bounds));
 }
 
+/** Whether these members have a blob that no other reachable disk has. */
+export function haveLastCopy(view: StoreView, isOneOfThem: (member: string) => boolean): boolean {
+  const theirs = view.disks.filter(({ member }) => isOneOfThem(member));
+  const others = view.disks.filter((disk) => disk.isReachable && !theirs.includes(disk));
+  const placements = view.placements.filter(({ have }) => theirs.some(({ number }) => have.includes(number)));
+  return blobsBelow(countCopies({ ...view, placements }, others), 1) > 0;
+}
+
 /** Whether a removed member must go on running. One that does not answer is waited for only while data depends on it. */
 export function isMemberNeeded(view: StoreView, member: string): boolean {
   const disk = view.disks.find((one) => one.member === member);

@@ -3,7 +3,7 @@ import { getCompileCacheDir } from 'node:module';
 import { dirname, extname } from 'node:path';
 import { MessageChannel, Worker } from 'node:worker_threads';
 import type { MemberFacts } from '@synod/coordination';
-import { isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts';
+import { haveLastCopy, isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts';
 import { FileService } from '@synod/coordination/files/file-service.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
@@ -90,6 +90,7 @@ class FileStoreServer implements Protocol {
     this.group = await groups.openState({
       name: GROUP,
       modules: [filesModule],
+      haveLastCopy: (members) => this.report === undefined || haveLastCopy(this.report.view, members),
       needsMember: (member) => this.report === undefined || isMemberNeeded(this.report.view, member),
     });
     if (this.group === undefined) return;
