@@ -1,13 +1,13 @@
 /** Bugs planted in the disk, the journal's recovery and the state machine. */
 import type { MemoryFile } from '@synod/consensus/journal/memory-file.ts';
 import { type BackendView, type CoordinationMachine, TABLE } from '@synod/coordination';
+import { leasesModule } from '@synod/coordination/leases/leases-module.ts';
 import type { Mutant } from '../members/mutant.ts';
 
 /** Private parts of the machine that mutants change. */
 interface MachineInside {
   readonly origins: { admit: () => boolean };
   readonly backend: { view: () => BackendView };
-  readonly leaseModule: { hear: () => boolean; keysOf: (id: never) => never[] };
   readonly keyspace: { readonly store: { readonly revision: number } };
   readonly commit: CoordinationMachine['persist'];
 }
@@ -115,9 +115,9 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     of: 'C20',
     what: 'a lease that ends leaves one of its keys behind',
     machine: (machine) => {
-      const { leaseModule } = insideMachine(machine);
-      const keysOf = leaseModule.keysOf.bind(leaseModule);
-      leaseModule.keysOf = (id) => keysOf(id).slice(1);
+      const leases = machine.state(leasesModule);
+      const keysOf = leases.keysOf.bind(leases);
+      leases.keysOf = (id) => keysOf(id).slice(1);
     },
   },
   {
@@ -142,7 +142,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     of: 'C19',
     what: 'expiries from an earlier leader’s clock still count',
     machine: (machine) => {
-      insideMachine(machine).leaseModule.hear = () => true;
+      machine.state(leasesModule)['admitClock'] = () => true;
     },
   },
   {

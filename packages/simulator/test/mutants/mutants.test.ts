@@ -56,8 +56,12 @@ for (const mutant of MUTANTS) {
   test(`${mutant.of}: the checkers find the planted bug ${mutant.name}`, () => {
     const known = KNOWN_SEEDS[mutant.name];
     const seeds = Array.from({ length: SEEDS_MAX }, (_, i) => i + 1);
-    for (const seed of known === undefined ? seeds : [known, ...seeds])
-      if (runSeed(seed, { protocol, mutant }).failure !== undefined) return;
+    for (const seed of known === undefined ? seeds : [known, ...seeds]) {
+      const { failure } = runSeed(seed, { protocol, mutant });
+      // A mutant that patches a field which was renamed throws by itself. That shows nothing about the checkers.
+      if (failure !== undefined)
+        return assert.doesNotMatch(failure.stack, /^TypeError.*\n.*\/src\/mutants\//);
+    }
     assert.fail(`none of ${SEEDS_MAX} seeds shows that ${mutant.what}`);
   });
 }
