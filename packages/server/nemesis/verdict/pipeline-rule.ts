@@ -8,7 +8,7 @@ export interface Pipeline {
   /** The version after each write, in the order sent. Undefined if the write was refused. */
   readonly versions: readonly (number | undefined)[];
   readonly read: { readonly value: string; readonly version: number } | undefined;
-  /** The answers arrived, and the watch had not fired. */
+  /** A write was answered before the znode's watch fired. */
   readonly isWatchLate: boolean;
 }
 
@@ -17,10 +17,11 @@ export function judgePipeline(
   client: string,
   { versions, read, isWatchLate }: Pipeline,
 ): void {
-  const isInOrder = versions.every((version, i) => version === versions[0]! + i);
+  // Writes of an earlier pipeline that timed out may come in between.
+  const isInOrder = versions.every((version = 0, i) => version > (versions[i - 1] ?? 0));
   if (read?.value === ROLLED_BACK)
     findings.violate('atomic', `${client} read the write of a multi that failed`);
-  else if (!isInOrder || read?.version !== versions.at(-1))
+  else if (!isInOrder || (read?.version ?? 0) < versions.at(-1)!)
     findings.violate(
       'session-order',
       `${client} wrote the versions ${versions.join(', ')} and then read ${read?.version}`,

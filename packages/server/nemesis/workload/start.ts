@@ -4,6 +4,7 @@ import type { KeyChange } from '../verdict/change-log.ts';
 import { RisingRule } from '../verdict/rising-rule.ts';
 import { Actor, roundedNowMs } from './actor.ts';
 import { awaitDeletions } from './blocking-reads.ts';
+import { changeInBulk } from './bulk.ts';
 import { chronicle, compactRegularly } from './chronicle.ts';
 import { CONSUL, ETCD3, SDK, ZOOKEEPER } from './drivers.ts';
 import { Leases } from './leases.ts';
@@ -94,6 +95,7 @@ function employClients(
     sessions.employ(new Actor(stage, ZOOKEEPER, roaming));
   }
   awaitDeletions(new Actor(stage, CONSUL, { place: 1 }));
+  changeInBulk(new Actor(stage, SDK, { place: 2, roams: true }));
   writeBallast(new Actor(stage, SDK, { place: 0, roams: true }));
   stage.loops.push(compactRegularly(new Actor(stage, ETCD3, { place: 0, roams: true })));
 }

@@ -1,4 +1,5 @@
 /** ZooKeeper sessions that each own an ephemeral znode, pipeline writes to it, watch it, move between members and expire. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { LifetimeRule } from '../verdict/lifetime-rule.ts';
 import { judgePipeline, type Pipeline, ROLLED_BACK } from '../verdict/pipeline-rule.ts';
 import { RisingRule } from '../verdict/rising-rule.ts';
@@ -67,11 +68,19 @@ async function pipeline(session: ZooKeeperSession, path: string): Promise<Pipeli
   const { losses } = session;
   let isTold = false;
   await session.get(path, () => (isTold = true));
-  const [versions, , read] = await Promise.all([
-    Promise.all(['a', 'b', 'c'].map((value) => session.set(path, value))),
-    session.failMulti(path, ROLLED_BACK),
-    session.get(path),
-  ]);
+  await session.set(path, '');
   // After a lost connection the library sets its watches again only behind the waiting requests.
-  return { versions, read, isWatchLate: !isTold && losses === session.losses };
+  const isWatchLate = !isTold && losses === session.losses;
+  // Spread over time, so that the member forwards them in separate frames.
+  let sent = Promise.resolve();
+  const next = <Answer>(send: () => Promise<Answer>): Promise<Answer> => {
+    sent = sent.then(() => sleep(10));
+    return sent.then(send);
+  };
+  const [versions, , read] = await Promise.all([
+    Promise.all(['a', 'b', 'c'].map((value) => next(() => session.set(path, value)))),
+    next(() => session.failMulti(path, ROLLED_BACK)),
+    next(() => session.get(path)),
+  ]);
+  return { versions, read, isWatchLate };
 }

@@ -3,7 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Call, checkHistory, type HistoryOperation, type Return } from '@synod/simulator';
 import { SeededRandom } from '../../interop/seeded-random.ts';
-import { judgeBalances, judgeLeaseKeys } from '../../nemesis/verdict/atomic-rule.ts';
+import {
+  BATCH_KEYS,
+  judgeBalances,
+  judgeBatches,
+  judgeLeaseKeys,
+} from '../../nemesis/verdict/atomic-rule.ts';
 import { Attendance, SUCCESSES_MIN } from '../../nemesis/verdict/attendance.ts';
 import { ChangeLog, type KeyChange } from '../../nemesis/verdict/change-log.ts';
 import { Findings, type Rule } from '../../nemesis/verdict/findings.ts';
@@ -204,7 +209,9 @@ test('C21 an old fence may succeed only in a request that began before the new o
   assert.equal(findings.violations[0]?.rule, 'fence');
 });
 
-test('C3 C20 half a transfer and half a lease are rejected', () => {
+test('S3 C3 C20 half a batch, half a transfer and half a lease are rejected', () => {
+  const counted = (count: number) => broken((findings) => judgeBatches(findings, 'client', count));
+  assert.deepEqual([BATCH_KEYS, 1].map(counted), [undefined, 'atomic']);
   const balances = (amounts: number[]) => broken((findings) => judgeBalances(findings, 'client', amounts));
   assert.deepEqual([[5, -5], [5]].map(balances), [undefined, 'atomic']);
   const keys = (changes: KeyChange[]) => broken((findings) => judgeLeaseKeys(findings, changes));
