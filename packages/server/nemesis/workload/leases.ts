@@ -8,7 +8,7 @@ import type { Etcd3Client } from './drivers.ts';
 import type { Stage } from './stage.ts';
 
 export const LEASE_PREFIX = 'lease/';
-const TTLS_SECONDS = [2, 2, 3, 6];
+const TTLS_SECONDS = [2, 2, 3, 8];
 
 export class Leases {
   private readonly stage: Stage;

@@ -6,11 +6,13 @@ import { type Lock, op, type Synod } from '@synod/sdk';
 import type { Pair } from '../../interop/consul-client.ts';
 import { LifetimeRule } from '../verdict/lifetime-rule.ts';
 import type { RisingRule } from '../verdict/rising-rule.ts';
-import { type Actor, CALL_TIMEOUT_MS, ignoreUnanswered } from './actor.ts';
+import { type Actor, ignoreUnanswered } from './actor.ts';
 import { type ConsulClient, consulTransaction } from './drivers.ts';
 
 const NAME = 'nemesis';
-const TTL_SECONDS = 3;
+/** Faults should cost holders their locks. Without faults, locks must work even on a starved machine. */
+const TTL_SECONDS = { before: 15, during: 3, after: 15 } as const;
+const WAIT_MS = 30_000;
 const HOLD_MS_MAX = 600;
 const CONSUL_KEY = 'consul-lock';
 /** A session on a member's node would end when that member is removed. */
@@ -23,9 +25,9 @@ export function contendForLock(actor: Actor<Synod>, fences: RisingRule): void {
     const client = await actor.connect();
     const lock = await client
       .lock(NAME, {
-        ttlSeconds: TTL_SECONDS,
+        ttlSeconds: TTL_SECONDS[actor.stage.attendance.phase],
         signal: actor.stage.stopping.signal,
-        waitMs: 2 * CALL_TIMEOUT_MS,
+        waitMs: WAIT_MS,
       })
       .catch(() => undefined);
     if (lock === undefined) await actor.stage.pause(HOLD_MS_MAX);
@@ -39,9 +41,12 @@ export function campaign(actor: Actor<Synod>, fences: RisingRule): void {
     const checkFence = fences.begin(actor.name);
     const leader = await actor.call({ kind: 'leader' }, (client) => client.leader(NAME));
     if (leader !== undefined) checkFence(leader.createdRevision);
-    const terms = (await actor.connect()).lead(NAME, {
-      ttlSeconds: TTL_SECONDS,
-      signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
+    const client = await actor.connect();
+    const end = new AbortController();
+    void stage.pause(WAIT_MS).then(() => end.abort());
+    const terms = client.lead(NAME, {
+      ttlSeconds: TTL_SECONDS[actor.stage.attendance.phase],
+      signal: end.signal,
     });
     const term: Lock | undefined = (await terms.next().catch(() => undefined))?.value;
     if (term === undefined) await stage.pause(HOLD_MS_MAX);
