@@ -34,7 +34,7 @@ interface PortRequests {
 
 const WARM_UP_MS = 500;
 /** By then, an HTTP/2 connection has used up its initial budget for overhead. */
-const OVERHEAD_WARM_UP_MS = 3_000;
+const OVERHEAD_WARM_UP_MS = 8_000;
 const DNS_QUERY = withLength(
   Buffer.from('\0\x01\0\0\0\x01\0\0\0\0\0\0\x01a\x07service\x06consul\0\0\x01\0\x01'),
 );

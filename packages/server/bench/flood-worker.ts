@@ -1,5 +1,4 @@
 /** The connections of one disturbance, in their own thread. Reports when all are open, and again at every message. */
-import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -32,7 +31,7 @@ async function open(): Promise<Socket> {
   socket.on('error', () => {});
   socket.on('close', () => report.closed++);
   socket.write(greeting);
-  await once(socket, 'data');
+  await new Promise((resolve) => socket.once('data', resolve).once('close', resolve));
   return socket;
 }
 
