@@ -8,7 +8,7 @@ import { straceObstacle } from './strace.ts';
 import { WORKLOADS } from './workloads.ts';
 
 const EXHAUSTIVE = { imagesPerCutMax: 2 ** 14, restarts: Infinity, wholeStarts: 10 };
-const SAMPLED = { imagesPerCutMax: 64, restarts: 30, wholeStarts: 5 };
+const SAMPLED = { imagesPerCutMax: 128, restarts: 20, wholeStarts: 5 };
 
 const command = new Command('npm run crash-images --')
   .description('Records members with strace, and starts them from the disks that a power cut can leave.')

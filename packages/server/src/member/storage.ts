@@ -3,6 +3,7 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describeDiskError, JOURNAL_DIRECTORY } from '@synod/consensus';
 import { toDiskError } from '../storage/disk-error.ts';
+import { syncNames } from '../storage/durable-files.ts';
 import { EndRecordingDisk } from '../storage/journal-end.ts';
 import { claimJournalPlace, type JournalPlace } from '../storage/journal-place.ts';
 import { LmdbBackend, type LmdbBackendOptions, STATE_FILE } from '../storage/lmdb-backend.ts';
@@ -42,6 +43,8 @@ export function openStorage(
   const warnings = [...directories.warnings];
   try {
     if (place.finalDirectory !== undefined) removeUnfinished(dataDirectory);
+    // A start that was killed may have renamed a file without a sync. Nothing may build on a name that can still be lost.
+    syncNames(dataDirectory);
     const refusal = claimJournalPlace(place);
     if (refusal !== undefined)
       throw new (refusal.mayPass ? StartFailure : ConfigurationFault)(refusal.message);

@@ -31,11 +31,11 @@ async function run(options: Partial<RoundOptions>): Promise<void> {
 test(
   'D2 D5 a member survives a power cut during its first start, and another during recovery',
   NEEDS_STRACE,
-  () => run({ restarts: 10 }),
+  () => run({ seed: 2, restarts: Infinity }),
 );
 
 test('D2 a member survives a power cut while it trims, compacts and defragments', NEEDS_STRACE, () =>
-  run({ workload: 'alone', protocol: 'paxos', seed: 2, imagesPerCutMax: 4 }),
+  run({ workload: 'alone', protocol: 'paxos', imagesPerCutMax: 4 }),
 );
 
 test('a journal that is not synced is found', NEEDS_STRACE, () =>
