@@ -18,7 +18,10 @@ import { WORKLOADS } from './workloads.ts';
 export interface RoundOptions extends Pick<Job, 'directory' | 'workload' | 'protocol' | 'seed' | 'plant'> {
   /** A moment with more images is sampled. */
   readonly imagesPerCutMax: number;
-  /** Moments after which the recovery is recorded too, once after a kill and once after a power cut. */
+  /**
+   * Moments after which the recovery is recorded too, once after a kill and once after a power cut: the first ones of a
+   * short workload, random ones of a long one.
+   */
   readonly restarts: number;
   /** Moments at which all members lose power, and then start as whole members. */
   readonly wholeStarts: number;
@@ -85,7 +88,11 @@ class Round {
   async run(): Promise<void> {
     for (const [place, disk] of this.disks.entries()) await this.checkImages(place, disk, 'workload.trace');
     for (const { time } of this.moments(this.options.wholeStarts)) await this.startWhole(time);
-    const restarts = this.moments(this.options.restarts).flatMap(({ place, disk, time }) => [
+    const { restarts: count, workload } = this.options;
+    const moments = WORKLOADS[workload]!.isShort
+      ? this.moments(Infinity).reverse().slice(0, count)
+      : this.moments(count);
+    const restarts = moments.flatMap(({ place, disk, time }) => [
       { place, history: afterCrash(disk, time) },
       { place, history: afterCrash(disk, time, new PowerCut(disk, time).sample(this.random)) },
     ]);

@@ -31,7 +31,7 @@ async function run(options: Partial<RoundOptions>): Promise<void> {
 test(
   'D2 D5 a member survives a power cut during its first start, and another during recovery',
   NEEDS_STRACE,
-  () => run({ seed: 2, restarts: Infinity }),
+  () => run({ seed: 2, restarts: 8 }),
 );
 
 test('D2 a member survives a power cut while it trims, compacts and defragments', NEEDS_STRACE, () =>
