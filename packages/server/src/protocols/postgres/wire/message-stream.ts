@@ -6,6 +6,7 @@ import {
   COPY,
   HEADER_BYTES,
   message,
+  REQUEST,
   readFailure,
   SQL_STATE,
   SqlFailure,
@@ -45,6 +46,8 @@ export class MessageStream {
   /** The body of a connection's first message. */
   async opening(): Promise<Buffer> {
     const length = (await this.take(4)).readUInt32BE();
+    // A client that leaves before its first message gets no answer from PostgreSQL either.
+    if (length === message(REQUEST.terminate).readUInt32BE()) this.stream.end();
     if (length < 8 || length > STARTUP_BYTES_MAX)
       throw new SqlFailure(SQL_STATE.protocolViolation, "this address speaks only PostgreSQL's protocol");
     return this.take(length - 4);
