@@ -9,15 +9,17 @@ import { withNativePair } from './native-pair.ts';
 
 const [seconds = 4, rounds = 3, kills = 9] = process.argv.slice(2).map(Number);
 const CONNECTIONS_A_SECOND = 30;
+/** Node compiles a member's code during its first thousands of commits. */
+const WARM_UP_SECONDS = 10;
 const INSERT = 'insert into pgbench_history values (1, 1, 1, 1, now());';
 
 const say = (line: string): boolean => process.stdout.write(`${line}\n`);
 const median = (values: readonly number[]): number =>
   values.toSorted((one, other) => one - other)[values.length >> 1]!;
 
-async function rate(url: string, load: string, clients: number): Promise<number> {
+async function rate(url: string, load: string, clients: number, duration = seconds): Promise<number> {
   // The time includes connecting, which the rate leaves out.
-  const time = seconds + Math.round(clients / CONNECTIONS_A_SECOND);
+  const time = duration + Math.round(clients / CONNECTIONS_A_SECOND);
   const { stdout } = await execute('pgbench', ['-n', load, `--client=${clients}`, `--time=${time}`, url]);
   return Math.round(Number(/tps = ([\d.]+)/.exec(stdout)![1]));
 }
@@ -29,6 +31,7 @@ async function compare(cluster: PostgresCluster, nativeUrl: string): Promise<voi
   for (const one of [nativeUrl, url]) {
     await execute('pgbench', ['-i', '-s', '2', one]);
     await rate(one, '-N', 8);
+    await rate(one, `--file=${script}`, 2, WARM_UP_SECONDS);
   }
   say('| load | clients | native | Synod | ratio |\n|---|---|---|---|---|');
   for (const [name, load] of Object.entries({

@@ -41,6 +41,8 @@ export class Standby {
     this.server = new ServerProcess(directory, {
       parameters: {
         ...settings.parameters,
+        // Until it has caught up. It would write and sync 16 MiB of zeros for each segment and timeline.
+        wal_init_zero: 'off',
         primary_conninfo: `host=${quoted(directory.inside)} port=5432 user=${MEMBER_NAME}`,
       },
       capacitiesMin: archive.state.database!.capacities,
@@ -83,6 +85,7 @@ export class Standby {
           (await connection.value(HAS_REPLAYED_ALL, lsnText(endLsn))) === 't',
       );
     });
+    this.server.reload({ wal_init_zero: this.parts.settings.parameters['wal_init_zero'] ?? 'on' });
   }
 
   /** A client's session for reads. It needs no gate, and so must end before a promotion. */

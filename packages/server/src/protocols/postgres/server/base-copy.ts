@@ -1,6 +1,6 @@
 /** Takes a copy of a running server's files, as a compressed tar file, and makes a data directory from one. */
 import { createReadStream, createWriteStream } from 'node:fs';
-import { chmod, open } from 'node:fs/promises';
+import { chmod, open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { constants, createGunzip, createGzip } from 'node:zlib';
@@ -18,6 +18,10 @@ import type { ServerProcess } from './server-process.ts';
 export const REPLICATION = { replication: 'true' };
 const BLOCK_BYTES = 512;
 const UNPACKED_BYTES = 8 * PIECE_BYTES;
+/** Even an empty database has over a thousand small files. This many are written at once. */
+const SMALL_FILES_MAX = 16;
+
+type SmallFile = readonly [path: string, bytes: Buffer];
 
 /** Which database a server has, and how it came to its timeline. */
 export function identify(server: ServerProcess): Promise<{ systemId: string; timelines: WalTimeline[] }> {
@@ -76,7 +80,12 @@ export async function unpackBaseCopy(
   const source = createReadStream(files.pathOf(baseName)).on('error', (error) => tar.stream.destroy(error));
   source.pipe(tar.stream);
   try {
-    while (await unpackEntry(tar, directory)) check();
+    const small: SmallFile[] = [];
+    while (await unpackEntry(tar, directory, small)) {
+      check();
+      if (small.length === SMALL_FILES_MAX) await writeSmallFiles(directory, small.splice(0));
+    }
+    await writeSmallFiles(directory, small);
     // The checksum of the whole file is verified at its end.
     await tar.release().toArray();
   } finally {
@@ -92,8 +101,20 @@ export async function unpackBaseCopy(
   await chmod(join(directory.data, 'pg_tblspc'), 0o500);
 }
 
-/** PostgreSQL writes plain ustar. Resolves to false at the end. */
-async function unpackEntry(tar: MessageStream, directory: ServerDirectory): Promise<boolean> {
+async function writeSmallFiles(directory: ServerDirectory, files: readonly SmallFile[]): Promise<void> {
+  const results = await Promise.allSettled(
+    files.map(([path, bytes]) => writeFile(path, bytes, { mode: 0o600 })),
+  );
+  for (const result of results) if (result.status === 'rejected') throw result.reason;
+  for (const [path] of files) directory.giveToServer(path);
+}
+
+/** PostgreSQL writes plain ustar. A small file is only added to `small`. Resolves to false at the end. */
+async function unpackEntry(
+  tar: MessageStream,
+  directory: ServerDirectory,
+  small: SmallFile[],
+): Promise<boolean> {
   const header = await tar.take(BLOCK_BYTES);
   const name = header.toString('utf8', 0, 100).split('\0')[0]!;
   if (name === '') return false;
@@ -106,6 +127,11 @@ async function unpackEntry(tar: MessageStream, directory: ServerDirectory): Prom
     directory.makeDirectory(path);
     return true;
   }
+  const padding = (BLOCK_BYTES - (size % BLOCK_BYTES)) % BLOCK_BYTES;
+  if (size <= UNPACKED_BYTES) {
+    small.push([path, (await tar.take(size + padding)).subarray(0, size)]);
+    return true;
+  }
   const file = await open(path, 'w', 0o600);
   try {
     directory.giveToServer(path);
@@ -114,6 +140,6 @@ async function unpackEntry(tar: MessageStream, directory: ServerDirectory): Prom
   } finally {
     await file.close();
   }
-  await tar.take((BLOCK_BYTES - (size % BLOCK_BYTES)) % BLOCK_BYTES);
+  await tar.take(padding);
   return true;
 }
