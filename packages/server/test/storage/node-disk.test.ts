@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { DiskError } from '@synod/consensus';
-import { diskContractSuite } from '../../../consensus/test/journal/disk-contract-suite.ts';
+import { diskContractSuite } from '@synod/consensus/test/journal/disk-contract-suite.ts';
 import { toDiskError } from '../../src/storage/disk-error.ts';
 import { NodeDisk } from '../../src/storage/node-disk.ts';
 import { lockDataDirectory, PROCESS_ID_FILE } from '../../src/storage/node-disk-lock.ts';
