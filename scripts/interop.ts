@@ -6,14 +6,15 @@
  * restic, s3fs, davfs2 and rclone's tests.
  *
  * Runs every file on Raft and on Multi-Paxos, then the SDK's tests on each release of etcd. With `--once`, runs each file on only one
- * of the two, alternating, and the SDK's tests on the oldest and the newest release, in half the time.
+ * of the two, alternating, and the SDK's tests on the oldest and the newest release, in half the time. `--short` is for CI: as
+ * `--once`, but only with a sample of each suite, and the newest release.
  * Words after `--` select files by part of their name: `npm run test:interop -- watch lease`, `npm run test:interop -- sdk-on-etcd-3.5`.
  * `SYNOD_INTEROP_TARGET` selects a single target: `synod`, `synod-paxos`, or `etcd`, which checks the tests' expectations against the
  * real one.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, globSync } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { installPostgresClients } from './interop-postgres.ts';
 import {
@@ -41,6 +42,15 @@ const TARGETS = ['synod', 'synod-paxos'];
 const CONFIRMED_ON_ETCD = /\/(etcdctl-cluster|go-client|revocations|synod-sign-in|systemd|tls)\.test\.ts$/;
 /** `--once` leaves these out: large downloads, long builds, and long runs of what other files also cover. */
 const LONG_FILES = /(-java|-rclone|million-keys|same-as-etcd-(range-stream|gateway))\.test\.ts$/;
+/** What `--short` runs: for each thing that Synod serves, its main clients and a fail-over. */
+const SAMPLE = new Set([
+  ...['etcdctl-kv', 'etcdctl-watch', 'etcdctl-lease', 'etcd3', 'etcd3-auth', 'go-client', 'python-etcd3'],
+  ...['same-as-etcd', 'same-as-etcd-watch', 'gateway', 'etcd-bugs-alone', 'etcd-bugs-cluster'],
+  ...['bad-disk', 'snapshot', 'tls', 'upgrade', 'embedded-quorum'],
+  ...['consul-go', 'consul-npm', 'consul-failover', 'zookeeper-kazoo', 'zookeeper-node', 'zookeeper-wire'],
+  ...['postgres-clients', 'postgres-faults', 'postgres-authority', 'sqs-clients', 'sqs-failover'],
+  ...['doors-clients', 'file-faults', 'dashboard', 'playground'],
+]);
 const cache = join(root, 'node_modules', '.cache', 'interop');
 
 /** Returns the path of this release's server, or undefined if this machine cannot have it. */
@@ -51,16 +61,18 @@ const ETCD_SERVERS: Readonly<Record<string, () => string | undefined>> = {
   '3.7': () => builtEtcd('etcd'),
 };
 
-const once = process.argv.includes('--once');
-const wanted = process.argv.slice(2).filter((word) => word !== '--once');
+const short = process.argv.includes('--short');
+const once = short || process.argv.includes('--once');
+const wanted = process.argv.slice(2).filter((word) => word !== '--once' && word !== '--short');
 const asked = process.env['SYNOD_INTEROP_TARGET'];
 const isWanted = (name: string): boolean => wanted.length === 0 || wanted.some((word) => name.includes(word));
 const files = globSync('packages/server/interop/*.test.ts', { cwd: root })
   .sort()
   .filter(isWanted)
-  .filter((file) => !once || wanted.length > 0 || !LONG_FILES.test(file));
+  .filter((file) => !once || wanted.length > 0 || !LONG_FILES.test(file))
+  .filter((file) => !short || SAMPLE.has(basename(file, '.test.ts')));
 const releases = Object.keys(ETCD_SERVERS)
-  .filter((_, at, all) => !once || at === 0 || at === all.length - 1)
+  .filter((_, at, all) => !once || (at === 0 && !short) || at === all.length - 1)
   .filter((release) => asked === undefined && isWanted(`sdk-on-etcd-${release}`));
 if (files.length + releases.length === 0) fail(`No interop test has ${wanted.join(' or ')} in its name.`);
 
