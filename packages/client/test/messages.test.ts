@@ -168,3 +168,9 @@ test('what is left out of a message is at its default, at any depth', () => {
   });
   assert.equal(none?.request_put, undefined);
 });
+
+test('a password with a byte order mark is read as earlier releases stored it', () => {
+  const textReader = new ProtobufReader();
+  textReader.open(Buffer.from('\x05\ufeffpw'));
+  assert.equal(textReader.text(), 'pw');
+});

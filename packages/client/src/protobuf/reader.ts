@@ -222,7 +222,8 @@ export class ProtobufReader {
   }
 }
 
-const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+/** Drops a leading byte order mark. Stored names and passwords lack it, so keeping it would lock their users out. */
+const strictUtf8 = new TextDecoder('utf-8', { fatal: true });
 
 function hexOf(half: number): string {
   return (half >>> 0).toString(16).padStart(8, '0');

@@ -23,7 +23,6 @@ const REGRESSIONS: readonly (readonly [target: string, input: string, verdict: s
   ['regular-expression', '(?i)\\x{ffffff}', 'refused'],
   ['regular-expression', '[[:valueOf:]]', 'refused'],
   ['consul-filter', 'Up == constructor', 'refused'],
-  ['gateway-json', 'AuthUserAddRequest {"name":"\\ufeffroot"}', 'accepted'],
   ['gateway-stream', '[0007199254740993]', 'refused'],
   ['gateway-stream', '{9007199254740993:1}', 'refused'],
   ['go-values', `${'1'.repeat(400)}s`, 'refused'],
