@@ -1,8 +1,8 @@
 /** The simulator's planted bugs that have a name. */
 import type { Mutant } from '@synod/simulator/members/mutant.ts';
 import { MUTANTS } from '@synod/simulator/mutants/catalogue.ts';
-import { LOCK_MUTANTS } from '../../../simulator/test/locks/lock-mutants.ts';
-import { TREE_MUTANTS } from '../../../simulator/test/tree/tree-mutants.ts';
+import { LOCK_MUTANTS } from '@synod/simulator/mutants/lock-mutants.ts';
+import { TREE_MUTANTS } from '@synod/simulator/mutants/tree-mutants.ts';
 
 export const NAMED_MUTANTS: readonly Mutant[] = [...MUTANTS, ...TREE_MUTANTS, ...LOCK_MUTANTS];
 

@@ -12,7 +12,7 @@ import {
   SimulatedLocks,
   World,
 } from '@synod/simulator';
-import { LOCK_MUTANTS } from './lock-mutants.ts';
+import { LOCK_MUTANTS } from '../../src/mutants/lock-mutants.ts';
 
 const PROTOCOLS = [raftUnderTest, paxosUnderTest];
 const SEEDS = Number(process.env['SEEDS'] ?? 6);

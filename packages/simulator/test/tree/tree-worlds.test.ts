@@ -13,8 +13,8 @@ import {
   World,
 } from '@synod/simulator';
 import { statOf } from '../../src/model/reference-tree.ts';
+import { TREE_MUTANTS } from '../../src/mutants/tree-mutants.ts';
 import { SESSION_TIMEOUT_MS } from '../../src/workload/tree-client.ts';
-import { TREE_MUTANTS } from './tree-mutants.ts';
 
 const PROTOCOLS = [raftUnderTest, paxosUnderTest];
 const SEEDS = 6;

@@ -5,7 +5,7 @@ import type { SessionClock } from '@synod/coordination/tree/session-clock.ts';
 import type { TreeChange, WriteOrigin, ZnodeOutcome } from '@synod/coordination/tree/tree-commands.ts';
 import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
 import { treeModule } from '@synod/coordination/tree/tree-module.ts';
-import type { Mutant } from '@synod/simulator';
+import type { Mutant } from '../members/mutant.ts';
 
 /** The parts of a member that the planted bugs change. */
 interface TreeInside {

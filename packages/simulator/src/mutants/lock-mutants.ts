@@ -3,7 +3,7 @@ import type { CoordinationMember, LeaseId } from '@synod/coordination';
 import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
 import { leasesModule } from '@synod/coordination/leases/leases-module.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
-import type { Mutant } from '@synod/simulator';
+import type { Mutant } from '../members/mutant.ts';
 
 const sessionsOf = (life: CoordinationMember) => life.machine.state(sessionsModule);
 
