@@ -38,7 +38,7 @@ export const PLANTED_BUGS: Readonly<Record<string, SourceEdit & { readonly workl
   },
   'identity-not-synced': {
     workload: 'first-start',
-    file: 'storage/durable-files.ts',
+    file: 'files/durable-files.ts',
     find: 'fsyncSync(descriptor);',
     replacement: '',
   },

@@ -9,7 +9,7 @@ import {
   memberId as toMemberId,
 } from '@synod/consensus';
 import { type GroupRecord, groupsModule, replacementIn } from '@synod/coordination';
-import { makeDirectory } from '../storage/durable-files.ts';
+import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { groupDirectory, isGroupName } from '../storage/group-directory.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type {

@@ -2,10 +2,10 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { closeToOthers, makeDirectory, writeWhole } from '@synod/network/files/durable-files.ts';
 import { makeCertificate } from '@synod/network/tls/certificate.ts';
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
-import { closeToOthers, makeDirectory, writeWhole } from '../storage/durable-files.ts';
 
 const YEAR_MS = 365 * 24 * 60 * 60 * 1000;
 

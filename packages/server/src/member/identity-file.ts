@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeWhole } from '../storage/durable-files.ts';
+import { writeWhole } from '@synod/network/files/durable-files.ts';
 import { isClusterFacts, type ListedMember } from '../transport/cluster-question.ts';
 import { StartFailure } from './start-failure.ts';
 

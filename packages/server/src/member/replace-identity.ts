@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { JOURNAL_DIRECTORY } from '@synod/consensus';
-import { makeDirectory, syncNames } from '../storage/durable-files.ts';
+import { makeDirectory, syncNames } from '@synod/network/files/durable-files.ts';
 import { JOURNAL_END_FILE } from '../storage/journal-end.ts';
 import type { JournalPlace } from '../storage/journal-place.ts';
 import { STATE_NAMES } from '../storage/replaced-state.ts';

@@ -2,8 +2,8 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describeDiskError, JOURNAL_DIRECTORY } from '@synod/consensus';
+import { syncNames } from '@synod/network/files/durable-files.ts';
 import { toDiskError } from '../storage/disk-error.ts';
-import { syncNames } from '../storage/durable-files.ts';
 import { EndRecordingDisk } from '../storage/journal-end.ts';
 import { claimJournalPlace, type JournalPlace } from '../storage/journal-place.ts';
 import { LmdbBackend, type LmdbBackendOptions, STATE_FILE } from '../storage/lmdb-backend.ts';

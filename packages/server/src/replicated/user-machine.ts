@@ -27,9 +27,9 @@ import type { MemberCommand, MemberFailure } from '@synod/coordination/members/m
 import { MemberDirectory } from '@synod/coordination/members/member-directory.ts';
 import { membersModule } from '@synod/coordination/members/members-module.ts';
 import type { MemberFacts } from '@synod/coordination/state/values.ts';
+import { syncNames } from '@synod/network/files/durable-files.ts';
 import { toJson } from '@synod/sdk/argument-checks.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
-import { syncNames } from '../storage/durable-files.ts';
 
 /** What an application gives. All four run at every member, so they may use nothing but their arguments and the state. */
 export interface MachineFunctions<Command, Result, Query, Answer, Saved> {

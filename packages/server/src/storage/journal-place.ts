@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { JOURNAL_DIRECTORY } from '@synod/consensus/journal/segment-name.ts';
-import { syncNames, writeWhole } from './durable-files.ts';
+import { syncNames, writeWhole } from '@synod/network/files/durable-files.ts';
 
 /** In the data directory: where the journal is. */
 export const PLACE_FILE = 'journal-place.json';

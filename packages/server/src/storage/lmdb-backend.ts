@@ -20,9 +20,9 @@ import type {
   ScanOptions,
   Table,
 } from '@synod/coordination';
+import { closeToOthers } from '@synod/network/files/durable-files.ts';
 import { commitParts } from './commit-parts.ts';
 import { toDiskError } from './disk-error.ts';
-import { closeToOthers } from './durable-files.ts';
 import { inPlainWords, LmdbEnvironment, removeEnvironment, syncDirectory } from './lmdb-environment.ts';
 import { mergedScan } from './merged-scan.ts';
 import { Overlay, REMOVED } from './overlay.ts';

@@ -6,8 +6,8 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { DiskError } from '@synod/consensus';
+import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { toDiskError } from './disk-error.ts';
-import { makeDirectory } from './durable-files.ts';
 import { type KernelLock, lockFile, lockHolder } from './kernel-lock.ts';
 import { processIdIn, takeProcessIdFile } from './process-id-file.ts';
 

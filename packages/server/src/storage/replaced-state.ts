@@ -4,7 +4,7 @@
  */
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncNames, writeWhole } from './durable-files.ts';
+import { syncNames, writeWhole } from '@synod/network/files/durable-files.ts';
 import { STATE_FILE } from './lmdb-backend.ts';
 
 /** In the data directory while the member waits for its state. */

@@ -9,7 +9,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { makeDirectory } from '../../src/storage/durable-files.ts';
+import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { lockFile } from '../../src/storage/kernel-lock.ts';
 import { LOCK_FILE, lockDataDirectory, PROCESS_ID_FILE } from '../../src/storage/node-disk-lock.ts';
 

@@ -3,13 +3,13 @@ import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { makeDirectory, writeWhole } from '@synod/network/files/durable-files.ts';
 import {
   BUNDLE_PACKAGE,
   BUNDLE_VERSION,
   bundleCache,
   findBundle,
 } from '../../protocols/postgres/server/programs.ts';
-import { makeDirectory, writeWhole } from '../../storage/durable-files.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
 import { devPasswordFile } from './dev-password.ts';
 

@@ -1,6 +1,7 @@
 /** `synod postgres restore`: recovers a backup in a member's data directory. Needs no cluster. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { lsnText, parseLsn } from '../../protocols/postgres/log/positions.ts';
 import { findPrograms } from '../../protocols/postgres/server/programs.ts';
 import {
@@ -9,7 +10,6 @@ import {
   restoreDatabase,
 } from '../../protocols/postgres/server/restore-backup.ts';
 import { GROUP_NAME } from '../../protocols/postgres/settings/settings.ts';
-import { makeDirectory } from '../../storage/durable-files.ts';
 import { groupDirectory } from '../../storage/group-directory.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
 

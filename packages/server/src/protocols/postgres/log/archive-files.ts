@@ -6,7 +6,7 @@
 import { closeSync, constants, existsSync, openSync, readSync, writeSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { makeDirectory, syncPath } from '../../../storage/durable-files.ts';
+import { makeDirectory, syncPath } from '@synod/network/files/durable-files.ts';
 import {
   ARCHIVE_QUEUED_BYTES_MAX,
   ARCHIVE_SYNC_BYTES,

@@ -13,7 +13,7 @@ import {
   type StateMachine,
   type StateRestore,
 } from '@synod/consensus';
-import { replaceFile } from '../../../storage/durable-files.ts';
+import { replaceFile } from '@synod/network/files/durable-files.ts';
 import { KEPT_WAL_BYTES } from '../settings/limits.ts';
 import { ArchiveFiles, placeOfWalFile } from './archive-files.ts';
 import { type ArchiveContent, ArchiveImageReader, newBaseName, wholeImage } from './archive-image.ts';

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { replaceFile } from '../../../storage/durable-files.ts';
+import { replaceFile } from '@synod/network/files/durable-files.ts';
 import type { DatabaseFacts } from '../log/log-state.ts';
 import { segmentStart } from '../log/positions.ts';
 import type { Reign } from '../replication/reign.ts';

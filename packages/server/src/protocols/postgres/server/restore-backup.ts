@@ -5,7 +5,7 @@ import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MalformedBytes } from '@synod/consensus';
-import { syncPath } from '../../../storage/durable-files.ts';
+import { syncPath } from '@synod/network/files/durable-files.ts';
 import { ArchiveFiles } from '../log/archive-files.ts';
 import { type ArchiveContent, ArchiveImageReader, BACKUP_MAGIC } from '../log/archive-image.ts';
 import { lsnText, SEGMENT_BYTES, segmentName, segmentStart, timelineAfter } from '../log/positions.ts';
