@@ -16,9 +16,8 @@ const HUNTS: readonly Hunt[] = [
       watch-told-twice watch-filter-ignored progress-too-early progress-before-the-start watch-starts-late
       previous-is-the-new-record lease-leaves-a-key half-entry-seen apply-skips-a-slot two-values-at-one-ballot
       told-one-change-later ephemeral-left-behind renewal-without-effect refused-batch-writes
-      deletion-wakes-nobody in-flight-leaks`,
+      deletion-wakes-nobody in-flight-leaks sweep-takes-too-much`,
   },
-  { faults: 'compact', bugs: 'sweep-takes-too-much' },
   {
     faults: 'partition,pause',
     bugs: `stale-read-as-linearizable read-without-quorum failed-read-answered leader-reads-alone

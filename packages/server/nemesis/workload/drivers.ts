@@ -22,7 +22,7 @@ export type Etcd3Stream = Duplex & { cancel(): void };
 export interface Etcd3Client extends Etcd3 {
   readonly kv: {
     range(request: object): Promise<WithHeader & { readonly kvs: readonly KeyValue[] }>;
-    compact(request: { revision: number }): Promise<unknown>;
+    compact(request: { revision: number; physical?: boolean }): Promise<unknown>;
   };
   readonly leaseClient: {
     leaseGrant(request: { TTL: number }): Promise<{ readonly ID: string; readonly TTL: string }>;

@@ -8,7 +8,7 @@ import { SDK_CALLS, ZOOKEEPER_CALLS } from './register-calls.ts';
 import type { Registers } from './registers.ts';
 import type { Stage } from './stage.ts';
 import { EPHEMERALS } from './tree-sessions.ts';
-import { replayHistory } from './watches.ts';
+import { compactForReplay, replayHistory } from './watches.ts';
 
 /** How long a healed cluster may take for one step. */
 const PATIENCE_MS = 90_000;
@@ -20,8 +20,9 @@ export async function readBack(
   const { log, revisions } = stage;
   await insist(stage, SDK, 0, (actor) => keys.judgeRest(actor, SDK_CALLS));
   await insist(stage, ZOOKEEPER, 0, (actor) => znodes.judgeRest(actor, ZOOKEEPER_CALLS));
+  const compacted = await compactForReplay(new Actor(stage, ETCD3, { place: 0 }));
   for (const [place, { name }] of stage.options.addresses().entries()) {
-    await insist(stage, ETCD3, place, (actor) => replayHistory(actor, revisions.highest));
+    await insist(stage, ETCD3, place, (actor) => replayHistory(actor, compacted));
     await insist(stage, SDK, place, async (actor) => {
       const client = await actor.connect();
       if ((await client.count({ prefix: LEASE_PREFIX })) > 0)

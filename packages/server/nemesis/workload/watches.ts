@@ -7,7 +7,7 @@ import type { Synod } from '@synod/sdk';
 import type { KeyValue, WithHeader } from '../../interop/etcd3-client.ts';
 import type { KeyChange } from '../verdict/change-log.ts';
 import { type WatchedKeys, WatchRule } from '../verdict/watch-rule.ts';
-import { type Actor, Unanswered } from './actor.ts';
+import { type Actor, ignoreUnanswered, Unanswered } from './actor.ts';
 import type { Etcd3Client, Etcd3Stream } from './drivers.ts';
 import { LEASE_PREFIX } from './leases.ts';
 import { REGISTER_PREFIX } from './registers.ts';
@@ -19,6 +19,7 @@ const BALLAST_EVERY_MS = 500;
 /** Each watch multiplies the ballast, until the member has no room to send and lets the watches fall behind. */
 const BALLAST_WATCHES = 10;
 const PAST_REVISIONS_MAX = 500;
+const REPLAYED_REVISIONS = 200;
 
 interface WatchResponse extends WithHeader {
   readonly watch_id: string;
@@ -63,9 +64,22 @@ export function watch(actor: Actor<Etcd3Client>): void {
   });
 }
 
+/** Compacts at a recent change of a register. Returns its revision, from which a watch must still get everything (C11). */
+export async function compactForReplay(actor: Actor<Etcd3Client>): Promise<number> {
+  const { log } = actor.stage;
+  let revision = Math.max(1, log.revision - REPLAYED_REVISIONS);
+  while (revision < log.revision && !log.changesAt(revision)[0]?.key.startsWith(REGISTER_PREFIX)) revision++;
+  // A fault may have compacted further already.
+  await actor
+    .call({ kind: 'compact', revision }, (client) => client.kv.compact({ revision, physical: true }))
+    .catch(ignoreUnanswered);
+  actor.disconnect();
+  return revision;
+}
+
 /** Watches recent history until the member has told all of it (C17). @throws Unanswered */
-export async function replayHistory(actor: Actor<Etcd3Client>, revision: number): Promise<void> {
-  const from = Math.max(1, revision - PAST_REVISIONS_MAX);
+export async function replayHistory(actor: Actor<Etcd3Client>, from: number): Promise<void> {
+  const revision = actor.stage.revisions.highest;
   const { stream, rules, isOpen } = await openWatches(
     actor,
     [{ prefix: REGISTER_PREFIX, from }],
