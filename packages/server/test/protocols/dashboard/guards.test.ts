@@ -112,7 +112,7 @@ describe('with authentication', () => {
   after(() => Promise.all(endings.map((job) => job())));
 
   test('every call needs a sign-in', async () => {
-    const names = Object.keys(callTable({ config: { dashboard: SETTINGS } } as DashboardParts));
+    const names = Object.keys(callTable({ host: {}, config: { dashboard: SETTINGS } } as DashboardParts));
     for (const page of [stranger, new DashboardClient(stranger.member, 'invented')])
       for (const name of [...names, 'watch']) assert.equal(await page.status(name), 401, name);
   });
