@@ -71,7 +71,8 @@ export class VersionAgreement {
     const isRound = --this.ticksToRound <= 0 || beginsToLead;
     if (isRound) this.ticksToRound = roundTicks;
     const peers = allMembers(membership).filter((member) => member !== self);
-    if (machine.clusterVersion > FIRST_VERSION) this.meet(peers, isRound);
+    // Also before the first raise. Otherwise a follower could send nothing right after it, not even a request for votes.
+    if (machine.modules.version > FIRST_VERSION) this.meet(peers, isRound);
     if (!isRound || role !== 'leader' || machine.modules.version === machine.clusterVersion) return;
     for (const peer of peers) this.ask(peer);
     const agreed = Math.min(

@@ -1,0 +1,25 @@
+/** What a follower knows of its peers' versions. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { memberId } from '@synod/consensus';
+import type { CallOutcome } from '../../src/service/peer-calls.ts';
+import { VersionAgreement, type VersionAgreementParts } from '../../src/service/version-agreement.ts';
+
+test('S9 a follower can ask for votes right after the first raise of the cluster version', () => {
+  const [self, peer] = [memberId('a'), memberId('b')];
+  const machine = { clusterVersion: 1, modules: { version: 3 } };
+  const questions: ((outcome: CallOutcome) => void)[] = [];
+  const membership = { voters: [self, peer], outgoingVoters: [], learners: [] };
+  const agreement = new VersionAgreement({
+    self,
+    machine,
+    replica: { status: () => ({ role: 'follower', membership }) },
+    calls: { serve: () => {}, call: (...given: never[]) => questions.push(given[3]!) },
+    reaches: () => true,
+    roundTicks: 10,
+  } as unknown as VersionAgreementParts);
+  agreement.tick();
+  for (const answer of questions) answer({ kind: 'answered', payload: Uint8Array.of(3) });
+  machine.clusterVersion = 3;
+  assert.ok(agreement.admits(peer));
+});
