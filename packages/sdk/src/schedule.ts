@@ -15,7 +15,7 @@ import { Cron } from 'croner';
 import { checkChoice, checkMilliseconds, checkOptions, type OptionNames } from './argument-checks.ts';
 import { ClosedError, InvalidError, mayPass, OutcomeUnknownError, SynodError } from './errors.ts';
 import { ownPrefix } from './key-selection.ts';
-import { count, list, pages, put, remove } from './keys.ts';
+import { list, pages, put, remove } from './keys.ts';
 import type { Lease, LeaseKeeper } from './lease.ts';
 import { notify } from './listeners.ts';
 import { op } from './operations.ts';
@@ -382,13 +382,13 @@ export class Schedule implements AsyncDisposable {
       }
   }
 
+  /** Decides from one read, because other processes delete old runs at the same time. */
   private async forgetOldRuns(): Promise<void> {
-    const runs = { prefix: this.key('runs/') };
-    const surplus = (await count(this.requests, runs, {})) - RUNS_KEPT;
-    if (surplus <= 0) return;
-    let last: string | undefined;
-    for await (const { key } of list(this.requests, runs, { limit: surplus, keysOnly: true })) last = key;
-    if (last !== undefined) await remove(this.requests, { from: this.key('runs/'), to: `${last}\0` }, {});
+    const prefix = this.key('runs/');
+    const newestFirst = { limit: RUNS_KEPT + 1, keysOnly: true, order: 'descending' } as const;
+    const keys: string[] = [];
+    for await (const { key } of list(this.requests, { prefix }, newestFirst)) keys.push(key);
+    if (keys.length > RUNS_KEPT) await remove(this.requests, { from: prefix, to: keys[RUNS_KEPT - 1]! }, {});
   }
 }
 
