@@ -5,8 +5,6 @@ import type { Queues } from '@synod/coordination/queues/queues.ts';
 export interface QueueMutant {
   readonly rule: string;
   readonly what: string;
-  /** Where the hunt for a rare bug begins. Default: 1. */
-  readonly firstSeed?: number;
   /** Changes the state of each member when it is opened. */
   readonly inState?: (queues: Queues) => void;
   /** What the members apply in place of a command. */
@@ -62,7 +60,6 @@ export const QUEUE_MUTANTS: readonly QueueMutant[] = [
   {
     rule: 'U4',
     what: 'the late tick of a former leader counts',
-    firstSeed: 34,
     misread: (command, { store }) =>
       command.kind === 'tick' ? { ...command, follows: store.clock.ticks } : command,
   },

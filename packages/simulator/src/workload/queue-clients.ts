@@ -47,6 +47,18 @@ export class QueueClients {
         this.every(400, () => this.receive(queue));
       });
     }
+    this.every(4_000, () => this.tickAsFormerLeader());
+  }
+
+  /** A deposed leader still measures time from the last tick that it saw. Faults alone rarely get such a tick into the log. */
+  private tickAsFormerLeader(): void {
+    const clock = this.member().life?.machine.state(queuesModule).store.clock;
+    if (clock === undefined) return;
+    const { ticks: follows, stamp: seen } = clock;
+    const elapsedMs = this.parts.random.whole(1, HIDDEN_MS_MAX);
+    this.parts.events.after(elapsedMs, () =>
+      this.submit({ module: 'queues', kind: 'tick', follows, elapsedMs, seen, seenAgoMs: elapsedMs }),
+    );
   }
 
   private send(queue: number): void {

@@ -30,7 +30,7 @@ for (const protocol of [raftUnderTest, paxosUnderTest])
 
 for (const mutant of QUEUE_MUTANTS)
   test(`${mutant.rule} finds the bug: ${mutant.what}`, (context) => {
-    for (let seed = mutant.firstSeed ?? 1; seed <= HUNT_SEEDS; seed++)
+    for (let seed = 1; seed <= HUNT_SEEDS; seed++)
       try {
         runQueueWorld(seed, raftUnderTest, mutant);
       } catch (error) {
