@@ -15,6 +15,7 @@ import type {
   Completion,
   CoordinationService,
   GuardedCreation,
+  PacedCompletion,
   ServiceFailure,
   WatchRefused,
   WatchStream,
@@ -54,7 +55,7 @@ export class CallerService {
     this.service.range(query, linearizable, completion, this.caller());
   }
 
-  page(query: PageQuery, linearizable: boolean, completion: Completion<Outcome<PageResult>>): void {
+  page(query: PageQuery, linearizable: boolean, completion: PacedCompletion<Outcome<PageResult>>): void {
     this.service.page(query, linearizable, completion, this.caller());
   }
 

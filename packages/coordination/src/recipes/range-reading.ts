@@ -27,6 +27,8 @@ export function isBounded(query: RangeQuery): boolean {
 
 /** Receives the records of a range as they are read. Either `end` or `fail` is called, once. */
 export interface RangeReader {
+  /** Asked before the first piece is read, as `PacedCompletion.postpone`. */
+  postpone?(read: () => void): boolean;
   /** The read starts again: discard all records received so far. */
   restart(): void;
   /** The next records in the order of the answer. */
@@ -83,7 +85,7 @@ export class RangeReading {
   }
 
   private readPiece(from: Key, linearizable: boolean, recordsMax: number): void {
-    const { service, query, pieceBytesMax } = this.parts;
+    const { service, query, pieceBytesMax, reader } = this.parts;
     const page = {
       span: { from, to: query.span.to },
       revision: query.revision || this.revision,
@@ -91,7 +93,10 @@ export class RangeReading {
       bytesMax: pieceBytesMax,
       keysMax: RANGE_PIECE_KEYS_MAX,
     };
-    service.page(page, linearizable, { complete: (result) => this.read(result) });
+    service.page(page, linearizable, {
+      postpone: (read) => this.revision === 0 && reader.postpone?.(read) === true,
+      complete: (result) => this.read(result),
+    });
   }
 
   /** How many more records to read. Unlimited if the limit is applied only after sorting or filtering. */

@@ -4,7 +4,7 @@ import type { PageResult, RangeResult } from '../keyspace/keyspace-commands.ts';
 import type { Failure } from '../machine/commands.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import type { MemberMeasurements } from './member-measurements.ts';
-import type { Completion, ServiceErrorCode, ServiceFailure } from './service-api.ts';
+import type { Completion, PacedCompletion, ServiceErrorCode, ServiceFailure } from './service-api.ts';
 
 export const READ_ERRORS: Readonly<Record<ReadBarrierFailure, ServiceErrorCode>> = {
   noLeader: 'noLeader',
@@ -35,13 +35,15 @@ export class MeasuredReads {
   /** Reads a range or a page. */
   range<Result extends RangeResult | PageResult>(
     linearizable: boolean,
-    completion: Completion<Result | Failure | ServiceFailure>,
+    completion: PacedCompletion<Result | Failure | ServiceFailure>,
     read: () => Result | Failure,
   ): void {
-    const answer = (failure: ReadBarrierFailure | undefined): void =>
+    const answer = (failure?: ReadBarrierFailure): void => {
+      if (failure === undefined && completion.postpone?.(answer) === true) return;
       completion.complete(this.refusal(failure) ?? this.measured(read));
+    };
     if (linearizable) this.parts.replica.read(answer);
-    else answer(undefined);
+    else answer();
   }
 
   /** A linearizable read of state without revisions, which is only consistent at rest. */

@@ -62,6 +62,7 @@ import type {
   MemberStatus,
   NewMember,
   OrderedRequests,
+  PacedCompletion,
   ServiceErrorCode,
   ServiceFailure,
   StateBackup,
@@ -237,7 +238,7 @@ export class MemberService implements CoordinationService {
   range(
     query: RangeQuery,
     linearizable: boolean,
-    completion: Completion<RangeResult | Failure | ServiceFailure>,
+    completion: PacedCompletion<RangeResult | Failure | ServiceFailure>,
     caller?: Caller,
   ): void {
     this.reads.range(linearizable, completion, () => this.rangeNow(query, caller));
@@ -246,7 +247,7 @@ export class MemberService implements CoordinationService {
   page(
     query: PageQuery,
     linearizable: boolean,
-    completion: Completion<PageResult | Failure | ServiceFailure>,
+    completion: PacedCompletion<PageResult | Failure | ServiceFailure>,
     caller?: Caller,
   ): void {
     this.reads.range(linearizable, completion, () => this.pageNow(query, caller));

@@ -26,6 +26,12 @@ export interface Completion<Result> {
   complete(result: Result): void;
 }
 
+/** Takes a result that may be large. */
+export interface PacedCompletion<Result> extends Completion<Result> {
+  /** Asked just before the state is read. To read it later, return true and call `read` then. A later state is as linearizable. */
+  postpone?(read: () => void): boolean;
+}
+
 /** Why a request did not reach the state machine, or its answer did not come back. */
 export type ServiceErrorCode =
   /** No leader is known. The request had no effect. */
@@ -310,14 +316,14 @@ export interface CoordinationService {
   range(
     query: RangeQuery,
     linearizable: boolean,
-    completion: Completion<RangeResult | Failure | ServiceFailure>,
+    completion: PacedCompletion<RangeResult | Failure | ServiceFailure>,
     caller?: Caller,
   ): void;
   /** Reads one page of a range, as `range`. */
   page(
     query: PageQuery,
     linearizable: boolean,
-    completion: Completion<PageResult | Failure | ServiceFailure>,
+    completion: PacedCompletion<PageResult | Failure | ServiceFailure>,
     caller?: Caller,
   ): void;
   /** Runs a transaction without puts and deletions, as `range`. */

@@ -226,6 +226,11 @@ export class GrpcUnaryCall extends Call {
     this.handler = handler;
   }
 
+  /** If the client is behind with reading, returns true and calls `answer` later, unless the call ends first. */
+  postpone(answer: () => void): boolean {
+    return this.stream.postpone(answer);
+  }
+
   /** Answers with one message. */
   respond(bytes: Uint8Array): void {
     if (this.over) return;

@@ -6,6 +6,7 @@
 
 import type { Duplex } from 'node:stream';
 import { type FairTurns, SYSTEM_TURNS } from '../sockets/fair-turns.ts';
+import { AnswerPace } from './answer-pace.ts';
 import type { Breach, ConnectionDeadline, ConnectionEnd, ConnectionLimit } from './connection-end.ts';
 import {
   ConnectionOutput,
@@ -70,6 +71,7 @@ export class Http2Connection implements Http2StreamOwner {
   readonly output: ConnectionOutput;
   readonly sender: SendScheduler;
   readonly streams: StreamTable;
+  readonly pace: AnswerPace;
   readonly gate: ReadGate;
   readonly pings: PingGuard;
   /** Undefined: no limit on requests. */
@@ -111,13 +113,15 @@ export class Http2Connection implements Http2StreamOwner {
     this.receiveWindow = new ReceiveWindow(limits.connectionWindowBytes);
     this.output = new ConnectionOutput(socket, options.flusher, () => {
       this.sender.sendReady();
+      this.pace.resume();
       this.gate.outputDrained();
     });
     this.sender = new SendScheduler(this.output, limits, this.peer, this.pings);
+    this.pace = new AnswerPace(this.output, this.sender);
     this.gate = new ReadGate({
       socket,
       output: this.output,
-      sender: this.sender,
+      pace: this.pace,
       turns: options.turns ?? SYSTEM_TURNS,
       limits,
       clock,
@@ -263,6 +267,8 @@ export class Http2Connection implements Http2StreamOwner {
   streamResetByPeer(stream: Http2Stream, code: number): void {
     this.closeStream(stream, 'resetByPeer');
     stream.handler.onReset(code);
+    // The stream's queue is gone, and no write may follow that would notice it.
+    this.pace.resume();
   }
 
   queueOverflowed(stream: Http2Stream): void {
@@ -295,6 +301,7 @@ export class Http2Connection implements Http2StreamOwner {
   private closeStream(stream: Http2Stream, ending: StreamEnding): void {
     stream.drop();
     this.sender.forget(stream);
+    this.pace.forget(stream.id);
     this.streams.remove(stream.id, ending);
     if (this.state === 'draining') this.endIfDrained();
     else if (this.role === 'client' && this.state === 'open') this.host.streamsFreed();
@@ -396,6 +403,7 @@ export class Http2Connection implements Http2StreamOwner {
     const left = this.streams.all();
     this.streams.clear();
     this.sender.forgetAll();
+    this.pace.forgetAll();
     this.output.close();
     for (const stream of left) stream.drop();
     for (const stream of left) stream.handler.onReset(streamCode);

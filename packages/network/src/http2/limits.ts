@@ -46,7 +46,10 @@ export interface Http2Limits {
    * until the peer has caught up.
    */
   readonly unreadFrameBytesMax: number;
-  /** If answers queue up behind this much DATA, we stop reading until as many bytes have left, or the window is used up. */
+  /**
+   * If answers queue up behind this much DATA, further ones are postponed until as many bytes have left. We also stop reading,
+   * unless the window is used up.
+   */
   readonly unreadDataBytesMax: number;
   /** Above it `write` returns false; at half of it `onWritable` is called. A write is never split. */
   readonly streamQueueBytes: number;

@@ -5,14 +5,14 @@
 
 import type { Duplex } from 'node:stream';
 import { type FairTurns, TurnShare } from '../sockets/fair-turns.ts';
+import type { AnswerPace } from './answer-pace.ts';
 import type { ConnectionOutput } from './connection-output.ts';
 import { type Http2Limits, OVERHEAD_PAUSE_MS_MIN, type OverheadRate } from './limits.ts';
-import type { SendScheduler } from './send-scheduler.ts';
 
 export interface ReadGateParts {
   readonly socket: Duplex;
   readonly output: ConnectionOutput;
-  readonly sender: Pick<SendScheduler, 'queuedBytes'>;
+  readonly pace: Pick<AnswerPace, 'isPeerBehind'>;
   readonly turns: FairTurns;
   readonly limits: Http2Limits;
   readonly clock: () => number;
@@ -39,8 +39,6 @@ export class ReadGate {
   private readonly overhead: OverheadBudget;
   private state: State = 'reading';
   private readonly share = new TurnShare(() => this.end('yielding'));
-  /** The value that `output.bytesSent` must reach to make up for answers beyond `unreadDataBytesMax`. Only rises. */
-  private owedUntilBytes = 0;
 
   constructor(parts: ReadGateParts) {
     this.parts = parts;
@@ -53,13 +51,6 @@ export class ReadGate {
 
   spendTurn(requests: number): void {
     this.parts.turns.spend(this.share, requests);
-  }
-
-  /** So many bytes of a complete answer wait in its stream. */
-  answerQueued(bytes: number): void {
-    const { output, sender, limits } = this.parts;
-    if (sender.queuedBytes - bytes > limits.unreadDataBytesMax)
-      this.owedUntilBytes = Math.max(this.owedUntilBytes, output.bytesSent) + bytes;
   }
 
   /** Called after every frame: whether to read the next one now. If not, `readOn` is called later. */
@@ -89,14 +80,10 @@ export class ReadGate {
   }
 
   private isPeerBehind(): boolean {
-    const { output, sender, limits } = this.parts;
+    const { output, pace, limits } = this.parts;
     if (output.unreadBytes > limits.unreadFrameBytesMax) return true;
     // If the output has room, queued DATA waits for a WINDOW_UPDATE, which we must read.
-    return (
-      output.bytesSent < this.owedUntilBytes &&
-      sender.queuedBytes > limits.unreadDataBytesMax &&
-      !output.hasRoom
-    );
+    return pace.isPeerBehind && !output.hasRoom;
   }
 
   private passesOverhead(): boolean {

@@ -40,6 +40,11 @@ export class SendScheduler {
     this.pings = pings;
   }
 
+  /** Whether queued DATA waits for the socket or the connection's window, and not for its stream's. */
+  get waitsForConnection(): boolean {
+    return this.ready.size > 0;
+  }
+
   /** Bytes of DATA that may be sent on this stream now, in one frame. */
   dataRoom(stream: Http2Stream): number {
     if (!this.output.hasRoom) return 0;

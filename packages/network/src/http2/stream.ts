@@ -3,6 +3,7 @@
  * connection owns the shared window and the socket. Knows nothing of incoming frames.
  */
 
+import type { AnswerPace } from './answer-pace.ts';
 import { writeWindowUpdate } from './connection-output.ts';
 import { FLAG, FRAME, FRAME_HEADER_BYTES, writeFrameHeader } from './frames.ts';
 import type { HeaderList } from './hpack/header-field.ts';
@@ -32,7 +33,8 @@ export interface Http2StreamOwner {
   readonly peerCommonName: string | undefined;
   /** Whether the connection may make another request now. Called once for each request. */
   takeRequest(): boolean;
-  readonly gate: Pick<ReadGate, 'spendTurn' | 'answerQueued'>;
+  readonly gate: Pick<ReadGate, 'spendTurn'>;
+  readonly pace: Pick<AnswerPace, 'answerQueued' | 'postpone'>;
   /** Everything that we send on the stream is in the output. */
   localSideEnded(stream: Http2Stream): void;
   /** The stream's user cancels it. */
@@ -96,6 +98,11 @@ export class Http2Stream {
   /** Counts work, as so many requests, against the connection's share of this turn of the event loop. */
   spendTurn(requests: number): void {
     this.owner.gate.spendTurn(requests);
+  }
+
+  /** If the peer is behind with reading, returns true and calls `answer` when it has caught up. */
+  postpone(answer: () => void): boolean {
+    return this.owner.pace.postpone(this.id, answer);
   }
 
   get peerCommonName(): string | undefined {
@@ -166,7 +173,7 @@ export class Http2Stream {
     this.localEnded = true;
     this.queuedTrailers = trailers;
     if (this.queuedBytes === 0) this.sendEnd();
-    else this.owner.gate.answerQueued(this.queuedBytes);
+    else this.owner.pace.answerQueued(this.queuedBytes);
   }
 
   /** Cancels the stream. Queued data is dropped, and no more events come. */

@@ -257,6 +257,44 @@ describe('peers that do not read', () => {
       }
     });
 
+  /** Three answers are queued beyond the limit, and streams 7 and 9 have none yet. */
+  function peerBehind(streamWindowBytes: number): { peer: RawPeer; made: number[]; postponed: boolean[] } {
+    const peer = new RawPeer({ limits: { unreadDataBytesMax: 100_000 } }).greet(
+      settingsFrame([[SETTING.initialWindowSize, streamWindowBytes]]),
+    );
+    for (const id of [1, 3, 5, 7, 9]) peer.send(request(id, END));
+    for (const { stream } of peer.streams.slice(0, 3)) stream.writeAndEnd(Buffer.alloc(100_000));
+    const made: number[] = [];
+    const postponed = peer.streams.slice(3).map(({ stream }) =>
+      stream.postpone(() => {
+        made.push(stream.id);
+        stream.writeAndEnd(Buffer.alloc(100_000));
+      }),
+    );
+    peer.endTurn();
+    return { peer, made, postponed };
+  }
+
+  it('unreadDataBytesMax: further answers are made in order, as fast as the peer reads', () => {
+    const { peer, made, postponed } = peerBehind(1_000_000);
+    assert.deepEqual([postponed, made], [[true, true], []]);
+    for (const expected of [[7], [7, 9]]) {
+      peer.send(windowUpdate(0, 100_000));
+      peer.endTurn();
+      assert.deepEqual(made, expected);
+    }
+  });
+
+  it('unreadDataBytesMax: a cancelled call gets no answer, and dropped answers make room', () => {
+    const { peer, made } = peerBehind(1_000_000);
+    for (const id of [7, 5, 3]) peer.send(rstStream(id, ERROR_CODE.cancel));
+    assert.deepEqual(made, [9]);
+  });
+
+  it('unreadDataBytesMax: streams whose own window is closed postpone no other answer', () => {
+    assert.deepEqual(peerBehind(0).postponed, [false, false]);
+  });
+
   it('listenerQueueBytesMax: the connections with the most queued data are closed', (t) => {
     const listener = createHttp2Listener({
       limits: { listenerQueueBytesMax: 4_000 },

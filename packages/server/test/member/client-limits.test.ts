@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { tableEncode } from '@synod/client/test/wire/table-codec.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
+import { call, greeting } from '../../bench/flood-frames.ts';
 import { type ClusterOptions, TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
@@ -115,3 +117,30 @@ async function gatewayStatuses(context: TestContext, member: TestMember, count: 
   }
   return statuses();
 }
+
+for (const [what, span] of [
+  ['a key', {}],
+  ['a prefix', { range_end: Buffer.from('m') }],
+] as const)
+  test(`large reads of ${what} are made no faster than their client takes the answers`, LIMIT, async (t) => {
+    const [calls, valueBytes] = [200, 500_000];
+    const member = await oneMember(t, {});
+    await member.client.put('large', 'x'.repeat(valueBytes));
+    const port = member.running!.clientPorts[0]!;
+    const rangesRead = async (): Promise<number> => {
+      const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+      return Number(/^etcd_mvcc_range_total (\d+)/m.exec(metrics)![1]);
+    };
+    const before = await rangesRead();
+    const socket = connect(port, '127.0.0.1').pause();
+    t.after(() => socket.destroy());
+    const range = Buffer.from(
+      tableEncode('etcdserverpb.RangeRequest', { key: Buffer.from('large'), ...span }),
+    );
+    const requests = Array.from({ length: calls }, (_, at) => call(2 * at + 1, 'KV/Range', range));
+    socket.write(Buffer.concat([greeting(), ...requests.flat()]));
+    while ((await rangesRead()) === before);
+    assert.ok((await rangesRead()) - before < calls / 2);
+    for await (const _ of socket) if (socket.bytesRead > calls * valueBytes) break;
+    assert.equal((await rangesRead()) - before, calls);
+  });

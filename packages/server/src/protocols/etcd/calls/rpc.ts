@@ -24,6 +24,8 @@ export interface UnaryCall extends CallMetadata, FailingCall {
   readonly message: Uint8Array;
   /** Set by a handler that waits. Called at most once, if the call ends before it was answered. */
   onCancel: ((reason: CancelReason) => void) | undefined;
+  /** If the client is behind with reading, returns true and calls `answer` later, unless the call ends first. */
+  postpone?(answer: () => void): boolean;
   respond(message: Uint8Array): void;
   /** Responds with one message in parts. */
   respondInParts(parts: readonly Uint8Array[]): void;

@@ -15,7 +15,7 @@ import type {
 } from '@synod/coordination';
 import { revision } from '@synod/coordination';
 import { isBounded, type RangeReader, RangeReading } from '@synod/coordination/recipes/range-reading.ts';
-import type { Completion, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import type { Completion, PacedCompletion, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { ServedMethod, UnaryCall } from '../calls/rpc.ts';
 import {
@@ -154,7 +154,7 @@ function compact(context: EtcdContext, call: UnaryCall, caller: Caller | undefin
   );
 }
 
-class RangeAnswer implements Completion<RangeResult | Failure | ServiceFailure> {
+class RangeAnswer implements PacedCompletion<RangeResult | Failure | ServiceFailure> {
   private readonly context: EtcdContext;
   private readonly call: UnaryCall;
   private readonly query: RangeQuery;
@@ -164,6 +164,10 @@ class RangeAnswer implements Completion<RangeResult | Failure | ServiceFailure> 
     this.context = context;
     this.call = call;
     this.query = query;
+  }
+
+  postpone(read: () => void): boolean {
+    return this.call.postpone?.(read) === true;
   }
 
   complete(result: RangeResult | Failure | ServiceFailure): void {
@@ -193,6 +197,10 @@ class LongRangeAnswer implements RangeReader {
     this.context = context;
     this.call = call;
     this.query = query;
+  }
+
+  postpone(read: () => void): boolean {
+    return this.call.postpone?.(read) === true;
   }
 
   restart(): void {
