@@ -7,7 +7,9 @@ import { bytesOfEdited, editable, escaped, unescaped } from '../src/text/byte-te
 const utf8 = (text: string): string => Buffer.from(text).toString('latin1');
 
 test('any bytes survive a text field and a text area', () => {
-  const tricky = fc.constantFrom(...['\\', 'x', '41', '\r', '\n', '\r\n', '\ufeff', 'é', '😀'].map(utf8));
+  const tricky = fc.constantFrom(
+    ...['\\', ' ', '/', 'x', '41', '\r', '\n', '\r\n', '\ufeff', 'é', '😀'].map(utf8),
+  );
   const unit = fc.oneof(
     { arbitrary: tricky, weight: 5 },
     fc.nat(255).map((byte) => String.fromCharCode(byte)),
@@ -18,6 +20,11 @@ test('any bytes survive a text field and a text area', () => {
     assert.equal(bytesOfEdited({ form, text: text.replace(/\r\n?/g, '\n') }), bytes);
   });
   fc.assert(survives, { seed: 1, numRuns: 3_000 });
+});
+
+test('a space shows at either end of a name or a folder, and stays a space in a value', () => {
+  assert.equal(escaped(' a b / c '), '\\x20a b\\x20/\\x20c\\x20');
+  assert.equal(editable(' a \xff ').text, ' a \\xff ');
 });
 
 test('text stays readable, and what is invisible shows', () => {

@@ -2,7 +2,7 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { ShownAge, ShownChange } from '../api/calls.ts';
 import { linkTo, linkToKey } from '../page/address.ts';
-import { type ByteString, editable, escaped } from '../text/byte-text.ts';
+import { type ByteString, editable, escaped, escapedValue } from '../text/byte-text.ts';
 import { bytesText, durationText, UNKNOWN } from '../text/quantities.ts';
 import { Badge } from './blocks.tsx';
 
@@ -36,7 +36,7 @@ function beginningOf(bytes: ByteString): ByteString {
 }
 
 export function Preview({ bytes }: { readonly bytes: ByteString }) {
-  return <code class="preview">{escaped(bytes.replace(/[\t\r\n ]+/g, ' ')) || UNKNOWN}</code>;
+  return <code class="preview">{escapedValue(bytes.replace(/[\t\r\n ]+/g, ' ')) || UNKNOWN}</code>;
 }
 
 export function KeyLink({ name }: { readonly name: ByteString }) {

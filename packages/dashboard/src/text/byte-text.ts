@@ -9,9 +9,16 @@ const SPECIAL =
   /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ -~]|\\(?=x[\da-fA-F]{2})/g;
 /** Characters that are invisible, look like a space, or change the direction of the text. */
 const MISLEADING = /[\p{C}\p{Z}\\]/u;
+/** A space at either end of a name or a folder. */
+const OUTER_SPACE = /(?<=^|\/) | (?=\/|$)/g;
 
-/** UTF-8, with `\xNN` for every byte that would be invisible or is not valid. */
-export function escaped(bytes: ByteString): string {
+/** A key or a path as UTF-8, with `\xNN` for every byte that would be invisible or is not valid. */
+export function escaped(name: ByteString): string {
+  return escapedValue(name).replace(OUTER_SPACE, '\\x20');
+}
+
+/** As `escaped`, but all spaces stay. */
+export function escapedValue(bytes: ByteString): string {
   return bytes.replace(SPECIAL, (sequence) => {
     const character = decoded(sequence);
     if (character !== undefined && !MISLEADING.test(character)) return character;
@@ -37,7 +44,7 @@ export function editable(bytes: ByteString): EditableValue {
     if (!text.includes('\r')) return { form: 'text', text };
     if (!/\r(?!\n)|(?<!\r)\n/.test(text)) return { form: 'crlf', text: text.replaceAll('\r\n', '\n') };
   }
-  return { form: 'escaped', text: bytes.split('\n').map(escaped).join('\n') };
+  return { form: 'escaped', text: bytes.split('\n').map(escapedValue).join('\n') };
 }
 
 export function bytesOfEdited({ form, text }: EditableValue): ByteString {
