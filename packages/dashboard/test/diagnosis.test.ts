@@ -24,6 +24,7 @@ const HEALTHY: MemberVitals = {
 };
 const LOST = { leader: undefined };
 const ALONE = { ...LOST, connectedTo: [] };
+const WITHOUT_M3 = { connectedTo: ['m1', 'm2'] };
 const SLOW = { load: { syncMs: 900 } as MemberLoad };
 const FOLLOWER = { leads: false, term: 1, commitIndex: 0, appliedIndex: 0 };
 
@@ -34,8 +35,9 @@ const CASES: readonly (readonly [
 ])[] = [
   [[{}, {}, {}], /^good .*m1 leads.*loss of 1 member/],
   [['mute', {}, 'mute'], /^good .*m1 leads/],
-  [[{}, {}, 'down'], /^warn m3 cannot be reached.*stops if/],
-  [['down', {}, 'down'], /^warn m1 and m3 cannot be reached/],
+  [[WITHOUT_M3, WITHOUT_M3, 'down'], /^warn m3 cannot be reached.*stops if.*Start m3/],
+  [['down', {}, 'down'], /^warn m1 and m3 cannot be reached from here, but other members are connected/],
+  [['down', 'down', 'down'], /^bad No member answers/],
   [[{ connectedTo: [] }, 'down', 'down'], /^bad .*no leader.*needs 2 of 3 voters. Start m2 and m3/],
   [['down', { connectedTo: ['m3'] }, { connectedTo: ['m2'] }], /^bad .*election is under way/],
   [[ALONE, ALONE, ALONE], /^bad .*cannot reach each other/],

@@ -32,9 +32,16 @@ const QUOTA_SHARE_MAX = 0.8;
 const DISK_BYTES_FREE_MIN = 512 * 1024 * 1024;
 
 const FREE_SPACE = 'Delete keys and run `synod compaction`, or raise `--quota-backend-bytes`.';
+/** Only a client such as `synod top` can be without any answer. */
+const NO_ANSWER: ClusterFinding = {
+  tone: 'bad',
+  fact: 'No member answers, so the state of the cluster is not known.',
+  advice: 'Check that the members run, and that this machine reaches their client addresses.',
+};
 
 /** The most serious finding comes first. There is always one. */
 export function diagnose(glance: ClusterGlance): ClusterFinding[] {
+  if (!glance.members.some(({ isReachable }) => isReachable)) return [NO_ANSWER];
   const leader = leaderOf(glance);
   const voters = glance.members.filter(({ isLearner }) => !isLearner);
   const spare = voters.filter(({ isReachable }) => isReachable).length - majorityOf(voters);
@@ -129,13 +136,26 @@ function missingPrimary(voters: readonly GlanceMember[]): ClusterFinding[] {
 
 function unreachable({ members }: ClusterGlance, margin: string): ClusterFinding[] {
   const missing = members.filter(({ isReachable }) => !isReachable);
-  if (missing.length === 0) return [];
-  return [
-    warning(
-      `${namesOf(missing)} cannot be reached.`,
-      `${margin} Start ${namesOf(missing)}, or repair the network.`,
-    ),
-  ];
+  const connected = missing.filter(({ id }) =>
+    members.some(({ vitals }) => vitals?.connectedTo?.includes(id)),
+  );
+  const gone = missing.filter((member) => !connected.includes(member));
+  const findings: ClusterFinding[] = [];
+  if (gone.length > 0)
+    findings.push(
+      warning(
+        `${namesOf(gone)} cannot be reached.`,
+        `${margin} Start ${namesOf(gone)}, or repair the network.`,
+      ),
+    );
+  if (connected.length > 0)
+    findings.push(
+      warning(
+        `${namesOf(connected)} cannot be reached from here, but other members are connected.`,
+        `Check the network from here to ${namesOf(connected)}, and look for a stalled process.`,
+      ),
+    );
+  return findings;
 }
 
 function* troublesOf(member: GlanceMember, glance: ClusterGlance): Generator<ClusterFinding> {
