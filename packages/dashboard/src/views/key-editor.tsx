@@ -104,7 +104,7 @@ export function KeyDeletion({ draft: { key, modRevision }, onClose }: KeyDialogP
     <Dialog
       title={`Delete ${escaped(key)}?`}
       confirm={
-        <button type="submit" class="danger" disabled={isBusy}>
+        <button type="submit" class="danger" disabled={isBusy || problem?.status === CONFLICT}>
           Delete
         </button>
       }

@@ -64,7 +64,8 @@ test('of several edits of one revision only one takes effect, and the key keeps 
     ['0', '1', '2'].map((value) => page.status('putKey', { key: 'a', value, modRevision: 3 })),
   );
   assert.deepEqual(statuses.toSorted(), [200, 409, 409]);
-  assert.equal(await page.status('deleteKey', { key: 'a', modRevision: 3 }), 409);
+  const deletion = await page.post('deleteKey', { key: 'a', modRevision: 3 });
+  assert.match(`${deletion.status} ${await deletion.text()}`, /^409 .*Nothing was deleted/);
   assert.equal(await page.status('putKey', { key: 'a', value: '', modRevision: 0 }), 409);
   const { record } = await page.call('key', { key: 'a', revision: 0 });
   assert.deepEqual([record?.value, record?.lease], [String(statuses.indexOf(200)), lease]);

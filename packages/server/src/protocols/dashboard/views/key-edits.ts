@@ -12,14 +12,22 @@ export async function putKey(call: PageCall, requestBytesMax: number): Promise<v
   if (key.length + value.length > requestBytesMax) throw refusalFor('requestTooLarge');
   const record = await call.read(keyspaceModule, (keyspace) => keyspace.recordOf(key));
   if (record?.lock === undefined || record.lease !== '')
-    return submit(call, ifUnchanged(call, putCommand(key, value, { keepLease: expectedRevision > 0 })));
+    return submit(
+      call,
+      ifUnchanged(call, putCommand(key, value, { keepLease: expectedRevision > 0 })),
+      'overwritten',
+    );
   const put = { kind: 'put', key, value, flags: record.lock.flags, expectedRevision } as const;
-  return submit(call, { module: 'batches', kind: 'run', operations: [put], knownDelays: 0 });
+  return submit(call, { module: 'batches', kind: 'run', operations: [put], knownDelays: 0 }, 'overwritten');
 }
 
 export function deleteKey(call: PageCall): Promise<void> {
   const span = { from: call.fields.key(), to: undefined };
-  return submit(call, ifUnchanged(call, { module: 'keyspace', kind: 'deleteRange', span, previous: false }));
+  return submit(
+    call,
+    ifUnchanged(call, { module: 'keyspace', kind: 'deleteRange', span, previous: false }),
+    'deleted',
+  );
 }
 
 function ifUnchanged({ fields }: PageCall, operation: TransactionOperation): Command {
@@ -33,7 +41,11 @@ function ifUnchanged({ fields }: PageCall, operation: TransactionOperation): Com
   };
 }
 
-async function submit({ service, visitor, fields }: PageCall, command: Command): Promise<void> {
+async function submit(
+  { service, visitor, fields }: PageCall,
+  command: Command,
+  effect: 'overwritten' | 'deleted',
+): Promise<void> {
   const result = await resultOf<CommandResult>((completion) =>
     service.submit(command, completion, visitor.caller),
   );
@@ -42,5 +54,5 @@ async function submit({ service, visitor, fields }: PageCall, command: Command):
     fields.count('modRevision') === 0
       ? 'This key exists already.'
       : 'Another client changed this key meanwhile.';
-  throw new PageRefusal(409, `${cause} Nothing was overwritten.`);
+  throw new PageRefusal(409, `${cause} Nothing was ${effect}.`);
 }
