@@ -13,6 +13,7 @@ import { skipLong } from './postgres/postgres-cluster.ts';
 
 const SCRIPT_BYTES_MAX = 150_000;
 const WIDE = { width: 1280, height: 800 };
+const PHONE = { width: 340, height: 700 };
 
 let browser: Browser;
 let page: Page;
@@ -82,6 +83,31 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     for (const key of ['End', 'e', 'Tab', 'Tab', 'Enter']) await page.keyboard.press(key);
     await page.locator('button:focus', { hasText: 'Edit' }).waitFor();
     assert.equal(await stored('config/mail/sender'), 'one');
+  });
+
+  test('Tab stops at the first and the selected branch of the tree, and the arrow keys reach the others', async () => {
+    await openKey('config/shop/checkout');
+    await page.getByRole('heading', { name: 'config/shop/checkout' }).waitFor();
+    await link('checkout').waitFor();
+    await page.getByLabel('Filter by prefix').focus();
+    for (const [keys, focused] of [
+      [['Tab'], 'config/'],
+      [['Tab'], 'checkout'],
+      [['ArrowLeft'], 'shop/'],
+      [['ArrowDown', 'Tab'], 'Edit'],
+    ] as const) {
+      for (const key of keys) await page.keyboard.press(key);
+      assert.equal(await page.locator(':focus').textContent(), focused);
+    }
+  });
+
+  test('on a phone, the way back from a key leads to its place in the tree', async (t) => {
+    t.after(() => page.setViewportSize(WIDE));
+    await page.setViewportSize(PHONE);
+    await open('keys');
+    await link('greeting').press('Enter');
+    await page.locator('a:focus', { hasText: 'Back to the tree' }).press('Enter');
+    await page.locator('a:focus', { hasText: 'greeting' }).waitFor();
   });
 
   test('an edit does not overwrite a change that the visitor has not seen', async () => {
@@ -257,7 +283,7 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
 
   test('every view fits a phone', async (t) => {
     t.after(() => page.setViewportSize(WIDE));
-    await page.setViewportSize({ width: 340, height: 700 });
+    await page.setViewportSize(PHONE);
     await button('Menu').click();
     await link('Leases').click();
     for (const address of Object.values(SHOWN_VIEWS)) {
@@ -267,7 +293,7 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
         .locator(`[aria-current=page][href="#/${address.split('?')[0]}"]`)
         .waitFor({ state: 'attached' });
       await page.locator('.loading').first().waitFor({ state: 'detached' });
-      assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 340, address);
+      assert.equal(await page.evaluate('document.documentElement.scrollWidth'), PHONE.width, address);
     }
   });
 

@@ -1,7 +1,7 @@
 /** Names with slashes as a tree. Each open level reads one page of names at a time. */
 import type { ComponentChildren } from 'preact';
 import { createContext } from 'preact';
-import { useContext, useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { useContext, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { TreeBranch } from '../api/calls.ts';
 import { linkTo, useAddress } from '../page/address.ts';
 import { useAnswer } from '../page/live-answer.ts';
@@ -42,18 +42,27 @@ export function NameTree({
   const selected = selectedPath(query);
   const source = useMemo(() => ({ view, digest, filter, selected }), [view, digest, filter, selected]);
   const prefix = unescaped(view === 'znodes' ? filter.replace(/^\/?/, '/') : filter);
+  const tree = useRef<HTMLElement>(null);
+  const back = useRef<HTMLAnchorElement>(null);
+  const selectedLink = useRef<HTMLElement>(null);
+  // A narrow screen hides the part that had the focus. On a wide one the link back is hidden, and takes no focus.
+  useLayoutEffect(() => {
+    if (selected === '') selectedLink.current?.focus();
+    selectedLink.current = tree.current!.querySelector('[aria-current=true]');
+    if (selectedLink.current !== null) back.current!.focus();
+  }, [selected]);
   return (
     <div class={selected === '' ? 'browser' : 'browser has-selection'}>
       <Card>
         <Filter label="Filter by prefix" />
-        <nav class="tree" aria-label="Tree" onKeyDown={moveFocus}>
+        <nav ref={tree} class="tree" aria-label="Tree" onKeyDown={moveFocus}>
           <SourceContext.Provider value={source}>
-            <Level key={prefix} prefix={prefix} />
+            <Level key={prefix} prefix={prefix} isTop />
           </SourceContext.Provider>
         </nav>
       </Card>
       <div class="stack">
-        <a class="back" href={linkTo(view, { filter })}>
+        <a ref={back} class="back" href={linkTo(view, { filter })}>
           ← Back to the tree
         </a>
         {children}
@@ -62,7 +71,7 @@ export function NameTree({
   );
 }
 
-function Level({ prefix }: { readonly prefix: ByteString }) {
+function Level({ prefix, isTop = false }: { readonly prefix: ByteString; readonly isTop?: boolean }) {
   const { view, digest } = useContext(SourceContext);
   const [pageStarts, setPageStarts] = useState<readonly ByteString[]>([]);
   const level = useAnswer(view, { prefix, from: pageStarts.at(-1) ?? '', digest }, LEVEL_INTERVAL_MS);
@@ -91,9 +100,16 @@ function Level({ prefix }: { readonly prefix: ByteString }) {
             </li>
           )}
           {branches.length === 0 && <li class="footnote">Nothing is here.</li>}
-          {branches.map((branch) => {
+          {branches.map((branch, at) => {
             const whole = branch.path ?? branch.below!.prefix;
-            return <Branch key={whole} name={escaped(whole.slice(nameStart) || whole)} {...branch} />;
+            return (
+              <Branch
+                key={whole}
+                name={escaped(whole.slice(nameStart) || whole)}
+                isEntry={isTop && at === 0}
+                {...branch}
+              />
+            );
           })}
         </ul>
       )}
@@ -101,7 +117,13 @@ function Level({ prefix }: { readonly prefix: ByteString }) {
   );
 }
 
-function Branch({ name, path, below }: TreeBranch & { readonly name: string }) {
+/** Tab stops only at the tree's entry and at the selected branch, because a level has hundreds. */
+function Branch({
+  name,
+  path,
+  below,
+  isEntry,
+}: TreeBranch & { readonly name: string; readonly isEntry: boolean }) {
   const { view, filter, selected } = useContext(SourceContext);
   const hasSelection = below !== undefined && selected.startsWith(below.prefix);
   const [isOpen, setOpen] = useState(hasSelection);
@@ -114,13 +136,23 @@ function Branch({ name, path, below }: TreeBranch & { readonly name: string }) {
         {below === undefined ? (
           <Icon name="leaf" />
         ) : (
-          <button type="button" aria-expanded={isOpen} aria-label={name} onClick={() => setOpen(!isOpen)}>
+          <button
+            type="button"
+            tabIndex={isEntry && path === undefined ? 0 : -1}
+            aria-expanded={isOpen}
+            aria-label={name}
+            onClick={() => setOpen(!isOpen)}
+          >
             <Icon name="open" />
             {path === undefined && <span>{name}</span>}
           </button>
         )}
         {path !== undefined && (
-          <a href={linkTo(view, { filter, path: escaped(path) })} aria-current={path === selected}>
+          <a
+            href={linkTo(view, { filter, path: escaped(path) })}
+            tabIndex={isEntry || path === selected ? 0 : -1}
+            aria-current={path === selected}
+          >
             {name}
           </a>
         )}
@@ -131,16 +163,26 @@ function Branch({ name, path, below }: TreeBranch & { readonly name: string }) {
   );
 }
 
-/** Up and down move between branches. Right and left open and close one. */
+/** Up and down move between branches. Right opens one. Left closes one, or goes to its parent. */
 function moveFocus(event: KeyboardEvent): void {
-  const branch = (event.target as Element).closest('.branch');
-  if (branch === null || !event.key.startsWith('Arrow') || event.altKey || event.metaKey) return;
+  if (!event.key.startsWith('Arrow') || event.altKey || event.metaKey) return;
   event.preventDefault();
-  if (event.key === 'ArrowRight' || event.key === 'ArrowLeft') {
-    branch.querySelector<HTMLElement>(`[aria-expanded="${event.key === 'ArrowLeft'}"]`)?.click();
-    return;
-  }
+  const target = event.target as Element;
+  const level = target.closest('ul');
+  const branch = target.closest('.branch');
   const branches = [...(event.currentTarget as Element).querySelectorAll('.branch')];
-  const next = branches[branches.indexOf(branch) + (event.key === 'ArrowDown' ? 1 : -1)];
-  (next?.querySelector('a') ?? next?.querySelector('button'))?.focus();
+  // The buttons for a level's pages lead into that level.
+  if (branch === null) focusOn(level?.querySelector('.branch'));
+  else if (event.key === 'ArrowDown') focusOn(branches[branches.indexOf(branch) + 1]);
+  else if (event.key === 'ArrowUp') focusOn(branches[branches.indexOf(branch) - 1]);
+  else {
+    const isLeft = event.key === 'ArrowLeft';
+    const toggle = branch.querySelector<HTMLElement>(`[aria-expanded="${isLeft}"]`);
+    if (toggle !== null) toggle.click();
+    else if (isLeft) focusOn(level?.closest('li')?.querySelector('.branch'));
+  }
+}
+
+function focusOn(branch: Element | null | undefined): void {
+  (branch?.querySelector('a') ?? branch?.querySelector('button'))?.focus();
 }
