@@ -213,6 +213,22 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     await seeRow(/shop-teamread and write keys that begin with config\/shop\//);
   });
 
+  test('the filter finds any instance of a service, with its id and the cause of its failure', async () => {
+    const failure = { Status: 'critical', Output: `${'details '.repeat(50)}the cause${' more'.repeat(500)}` };
+    for (let at = 10; at < 35; at++)
+      await shown.putToConsul('catalog/register', {
+        Node: 'batch',
+        Address: '127.0.1.9',
+        Service: { ID: `worker-${at}`, Service: 'worker', Tags: [`shard-${at}`] },
+        Check: at === 10 ? { Name: 'job', ServiceID: 'worker-10', ...failure } : undefined,
+      });
+    await open('services?filter=shard-34');
+    await seeRow(/^passing.*worker-34.*No checks$/);
+    await see('24 of 25 passing');
+    await open('services?filter=worker-10');
+    await seeRow(/^critical.*worker-10.*the cause.*…$/);
+  });
+
   test('znodes show as far as their access lists permit', async () => {
     await open(SHOWN_VIEWS.znodes);
     await see('kafka-1');

@@ -166,12 +166,16 @@ export type ShownHealth = 'passing' | 'warning' | 'critical';
 export interface ShownService {
   readonly name: string;
   readonly health: ShownHealth;
+  /** Both counts include the instances that the filter leaves out. */
   readonly passingCount: number;
+  readonly instanceCount: number;
   /** The least healthy first. */
   readonly instances: ShownRows<ShownInstance>;
 }
 
 export interface ShownInstance {
+  /** Empty if it would only repeat the name of the service. */
+  readonly id: string;
   readonly address: string;
   readonly node: string;
   readonly tags: readonly string[];

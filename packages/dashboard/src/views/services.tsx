@@ -11,7 +11,15 @@ const TONES = { passing: 'good', warning: 'warn', critical: 'bad' } as const;
 
 const COLUMNS: readonly PageColumn<ShownInstance>[] = [
   { title: 'Health', cell: ({ health }) => <Badge tone={TONES[health]}>{health}</Badge> },
-  { title: 'Address', cell: ({ address }) => <code>{address}</code> },
+  {
+    title: 'Address',
+    cell: ({ address, id }) => (
+      <>
+        <code>{address}</code>
+        {id && <p class="footnote">{id}</p>}
+      </>
+    ),
+  },
   { title: 'Node', cell: ({ node }) => node || UNKNOWN },
   { title: 'Tags', cell: ({ tags }) => tags.join(', ') || UNKNOWN },
   { title: 'Checks', kind: 'wide', cell: (instance) => <Checks {...instance} /> },
@@ -22,7 +30,7 @@ export function Services({ query }: ViewProps) {
   return (
     <>
       <Heading title="Services" about="Registered instances, the least healthy first.">
-        <Filter label="Filter by name" />
+        <Filter label="Name, address, node or tag" />
       </Heading>
       <FilteredList
         from={services}
@@ -33,12 +41,12 @@ export function Services({ query }: ViewProps) {
         }}
       >
         {(rows) =>
-          rows.map(({ name, health, passingCount, instances }) => (
+          rows.map(({ name, health, passingCount, instanceCount, instances }) => (
             <Card
               title={name}
               tools={
                 <Badge tone={TONES[health]}>
-                  {passingCount} of {instances.total} passing
+                  {passingCount} of {instanceCount} passing
                 </Badge>
               }
             >
@@ -53,17 +61,14 @@ export function Services({ query }: ViewProps) {
 }
 
 function Checks({ checks, node }: ShownInstance) {
+  if (checks.length === 0)
+    return <span class="muted">{node === '' ? 'The instance checks itself' : 'No checks'}</span>;
   const failing = checks.filter(({ status }) => status !== 'passing');
-  if (failing.length === 0)
-    return (
-      <span class="muted">
-        {node === '' ? 'The instance checks itself' : `${counted(checks.length, 'check')} passing`}
-      </span>
-    );
+  if (failing.length === 0) return <span class="muted">{counted(checks.length, 'check')} passing</span>;
   return (
     <>
       {failing.map(({ name, output }) => (
-        <div>
+        <div class="check">
           <strong>{name}</strong> <span class="muted">{output}</span>
         </div>
       ))}

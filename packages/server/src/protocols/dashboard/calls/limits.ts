@@ -15,8 +15,8 @@ export const ROWS_MAX = 50;
 export const INNER_ROWS_MAX = 20;
 /** Lists cut values here. */
 export const PREVIEW_BYTES_MAX = 200;
-/** The body of a message is cut here. */
-export const MESSAGE_CHARACTERS_MAX = 1_000;
+/** The body of a message and the output of a check are cut here. */
+export const TEXT_CHARACTERS_MAX = 1_000;
 /** A long scan lets other work run after this many items. */
 export const ITEMS_PER_TURN = 1_000;
 

@@ -2,7 +2,7 @@
 import { prefixEnd } from '@synod/client/key-range.ts';
 import { type KeyEvent, type KeySpan, key } from '@synod/coordination';
 import type { ShownChange, ShownRows } from '@synod/dashboard/api/calls.ts';
-import { PREVIEW_BYTES_MAX } from './limits.ts';
+import { PREVIEW_BYTES_MAX, TEXT_CHARACTERS_MAX } from './limits.ts';
 
 /** The keys with a prefix. No key is empty, so permissions for all keys begin at the zero byte. */
 export function spanOfPrefix(prefix: string): KeySpan {
@@ -15,6 +15,10 @@ export function byteString(bytes: Uint8Array): string {
 
 export function previewOf(value: Uint8Array): string {
   return byteString(value.subarray(0, PREVIEW_BYTES_MAX));
+}
+
+export function shortened(text: string): string {
+  return text.length > TEXT_CHARACTERS_MAX ? `${text.slice(0, TEXT_CHARACTERS_MAX)} …` : text;
 }
 
 export function shownChange({ kind, record }: KeyEvent): ShownChange {

@@ -1,9 +1,9 @@
 /** Queues and their first messages. The queues' own actions answer, and check the visitor's rights. */
 import type { ShownMessage, ShownQueue, ShownRows } from '@synod/dashboard/api/calls.ts';
-import { INNER_ROWS_MAX, MESSAGE_CHARACTERS_MAX, ROWS_MAX } from '../calls/limits.ts';
+import { INNER_ROWS_MAX, ROWS_MAX } from '../calls/limits.ts';
 import type { OwnAction } from '../calls/own-action.ts';
 import type { PageCall } from '../calls/page-call.ts';
-import { firstRows } from '../calls/shown-values.ts';
+import { firstRows, shortened } from '../calls/shown-values.ts';
 
 interface Peeked {
   readonly MessageId: string;
@@ -26,6 +26,6 @@ export async function peekAtQueue(call: PageCall, ask: OwnAction): Promise<Shown
     status: Status,
     sentUnixMs: Number(Attributes.SentTimestamp),
     receiveCount: Number(Attributes.ApproximateReceiveCount),
-    body: Body.length > MESSAGE_CHARACTERS_MAX ? `${Body.slice(0, MESSAGE_CHARACTERS_MAX)} …` : Body,
+    body: shortened(Body),
   }));
 }

@@ -4,9 +4,9 @@ import type { Catalogue } from '@synod/coordination/catalogue/catalogue.ts';
 import type { CatalogueService } from '@synod/coordination/catalogue/catalogue-records.ts';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import type { ShownHealth, ShownInstance, ShownRows, ShownService } from '@synod/dashboard/api/calls.ts';
-import { INNER_ROWS_MAX, PREVIEW_BYTES_MAX, ROWS_MAX } from '../calls/limits.ts';
+import { INNER_ROWS_MAX, ROWS_MAX } from '../calls/limits.ts';
 import type { PageCall } from '../calls/page-call.ts';
-import { firstRows, previewOf, spanOfPrefix } from '../calls/shown-values.ts';
+import { firstRows, previewOf, shortened, spanOfPrefix } from '../calls/shown-values.ts';
 
 const WORST_FIRST: readonly ShownHealth[] = ['critical', 'warning', 'passing'];
 
@@ -16,17 +16,18 @@ interface NamedInstance extends ShownInstance {
 
 export async function listServices(call: PageCall): Promise<ShownRows<ShownService>> {
   const filter = call.fields.text('filter').toLowerCase();
-  const instances = [...(await ofCatalogue(call)), ...(await ofKeys(call))].filter(({ service }) =>
-    service.toLowerCase().includes(filter),
-  );
-  const services = [...Map.groupBy(instances.sort(byHealth), ({ service }) => service)].map(
-    ([name, own]) => ({
+  const instances = [...(await ofCatalogue(call)), ...(await ofKeys(call))].sort(byHealth);
+  const matches = ({ service, id, address, node, tags }: NamedInstance): boolean =>
+    [service, id, address, node, ...tags].some((text) => text.toLowerCase().includes(filter));
+  const services = [...Map.groupBy(instances, ({ service }) => service)]
+    .map(([name, own]) => ({
       name,
       health: own[0]!.health,
       passingCount: own.filter(({ health }) => health === 'passing').length,
-      instances: firstRows(own, INNER_ROWS_MAX),
-    }),
-  );
+      instanceCount: own.length,
+      instances: firstRows(own.filter(matches), INNER_ROWS_MAX),
+    }))
+    .filter((service) => service.instances.total > 0);
   return firstRows(
     services.sort((a, b) => byHealth(a, b) || byBytes(a.name, b.name)),
     ROWS_MAX,
@@ -53,12 +54,20 @@ function checkedInstance(
   const checks = [...catalogue.checksOf(node, ''), ...catalogue.checksOf(node, id)].map(({ facts }) => ({
     name: facts.name || facts.id,
     status: facts.status,
-    output: facts.output.slice(0, PREVIEW_BYTES_MAX),
+    output: facts.status === 'passing' ? '' : shortened(facts.output),
   }));
   const host = address || (catalogue.node(node)?.facts.address ?? '');
   const withPort = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
   const health = WORST_FIRST.find((worst) => checks.some(({ status }) => status === worst)) ?? 'passing';
-  return { service: name, address: port === 0 ? host : withPort, node, tags, health, checks };
+  return {
+    service: name,
+    id: id === name ? '' : id,
+    address: port === 0 ? host : withPort,
+    node,
+    tags,
+    health,
+    checks,
+  };
 }
 
 async function ofKeys(call: PageCall): Promise<NamedInstance[]> {
@@ -73,5 +82,5 @@ function registeredInstance(record: KeyRecord | undefined): NamedInstance[] {
   if (record === undefined || !previewOf(record.value).includes('"Addr":')) return [];
   const [, name = '', ...address] = Buffer.from(record.key, 'latin1').toString().split('/');
   const service = name.replaceAll('%2F', '/').replaceAll('%25', '%');
-  return [{ service, address: address.join('/'), node: '', tags: [], health: 'passing', checks: [] }];
+  return [{ service, id: '', address: address.join('/'), node: '', tags: [], health: 'passing', checks: [] }];
 }
