@@ -286,8 +286,11 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     await open('');
     for (const name of ['m1', 'm2', 'm3']) await seeRow(new RegExp(`^${name}(leader|follower).*%.*MiB`));
     assert.equal(await page.locator('canvas').count(), 6);
+    const epoch = page.getByRole('columnheader', { name: target.name === 'synod' ? 'Term' : 'Ballot' });
+    assert.equal(await epoch.count(), 1);
     await link('Groups').click();
     await seeRow(/^m\dleader[\d,]+$/);
+    await epoch.nth(1).waitFor();
     const { stdout } = await run([
       'top',
       '--interval=100ms',

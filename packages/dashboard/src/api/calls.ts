@@ -66,7 +66,7 @@ export interface LoadSample extends MemberLoad {
 
 export interface OverviewFacts extends ClusterGlance {
   readonly clusterId: string;
-  readonly consensus: string;
+  readonly consensus: 'raft' | 'paxos';
   readonly clusterVersion: number | undefined;
   /** By member id, oldest first. */
   readonly samples: Readonly<Record<string, readonly LoadSample[]>>;

@@ -2,6 +2,9 @@
 import { bytesText, countText, decimalText, millisecondsText, percentText } from '../text/quantities.ts';
 import { type ClusterGlance, type GlanceMember, highest, lagOf, leaderOf } from './glance.ts';
 
+/** A ballot contains the tag of its owner. Under the title "Term", its size would suggest thousands of elections. */
+export const EPOCH_TITLES = { raft: 'Term', paxos: 'Ballot' } as const;
+
 export function clusterFigures(glance: ClusterGlance): Readonly<Record<string, string>> {
   const { members } = glance;
   const loads = members.flatMap(({ vitals }) => vitals?.load ?? []);
@@ -19,7 +22,6 @@ export function clusterFigures(glance: ClusterGlance): Readonly<Record<string, s
 export const MEMBER_FIGURES: Readonly<
   Record<string, (member: GlanceMember, glance: ClusterGlance) => string>
 > = {
-  Term: ({ vitals }) => countText(vitals?.term),
   Lag: (member, glance) => countText(lagOf(member, glance)),
   Latency: ({ vitals }) => millisecondsText(vitals?.load?.latencyMs),
   Sync: ({ vitals }) => millisecondsText(vitals?.load?.syncMs),

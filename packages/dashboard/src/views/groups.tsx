@@ -1,22 +1,24 @@
 /** The replicated logs of the cluster, and how far each member is in each. */
+import type { OverviewFacts } from '../api/calls.ts';
 import { type GlanceMember, type GlanceReplica, groupNames, replicaOf } from '../glance/glance.ts';
+import { EPOCH_TITLES } from '../glance/glance-figures.ts';
 import type { ViewProps } from '../page/live-overview.ts';
 import { Badge, Card, Heading } from '../parts/blocks.tsx';
 import { Table } from '../parts/table.tsx';
 import { countText } from '../text/quantities.ts';
 
 export function Groups({ overview }: ViewProps) {
-  const members = overview?.members ?? [];
+  if (overview === undefined) return <p class="loading muted">Loading …</p>;
   return (
     <>
       <Heading title="Groups" about="Each group is a replicated log with a leader of its own." />
       <Group
         title="Keys, leases and users"
-        members={members}
+        overview={overview}
         replicaAt={({ id, vitals }) => vitals && { ...vitals, leads: vitals.leader === id }}
       />
-      {groupNames(members).map((name) => (
-        <Group key={name} title={name} members={members} replicaAt={(member) => replicaOf(member, name)} />
+      {groupNames(overview.members).map((name) => (
+        <Group key={name} title={name} overview={overview} replicaAt={(member) => replicaOf(member, name)} />
       ))}
     </>
   );
@@ -24,11 +26,11 @@ export function Groups({ overview }: ViewProps) {
 
 interface GroupProps {
   readonly title: string;
-  readonly members: readonly GlanceMember[];
+  readonly overview: OverviewFacts;
   readonly replicaAt: (member: GlanceMember) => GlanceReplica | undefined;
 }
 
-function Group({ title, members, replicaAt }: GroupProps) {
+function Group({ title, overview: { members, consensus }, replicaAt }: GroupProps) {
   const rows = members.map((member) => ({ member, replica: replicaAt(member) }));
   const committed = Math.max(...rows.map(({ replica }) => replica?.commitIndex ?? 0));
   return (
@@ -39,7 +41,7 @@ function Group({ title, members, replicaAt }: GroupProps) {
         columns={[
           { title: 'Member', cell: ({ member }) => <strong>{member.name}</strong> },
           { title: 'Role', cell: (row) => <Role {...row} /> },
-          { title: 'Term', kind: 'number', cell: ({ replica }) => countText(replica?.term) },
+          { title: EPOCH_TITLES[consensus], kind: 'number', cell: ({ replica }) => countText(replica?.term) },
           { title: 'Committed', kind: 'number', cell: ({ replica }) => countText(replica?.commitIndex) },
           { title: 'Applied', kind: 'number', cell: ({ replica }) => countText(replica?.appliedIndex) },
           {

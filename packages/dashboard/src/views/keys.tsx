@@ -109,7 +109,7 @@ function KeyContent({
       <Facts
         of={{
           Revision: countText(modRevision),
-          'Created at': countText(createRevision),
+          'First revision': countText(createRevision),
           Version: countText(version),
           Size: bytesText(value.length),
           Lease: <LeaseLink id={lease} />,

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { type OverviewFacts, SAMPLE_INTERVAL_MS } from '../api/calls.ts';
 import { diagnose } from '../glance/diagnosis.ts';
 import { type GlanceMember, roleOf } from '../glance/glance.ts';
-import { clusterFigures, MEMBER_FIGURES } from '../glance/glance-figures.ts';
+import { clusterFigures, EPOCH_TITLES, MEMBER_FIGURES } from '../glance/glance-figures.ts';
 import type { ViewProps } from '../page/live-overview.ts';
 import { Badge, Card, Facts, Heading, Notice } from '../parts/blocks.tsx';
 import { Chart, Swatch } from '../parts/chart.tsx';
@@ -39,7 +39,7 @@ export function Overview({ overview }: ViewProps) {
     <>
       <Heading
         title="Overview"
-        about={`Cluster ${clusterId} · ${consensus === 'raft' ? 'Raft' : 'Multi-Paxos'} · cluster version ${countText(clusterVersion)}`}
+        about={`Cluster ${clusterId} · ${consensus === 'raft' ? 'Raft' : 'Multi-Paxos'} · cluster\u00a0version\u00a0${countText(clusterVersion)}`}
       />
       {diagnose(overview).map((finding) => (
         <Notice {...finding} />
@@ -60,6 +60,7 @@ export function Overview({ overview }: ViewProps) {
 
 function memberColumns(overview: OverviewFacts): PageColumn<GlanceMember>[] {
   const figures: typeof MEMBER_FIGURES = {
+    [EPOCH_TITLES[overview.consensus]]: ({ vitals }) => countText(vitals?.term),
     ...MEMBER_FIGURES,
     'Disk free': ({ vitals }) => bytesText(vitals?.diskBytesFree),
     Uptime: ({ vitals }) => durationText(vitals?.uptimeSeconds),

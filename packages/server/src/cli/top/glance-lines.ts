@@ -3,7 +3,7 @@ import { styleText } from 'node:util';
 import { diagnose } from '@synod/dashboard/glance/diagnosis.ts';
 import { type ClusterGlance, roleOf } from '@synod/dashboard/glance/glance.ts';
 import { clusterFigures, MEMBER_FIGURES } from '@synod/dashboard/glance/glance-figures.ts';
-import { decimalText, UNKNOWN } from '@synod/dashboard/text/quantities.ts';
+import { countText, decimalText, UNKNOWN } from '@synod/dashboard/text/quantities.ts';
 
 const TONE_STYLES = { good: 'green', warn: 'yellow', bad: 'red' } as const;
 const ROLE_STYLES = { leader: 'bold', follower: 'reset', learner: 'reset', unreachable: 'red' } as const;
@@ -15,6 +15,7 @@ const COLUMNS: typeof MEMBER_FIGURES = {
   Member: ({ name }) => name,
   Role: roleOf,
   'Req/s': ({ vitals }) => decimalText(vitals?.load?.requestsPerSecond),
+  Term: ({ vitals }) => countText(vitals?.term),
   ...MEMBER_FIGURES,
   API: ({ vitals }) => vitals?.version ?? UNKNOWN,
 };

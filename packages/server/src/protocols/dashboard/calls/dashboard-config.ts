@@ -4,7 +4,7 @@ import type { ZooKeeperSettings } from '../../zookeeper/settings/settings.ts';
 
 export interface DashboardConfig {
   readonly name: string;
-  readonly protocol: string;
+  readonly protocol: 'raft' | 'paxos';
   readonly dataDirectory: string;
   readonly advertiseClientUrls: readonly string[];
   readonly requestBytesMax: number;
