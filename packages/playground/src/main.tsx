@@ -6,7 +6,7 @@ import './styles/workbench.css';
 import './styles/cluster.css';
 import { render } from 'preact';
 import { pageFor } from './pages/routes.tsx';
-import { ProblemPage, Shell } from './pages/shell.tsx';
+import { ProblemPage, restoreScheme, Shell } from './pages/shell.tsx';
 
 let visits = 0;
 
@@ -23,5 +23,6 @@ async function showPage(): Promise<void> {
   (document.getElementById(focusedId) ?? document.querySelector('main'))?.focus({ preventScroll: true });
 }
 
+restoreScheme();
 addEventListener('hashchange', showPage);
 void showPage();

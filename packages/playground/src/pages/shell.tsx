@@ -3,6 +3,8 @@ import logo from '@synod/theme/logo.svg';
 import { useErrorBoundary } from 'preact/hooks';
 import { type RoutedPage, SECTIONS } from './routes.tsx';
 
+const STORED_SCHEME = 'synod-theme';
+
 /** A page starts afresh when `visit` changes. */
 export function Shell({ page, visit }: { page: RoutedPage; visit: number }) {
   return (
@@ -43,6 +45,15 @@ export function ProblemPage({ error }: { error: unknown }) {
   );
 }
 
+export function restoreScheme(): void {
+  try {
+    const chosen = localStorage.getItem(STORED_SCHEME);
+    if (chosen !== null) document.documentElement.dataset['theme'] = chosen;
+  } catch {
+    // A browser may deny storage, for instance in a frame of another site. The playground works without it.
+  }
+}
+
 function Main({ page }: { page: RoutedPage }) {
   const [error] = useErrorBoundary();
   return <main tabIndex={-1}>{error ? <ProblemPage error={error} /> : page.content}</main>;
@@ -52,4 +63,6 @@ function switchScheme(): void {
   const { dataset } = document.documentElement;
   const system = matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light';
   dataset['theme'] = (dataset['theme'] ?? system) === 'dark' ? 'light' : 'dark';
+  if (dataset['theme'] === system) localStorage.removeItem(STORED_SCHEME);
+  else localStorage.setItem(STORED_SCHEME, dataset['theme']);
 }
