@@ -152,6 +152,20 @@ test('the content security policy refuses scripts and requests', async () => {
   assert.ok(problems.splice(0).length > 0);
 });
 
+test('the chosen colours outlive a reload', async () => {
+  await button('Switch between light and dark').click();
+  await page.reload();
+  assert.equal(await page.locator('html').getAttribute('data-theme'), 'dark');
+});
+
+test('on a phone, a long list of faults does not push the members away', async () => {
+  await page.setViewportSize({ width: 390, height: 800 });
+  await visit('#/seed?protocol=paxos&seed=3');
+  const faults = page.getByLabel('Faults');
+  assert.ok((await faults.getByRole('button').count()) > 20);
+  assert.ok((await faults.boundingBox())!.height < 200);
+});
+
 test('no page is wider than a small phone', async () => {
   await page.setViewportSize({ width: 320, height: 640 });
   for (const fragment of [

@@ -1,5 +1,5 @@
 /** A world of `synod sim`. The page runs it to its end or to the rule that breaks; then the user can rewind it. */
-import { describeFault, type Fault } from '@synod/simulator/faults/fault.ts';
+import { describeFault, type Fault, type FaultKind } from '@synod/simulator/faults/fault.ts';
 import { replayCommand, replayFragment } from '@synod/simulator/run/replay.ts';
 import { useRef, useState } from 'preact/hooks';
 import { Player } from '../engine/player.ts';
@@ -11,6 +11,26 @@ import { Transport } from '../stage/transport.tsx';
 import { usePlayer } from '../stage/use-player.ts';
 import { Choice, PROTOCOL_OPTIONS } from './choice.tsx';
 import { SeedField } from './seed-field.tsx';
+
+const FAULT_NAMES: Readonly<Record<FaultKind, string>> = {
+  crash: 'crash',
+  crashAll: 'all members crash',
+  pause: 'pause',
+  slow: 'many short pauses',
+  cut: 'cut links',
+  clog: 'a link stalls',
+  network: 'the network changes',
+  clockRate: 'clock drift',
+  clockJump: 'clock jump',
+  slowDisk: 'slow disk',
+  failSync: 'failed sync',
+  fullDisk: 'full disk',
+  rot: 'flipped bit on disk',
+  misdirect: 'stray write on disk',
+  wipe: 'lost disk',
+  transfer: 'the leader hands over',
+  membership: 'the membership changes',
+};
 
 export function SeedPage({ query }: { query: string }) {
   const [choice] = useState(() => readSeedLink(query));
@@ -134,7 +154,7 @@ function Faults({ faults, player }: { faults: readonly Fault[]; player: Player }
 }
 
 function summaryOf({ action }: Fault): string {
-  const words = [action.kind.replace(/[A-Z]/, (letter) => ` ${letter.toLowerCase()}`)];
+  const words = [FAULT_NAMES[action.kind]];
   if ('shape' in action) words.push(action.shape);
   if ('target' in action) words.push(action.target === 'leader' ? 'the leader' : `m${action.target}`);
   if ('forMs' in action) words.push(`for ${(action.forMs / 1000).toFixed(1)} s`);
