@@ -30,12 +30,19 @@ const CONCURRENCY_MAX = 100_000;
 const BACKOFF_SECONDS_MAX = 900;
 const RECEIVE_RETRY_MS = 1_000;
 
+/** The settings that the queue had when the worker began. */
+interface QueueSettings {
+  readonly visibilitySeconds: number;
+  /** Undefined: the queue has no dead-letter queue. */
+  readonly lastAttempt: number | undefined;
+}
+
 /** A running worker, made by `queue.work()`. */
 export class QueueWorker<Payload> implements AsyncDisposable {
   private readonly calls: QueueCalls;
   private readonly handler: QueueHandler<Payload>;
   private readonly options: WorkOptions<Payload>;
-  private readonly visibilitySeconds: number;
+  private readonly settings: QueueSettings;
   private readonly stopping = new AbortController();
   /** One for each message in work. Aborting it ends the wait for the handler. */
   private readonly running = new Set<AbortController>();
@@ -46,12 +53,12 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     calls: QueueCalls,
     handler: QueueHandler<Payload>,
     options: WorkOptions<Payload>,
-    visibilitySeconds: number,
+    settings: QueueSettings,
   ) {
     this.calls = calls;
     this.handler = handler;
     this.options = options;
-    this.visibilitySeconds = visibilitySeconds;
+    this.settings = settings;
     const forgetSignal = atAbort([options.signal], () => this.stopping.abort());
     const forgetClose = atAbort([calls.requests.closed], () => this.abandon(new ClosedError()));
     this.ended = this.run().finally(forgetSignal).finally(forgetClose);
@@ -71,13 +78,7 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     }))
       if (typeof given !== 'function')
         throw new InvalidError(`\`${name}\` is of type ${typeof given}`, 'Give a function.');
-    const input = { AttributeNames: ['VisibilityTimeout'] };
-    const { Attributes } = await calls.call<{ Attributes: { VisibilityTimeout: string } }>(
-      'GetQueueAttributes',
-      input,
-      options,
-    );
-    return new QueueWorker(calls, handler, options, Math.max(1, Number(Attributes.VisibilityTimeout)));
+    return new QueueWorker(calls, handler, options, await settingsOf(calls, options));
   }
 
   /**
@@ -117,13 +118,13 @@ export class QueueWorker<Payload> implements AsyncDisposable {
   }
 
   private async receive(count: number): Promise<QueueMessage<Payload>[]> {
-    const { calls, visibilitySeconds } = this;
+    const { calls } = this;
     const { signal } = this.stopping;
     try {
       return await receiveMessages(calls, {
         count,
         waitSeconds: WAIT_SECONDS_MAX,
-        visibilitySeconds,
+        visibilitySeconds: this.settings.visibilitySeconds,
         signal,
       });
     } catch (error) {
@@ -149,7 +150,8 @@ export class QueueWorker<Payload> implements AsyncDisposable {
 
   /** @returns the seconds until the next attempt, or undefined if the message is done */
   private async handle(message: QueueMessage<Payload>, abandoned: AbortSignal): Promise<number | undefined> {
-    const heartbeat = new MessageHeartbeat(message, this.visibilitySeconds, this.calls.requests.clock);
+    const { visibilitySeconds, lastAttempt } = this.settings;
+    const heartbeat = new MessageHeartbeat(message, visibilitySeconds, this.calls.requests.clock);
     const { signal } = heartbeat.lost;
     atAbort([abandoned], () => heartbeat.lost.abort(abandoned.reason));
     try {
@@ -160,6 +162,8 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     } catch (error) {
       if (abandoned.aborted) return 0;
       this.report(error, message);
+      // The next receive makes it a dead letter. If it comes back instead, it backs off again.
+      if (message.attempt === lastAttempt) return 0;
       return Math.ceil((this.options.backoffSeconds ?? doubling)(message.attempt));
     } finally {
       await heartbeat.stop();
@@ -181,6 +185,16 @@ export class QueueWorker<Payload> implements AsyncDisposable {
         `${what} in the queue '${this.calls.name}' failed: ${error instanceof Error ? error.message : String(error)}`,
       );
   }
+}
+
+async function settingsOf(calls: QueueCalls, options: Cancellable): Promise<QueueSettings> {
+  const { Attributes } = await calls.call<{
+    Attributes: { VisibilityTimeout: string; RedrivePolicy?: string };
+  }>('GetQueueAttributes', { AttributeNames: ['VisibilityTimeout', 'RedrivePolicy'] }, options);
+  return {
+    visibilitySeconds: Math.max(1, Number(Attributes.VisibilityTimeout)),
+    lastAttempt: JSON.parse(Attributes.RedrivePolicy ?? '{}').maxReceiveCount,
+  };
 }
 
 function doubling(attempt: number): number {

@@ -45,6 +45,22 @@ test('a failing message is retried, then goes to the dead-letter queue, and hold
   assert.deepEqual([dead?.body, attempts, done], ['not JSON', [1, 2, 3], [{ text: '\0\ud800\uffff' }]]);
 });
 
+test('no backoff follows the last attempt, so a dead letter frees its group at once', async () => {
+  await synod.queue('last.fifo', { attempts: 2 }).send('bad');
+  const queue = synod.queue<string>('last.fifo');
+  await queue.send('good');
+  const [done, backoffs] = [Promise.withResolvers<void>(), [] as number[]];
+  await using _worker = await queue.work(({ data }) => (data === 'good' ? done.resolve() : assert.fail()), {
+    backoffSeconds: (attempt) => {
+      backoffs.push(attempt);
+      return 0;
+    },
+    onError: () => {},
+  });
+  await done.promise;
+  assert.deepEqual([backoffs, (await synod.queue('last-dead.fifo').counts()).ready], [[1], 1]);
+});
+
 test('the groups of a FIFO queue stay in order with concurrency and failures', async () => {
   const queue = synod.queue<number>('orders.fifo');
   for (const number of [1, 2, 2, 3]) for (const group of 'ab') await queue.send(number, { group });
