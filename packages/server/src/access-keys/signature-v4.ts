@@ -122,5 +122,6 @@ export function uriEncode(text: string): string {
 }
 
 function hmac(key: Buffer, text: string): Buffer {
-  return createHmac('sha256', key).update(text).digest();
+  // Node 24 throws and catches errors to find out that a Buffer is no key object. That costs more than the hash.
+  return createHmac('sha256', key.toString('latin1'), { encoding: 'latin1' }).update(text).digest();
 }
