@@ -17,6 +17,8 @@ export interface Rate {
   readonly cpuMicroseconds: number;
 }
 
+type Step = (client: QueueClient) => Promise<unknown>;
+
 const LOOPS = 32;
 const MESSAGE = { MessageBody: 'x'.repeat(256) };
 const BATCH = entries(10, MESSAGE);
@@ -82,26 +84,30 @@ export class QueueLoad {
     });
   }
 
-  private async run(
-    count: number,
-    each: number,
-    step: (client: QueueClient) => Promise<unknown>,
-  ): Promise<Rate> {
-    const { clients, processIds } = this.server;
-    const [startedMs, cpuBefore] = [performance.now(), cpuSeconds(processIds)];
-    let begun = 0;
-    const loop = async (at: number): Promise<void> => {
-      while (begun < count) {
-        begun += each;
-        await step(clients[at % clients.length]!);
-      }
-    };
-    await Promise.all(Array.from({ length: LOOPS }, (_, at) => loop(at)));
-    return {
-      perSecond: (1000 * begun) / (performance.now() - startedMs),
-      cpuMicroseconds: (1e6 * (cpuSeconds(processIds) - cpuBefore)) / begun,
-    };
+  private run(count: number, each: number, step: Step): Promise<Rate> {
+    return runLoops(this.server, { count, each }, step);
   }
+}
+
+/** Repeats a step that handles `each` messages, until `count` are done. */
+export async function runLoops(
+  { clients, processIds }: MeasuredServer,
+  { count, each }: Record<'count' | 'each', number>,
+  step: Step,
+): Promise<Rate> {
+  const [startedMs, cpuBefore] = [performance.now(), cpuSeconds(processIds)];
+  let begun = 0;
+  const loop = async (at: number): Promise<void> => {
+    while (begun < count) {
+      begun += each;
+      await step(clients[at % clients.length]!);
+    }
+  };
+  await Promise.all(Array.from({ length: LOOPS }, (_, at) => loop(at)));
+  return {
+    perSecond: (1000 * begun) / (performance.now() - startedMs),
+    cpuMicroseconds: (1e6 * (cpuSeconds(processIds) - cpuBefore)) / begun,
+  };
 }
 
 /** Runs rounds on the loads in turn. @returns a line for each kind of call and load, with the medians */
@@ -125,6 +131,6 @@ export async function alternate(
   ).sort();
 }
 
-function median(values: readonly number[]): number {
+export function median(values: readonly number[]): number {
   return Math.round(values.toSorted((one, other) => one - other)[values.length >> 1]!);
 }

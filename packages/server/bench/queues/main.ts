@@ -4,11 +4,11 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { connect } from '@synod/sdk';
 import { killLeaderUnderLoad } from '../../interop/sqs/leader-kill.ts';
 import { QueueCluster } from '../../interop/sqs/queue-cluster.ts';
 import { cpuSeconds, ownBytes, residentBytes } from '../server-usage.ts';
 import { startElasticMq } from './elasticmq.ts';
+import { measureFront } from './front.ts';
 import { alternate, QueueLoad } from './load.ts';
 
 const BACKLOG = 1_000_000;
@@ -93,29 +93,6 @@ async function* failover(members: QueueCluster): AsyncGenerator<string> {
     yield `leader killed: sends again after ${Math.round(await killLeaderUnderLoad(members))} ms`;
 }
 
-/** What HTTP, JSON and signatures cost, and what a client of the keys notices of them. */
 async function* front(members: QueueCluster): AsyncGenerator<string> {
-  const load = await QueueLoad.open(members);
-  await using synod = await connect(members.cluster.endpoints);
-  const putsDuring = async (work: Promise<unknown>): Promise<string> => {
-    const times: number[] = [];
-    const ended = work.then(() => true);
-    while (!(await Promise.race([ended, delay(10, false)]))) {
-      const startedMs = performance.now();
-      await synod.put('probe', 'x');
-      times.push(performance.now() - startedMs);
-    }
-    times.sort((one, other) => one - other);
-    return [0.5, 0.99]
-      .map((share) => `p${100 * share} ${times[Math.floor(share * times.length)]?.toFixed(1)} ms`)
-      .join(', ');
-  };
-  yield `puts alone: ${await putsDuring(delay(2_000))}`;
-  for (const kind of ['unsigned', 'signed']) {
-    if (kind === 'signed') load.key = await members.addAccessKey();
-    await load.send(2 * count);
-    yield `${kind}: ${Math.round((await load.send(2 * count)).cpuMicroseconds)} µs of processor a send`;
-    yield `${kind}: ${Math.round((await load.sendNowhere(2 * count)).cpuMicroseconds)} µs for one that is refused before the log`;
-    yield `${kind}: puts beside the sends: ${await putsDuring(load.send(2 * count))}`;
-  }
+  yield* await measureFront(members, { count, rounds });
 }

@@ -50,11 +50,14 @@ export class QueueCluster {
 
   /** From now on, signatures are checked. */
   async addAccessKey(): Promise<TestKey> {
-    const synod = (line: string) => run([`--endpoints=${this.cluster.endpoints}`, ...line.split(' ')]);
-    await synod('user add signer --no-password');
-    const { stdout, stderr } = await synod('access-key add signer -w json');
-    assert.equal(stderr, '');
-    return JSON.parse(stdout);
+    await this.synod('user add signer --no-password');
+    return JSON.parse(await this.synod('access-key add signer -w json'));
+  }
+
+  /** Resolves when every member serves unsigned requests again. */
+  async deleteAccessKey(): Promise<void> {
+    await this.synod('user delete signer');
+    for (const client of this.clients) await until(() => client.call('ListQueues').catch(() => false));
   }
 
   /** For each member: the sum of the samples that begin with this text. */
@@ -77,5 +80,11 @@ export class QueueCluster {
       return place >= 0;
     });
     return place;
+  }
+
+  private async synod(line: string): Promise<string> {
+    const { stdout, stderr } = await run([`--endpoints=${this.cluster.endpoints}`, ...line.split(' ')]);
+    assert.equal(stderr, '');
+    return stdout;
   }
 }

@@ -1,11 +1,14 @@
 /** Signs a call of the JSON form, independently of the code that checks signatures. */
-import { createHmac, hash } from 'node:crypto';
+import { createHmac, createSecretKey, hash, type KeyObject } from 'node:crypto';
 import type { RequestOptions } from 'node:http';
 
 export interface TestKey {
   readonly id: string;
   readonly secret: string;
 }
+
+/** By secret and scope. The benchmark signs on the processors that it measures. */
+const signingKeys = new Map<string, KeyObject>();
 
 export function signed(
   { id, secret }: TestKey,
@@ -17,9 +20,19 @@ export function signed(
   const scope = `${time.slice(0, 8)}/eu-west-1/sqs/aws4_request`;
   const names = 'host;x-amz-date;x-amz-target';
   const request = `POST\n/\n\nhost:127.0.0.1\nx-amz-date:${time}\nx-amz-target:AmazonSQS.${action}\n\n${names}\n${hash('sha256', JSON.stringify(input))}`;
-  let key = Buffer.from(`AWS4${secret}`);
-  for (const text of [...scope.split('/'), `AWS4-HMAC-SHA256\n${time}\n${scope}\n${hash('sha256', request)}`])
-    key = createHmac('sha256', key).update(text).digest();
-  const authorization = `AWS4-HMAC-SHA256 Credential=${id}/${scope}, SignedHeaders=${names}, Signature=${key.toString('hex')}`;
+  const signature = createHmac('sha256', signingKeyOf(secret, scope))
+    .update(`AWS4-HMAC-SHA256\n${time}\n${scope}\n${hash('sha256', request)}`)
+    .digest('hex');
+  const authorization = `AWS4-HMAC-SHA256 Credential=${id}/${scope}, SignedHeaders=${names}, Signature=${signature}`;
   return { headers: { host: '127.0.0.1', 'x-amz-date': time, authorization } };
+}
+
+function signingKeyOf(secret: string, scope: string): KeyObject {
+  const name = `${secret}/${scope}`;
+  if (!signingKeys.has(name)) {
+    let key = Buffer.from(`AWS4${secret}`);
+    for (const text of scope.split('/')) key = createHmac('sha256', key).update(text).digest();
+    signingKeys.set(name, createSecretKey(key));
+  }
+  return signingKeys.get(name)!;
 }
