@@ -1,7 +1,15 @@
 /** `synod files` against a member in this process. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -33,9 +41,12 @@ test('a directory goes in and comes out the same, and the doors see it', async (
   writeFileSync(join(directory, 'in/grün'), bytes);
   writeFileSync(join(directory, 'in/zero'), '');
   await files('bucket team');
-  await files(`cp -r ${directory}/in files:team/d`);
-  await files('cp -r files:team/d files:team/e');
-  await files(`cp -r files:team/e ${directory}/out`);
+  for (const paths of [
+    `${directory}/in files:team/d`,
+    'files:team/d files:team/e',
+    `files:team/e ${directory}/out`,
+  ])
+    assert.equal(await files(`cp -r ${paths}`), 'Copied 2 files, 2.1 MiB\n');
   assert.ok(readFileSync(join(directory, 'out/grün')).equals(bytes));
   assert.ok(existsSync(join(directory, 'out/empty')) && existsSync(join(directory, 'out/zero')));
   assert.ok((await s3.ok('GET /team/d/gr%C3%BCn')).bytes.equals(bytes));
@@ -82,6 +93,27 @@ test('keys neither leave the target directory nor control the terminal', async (
   assert.match(await files('ls odd'), /\\x1b\[2J/);
 });
 
+test('a download skips the keys that the directory cannot have, and goes on', async () => {
+  await files('bucket clash');
+  for (const key of ['a', 'a/b', 'a/c/d', 'n'.repeat(300), 'taken', 'z']) await s3.ok(`PUT /clash/${key}`);
+  mkdirSync(join(directory, 'clash/taken'), { recursive: true });
+  await fails(`cp -r files:clash ${directory}/clash`, /^Copied 2 files.*\n(Skipped .*\n){4}$/);
+  assert.deepEqual(readdirSync(join(directory, 'clash')).sort(), ['a', 'taken', 'z']);
+});
+
+const skip = process.platform !== 'linux' && 'only Linux has names that are not UTF-8';
+test('an upload skips the names that cannot be keys, and goes on', { skip }, async () => {
+  const folder = `${directory}/old`;
+  const deep = join(folder, ...Array(5).fill('d'.repeat(250)));
+  mkdirSync(deep, { recursive: true });
+  writeFileSync(join(deep, 'far'), '');
+  writeFileSync(Buffer.concat([Buffer.from(folder), Buffer.from('/café', 'latin1')]), '');
+  writeFileSync(join(folder, 'z'), '');
+  await files('bucket old');
+  await fails(`cp -r ${folder} files:old`, /Skipped .*caf.: its name is not UTF-8\nSkipped .*1024 bytes\n$/);
+  assert.match(await files('ls -r old'), /^.* z\n$/);
+});
+
 test('mistakes get their cause', async () => {
   await files('bucket small --quota 5');
   await fails('cp - files:small/a', /quota is used up/);
@@ -90,9 +122,16 @@ test('mistakes get their cause', async () => {
   await fails('bucket Big', /lower-case/);
   await fails('bucket small --quota lots', /--quota takes/);
   await fails('ls small --at 3weeks', /--at takes/);
+  await fails('ls small --at 2026-02-30', /--at takes/);
+  await fails('ls s3://small', /BUCKET\/KEY, not/);
   await fails('cp a b', /files:BUCKET/);
   await fails(`cp ${directory}/none files:small/`, /no such file/);
   await fails('health --without m9', /the members are/);
+});
+
+test('a duration that the list of buckets shows can be given again', async () => {
+  await files('bucket short --trash 1.5d');
+  assert.match(await files('ls'), /^short .* 1\.5d /m);
 });
 
 test('health and metrics show the copies, and the only member may not be switched off', async () => {

@@ -92,7 +92,7 @@ async function copyFromStore(
       isFolder ? { ...to, key: asFolder(to.key) } : await fileTarget(context, to, from.key),
     );
   } else if (isFolder) await transfers.downloadFolder(from, target);
-  else if (target === '-') for await (const bytes of transfers.download(from)) context.terminal.out(bytes);
+  else if (target === '-') await transfers.downloadToOutput(from);
   else {
     const isInto = target.endsWith('/') || statSync(target, { throwIfNoEntry: false })?.isDirectory();
     await transfers.downloadFile(from, isInto ? join(target, basename(from.key)) : target);

@@ -39,7 +39,8 @@ export async function callFiles<Action extends keyof FileAdminActions>(
 /** Reads `bucket/key`, with or without `files:` in front. */
 export function placeOf(word: string): FilePlace {
   const [bucket = '', ...names] = (word.startsWith(REMOTE) ? word.slice(REMOTE.length) : word).split('/');
-  if (bucket === '') throw badArguments(`a path in the store is BUCKET or BUCKET/KEY, not "${word}"`);
+  if (bucket === '' || bucket.endsWith(':'))
+    throw badArguments(`a path in the store is BUCKET or BUCKET/KEY, not "${word}"`);
   return { bucket, key: names.join('/') };
 }
 
@@ -51,16 +52,22 @@ export function momentOf(text: string): PastMoment | undefined {
   if (text === '') return undefined;
   if (/^[A-Za-z]/.test(text)) return { snapshot: text };
   if (/^\d+$/.test(text)) return { revision: Number(text) };
-  const timeMs = /^\d{4}-\d\d-\d\d/.test(text)
-    ? Date.parse(text)
-    : Date.now() - (spanMsOf(text) ?? Number.NaN);
+  const timeMs = /^\d{4}-\d\d-\d\d/.test(text) ? timeMsOf(text) : Date.now() - (spanMsOf(text) ?? Number.NaN);
   if (!(timeMs >= 0)) throw badArguments(`--at takes ${AT_FLAG.help}, not "${text}"`);
   return { timeMs };
 }
 
+/** NaN for a day that its month does not have. `Date.parse` would take a day of the next month. */
+function timeMsOf(text: string): number {
+  const day = text.slice(0, 'YYYY-MM-DD'.length);
+  return new Date(day).toJSON()?.startsWith(day) ? Date.parse(text) : Number.NaN;
+}
+
 /** A duration, or a number of days. */
 export function spanMsOf(text: string): number | undefined {
-  const milliseconds = parseDuration(text.replace(/^(\d+)d$/, (_, days: string) => `${24 * Number(days)}h`));
+  const milliseconds = parseDuration(
+    text.replace(/^(\d+(?:\.\d+)?)d$/, (_, days: string) => `${24 * Number(days)}h`),
+  );
   return milliseconds === undefined || milliseconds < 0 ? undefined : Math.round(milliseconds);
 }
 

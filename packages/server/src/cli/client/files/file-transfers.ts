@@ -1,10 +1,12 @@
 /** Copies files and folders into the store, out of it, and within it. */
+import { isUtf8 } from 'node:buffer';
 import { createHash, randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { access, constants, mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { CopyFiles } from '@synod/coordination/files/model/file-changes.ts';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
+import { KEY_BYTES_MAX } from '@synod/coordination/files/model/limits.ts';
 import type { CommandContext } from '../client-command.ts';
 import type { OwnContext } from '../own-commands.ts';
 import { callFiles, entriesOf, type FoundPath } from './file-calls.ts';
@@ -13,6 +15,14 @@ import { keyText } from './file-texts.ts';
 /** As base64 it fits into a request of the default size. */
 const PIECE_BYTES = 768 * 1024;
 const COPIES_AT_ONCE = 64;
+/** These errors of the file system are about one name. The rest of a folder can still be copied. */
+const NAME_PROBLEMS: Readonly<Record<string, string>> = {
+  EEXIST: 'a file has the name of its folder',
+  ENOTDIR: 'a file has the name of its folder',
+  EISDIR: 'a directory has its name',
+  ENAMETOOLONG: 'its name is too long for the file system',
+  EACCES: 'permission is denied',
+};
 
 export class FileTransfers {
   readonly totals = { files: 0, bytes: 0, skipped: 0 };
@@ -26,14 +36,15 @@ export class FileTransfers {
     const hash = createHash('md5');
     let upload: string | undefined;
     let base64 = '';
+    let size = 0;
     for await (const chunk of source) {
       if (base64 !== '') ({ upload } = await callFiles(this.context, 'write', { ...to, upload, base64 }));
       base64 = Buffer.from(chunk).toString('base64');
       hash.update(chunk);
-      this.totals.bytes += chunk.length;
+      size += chunk.length;
     }
     await callFiles(this.context, 'write', { ...to, upload, base64, md5: hash.digest('hex') });
-    this.totals.files++;
+    this.count(to.key, size);
   }
 
   uploadFile(path: string, to: FilePlace): Promise<void> {
@@ -41,44 +52,31 @@ export class FileTransfers {
   }
 
   async uploadFolder(directory: string, { bucket, key }: FilePlace): Promise<void> {
-    const entries = await readdir(directory, { withFileTypes: true });
+    const entries = await readdir(directory, { withFileTypes: true, encoding: 'buffer' });
     if (entries.length === 0 && key !== '') await this.upload([], { bucket, key });
     for (const entry of entries) {
-      const path = join(directory, entry.name);
-      if (entry.isDirectory()) await this.uploadFolder(path, { bucket, key: `${key}${entry.name}/` });
-      else if (entry.isFile()) await this.uploadFile(path, { bucket, key: key + entry.name });
+      const path = join(directory, entry.name.toString());
+      const to = { bucket, key: `${key}${entry.name}${entry.isDirectory() ? '/' : ''}` };
+      if (!isUtf8(entry.name)) this.skip(path, 'its name is not UTF-8');
+      else if (Buffer.byteLength(to.key) > KEY_BYTES_MAX)
+        this.skip(path, `its key would have more than ${KEY_BYTES_MAX} bytes`);
+      else if (entry.isDirectory()) await this.orSkip(path, () => this.uploadFolder(path, to));
+      else if (entry.isFile()) await this.orSkip(path, () => this.uploadFile(path, to));
       else this.skip(path, 'it is neither a file nor a directory');
     }
   }
 
-  async *download({ bucket, key, at, file }: FoundPath): AsyncGenerator<Uint8Array> {
-    for (let start = 0; start < file!.size!; ) {
-      const { base64 } = await callFiles(this.context, 'read', { bucket, key, at, etag: file!.etag!, start });
-      const bytes = Buffer.from(base64, 'base64');
-      start += bytes.length;
-      this.totals.bytes += bytes.length;
-      yield bytes;
-    }
-    this.totals.files++;
+  async downloadToOutput(from: FoundPath): Promise<void> {
+    for await (const bytes of this.download(from)) this.context.terminal.out(bytes);
   }
 
-  /** Replaces a local file only when the download is whole. */
   async downloadFile(from: FoundPath, path: string): Promise<void> {
-    const existing = await stat(path).catch(() => undefined);
-    // A device or a pipe must stay what it is.
-    if (existing?.isFile() === false) return await writeFile(path, this.download(from));
-    // An error should name the directory, and not the temporary file.
-    await access(dirname(path), constants.W_OK);
-    const aside = join(dirname(path), `.synod-${randomUUID()}`);
-    try {
-      await writeFile(aside, this.download(from), { flush: true, mode: existing?.mode ?? 0o666 });
-      await rename(aside, path);
-    } finally {
-      await rm(aside, { force: true });
-    }
+    await saveWhole(path, this.download(from));
+    this.count(from.key, from.file!.size!);
   }
 
   async downloadFolder(folder: FoundPath, directory: string): Promise<void> {
+    await mkdir(directory, { recursive: true });
     for await (const file of entriesOf(this.context, folder, '')) {
       const rest = file.key.slice(folder.key.length);
       if (/(^|\/)(\.\.?(\/|$)|\/)|\0/.test(rest)) {
@@ -87,8 +85,10 @@ export class FileTransfers {
       }
       const isMarker = file.key.endsWith('/');
       const path = join(directory, rest);
-      await mkdir(isMarker ? path : dirname(path), { recursive: true });
-      if (!isMarker) await this.downloadFile({ ...folder, key: file.key, file }, path);
+      await this.orSkip(file.key, async () => {
+        await mkdir(isMarker ? path : dirname(path), { recursive: true });
+        if (!isMarker) await this.downloadFile({ ...folder, key: file.key, file }, path);
+      });
     }
   }
 
@@ -103,14 +103,55 @@ export class FileTransfers {
       const target = { bucket: to.bucket, key: to.key + key.slice(from.key.length) };
       if (target.key === '') continue;
       if (batch.push({ from: { bucket, key }, to: target, at }) === COPIES_AT_ONCE) await sendBatch();
-      this.totals.files++;
-      this.totals.bytes += size;
+      this.count(key, size);
     }
     await sendBatch();
+  }
+
+  private async *download({ bucket, key, at, file }: FoundPath): AsyncGenerator<Uint8Array> {
+    for (let start = 0; start < file!.size!; ) {
+      const { base64 } = await callFiles(this.context, 'read', { bucket, key, at, etag: file!.etag!, start });
+      const bytes = Buffer.from(base64, 'base64');
+      start += bytes.length;
+      yield bytes;
+    }
+  }
+
+  /** The marker of a folder is no file. */
+  private count(key: string, bytes: number): void {
+    if (key.endsWith('/')) return;
+    this.totals.files++;
+    this.totals.bytes += bytes;
+  }
+
+  private orSkip(name: string, copy: () => Promise<void>): Promise<void> {
+    return copy().catch((error: NodeJS.ErrnoException) => {
+      const problem = error.syscall && NAME_PROBLEMS[error.code!];
+      if (!problem) throw error;
+      this.skip(name, problem);
+    });
   }
 
   private skip(name: string, reason: string): void {
     this.totals.skipped++;
     this.context.terminal.error(`Skipped ${keyText(name)}: ${reason}\n`);
+  }
+}
+
+/** Replaces a local file only when all bytes have come. */
+async function saveWhole(path: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
+  const existing = await stat(path).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+  });
+  // A device or a pipe must stay what it is.
+  if (existing?.isFile() === false) return await writeFile(path, bytes);
+  // An error should name the directory, and not the temporary file.
+  await access(dirname(path), constants.W_OK);
+  const aside = join(dirname(path), `.synod-${randomUUID()}`);
+  try {
+    await writeFile(aside, bytes, { flush: true, mode: existing?.mode ?? 0o666 });
+    await rename(aside, path);
+  } finally {
+    await rm(aside, { force: true });
   }
 }
