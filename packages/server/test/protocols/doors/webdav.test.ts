@@ -150,6 +150,18 @@ test('times and types are shared with S3, and properties survive a PUT', async (
   assert.ok(Number(space.all('D:quota-available-bytes')[0]) > 0);
 });
 
+test('If-Unmodified-Since takes the time that a client gave the file', async () => {
+  await dav.ok('MKCOL /dates');
+  await dav.ok('PUT /dates/a', { 'x-oc-mtime': '1000000000.5' }, 'first');
+  const seen = { 'if-unmodified-since': String((await dav.ok('HEAD /dates/a')).headers['last-modified']) };
+  await dav.play([
+    ['GET /dates/a', 200, seen],
+    ['PUT /dates/a', 204, { ...seen, 'x-oc-mtime': '900000000' }, 'an older file'],
+    ['PUT /dates/a', 412, seen, 'third'],
+    ['GET /dates/a', 412, seen],
+  ]);
+});
+
 test('names that no mount can show are left out, and the others stay text', async () => {
   await dav.ok('MKCOL /mixed');
   for (const key of ['a', 'a.txt', 'a/b', '/x', '../x', '.', 'n%00', 'c%01%5C%3Cb%3E'])

@@ -15,6 +15,8 @@ export interface FileRange {
 export interface FileDownload {
   readonly file: StoredFile;
   readonly headers: OutgoingHttpHeaders;
+  /** Replaces the time of the upload in Last-Modified. */
+  readonly shownMs?: number;
   /** Replaces the Range header. */
   readonly range?: FileRange | undefined;
 }
@@ -24,9 +26,9 @@ export async function sendFile(
   files: FileAccess,
   download: FileDownload,
 ): Promise<void> {
-  const { file } = download;
-  const headers = { etag: quotedEtag(file), 'last-modified': httpDate(file.modifiedMs), ...download.headers };
-  if (isNotModified((name) => exchange.header(name), file)) {
+  const { file, shownMs = file.modifiedMs } = download;
+  const headers = { etag: quotedEtag(file), 'last-modified': httpDate(shownMs), ...download.headers };
+  if (isNotModified((name) => exchange.header(name), { ...file, shownMs })) {
     const { etag, expires, 'cache-control': caching, 'last-modified': modified } = headers;
     return exchange.send(304, { etag, expires, 'cache-control': caching, 'last-modified': modified });
   }

@@ -5,17 +5,22 @@ import { DoorRefusal } from './door-refusal.ts';
 import { RACE_ATTEMPTS_MAX } from './limits.ts';
 
 export type HeaderSource = (name: string) => string | undefined;
-export type FileValidators = Pick<StoredFile, 'etag' | 'modifiedMs'>;
+
+export interface FileValidators extends Pick<StoredFile, 'etag' | 'modifiedMs'> {
+  /** The time that Last-Modified shows, if a client may have chosen it. It can fall, so only equality counts. */
+  readonly shownMs?: number | undefined;
+}
 
 /** Whether a read should answer 304. Throws if it should answer 412. `file` is undefined if nothing is there. */
 export function isNotModified(header: HeaderSource, file: FileValidators | undefined): boolean {
   const matches = (etags: readonly string[]): boolean =>
     file !== undefined && (etags.includes('*') || etags.includes(file.etag));
   // A missing file and an invalid date are NaN, for which no comparison holds.
-  const modifiedMs = Math.floor((file?.modifiedMs ?? Number.NaN) / 1000) * 1000;
+  const [modifiedMs, shownMs] = [wholeSeconds(file?.modifiedMs), wholeSeconds(file?.shownMs)];
   const dateOf = (name: string): number => Date.parse(header(name) ?? '');
   const ifMatch = etagsOf(header('if-match'));
-  if (ifMatch === undefined ? modifiedMs > dateOf('if-unmodified-since') : !matches(ifMatch))
+  const seenMs = dateOf('if-unmodified-since');
+  if (ifMatch === undefined ? modifiedMs > seenMs && shownMs !== seenMs : !matches(ifMatch))
     throw preconditionFailed();
   const ifNoneMatch = etagsOf(header('if-none-match')?.replaceAll('W/', ''));
   return ifNoneMatch === undefined ? modifiedMs <= dateOf('if-modified-since') : matches(ifNoneMatch);
@@ -60,4 +65,8 @@ export function quotedEtag({ etag }: { readonly etag: string }): string {
 
 export function httpDate(timeMs: number): string {
   return new Date(timeMs).toUTCString();
+}
+
+function wholeSeconds(timeMs = Number.NaN): number {
+  return Math.floor(timeMs / 1000) * 1000;
 }

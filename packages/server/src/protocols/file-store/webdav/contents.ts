@@ -5,7 +5,7 @@ import { ATTRIBUTE, PROPERTY_PREFIX } from '../exchange/attribute-names.ts';
 import type { DoorExchange } from '../exchange/door-exchange.ts';
 import { sendFile } from '../exchange/file-download.ts';
 import { UNASKED_BODY_BYTES_MAX } from '../exchange/limits.ts';
-import { httpDate, quotedEtag } from '../exchange/preconditions.ts';
+import { quotedEtag } from '../exchange/preconditions.ts';
 import { escapeXml } from '../exchange/xml-writer.ts';
 import { type DavCall, requireWritable } from './dav-call.ts';
 import { DavError } from './dav-error.ts';
@@ -37,12 +37,8 @@ export async function get(call: DavCall): Promise<void> {
       () => indexPage(call),
     );
   await call.visitor.require('read', resource.place);
-  const headers = {
-    ...BROWSER_HEADERS,
-    'content-type': contentTypeOf(resource),
-    'last-modified': httpDate(shownTimeMs(resource)),
-  };
-  await sendFile(exchange, call.files, { file: resource.file, headers });
+  const headers = { ...BROWSER_HEADERS, 'content-type': contentTypeOf(resource) };
+  await sendFile(exchange, call.files, { file: resource.file, headers, shownMs: shownTimeMs(resource) });
 }
 
 export async function put(call: DavCall): Promise<void> {

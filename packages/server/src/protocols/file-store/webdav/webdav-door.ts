@@ -8,7 +8,15 @@ import { legalInXml } from '../exchange/xml-writer.ts';
 import { get, put } from './contents.ts';
 import { type DavCall, type DavParts, sendDocument } from './dav-call.ts';
 import { DavError, davErrorOf } from './dav-error.ts';
-import { bareResource, type DavResource, exists, findResource, hrefOf, namesOfUrl } from './dav-resource.ts';
+import {
+  bareResource,
+  type DavResource,
+  exists,
+  findResource,
+  hrefOf,
+  namesOfUrl,
+  shownTimeMs,
+} from './dav-resource.ts';
 import { listHolds, parseIfHeader, tokensIn } from './if-header.ts';
 import { lock, unlock } from './locking.ts';
 import { copy, makeFolder, move, remove } from './naming.ts';
@@ -99,7 +107,11 @@ export class WebdavDoor implements Door {
     const isDownload = METHODS[exchange.request.method!] === get;
     if (!isDownload && WRITE_CONDITIONS.some((name) => exchange.header(name) !== undefined)) {
       const validators = exists(resource)
-        ? { etag: resource.file?.etag ?? '*', modifiedMs: resource.modifiedMs }
+        ? {
+            etag: resource.file?.etag ?? '*',
+            modifiedMs: resource.modifiedMs,
+            shownMs: shownTimeMs(resource),
+          }
         : undefined;
       requireConditions(
         (name) => (WRITE_CONDITIONS.includes(name) ? exchange.header(name) : undefined),
