@@ -390,6 +390,14 @@ test('a copy keeps or replaces metadata and tags', async () => {
   }
 });
 
+test('a plus in the source of a copy is a space, as at AWS', async () => {
+  await fill('plus', ['a b', 'a+b']);
+  for (const [source, key] of Object.entries({ 'plus%2Fa+b': 'a b', 'plus/a%2Bb': 'a+b' })) {
+    await s3.ok('PUT /plus/copy', { 'x-amz-copy-source': source });
+    assert.equal(await s3.text('/plus/copy'), key);
+  }
+});
+
 test('RenameObject moves an object or a whole folder', async () => {
   await fill('renames', ['a', 'b', 'd/1', 'd/e/2', 'full/3']);
   const rename = (from: string, to: string, outcome: string | number, more: Fields = {}): Step => [

@@ -3,7 +3,7 @@ import type { FileTarget } from '@synod/coordination/files/model/file-changes.ts
 import type { FileLookup } from '@synod/coordination/files/model/file-questions.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import type { FileAttributes, FilePlace, StoredFile } from '@synod/coordination/files/model/file-values.ts';
-import { requestTarget } from '../../../http/request-target.ts';
+import { type RequestTarget, requestTarget } from '../../../http/request-target.ts';
 import { ATTRIBUTE, HEADER_PREFIX } from '../../exchange/attribute-names.ts';
 import { viewedPlace } from '../../exchange/bucket-view.ts';
 import { despiteRaces, quotedEtag, requireConditions } from '../../exchange/preconditions.ts';
@@ -66,7 +66,7 @@ export function copyObject(call: S3Call): Promise<void> {
 /** Two keys that end in a slash name folders. Then everything below is renamed, and the new name must be free. */
 export async function renameObject(call: S3Call): Promise<void> {
   const { files, request, place, visitor } = call;
-  const { path } = sourceIn(request, 'x-amz-rename-source');
+  const { path } = sourceIn(request, 'x-amz-rename-source', { plusMeans: '+' });
   const source = placeOfPath(path.startsWith(`/${place.bucket}/`) ? path : place.bucket + path);
   const isFolder = place.key.endsWith('/');
   if (source.key === '' || source.key.endsWith('/') !== isFolder)
@@ -87,7 +87,8 @@ export async function renameObject(call: S3Call): Promise<void> {
 
 /** The object that `x-amz-copy-source` names, if the user may read it and its conditions hold. */
 export async function findCopySource(call: S3Call): Promise<CopySource> {
-  const { path, query } = sourceIn(call.request, 'x-amz-copy-source');
+  // AWS reads a plus as a space. Programs that use Go's QueryEscape or Java's URLEncoder depend on that.
+  const { path, query } = sourceIn(call.request, 'x-amz-copy-source', { plusMeans: ' ' });
   const lookup = {
     ...viewedPlace(placeOfPath(path)),
     versionId: new URLSearchParams(query).get('versionId') ?? undefined,
@@ -104,8 +105,14 @@ export async function findCopySource(call: S3Call): Promise<CopySource> {
   };
 }
 
-function sourceIn({ headers }: S3Request, header: string): { readonly path: string; readonly query: string } {
-  const text = Buffer.from(headers.get(header) ?? '', 'latin1').toString();
+function sourceIn(
+  { headers }: S3Request,
+  header: string,
+  { plusMeans }: { plusMeans: ' ' | '+' },
+): RequestTarget {
+  const text = Buffer.from(headers.get(header) ?? '', 'latin1')
+    .toString()
+    .replaceAll('+', plusMeans);
   const target = requestTarget(text.replace(/^(\/|%2F)?/i, '/'));
   if (target === undefined) throw new S3Error('InvalidArgument', `${header} must be percent-encoded UTF-8.`);
   return target;
