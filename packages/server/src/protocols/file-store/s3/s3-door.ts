@@ -10,7 +10,7 @@ import { operationOf } from './operations/operation-list.ts';
 import type { S3Parts } from './operations/s3-call.ts';
 import { corsHeaders, readCorsRules } from './rules/cors-rules.ts';
 import { refuseUnsupportedHeaders } from './wire/object-headers.ts';
-import { S3Error, s3ErrorOf } from './wire/s3-error.ts';
+import { notImplemented, S3Error, s3ErrorOf } from './wire/s3-error.ts';
 import { S3Request } from './wire/s3-request.ts';
 import { S3Signers } from './wire/s3-signer.ts';
 
@@ -33,6 +33,8 @@ export class S3Door implements Door {
     if (request.method === 'OPTIONS') return await this.answerPreflight(request);
     const isPageInvited =
       request.headers.has('origin') && (await this.invitePage(request, request.method, []));
+    // The signature of a form is in its body. Its sender must not be told that it has none.
+    if (isForm(request)) throw notImplemented('uploads from HTML forms. Use a presigned PUT');
     const signer = await this.signers.find(request, isPageInvited);
     const operation = operationOf(request);
     exchange.operation = operation.name;
@@ -91,4 +93,10 @@ export class S3Door implements Door {
     if (allowed !== undefined) request.exchange.response.setHeaders(allowed);
     return allowed !== undefined;
   }
+}
+
+function isForm({ method, place, headers }: S3Request): boolean {
+  return (
+    method === 'POST' && place.key === '' && /^multipart\/form-data/i.test(headers.get('content-type') ?? '')
+  );
 }

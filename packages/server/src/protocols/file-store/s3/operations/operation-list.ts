@@ -115,6 +115,5 @@ export function operationOf({ method, place, query, headers }: S3Request): S3Ope
   const operation = OPERATIONS.get(route);
   if (operation !== undefined) return operation;
   if (selectors.length > 0) throw notImplemented(`${method} with ?${selectors.join('&')}`);
-  if (route === 'POST bucket') throw notImplemented('uploads from HTML forms. Use a presigned PUT');
   throw new S3Error('MethodNotAllowed', `S3 has no ${method} for this path.`);
 }
