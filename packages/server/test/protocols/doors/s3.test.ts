@@ -168,6 +168,7 @@ test('headers come back byte for byte, and a link may replace them', async () =>
     'content-disposition': `attachment; filename="${utf8}"`,
     'x-amz-meta-mtime': '1700000000.123456789',
     'x-amz-meta-name': utf8,
+    'x-amz-website-redirect-location': '/elsewhere',
     'content-type': 'text/x',
     'cache-control': 'no-store',
   };
@@ -337,6 +338,29 @@ test('parts come in any order, the last of a number counts, and completing twice
     (await s3.ok('GET /parts/key?attributes', { 'x-amz-object-attributes': 'ObjectParts' })).all('Size'),
     [String(PART.length), '3'],
   );
+});
+
+test("a part has its own checksum, unless a copy has changed the object's algorithm", async () => {
+  await fill('sums');
+  const sumsOf = async (path: string): Promise<unknown[]> => {
+    const { headers } = await s3.ok(`HEAD /sums/${path}`, { 'x-amz-checksum-mode': 'ENABLED' });
+    return [headers['x-amz-checksum-crc32'], headers['x-amz-checksum-crc32c']];
+  };
+  const copy = (source: string, algorithm: string) =>
+    s3.ok('PUT /sums/copy', { 'x-amz-copy-source': `sums/${source}`, 'x-amz-checksum-algorithm': algorithm });
+  for (const type of ['COMPOSITE', 'FULL_OBJECT']) {
+    const upload = await beginUpload(`/sums/${type}`, {
+      'x-amz-checksum-algorithm': 'CRC32',
+      'x-amz-checksum-type': type,
+    });
+    await s3.ok(`PUT ${upload}&partNumber=1`, {}, '123456789');
+    await s3.ok(`POST ${upload}`, {}, partList([1, '123456789']));
+    assert.deepEqual(await sumsOf(`${type}?partNumber=1`), ['y/Q5Jg==', undefined], type);
+    await copy(type, 'CRC32');
+    assert.deepEqual(await sumsOf('copy'), ['y/Q5Jg==', undefined], type);
+    await copy(type, 'CRC32C');
+    assert.deepEqual(await sumsOf('copy?partNumber=1'), [undefined, undefined], type);
+  }
 });
 
 test('open uploads are listed and aborted, and one empty part makes an empty object', async () => {

@@ -17,6 +17,8 @@ export const ATTRIBUTE = {
   checksumAlgorithm: 'sum-algorithm',
   checksumType: 'sum-type',
   checksum: 'sum',
+  /** The algorithm of the parts' own checksums. A copy may give the whole object another. */
+  partsAlgorithm: 'sum-of-parts',
   /** Of a bucket, each in S3's XML. */
   cors: 'cors',
   lifecycle: 'lifecycle',

@@ -153,11 +153,13 @@ function attributesOfCopy(request: S3Request, source: StoredFile): FileAttribute
   };
 }
 
-/** Reads the source if the copy is to have a checksum of another algorithm. */
+/** Reads the source if the copy is to have a checksum of the whole object that the source lacks. */
 async function newChecksum({ files, request }: S3Call, source: StoredFile): Promise<FileAttributes> {
   const name = request.headers.get('x-amz-checksum-algorithm');
   const algorithm = name === undefined ? undefined : algorithmNamed(name);
-  if (algorithm === undefined || algorithm === storedChecksum(source.attributes)?.algorithm) return {};
+  const stored = storedChecksum(source.attributes);
+  if (algorithm === undefined || (algorithm === stored?.algorithm && stored.type === 'FULL_OBJECT'))
+    return {};
   request.exchange.allowSilence();
   const sum = algorithm.begin();
   for await (const bytes of files.read(source)) sum.update(bytes);

@@ -8,7 +8,13 @@ import { UNASKED_BODY_BYTES_MAX } from '../../exchange/limits.ts';
 import { httpDate, quotedEtag } from '../../exchange/preconditions.ts';
 import type { XmlFields } from '../../exchange/xml-writer.ts';
 import { announcedAlgorithm } from '../wire/checked-body.ts';
-import { checksumAttributes, checksumField, checksumHeaders, storedChecksum } from '../wire/checksums.ts';
+import {
+  checksumAttributes,
+  checksumField,
+  checksumHeaders,
+  checksumSharedByParts,
+  storedChecksum,
+} from '../wire/checksums.ts';
 import {
   CONTENT_HEADERS,
   headerAttributes,
@@ -60,10 +66,11 @@ export async function getObject(call: S3Call): Promise<void> {
     request.headers.get('x-amz-checksum-mode')?.toUpperCase() === 'ENABLED' &&
     !request.headers.has('range')
   ) {
-    const checksum = storedChecksum(file.attributes);
-    if (part === undefined) Object.assign(headers, checksumHeaders(checksum));
-    else if (checksum?.type === 'COMPOSITE')
-      Object.assign(headers, checksumHeaders({ ...checksum, value: part.checksum }));
+    const checksum = (part === undefined ? storedChecksum : checksumSharedByParts)(file.attributes);
+    Object.assign(
+      headers,
+      checksumHeaders(checksum && { ...checksum, value: part?.checksum ?? checksum.value }),
+    );
   }
   await sendFile(call.exchange, call.files, { file, headers, range: part });
 }
@@ -118,7 +125,7 @@ function partsOf({ headers }: S3Request, { parts, attributes }: StoredFile): Xml
     countOf(name, headers.get(name)),
   );
   const page = parts.slice(after, after + limit);
-  const checksum = storedChecksum(attributes);
+  const checksum = checksumSharedByParts(attributes);
   return {
     PartsCount: parts.length,
     PartNumberMarker: after,
@@ -128,7 +135,7 @@ function partsOf({ headers }: S3Request, { parts, attributes }: StoredFile): Xml
     Part: page.map((part, at) => ({
       PartNumber: after + at + 1,
       Size: part.size,
-      ...(checksum?.type === 'COMPOSITE' && checksumField(checksum, part.checksum)),
+      ...checksumField(checksum, part.checksum),
     })),
   };
 }

@@ -4,6 +4,7 @@ import type { UploadPlace } from '@synod/coordination/files/model/file-changes.t
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import type { FileAttributes, StoredFile } from '@synod/coordination/files/model/file-values.ts';
 import { PAGE_ENTRIES_MAX, PARTS_MAX } from '@synod/coordination/files/model/limits.ts';
+import { ATTRIBUTE } from '../../exchange/attribute-names.ts';
 import type { FileRange } from '../../exchange/file-download.ts';
 import { quotedEtag, unquoted } from '../../exchange/preconditions.ts';
 import type { XmlElement } from '../../exchange/xml-element.ts';
@@ -265,5 +266,5 @@ async function checkParts(call: S3Call, listed: readonly ListedPart[]): Promise<
   const name = CHECKSUM_HEADER + planned.algorithm.name;
   const given = headers.get(name) ?? value;
   if (given !== value && `${given}-${parts.length}` !== value) throw badDigest(name);
-  return checksumAttributes({ ...planned, value });
+  return { ...checksumAttributes({ ...planned, value }), [ATTRIBUTE.partsAlgorithm]: planned.algorithm.name };
 }

@@ -62,6 +62,14 @@ export function storedChecksum(attributes: FileAttributes): S3Checksum | undefin
   return { algorithm: algorithmNamed(name), type, value: attributes[ATTRIBUTE.checksum] ?? '' };
 }
 
+/** The object's checksum, if its parts have values of the same algorithm. */
+export function checksumSharedByParts(attributes: FileAttributes): S3Checksum | undefined {
+  const checksum = storedChecksum(attributes);
+  const isShared =
+    checksum?.type === 'COMPOSITE' || checksum?.algorithm.name === attributes[ATTRIBUTE.partsAlgorithm];
+  return isShared ? checksum : undefined;
+}
+
 export function checksumAttributes(checksum: S3Checksum | undefined): FileAttributes {
   if (checksum === undefined) return {};
   return {

@@ -24,6 +24,8 @@ export const CONTENT_HEADERS = [
 ];
 
 const METADATA = 'x-amz-meta-';
+/** It is only given back. No website follows it. */
+const REDIRECT = 'x-amz-website-redirect-location';
 const STORAGE_CLASS = 'x-amz-storage-class';
 /** A class is only a label here. */
 const STORAGE_CLASSES = [
@@ -40,7 +42,9 @@ const UNSUPPORTED_HEADER =
 
 export function headerAttributes(request: S3Request): FileAttributes {
   const stored = new Map(
-    [...request.headers].filter(([name]) => name.startsWith(METADATA) || CONTENT_HEADERS.includes(name)),
+    [...request.headers].filter(
+      ([name]) => name.startsWith(METADATA) || name === REDIRECT || CONTENT_HEADERS.includes(name),
+    ),
   );
   const encodings =
     stored
