@@ -63,6 +63,24 @@ test('a member that cannot run PostgreSQL does not start, and says what to do', 
   }
 });
 
+test('settings for all roles do not lock a member out of its PostgreSQL', { skip }, async (context) => {
+  const cluster = await prepared(context, { memberCount: 1 });
+  const member = await cluster.start();
+  const hasTransactionTimeout = Number(await valueAt(member.url, 'show server_version_num')) >= 170_000;
+  for (const [name, forAll, usual] of [
+    ['role', 'pg_monitor', 'none'],
+    ['session_preload_libraries', 'missing', 'plpgsql'],
+    ...(hasTransactionTimeout ? [['transaction_timeout', '1', '0']] : []),
+  ])
+    await valueAt(
+      member.url,
+      `alter role postgres set ${name} = '${usual}'; alter role all set ${name} = '${forAll}'`,
+    );
+  await member.stop();
+  await cluster.start();
+  assert.doesNotMatch(member.log(), /starts PostgreSQL again/);
+});
+
 test('a backup follows the log through a crash, and restores a moment before a mistake', {
   skip,
 }, async (context) => {

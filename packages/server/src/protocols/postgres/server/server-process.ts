@@ -35,7 +35,10 @@ const MEMBER_SESSION = {
   synchronous_commit: 'local',
   default_transaction_read_only: 'off',
   default_transaction_isolation: 'read committed',
+  role: 'none',
+  session_preload_libraries: '',
   statement_timeout: '0',
+  lock_timeout: '0',
   idle_session_timeout: '0',
   wal_sender_timeout: '0',
   log_statement: 'none',
@@ -120,7 +123,8 @@ export class ServerProcess {
     const socket = this.directory.connect();
     this.connections.add(socket);
     socket.once('close', () => this.connections.delete(socket));
-    const startup = { version: OPENING.version3, parameters: { ...MEMBER_SESSION, ...parameters } };
+    const newer = this.directory.programs.major >= 17 && { transaction_timeout: '0' };
+    const startup = { version: OPENING.version3, parameters: { ...MEMBER_SESSION, ...newer, ...parameters } };
     return inTime(SqlConnection.open(socket, startup), STALL_MS, 'connecting to PostgreSQL');
   }
 
