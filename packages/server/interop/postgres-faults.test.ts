@@ -141,6 +141,50 @@ describe('PostgreSQL under faults', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
       await bank.verify();
     });
 
+  test('answers go on when the probe is ended and clients take all connections', async (context) => {
+    const primary = await cluster.settled();
+    const client = await connect(primary.url);
+    const sessions = [client];
+    context.after(() => {
+      for (const session of sessions) session.close();
+    });
+    const fill = (): Promise<void> =>
+      assert.rejects(async () => {
+        for (;;) sessions.push(await behindGate(primary));
+      }, /too many clients/);
+    await fill();
+    await sessions[1]!.query(
+      "select pg_terminate_backend(pid, 60000) from pg_stat_activity where application_name = 'synod_member'",
+    );
+    await fill();
+    assert.equal(await client.value('select 1'), '1');
+  });
+
+  test('a standby whose readers hold all connections takes over at its first attempt', {
+    skip: skipLong,
+  }, async () => {
+    const old = await cluster.settled();
+    const standbys = cluster.others(old);
+    const logLengths = standbys.map((standby) => standby.log().length);
+    const readers: SqlConnection[] = [];
+    for (const { readUrl } of standbys)
+      await assert.rejects(async () => {
+        for (;;) {
+          const reader = await connect(readUrl);
+          readers.push(reader);
+          // A busy session does not notice that its client has gone.
+          reader.query('select pg_sleep(600)').catch(() => {});
+        }
+      }, /too many clients/);
+    await old.kill();
+    const next = await cluster.primary(standbys);
+    for (const [at, standby] of standbys.entries())
+      assert.doesNotMatch(standby.log().slice(logLengths[at]), /starts PostgreSQL again: sorry/);
+    for (const reader of readers) reader.close();
+    await standbys.find((standby) => standby !== next)!.stop();
+    await cluster.start();
+  });
+
   test('a PostgreSQL that hangs is replaced', { skip: skipLong }, async () => {
     const primary = await cluster.settled();
     await bank.during(async () =>

@@ -14,7 +14,7 @@ import type { GivenValue } from './given-flags.ts';
 
 type Sources = Pick<ConfigSources, 'readFile' | 'workingDirectory'>;
 
-/** A member needs a slot, and senders for the WAL, a base copy, a question, and one that is ending. */
+/** A member needs a slot, and senders for the WAL, a base copy, the probe, and one that is ending. */
 const LEAST: Readonly<Record<string, number>> = {
   max_wal_senders: 4,
   max_replication_slots: 1,

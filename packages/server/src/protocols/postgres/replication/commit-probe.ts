@@ -1,10 +1,7 @@
 /** Asks the primary for a position in its WAL that lies after every commit that a session can have seen. */
 import { parseLsn } from '../log/positions.ts';
-import type { ServerProcess } from '../server/server-process.ts';
-import { executeMessages, parseMessage, SYNC } from '../wire/messages.ts';
+import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
-
-const STATEMENT = 'probe';
 
 /**
  * A transaction writes its commit record before it becomes visible, and becoming visible changes the snapshot. So if
@@ -14,7 +11,7 @@ const STATEMENT = 'probe';
 function probeSql(major: number): string {
   const flush =
     major >= 17 ? "pg_logical_emit_message(false, '', '', true)" : "pg_logical_emit_message(true, '', '')";
-  return `select pg_current_snapshot()::text,
+  return `prepare probe(text) as select pg_current_snapshot()::text,
     case when pg_current_snapshot()::text <> $1 and pg_current_wal_insert_lsn() > pg_current_wal_flush_lsn()
     then ${flush} else pg_current_wal_flush_lsn() end`;
 }
@@ -22,7 +19,7 @@ function probeSql(major: number): string {
 export class CommitProbe {
   private readonly server: ServerProcess;
   private connection: SqlConnection | undefined;
-  /** Of the last probe that succeeded. */
+  /** Of the last probe that succeeded. It has only digits, colons and commas. */
   private snapshot = '';
 
   constructor(server: ServerProcess) {
@@ -34,17 +31,13 @@ export class CommitProbe {
     try {
       if (this.connection === undefined) {
         this.connection = await this.server.connect({
+          ...BEYOND_MAX_CONNECTIONS,
           plan_cache_mode: 'force_generic_plan',
           commit_delay: '0',
         });
-        await this.connection.exchange(
-          parseMessage(STATEMENT, probeSql(this.server.directory.programs.major)),
-          SYNC,
-        );
+        await this.connection.query(probeSql(this.server.directory.programs.major));
       }
-      const [snapshot, lsn] = (
-        await this.connection.exchange(executeMessages(STATEMENT, [this.snapshot]), SYNC)
-      )[0]!;
+      const [snapshot, lsn] = (await this.connection.query(`execute probe('${this.snapshot}')`))[0]!;
       this.snapshot = snapshot!;
       return parseLsn(lsn!);
     } catch (error) {

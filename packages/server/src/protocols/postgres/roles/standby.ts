@@ -9,7 +9,7 @@ import type { Reign } from '../replication/reign.ts';
 import { CREATE_SLOT, DROP_SLOTS } from '../replication/tap.ts';
 import { identify } from '../server/base-copy.ts';
 import { quoted } from '../server/server-directory.ts';
-import { ServerProcess } from '../server/server-process.ts';
+import { BEYOND_MAX_CONNECTIONS, ServerProcess } from '../server/server-process.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
 import { inTime } from '../waiting/changes.ts';
@@ -117,7 +117,7 @@ export class Standby {
         connection,
         async () => (await connection.value('select pg_is_in_recovery()')) === 'f',
       );
-    });
+    }, BEYOND_MAX_CONNECTIONS);
     const { timelines } = await identify(this.server);
     const timeline = timelines.at(-1)!;
     const read = (lsn: number): Buffer => archive.files.readWal(database!, lsn, lsn + 4).bytes;

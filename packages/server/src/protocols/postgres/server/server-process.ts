@@ -46,6 +46,12 @@ const MEMBER_SESSION = {
   log_min_error_statement: 'panic',
 };
 
+/**
+ * Such a session counts against `max_wal_senders`, so clients that fill `max_connections` cannot keep it out. Its queries
+ * take no values.
+ */
+export const BEYOND_MAX_CONNECTIONS = { replication: 'database' };
+
 export class ServerProcess {
   readonly directory: ServerDirectory;
   readonly capacities: Readonly<Record<string, number>>;
