@@ -275,6 +275,10 @@ describe('clients of PostgreSQL', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
     const { name } = await cluster.settled();
     assert.match(await synodPostgres('status', '--url', cluster.url), new RegExp(`^${name} +primary`, 'm'));
     assert.equal(await synodPostgres('psql', '--url', cluster.url, '-XAtc', 'select 5'), '5\n');
+    const psqlWith = (options: string): Promise<string> =>
+      synodPostgres('psql', '--url', `${cluster.url}?${options}`, '-XAtc', 'show application_name');
+    assert.equal(await psqlWith('application_name=report'), 'report\n');
+    await assert.rejects(psqlWith('target_session_attrs=standby'), /not in hot standby mode/);
     assert.equal(
       await client(process.execPath, [SYNOD, 'postgres', 'psql', '-c', 'select 5 as five'], CLIENTS, {
         PATH: CLIENTS,

@@ -19,6 +19,11 @@ import { connectTo, type DatabaseUrl, type DatabaseUrlOption, databaseUrl } from
 
 /** What follows the name of a column in the description of a row. */
 const COLUMN_FACTS_BYTES = 18;
+/** For its other options, libpq's variable is PG and the name without underscores. */
+const IRREGULAR_VARIABLES = new Map([
+  ['application_name', 'PGAPPNAME'],
+  ['connect_timeout', 'PGCONNECT_TIMEOUT'],
+]);
 
 export async function psql(words: readonly string[], options: DatabaseUrlOption): Promise<number> {
   const url = databaseUrl(options);
@@ -59,13 +64,17 @@ async function scriptOnStdin(): Promise<string> {
 /** Unlike arguments, variables are hidden from other users. */
 function variablesOf({ hosts, user, password, database, options }: DatabaseUrl): NodeJS.ProcessEnv {
   return {
-    ...Object.fromEntries(Array.from(options, ([name, value]) => [`PG${name.toUpperCase()}`, value])),
+    ...Object.fromEntries(Array.from(options, ([name, value]) => [variableOf(name), value])),
     PGHOST: hosts.map(({ host }) => host).join(),
     PGPORT: hosts.map(({ port }) => port).join(),
     PGUSER: user,
     PGPASSWORD: password,
     PGDATABASE: database,
   };
+}
+
+function variableOf(option: string): string {
+  return IRREGULAR_VARIABLES.get(option) ?? `PG${option.replaceAll('_', '').toUpperCase()}`;
 }
 
 async function converse(connection: SqlConnection): Promise<number> {
