@@ -7,6 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { connect as connectSecurely } from 'node:tls';
 import { TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import {
+  COPY,
   executeMessages,
   int32,
   message,
@@ -243,6 +244,19 @@ describe('clients of PostgreSQL', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
       await bound.query(sql);
       ends.push(assert.rejects(bound.next(), /this session cannot follow/));
     }
+    const subscriber = await connect(entry.url, { replication: 'true' });
+    const lsn = await valueAt(entry.url, 'select pg_current_wal_flush_lsn()');
+    ends.push(assert.rejects(subscriber.query(`START_REPLICATION ${lsn}`), /cannot follow: it streams WAL/));
+    // The extended protocol, as libpq uses it. PostgreSQL ignores the first Sync.
+    const loader = await connect(entry.url);
+    await loader.query('create table loaded (id int)');
+    await loader.exchange(
+      parseMessage('', 'copy loaded from stdin'),
+      executeMessages('', []),
+      SYNC,
+      message(COPY.done),
+      SYNC,
+    );
     const load = client(PGBENCH, ['-n', '-M', 'prepared', '-c', '4', '-R', '100', '-T', '4']);
     await eventually('pgbench runs', () => valueAt(entry.url, 'select 1 from pgbench_history'));
     const next = cluster.others(old).at(-1)!;
@@ -252,6 +266,8 @@ describe('clients of PostgreSQL', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
     );
     assert.match(await load, /failed transactions: 0 /);
     await Promise.all(ends);
+    assert.equal(await loader.value('select count(*) from loaded'), '0');
+    loader.close();
     assert.deepEqual(await kept.exchange(executeMessages('', []), executeMessages('named', ['1']), SYNC), [
       ['9'],
       ['2'],

@@ -29,6 +29,32 @@ test('a session is idle only between transactions, wherever its bytes are split'
   assert.equal(tracker.isIdle, true);
 });
 
+test('a Sync that PostgreSQL ignores during COPY is not waited for', () => {
+  const copying = (): SessionTracker => {
+    const tracker = new SessionTracker();
+    tracker.answers.scan(READY);
+    tracker.requests.scan(
+      Buffer.concat([parseMessage('', 'copy t from stdin'), executeMessages('', []), SYNC]),
+    );
+    tracker.answers.scan(message('G'));
+    return tracker;
+  };
+  const tracker = copying();
+  tracker.requests.scan(Buffer.concat([message('d', '1'), message('c')]));
+  tracker.answers.scan(message('C', 'COPY 1'));
+  assert.equal(tracker.isIdle, false, 'the commit comes with the next Sync');
+  tracker.requests.scan(SYNC);
+  tracker.answers.scan(READY);
+  assert.equal(tracker.isIdle, true);
+
+  // A COPY that fails before it reads anything leaves the Sync to be answered.
+  const failed = copying();
+  failed.answers.scan(Buffer.concat([message('E'), READY]));
+  failed.requests.scan(Buffer.concat([message('c'), SYNC, message('Q', 'select')]));
+  failed.answers.scan(Buffer.concat([READY, message('C', 'SELECT 1')]));
+  assert.equal(failed.isIdle, false);
+});
+
 test('a session that may have a custom parameter is not moved', () => {
   const after = (sql: string) => (): unknown => {
     const tracker = new SessionTracker();

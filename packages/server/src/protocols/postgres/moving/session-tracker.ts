@@ -19,12 +19,20 @@ export class SessionTracker {
   /** The client has sent a part of a request, and no Sync yet. */
   private isInRequest = false;
   private isInTransaction = false;
+  /** The type of the last request that is not a part of a COPY. */
+  private lastRequest = '';
+  /** The server reads the data of a COPY, and ignores a Sync meanwhile. */
+  private isCopying = false;
+  /** The client has sent a Sync between its COPY and the end of the data. */
+  private hasSyncInCopy = false;
   private readonly login: string[] = [];
   private cancelKey = '';
   private unnamedStatement: Buffer | undefined;
   private maySetCustomParameter = false;
   /** The last message of either side explains why the connection ends. */
   isEndExplained = false;
+  /** The server streams WAL or changes, so the session will not become idle. */
+  isStreaming = false;
   /** The client has asked for commits that do not wait. */
   hasWeakenedCommit = false;
 
@@ -53,7 +61,9 @@ export class SessionTracker {
   }
 
   private requested(type: string, body: Buffer, isWhole: boolean): void {
+    if (type === COPY.done) this.hasSyncInCopy = this.lastRequest === REQUEST.sync;
     if (type === COPY.data || type === COPY.done || type === REQUEST.copyFail) return;
+    this.lastRequest = type;
     if (type === REQUEST.password) {
       // The first one begins with the name of the mechanism and a length.
       const start = this.login.length === 0 ? body.indexOf(0) + 5 : 0;
@@ -73,11 +83,25 @@ export class SessionTracker {
 
   private answered(type: string, body: Buffer): void {
     this.isEndExplained = type === ANSWER.error;
-    if (type === ANSWER.ready) {
+    if (type === ANSWER.copyIn) this.isCopying = true;
+    else if (type === ANSWER.copyBoth) this.isStreaming = true;
+    else if (type === ANSWER.complete || type === ANSWER.error) this.commandEnded(type === ANSWER.complete);
+    else if (type === ANSWER.ready) {
       this.unanswered--;
+      this.isStreaming = false;
       this.isInTransaction = body.toString('latin1') !== 'I';
     } else if (type === ANSWER.cancelKey) this.cancelKey = body.toString('hex');
     else if (type === ANSWER.authentication && body.readInt32BE() === AUTHENTICATION.saslContinue)
       this.login.push(body.toString('utf8', 4));
+  }
+
+  /** After a failure the server may or may not have read the Sync, and the session counts as busy. */
+  private commandEnded(hasSucceeded: boolean): void {
+    if (hasSucceeded && this.isCopying && this.hasSyncInCopy) {
+      this.unanswered--;
+      this.isInRequest ||= this.unanswered === 0;
+    }
+    this.isCopying = false;
+    this.hasSyncInCopy = false;
   }
 }

@@ -51,10 +51,12 @@ export class ProxiedSession {
     if (this.upstream === undefined) return;
     const { reign, phase } = this.router.supervisor.parts.archive.state;
     const isAtPrimary = this.upstream.reign !== undefined;
+    const mustMove = isAtPrimary && phase === 'draining';
+    const { isIdle, isStreaming } = this.tracker;
     if (isAtPrimary && this.upstream.reign !== reign) this.lost();
-    else if (this.isMemberStopping && this.tracker.isIdle) this.end(MEMBER_STOPS);
-    else if (isAtPrimary && phase === 'draining' && this.tracker.isIdle)
-      this.move().catch((error) => this.end(error));
+    else if (this.isMemberStopping && (isIdle || isStreaming)) this.end(MEMBER_STOPS);
+    else if (mustMove && isStreaming) this.end(cannotMove('it streams WAL'));
+    else if (mustMove && isIdle) this.move().catch((error) => this.end(error));
   }
 
   private attach(upstream: SessionUpstream): void {
