@@ -84,7 +84,10 @@ test('settings for all roles do not lock a member out of its PostgreSQL', { skip
 test('a backup follows the log through a crash, and restores a moment before a mistake', {
   skip,
 }, async (context) => {
-  const source = await prepared(context, { memberCount: 1 });
+  const source = await prepared(context, {
+    memberCount: 1,
+    extraFlags: ['--postgres-settings=track_commit_timestamp=on'],
+  });
   const member = await source.start();
   const file = join(source.base.directory, 'backup');
   await valueAt(source.url, "create table notes as select 'first' as note");
@@ -102,7 +105,10 @@ test('a backup follows the log through a crash, and restores a moment before a m
   process.kill(member.postmasterId, 'SIGKILL');
   await eventually('a rebuild', async () => (await member.metric('rebuilds_total')) === 2);
   await valueAt((await source.settled()).url, "insert into notes values ('second')");
-  const time = await valueAt(source.url, 'select now()');
+  const time = await valueAt(
+    source.url,
+    "select pg_xact_commit_timestamp(xmin) from notes where note = 'second'",
+  );
   await valueAt(source.url, 'drop table notes');
   following.child.kill('SIGINT');
   await following;

@@ -12,6 +12,7 @@ import {
 import { GROUP_NAME } from '../../protocols/postgres/settings/settings.ts';
 import { groupDirectory } from '../../storage/group-directory.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
+import { microsecondsOf } from './target-time.ts';
 
 interface Options {
   readonly dataDir: string;
@@ -47,11 +48,5 @@ function targetOf({ toTime, toLsn, toName }: Options): RecoveryTarget {
   if (toLsn !== undefined) return { toLsn: parseLsn(toLsn) };
   if (toName === '') throw new Error('--to-name must not be empty');
   if (toName !== undefined) return { toName };
-  if (toTime === undefined) return {};
-  // Without a zone, members would read the time differently.
-  const isWhole = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d[\d:.]*(Z|[+-]\d\d(:?\d\d)?)$/.test(toTime);
-  const time = new Date(toTime.replace(/([+-]\d\d)$/, '$1:00'));
-  if (!isWhole || Number.isNaN(time.getTime()))
-    throw new Error(`--to-time must be a time with a zone, such as 2027-01-04T09:30:00Z (it is ${toTime})`);
-  return { toTime: time };
+  return toTime === undefined ? {} : { toTimeMicroseconds: microsecondsOf(toTime) };
 }

@@ -22,7 +22,8 @@ export const RESTORED_DIRECTORY = 'restored';
 
 /** At most one is given. None: the end of the backup. */
 export interface RecoveryTarget {
-  readonly toTime?: Date;
+  /** Since 1970. A commit at this very time is restored. */
+  readonly toTimeMicroseconds?: number;
   readonly toLsn?: number;
   readonly toName?: string;
 }
@@ -103,18 +104,22 @@ async function readBackup(
 
 /** PostgreSQL would take a target before the base copy for the end of the copy. */
 function targetParameters(
-  { toTime, toLsn, toName }: RecoveryTarget,
+  { toTimeMicroseconds, toLsn, toName }: RecoveryTarget,
   { base }: ArchiveContent,
 ): ServerParameters {
   const { takenAtMs, endLsn } = base!;
-  if ((toTime?.getTime() ?? takenAtMs) < takenAtMs || (toLsn ?? endLsn) < endLsn)
+  if ((toTimeMicroseconds ?? Number.POSITIVE_INFINITY) < takenAtMs * 1000 || (toLsn ?? endLsn) < endLsn)
     throw new Error(
       `this backup reaches back only to ${new Date(takenAtMs).toISOString()} (${lsnText(endLsn)}). Use an older one`,
     );
-  if (toTime !== undefined)
-    return { recovery_target_time: toTime.toISOString().replace('T', ' ').replace('Z', '+00') };
+  if (toTimeMicroseconds !== undefined) return { recovery_target_time: timestampText(toTimeMicroseconds) };
   if (toLsn !== undefined) return { recovery_target_lsn: lsnText(toLsn), recovery_target_inclusive: 'off' };
   return toName === undefined ? {} : { recovery_target_name: toName };
+}
+
+function timestampText(microseconds: number): string {
+  const toMs = new Date(Math.floor(microseconds / 1000)).toISOString().replace('T', ' ').slice(0, -1);
+  return `${toMs}${String(microseconds % 1000).padStart(3, '0')}+00`;
 }
 
 /** The first segment of a timeline repeats what its ancestors have in that segment. */
