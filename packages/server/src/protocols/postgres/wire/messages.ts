@@ -69,9 +69,18 @@ export class SqlFailure extends Error {
 
 /** Strings get the zero byte that ends them. */
 export function message(type: string, ...parts: readonly (Uint8Array | string)[]): Buffer {
-  const pieces = parts.map((part) => (typeof part === 'string' ? Buffer.from(`${part}\0`) : part));
-  const length = pieces.reduce((sum, piece) => sum + piece.length, 4);
-  return Buffer.concat([Buffer.from(type), int32(length), ...pieces]);
+  let length = 4;
+  for (const part of parts) length += typeof part === 'string' ? Buffer.byteLength(part) + 1 : part.length;
+  const bytes = Buffer.allocUnsafe(type.length + length);
+  let at = bytes.writeUInt32BE(length, bytes.write(type));
+  for (const part of parts) {
+    if (typeof part === 'string') at += bytes.write(`${part}\0`, at);
+    else {
+      bytes.set(part, at);
+      at += part.length;
+    }
+  }
+  return bytes;
 }
 
 export function int16(value: number): Buffer {
