@@ -233,12 +233,15 @@ describe('PostgreSQL under faults', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
   }, async () => {
     const old = await cluster.settled();
     const mark = readFileSync(cluster.others(old)[0]!.pathOf('server/trusted'));
+    // A later vacuum or hint bit at the next primary would log whole pages, which repair the damage.
+    await valueAt(old.url, 'vacuum (freeze, analyze) accounts');
     await valueAt(old.url, 'checkpoint');
     const control = readFileSync(old.pathOf('server/data/global/pg_control'));
     const inside = await behindGate(old);
     cluster.network.cut(old.id);
     await inside.query('update accounts set balance = 0');
-    await inside.query('select sum(balance) from accounts; checkpoint');
+    // Frozen rows are visible whatever becomes of their transaction's id. The first checkpoint lets them freeze.
+    for (const sql of ['checkpoint', 'vacuum (freeze) accounts', 'checkpoint']) await inside.query(sql);
     const next = await cluster.settled(cluster.others(old));
     await old.kill();
     await inside.stream.toArray().catch(() => {});
@@ -254,6 +257,7 @@ describe('PostgreSQL under faults', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
     ]);
     writeFileSync(old.pathOf('server/trusted'), mark);
     await cluster.start();
+    assert.equal(await old.metric('rebuilds_total'), 0);
     await assert.rejects(bank.verify(), new RegExp(`${old.name} differs from the primary`));
   });
 });
