@@ -3,9 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type TableMessage, tableDecode, tableEncode } from '@synod/client/test/wire/table-codec.ts';
 import { ALL_AFTER, type KeyRecord, key, NO_LEASE, revision } from '@synod/coordination';
+import { SYSTEM_CLOCK } from '@synod/network/timers/timer-clock.ts';
 import {
   BATCHING_WATCHES_MIN,
   WATCH_BATCHED_BYTES_MAX,
+  WATCH_PAUSE_MS_MAX,
+  WATCH_RESPONSES_A_MS,
   WATCHES_PER_STREAM_MAX,
 } from '../../../src/protocols/etcd/calls/limits.ts';
 import { open, setUp } from './fake-calls.ts';
@@ -22,8 +25,8 @@ const create = (fields: TableMessage) => ['etcdserverpb.WatchRequest', { create_
 const cancel = (watch_id: bigint) => ['etcdserverpb.WatchRequest', { cancel_request: { watch_id } }] as const;
 const W: TableMessage = { key: bytes('w') };
 
-function openWatch(headers: Readonly<Record<string, string>> = {}) {
-  const setup = setUp();
+function openWatch(headers: Readonly<Record<string, string>> = {}, clock = SYSTEM_CLOCK) {
+  const setup = setUp({ clock });
   setup.service.revision = revision(7);
   const stream = open(setup, 'Watch/Watch', headers);
   return { ...setup, stream, hub: setup.service.streams[0]! };
@@ -294,9 +297,9 @@ test('R19 the number of watches on a stream is limited', () => {
 });
 
 /** A stream with so many watches that it sends the events of a turn together. */
-function openBatchingWatch() {
-  const { stream, hub } = openWatch();
-  for (let id = 1n; id <= BATCHING_WATCHES_MIN; id++) stream.say(create({ ...W, watch_id: id }));
+function openBatchingWatch(watches = BATCHING_WATCHES_MIN, clock = SYSTEM_CLOCK) {
+  const { stream, hub } = openWatch({}, clock);
+  for (let id = 1n; id <= watches; id++) stream.say(create({ ...W, watch_id: id }));
   const put = (id: number, at: number, value = 'v'): void =>
     hub.sink.events(id, revision(at), [{ kind: 'put', record: record(value, 2, at, 2) }]);
   /** Each response as `watch@header:revisions of its events`. */
@@ -322,6 +325,28 @@ test('a stream with many watches sends the events of a turn in one response for 
   await new Promise(setImmediate);
   assert.deepEqual(brief(), ['1@9:8,9', '2@8:8']);
 });
+
+for (const [watches, pauseMs] of [
+  [3 * WATCH_RESPONSES_A_MS, 3],
+  [2 * WATCH_PAUSE_MS_MAX * WATCH_RESPONSES_A_MS, WATCH_PAUSE_MS_MAX],
+] as const)
+  test(`after ${watches} responses, a stream collects events for ${pauseMs} ms`, async (t) => {
+    t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+    const { put, brief } = openBatchingWatch(watches, { ...SYSTEM_CLOCK, nowMs: () => Date.now() });
+    const afterTurn = async (at: number): Promise<string[]> => {
+      put(1, at);
+      await new Promise(setImmediate);
+      return brief();
+    };
+    for (let id = 2; id <= watches; id++) put(id, 8);
+    assert.equal((await afterTurn(8)).length, watches);
+    assert.deepEqual(await afterTurn(9), []);
+    t.mock.timers.tick(pauseMs - 1);
+    assert.deepEqual(await afterTurn(10), []);
+    t.mock.timers.tick(1);
+    assert.deepEqual(brief(), ['1@10:9,10']);
+    assert.deepEqual(await afterTurn(11), ['1@11:11']);
+  });
 
 test('C7 C12 no response overtakes events that wait for the end of the turn', () => {
   const { stream, hub, put, brief } = openBatchingWatch();

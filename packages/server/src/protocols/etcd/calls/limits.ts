@@ -63,3 +63,6 @@ export const BATCHING_WATCHES_MIN = 16;
 /** Bytes of events that wait for that, in one delivery and in a whole stream. Their sum is below the size of any fragment. */
 export const WATCH_BATCHED_PART_BYTES_MAX = 4 * 1024;
 export const WATCH_BATCHED_BYTES_MAX = 384 * 1024;
+/** After sending collected events, such a stream pauses for a millisecond for so many responses, and at most for so long. */
+export const WATCH_RESPONSES_A_MS = 10;
+export const WATCH_PAUSE_MS_MAX = 20;

@@ -1,10 +1,16 @@
 /**
  * Collects the events of one turn of the event loop for the watches of a stream, so that each watch gets them in one response.
- * A response costs a client several times as much as one more event in it.
+ * A response costs a client several times as much as one more event in it. So after many responses, the next ones are
+ * collected for about as long as the client needs to handle those.
  */
 import type { Revision, WatchEvent } from '@synod/coordination';
 import type { EtcdContext } from '../calls/etcd-context.ts';
-import { WATCH_BATCHED_BYTES_MAX, WATCH_BATCHED_PART_BYTES_MAX } from '../calls/limits.ts';
+import {
+  WATCH_BATCHED_BYTES_MAX,
+  WATCH_BATCHED_PART_BYTES_MAX,
+  WATCH_PAUSE_MS_MAX,
+  WATCH_RESPONSES_A_MS,
+} from '../calls/limits.ts';
 import { eventSize, writeEvent } from '../messages/key-value.ts';
 import { WATCH_EVENTS, writeWatchAnswer } from '../messages/watch.ts';
 
@@ -25,6 +31,8 @@ export class WatchBatches {
   /** By watch id. */
   private readonly batches = new Map<number, WatchBatch>();
   private bytes = 0;
+  /** Events are collected until then. */
+  private pausedUntilMs = 0;
 
   constructor(context: EtcdContext, send: (response: Uint8Array, eventCount: number) => void) {
     this.context = context;
@@ -35,7 +43,7 @@ export class WatchBatches {
   add(watchId: number, revision: Revision, events: readonly WatchEvent[]): boolean {
     const part = this.encoded(events);
     if (part === undefined) return false;
-    if (this.batches.size === 0) this.context.clock.defer(() => this.flush());
+    if (this.batches.size === 0) this.flushSoon();
     const batch = this.batches.get(watchId);
     if (batch === undefined)
       this.batches.set(watchId, { revision, eventCount: events.length, parts: [part] });
@@ -59,12 +67,22 @@ export class WatchBatches {
       for (const part of parts) context.writer.raw(part);
       this.send(context.writer.finish(), eventCount);
     }
+    const pauseMs = Math.min(this.batches.size / WATCH_RESPONSES_A_MS, WATCH_PAUSE_MS_MAX);
+    this.pausedUntilMs = context.clock.nowMs() + pauseMs;
     this.drop();
   }
 
   drop(): void {
     this.batches.clear();
     this.bytes = 0;
+  }
+
+  private flushSoon(): void {
+    const { clock } = this.context;
+    const waitMs = this.pausedUntilMs - clock.nowMs();
+    // Timers count whole milliseconds.
+    if (waitMs < 1) clock.defer(() => this.flush());
+    else clock.setTimeout(() => this.flush(), waitMs);
   }
 
   private encoded(events: readonly WatchEvent[]): Uint8Array | undefined {
