@@ -112,6 +112,22 @@ describe('PostgreSQL under faults', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
     assert.equal(await eventually('a read', () => valueAt(old.url, 'table marks')), 'new');
   });
 
+  test('the sessions through a member that is cut off end at both sides, and release their locks', {
+    skip: skipLong,
+  }, async () => {
+    const primary = await cluster.settled();
+    const entry = cluster.others(primary)[0]!;
+    const holder = await connect(entry.url);
+    await holder.query('begin; lock table marks');
+    cluster.network.cut(entry.id);
+    try {
+      await valueAt(primary.url, "set lock_timeout = '40s'; table marks");
+      assert.equal(await outcomeOf(holder.next()), '57P01');
+    } finally {
+      cluster.network.heal();
+    }
+  });
+
   test('PG1 without a quorum commits wait, and then clients and the log say why', {
     skip: skipLong,
   }, async () => {

@@ -73,6 +73,8 @@ export class IncomingLink {
   /** Without the port, which a stranger could vary. */
   private readonly address: string;
   private readonly handshakeTimer: NodeJS.Timeout;
+  /** From the accepted hello on. Each chunk from the peer starts it again. */
+  private silenceTimer: NodeJS.Timeout | undefined;
   private early = Buffer.alloc(0);
   private readonly frames = new PeerFrameReader();
   private readonly queue: FrameQueue;
@@ -98,6 +100,7 @@ export class IncomingLink {
     socket.on('error', () => {});
     socket.on('close', () => {
       clearTimeout(this.handshakeTimer);
+      clearTimeout(this.silenceTimer);
       owner.ended(this);
     });
     socket.on('data', (chunk: Buffer) => this.read(chunk));
@@ -137,6 +140,7 @@ export class IncomingLink {
 
   private read(chunk: Buffer): void {
     this.bytesReceived += chunk.length;
+    this.silenceTimer?.refresh();
     if (this.hello !== undefined) {
       this.readFrames(chunk);
       return;
@@ -191,8 +195,8 @@ export class IncomingLink {
     assert(!('version' in hello), 'only a hello that can be read is welcome');
     clearTimeout(this.handshakeTimer);
     this.hello = hello;
-    // A working peer sends pings more often than this.
-    this.socket.setTimeout(this.timing.silenceMaxMs * 2, () => this.socket.destroy());
+    // A working peer sends pings more often than this. The socket's own timeout would count this member's writes too.
+    this.silenceTimer = setTimeout(() => this.socket.destroy(), this.timing.silenceMaxMs * 2).unref();
     this.socket.write(encodeAnswer(answer));
     this.owner.accepted(this);
     const rest = this.early.subarray(HELLO_BYTES);
