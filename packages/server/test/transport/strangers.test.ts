@@ -5,6 +5,7 @@ import { crc32 } from 'node:zlib';
 import { lifeOf } from '@synod/consensus';
 import { frameHead } from '../../src/transport/frames.ts';
 import { decodeAnswer, encodeAnswer } from '../../src/transport/handshake.ts';
+import { encodeIntroduction } from '../../src/transport/introduction.ts';
 import { FRAME_BYTES_MAX, STRANGERS_MAX } from '../../src/transport/limits.ts';
 import {
   A,
@@ -330,4 +331,22 @@ test('N5 frames of a peer that was not accepted on a link are ignored', LIMIT, a
   a.transport.start(LIFE);
   const first = await a.events.until(({ kind }) => kind === 'received');
   assert.equal(first.kind === 'received' && first.text, 'accepted');
+});
+
+test('N11 the link of a silent peer is closed, although this member sends on it', LIMIT, async (t) => {
+  const b = await listeningMember(t, B, { peers: new Map([[A, []]]), timing: { silenceMaxMs: 500 } });
+  b.transport.start(LIFE);
+  const bare = bareConnection(t, b.address);
+  const [introduction, welcome] = [encodeIntroduction([]), encodeAnswer({ kind: 'welcome' })];
+  const frames = [
+    frameHead('introduction', introduction),
+    introduction,
+    frameHead('returnAnswer', welcome),
+    welcome,
+  ];
+  bare.socket.write(Buffer.concat([helloOf(A, B), ...frames]));
+  const sending = setInterval(() => b.transport.send(A, 'consensus', Buffer.from('heartbeat')), 10);
+  t.after(() => clearInterval(sending));
+  await bare.closed;
+  assert.ok(bare.received().includes('heartbeat'));
 });
