@@ -121,7 +121,7 @@ export function uriEncode(text: string): string {
   );
 }
 
-function hmac(key: Buffer, text: string): Buffer {
+export function hmac(key: Buffer, text: string): Buffer {
   // Node 24 throws and catches errors to find out that a Buffer is no key object. That costs more than the hash.
   return createHmac('sha256', key.toString('latin1'), { encoding: 'latin1' }).update(text).digest();
 }

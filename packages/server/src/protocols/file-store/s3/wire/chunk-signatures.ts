@@ -1,6 +1,6 @@
 /** The signatures within a streamed body. Each covers one chunk and the signature before it. */
-import { createHmac, hash, timingSafeEqual } from 'node:crypto';
-import type { RequestSignature } from '../../../../access-keys/signature-v4.ts';
+import { hash, timingSafeEqual } from 'node:crypto';
+import { hmac, type RequestSignature } from '../../../../access-keys/signature-v4.ts';
 import { S3Error } from './s3-error.ts';
 
 const NO_HEADERS = hash('sha256', '');
@@ -27,7 +27,7 @@ export class ChunkSignatures {
 
   private check(kind: 'PAYLOAD' | 'TRAILER', digests: readonly string[], signature: string): void {
     const text = [`AWS4-HMAC-SHA256-${kind}`, this.timeAndScope, this.previous, ...digests].join('\n');
-    const expected = createHmac('sha256', this.key).update(text).digest();
+    const expected = hmac(this.key, text);
     const given = Buffer.from(signature, 'hex');
     if (given.length !== expected.length || !timingSafeEqual(given, expected))
       throw new S3Error(
