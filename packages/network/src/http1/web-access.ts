@@ -31,16 +31,7 @@ export function answersForAccess(
   response: ServerResponse,
   targetHost?: string | undefined,
 ): boolean {
-  const host = hostnameOf(targetHost ?? request.headers.host ?? '');
-  const isSecure = request.socket instanceof TLSSocket;
-  if (!isSecure && access.hosts !== 'any' && !access.hosts.includes(host)) {
-    sendText(
-      response,
-      MISDIRECTED,
-      `this member does not serve requests for the host ${JSON.stringify(host)}: name it in --host-whitelist, or use TLS\n`,
-    );
-    return true;
-  }
+  if (refusesHost(access, request, response, targetHost)) return true;
   const origin = allowedOrigin(access, request.headers.origin);
   if (origin !== undefined) {
     response.setHeader('access-control-allow-methods', METHODS);
@@ -51,6 +42,24 @@ export function answersForAccess(
   if (access.origins !== 'any') response.setHeader('vary', 'Origin');
   if (request.method !== 'OPTIONS') return false;
   response.writeHead(200, { 'content-length': 0 }).end();
+  return true;
+}
+
+/** Answers a request for a host that is not allowed, and returns true if it did. */
+export function refusesHost(
+  access: WebAccess,
+  request: IncomingMessage,
+  response: ServerResponse,
+  targetHost: string | undefined,
+): boolean {
+  const host = hostnameOf(targetHost ?? request.headers.host ?? '');
+  if (request.socket instanceof TLSSocket || access.hosts === 'any' || access.hosts.includes(host))
+    return false;
+  sendText(
+    response,
+    MISDIRECTED,
+    `this member does not serve requests for the host ${JSON.stringify(host)}: name it in --host-whitelist, or use TLS\n`,
+  );
   return true;
 }
 

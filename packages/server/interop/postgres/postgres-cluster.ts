@@ -95,6 +95,8 @@ export class PostgresMember extends MemberProcess {
 
   async role(): Promise<string> {
     const response = await fetch(`${this.clientUrl}/postgres/primary`, {
+      // As HAProxy asks.
+      method: 'OPTIONS',
       signal: AbortSignal.timeout(2_000),
     });
     return (await response.text()).trim();

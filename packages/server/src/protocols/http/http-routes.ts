@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { sendText } from '@synod/network/http1/text-answers.ts';
-import { answersForAccess, type WebAccess } from '@synod/network/http1/web-access.ts';
+import { answersForAccess, refusesHost, type WebAccess } from '@synod/network/http1/web-access.ts';
 import { cleanPath, type RequestTarget, requestTarget } from './request-target.ts';
 
 export type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void;
@@ -16,7 +16,7 @@ export type RouteHandler = (
 ) => void;
 
 export interface HttpRoute {
-  /** Such as `GET`; undefined: the handler takes every method. */
+  /** Such as `GET`; undefined: the handler takes every method. `OPTIONS` counts as a browser's preflight unless a route names it. */
   readonly method?: string;
   /** Matches this path only. If it ends with a slash, matches every path below it too, unless another route matches more of it. */
   readonly path: string;
@@ -47,7 +47,9 @@ export class HttpRoutes {
   handler(access?: WebAccess): HttpHandler {
     return (request, response) => {
       const target = requestTarget(request.url ?? '');
-      if (access !== undefined && answersForAccess(access, request, response, target?.host)) return;
+      const takesOptions = request.method === 'OPTIONS' && this.methodsAt(target?.path ?? '')?.has('OPTIONS');
+      const answers = takesOptions ? refusesHost : answersForAccess;
+      if (access !== undefined && answers(access, request, response, target?.host)) return;
       this.serve(request, response, target);
     };
   }

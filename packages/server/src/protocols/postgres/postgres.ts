@@ -1,9 +1,11 @@
 /** Replicated PostgreSQL as a member serves it (docs/postgres.md, docs/spec/postgres.md). */
+
 import { join } from 'node:path';
 import { memberId } from '@synod/consensus';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { GroupLog } from '../../groups/groups-api.ts';
+import type { RouteHandler } from '../http/http-routes.ts';
 import type { Protocol, ProtocolHost, ProtocolPlugin } from '../protocol.ts';
 import { WalArchive } from './log/archive.ts';
 import { foundedDatabase } from './log/log-state.ts';
@@ -69,14 +71,15 @@ class Postgres implements Protocol {
         serve: (client, opening) => this.serveClient(client, opening, isForReads),
       });
     this.listeners = [portsFor(settings.listenUrls, false), portsFor(settings.listenReadUrls, true)];
-    for (const role of ['primary', 'standby'])
-      host.routes.add({
-        path: `/postgres/${role}`,
-        handler: (_request, response) => {
-          const own = this.roleForBalancers;
-          sendText(response, own === role ? 200 : 503, `${own}\n`);
-        },
-      });
+    for (const role of ['primary', 'standby']) {
+      const path = `/postgres/${role}`;
+      const handler: RouteHandler = (_request, response) => {
+        const own = this.roleForBalancers;
+        sendText(response, own === role ? 200 : 503, `${own}\n`);
+      };
+      // HAProxy checks with OPTIONS by default.
+      host.routes.add({ path, handler }, { method: 'OPTIONS', path, handler });
+    }
   }
 
   get urls(): readonly string[] {

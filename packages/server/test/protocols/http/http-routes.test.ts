@@ -49,3 +49,22 @@ test('a second handler for the same path and method is an error', () => {
   table.add(route('/a', 'one', 'GET'), route('/a', 'two', 'POST'));
   assert.throws(() => table.add(route('/a', 'three', 'GET')), /two HTTP routes for GET \/a/);
 });
+
+test('OPTIONS is a preflight unless a route names it, and the host is checked either way', async (t) => {
+  const table = new HttpRoutes();
+  table.add(route('/any', 'any'), route('/own', 'own', 'OPTIONS'));
+  for (const [hosts, expected] of [
+    ['any', ['200 ', '200 own /own ']],
+    [[], ['421 this member', '421 this member']],
+  ] as const) {
+    const server = await ServedHandler.start(table.handler({ origins: 'any', hosts }));
+    t.after(() => server.stop());
+    const answers = await Promise.all(
+      ['/any', '/own'].map((path) => server.ask(path, { method: 'OPTIONS' })),
+    );
+    assert.deepEqual(
+      answers.map(({ status, body }) => `${status} ${body.slice(0, 11)}`),
+      expected,
+    );
+  }
+});
