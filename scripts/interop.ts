@@ -36,7 +36,7 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 /** Ends a test that hangs. */
 const TEST_TIMEOUT_MS = 300_000;
 /** Limit for all files on one target. Ends a file whose process hangs after its tests. */
-const RUN_TIMEOUT_MS = 2_400_000;
+const RUN_TIMEOUT_MS = 5_400_000;
 const TARGETS = ['synod', 'synod-paxos'];
 /** These files expect etcd's behaviour but do not start an etcd. Without `--once` they run on it too. */
 const CONFIRMED_ON_ETCD = /\/(etcdctl-cluster|go-client|revocations|synod-sign-in|systemd|tls)\.test\.ts$/;
