@@ -14,8 +14,8 @@ export interface SeedReplay {
   readonly keep: readonly number[] | undefined;
 }
 
-/** The default port of `npm run playground`. */
-export const PLAYGROUND_PORT = 2400;
+/** The default port of `npm run playground`. It lies below those of `npm start`, so that both can run. */
+export const PLAYGROUND_PORT = 2370;
 /** The version of the format of the playground's links. */
 export const PLAYGROUND_LINK_VERSION = 1;
 
