@@ -28,7 +28,7 @@ export interface Completion<Result> {
 
 /** Takes a result that may be large. */
 export interface PacedCompletion<Result> extends Completion<Result> {
-  /** Asked just before the state is read. To read it later, return true and call `read` then. A later state is as linearizable. */
+  /** Asked just before the state is read. To read it later, return true and call `read` then. It stays linearizable. */
   postpone?(read: () => void): boolean;
 }
 

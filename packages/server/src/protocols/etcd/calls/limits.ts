@@ -63,6 +63,7 @@ export const BATCHING_WATCHES_MIN = 16;
 /** Bytes of events that wait for that, in one delivery and in a whole stream. Their sum is below the size of any fragment. */
 export const WATCH_BATCHED_PART_BYTES_MAX = 4 * 1024;
 export const WATCH_BATCHED_BYTES_MAX = 384 * 1024;
-/** After sending collected events, such a stream pauses for a millisecond for so many responses, and at most for so long. */
+/** After sending, such a stream collects events for 1 ms per this many responses sent. */
 export const WATCH_RESPONSES_A_MS = 10;
+/** The longest such pause, and so the most that it adds to an event's latency. */
 export const WATCH_PAUSE_MS_MAX = 20;

@@ -1,7 +1,7 @@
 /**
  * Collects the events of one turn of the event loop for the watches of a stream, so that each watch gets them in one response.
- * A response costs a client several times as much as one more event in it. So after many responses, the next ones are
- * collected for about as long as the client needs to handle those.
+ * A response costs a client several times as much as one more event in it. So a stream that has just sent many
+ * responses collects events for some milliseconds more.
  */
 import type { Revision, WatchEvent } from '@synod/coordination';
 import type { EtcdContext } from '../calls/etcd-context.ts';
