@@ -30,7 +30,7 @@ const ENTRIES = {
   errors: ERRORS,
   ...Object.fromEntries(Object.entries(LIBRARIES).filter(([name]) => name !== 'index')),
   synod: 'packages/server/src/synod.js',
-  'file-worker': 'packages/server/src/protocols/file-store/file-worker.ts',
+  'file-worker': 'packages/server/src/capabilities/files/file-worker.ts',
   'sim-worker': 'packages/server/src/cli/sim/worker.ts',
   'password-worker': 'packages/server/src/passwords/password-worker.ts',
 };
@@ -39,7 +39,7 @@ const ENTRIES = {
 const PLACES: Readonly<Record<string, readonly [source: string, built: string]>> = {
   'dev-member.ts': ['../../synod.js', './synod.js'],
   'run-tasks.ts': ['./worker.ts', './sim-worker.js'],
-  'page-files.ts': ['../../../../../dashboard/', './dashboard/'],
+  'page-files.ts': ['../../../../dashboard/', './dashboard/'],
   'release-version.ts': ['../../package.json', '../package.json'],
 };
 

@@ -52,7 +52,7 @@ export function installDebianPackages(
     fail(`apt-get could not install ${missing.join(' and ')}: see its output above.`);
 }
 
-/** A program's name, the folder of its Go module below `packages/server/interop`, and its package. */
+/** A program's name, the folder of its Go module below `packages/lab/interop`, and its package. */
 export type GoProgram = readonly [name: string, module: string, source: string];
 
 /** Builds programs with Go into this directory, except those that are newer than their module. */

@@ -66,7 +66,7 @@ const once = short || process.argv.includes('--once');
 const wanted = process.argv.slice(2).filter((word) => word !== '--once' && word !== '--short');
 const asked = process.env['SYNOD_INTEROP_TARGET'];
 const isWanted = (name: string): boolean => wanted.length === 0 || wanted.some((word) => name.includes(word));
-const files = globSync('packages/server/interop/*.test.ts', { cwd: root })
+const files = globSync('packages/lab/interop/*.test.ts', { cwd: root })
   .sort()
   .filter(isWanted)
   .filter((file) => !once || wanted.length > 0 || !LONG_FILES.test(file))
@@ -133,7 +133,7 @@ function runOnTarget(target: string, chosen: readonly string[], goPrograms: stri
 function runSdkOn(release: string): number {
   const server = ETCD_SERVERS[release]!();
   if (server !== undefined)
-    return runNode(`The SDK on etcd ${release}`, ['packages/server/interop/sdk-on-etcd.ts', server]);
+    return runNode(`The SDK on etcd ${release}`, ['packages/lab/interop/sdk-on-etcd.ts', server]);
   process.stderr.write(`\nSkipped the SDK on etcd ${release}, which only Debian 12 has.\n`);
   return 0;
 }

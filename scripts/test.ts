@@ -27,6 +27,7 @@ const ORDER = [
   'packages/sdk/test/**/*.test.ts',
   'packages/dashboard/test/**/*.test.ts',
   'packages/server/test/**/*.test.ts',
+  'packages/lab/test/**/*.test.ts',
 ];
 
 const wanted = process.argv.slice(2);

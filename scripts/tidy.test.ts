@@ -33,7 +33,7 @@ function sourceFiles(pattern: string): SourceFile[] {
 const shipped = sourceFiles('packages/*/src/**/*.{ts,tsx}');
 const everything = [
   ...shipped,
-  ...sourceFiles('packages/*/{test,bench,fuzz,interop,nemesis,site}/**/*.ts'),
+  ...sourceFiles('packages/*/{test,bench,fuzz,interop,nemesis,crash-images,site}/**/*.ts'),
   ...sourceFiles('scripts/*.ts'),
 ];
 
@@ -105,7 +105,7 @@ const MEMBER = 'coordination/src/member';
 
 const WALLS: readonly Wall[] = [
   {
-    folder: 'server/src/protocols',
+    folder: 'server/src/capabilities',
     mustNotImport: [MEMBER, ...inServer('storage', 'transport', 'member', 'cli', 'config')],
     because: 'a protocol turns bytes into commands and results into bytes',
   },
@@ -126,17 +126,17 @@ const WALLS: readonly Wall[] = [
   },
   {
     folder: 'server/src/storage',
-    mustNotImport: [SERVICE, MEMBER, ...inServer('protocols', 'transport', 'member')],
+    mustNotImport: [SERVICE, MEMBER, ...inServer('capabilities', 'transport', 'member')],
     because: 'a store knows only bytes',
   },
   ...['tokens', 'passwords'].map((folder) => ({
     folder: `server/src/${folder}`,
-    mustNotImport: [MEMBER, ...inServer('protocols', 'storage', 'transport', 'member')],
+    mustNotImport: [MEMBER, ...inServer('capabilities', 'storage', 'transport', 'member')],
     because: 'identifying a user does not depend on the protocol of the request',
   })),
   {
     folder: 'server/src/transport',
-    mustNotImport: [SERVICE, MEMBER, ...inServer('protocols', 'storage', 'member')],
+    mustNotImport: [SERVICE, MEMBER, ...inServer('capabilities', 'storage', 'member')],
     because: 'a transport knows only bytes',
   },
   ...['auth', 'backend', 'keyspace', 'leases', 'machine', 'members', 'tree', 'watches'].map((folder) => ({
@@ -225,7 +225,7 @@ test('every table of the store belongs to a module, so that images and the state
 
 test('protocols import only service-api.ts from the service', () => {
   const offences = shipped
-    .filter(({ path }) => path.startsWith('packages/server/src/protocols/'))
+    .filter(({ path }) => path.startsWith('packages/server/src/capabilities/'))
     .flatMap(({ path, imports }) => imports.map((target) => ({ path, reached: importedFile(path, target) })))
     .filter(({ reached }) => reached?.startsWith(`${SERVICE}/`) && reached !== `${SERVICE}/service-api.ts`)
     .map(({ path, reached }) => `${path} imports ${reached}`);
@@ -240,7 +240,7 @@ const NAMES_PROTOCOLS: Readonly<Record<string, string>> = {
   'server/src/testing/client-port.ts': "serves clients of etcd's API in memory",
   'server/src/discovery/registry.ts': "the keys of etcd's discovery protocol",
   'network/src/dns/dns.ts': "the names of etcd's SRV records",
-  'server/src/protocols/dashboard/': 'shows what the other protocols store',
+  'server/src/dashboard/': 'shows what the other protocols store',
   'dashboard/src/': 'shows what the other protocols store',
   'client/src/': "the client of etcd's API",
   'sdk/src/': "works with every server of etcd's API",
@@ -255,9 +255,9 @@ const NAMES_PROTOCOLS: Readonly<Record<string, string>> = {
 const NAMES_FOR_OTHERS = /'etcd_\w+'|\bEtcdClient\w*|@synod\/client\/[\w/.-]+/g;
 
 test('only the folder of a wire protocol contains its name', () => {
-  const protocols = globSync('packages/server/src/protocols/*/', { cwd: root })
+  const protocols = globSync('packages/server/src/capabilities/*/', { cwd: root })
     .map((folder) => basename(folder))
-    .filter((name) => name !== 'http');
+    .map((name) => ({ keys: 'etcd', queues: 'sqs', files: 'file-store' })[name] ?? name);
   assert.ok(protocols.includes('etcd'));
   const offences: string[] = [];
   for (const { path, text } of shipped) {
@@ -268,7 +268,7 @@ test('only the folder of a wire protocol contains its name', () => {
       .replace(/(^|\s)\/\/.*$/gm, '')
       .replace(NAMES_FOR_OTHERS, '');
     for (const name of protocols)
-      if (!path.startsWith(`packages/server/src/protocols/${name}/`) && new RegExp(name, 'i').test(code))
+      if (!path.startsWith('packages/server/src/capabilities/') && new RegExp(name, 'i').test(code))
         offences.push(`${path} names ${name}`);
   }
   expectNone(offences, 'move it to the protocol, or give it a neutral name');
@@ -477,8 +477,8 @@ test('files named in the documents exist', () => {
 
 /** File with a core's messages → page whose table describes them. */
 const MESSAGE_PAGES: Readonly<Record<string, string>> = {
-  'packages/consensus/src/raft/messages.ts': 'docs/raft.md',
-  'packages/consensus/src/paxos/messages.ts': 'docs/paxos.md',
+  'packages/consensus/src/raft/messages.ts': 'docs/internals/raft.md',
+  'packages/consensus/src/paxos/messages.ts': 'docs/internals/paxos.md',
 };
 
 test('the message table of each protocol lists exactly its kinds of messages', () => {

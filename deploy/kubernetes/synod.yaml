@@ -1,5 +1,5 @@
 # Three members in one namespace: kubectl apply --namespace NAMESPACE --filename deploy/kubernetes/synod.yaml
-# Set the image and, where the cluster has no default, the storage class. docs/operations.md explains how to add and repair members.
+# Set the image and, where the cluster has no default, the storage class. docs/operate/operations.md explains how to add and repair members.
 
 # Settings that pods read when they start. Running members do not notice changes.
 apiVersion: v1

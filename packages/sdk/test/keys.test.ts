@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
-import { freePorts } from '../../server/interop/cluster/free-ports.ts';
+import { freePorts } from '../../lab/interop/cluster/free-ports.ts';
 import {
   ClosedError,
   connect,

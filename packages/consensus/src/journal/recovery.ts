@@ -5,7 +5,7 @@
  * Frame n+1 is written only after frame n is durable. So an invalid frame was once durable, and damaged since, if a
  * valid header with a later sequence follows it, or if a later segment begins with a higher sequence. An invalid frame
  * with nothing after it may never have been durable, and then nothing that waits for it was released. A damaged last
- * frame looks like a torn one: see docs/spec/durability.md.
+ * frame looks like a torn one: see docs/internals/spec/durability.md.
  */
 import { MalformedBytes } from '../bytes/malformed.ts';
 import { ByteReader } from '../bytes/reader.ts';

@@ -1,6 +1,6 @@
 /**
  * Pitfalls of durability, one test each: what a completed write vouches for, and what waits for it. See
- * docs/spec/raft.md for the list.
+ * docs/internals/spec/raft.md for the list.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

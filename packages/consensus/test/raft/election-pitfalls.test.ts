@@ -1,4 +1,4 @@
-/** Pitfalls of elections and their timers, one test each. See docs/spec/raft.md for the list. */
+/** Pitfalls of elections and their timers, one test each. See docs/internals/spec/raft.md for the list. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RaftMessage } from '../../src/raft/messages.ts';

@@ -1,6 +1,6 @@
 /**
  * Pitfalls of replication and commitment, one test each: what an append verifies and what an answer means. See
- * docs/spec/raft.md for the list.
+ * docs/internals/spec/raft.md for the list.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

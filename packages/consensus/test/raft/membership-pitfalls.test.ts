@@ -1,6 +1,6 @@
 /**
  * Pitfalls of membership changes (Raft §6), one test each: which membership counts, and that a joint one needs both
- * halves. See docs/spec/raft.md for the list.
+ * halves. See docs/internals/spec/raft.md for the list.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** Pitfalls of linearizable reads (Raft §8), one test each. See docs/spec/raft.md for the list. */
+/** Pitfalls of linearizable reads (Raft §8), one test each. See docs/internals/spec/raft.md for the list. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Effect } from '../../src/core/effects.ts';

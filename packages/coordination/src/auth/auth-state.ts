@@ -1,5 +1,5 @@
 /**
- * Users, roles and permissions, changed by commands from the log, the same on every member (docs/spec/auth.md). It
+ * Users, roles and permissions, changed by commands from the log, the same on every member (docs/internals/spec/auth.md). It
  * hashes no passwords and checks no tokens: the server does both before it calls. No command makes it throw (S10).
  */
 import { unreachable } from '@synod/consensus';

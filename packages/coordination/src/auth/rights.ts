@@ -1,6 +1,6 @@
 /**
  * Decides what a caller may do: for commands on every member, for reads on the member that answers them
- * (docs/spec/auth.md). Only called while auth is enabled.
+ * (docs/internals/spec/auth.md). Only called while auth is enabled.
  */
 import type { Caller, Refusal } from '../state/caller.ts';
 import type { Key, KeySpan } from '../state/values.ts';

@@ -1,6 +1,6 @@
 /**
  * The list of a cluster's other groups, as a module of group 0's state. It gives each group a number and founders that
- * all members agree on, and remembers with which journal each member took part (docs/spec/groups.md).
+ * all members agree on, and remembers with which journal each member took part (docs/internals/spec/groups.md).
  */
 import { continuesLife } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';

@@ -3,7 +3,7 @@
  * checkpoint, when such a command is applied (S6). Every call passes the current time in milliseconds of a monotonic
  * clock, never of the wall clock.
  *
- * docs/spec/leases.md shows why no lease ends before its TTL, even when the leader changes (C19). That requires of
+ * docs/internals/spec/leases.md shows why no lease ends before its TTL, even when the leader changes (C19). That requires of
  * the caller:
  *
  * - It calls `promote` when this member leads and the command of `announcement` has been applied, and `demote` as

@@ -1,5 +1,5 @@
 /**
- * The ids of members that replace damaged ones (docs/spec/repair.md). Each follows from the id before it, so a repeated
+ * The ids of members that replace damaged ones (docs/internals/spec/repair.md). Each follows from the id before it, so a repeated
  * request has the same result, and no table is needed to tell who replaces whom.
  */
 

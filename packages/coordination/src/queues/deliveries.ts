@@ -1,4 +1,4 @@
-/** The rules of sending, receiving and acknowledging messages (docs/spec/queues.md). */
+/** The rules of sending, receiving and acknowledging messages (docs/internals/spec/queues.md). */
 import { ByteReader, ByteWriter, latin1Decode, latin1Encode, unreachable } from '@synod/consensus';
 import { DEAD_LETTER_ROUNDS_MAX, HIDDEN_MS_MAX, IN_FLIGHT_MAX } from './limits.ts';
 import type { MessageState } from './message-state.ts';

@@ -1,4 +1,4 @@
-/** The commands of queues and their results (docs/spec/queues.md). A queue is named by its id in the directory. */
+/** The commands of queues and their results (docs/internals/spec/queues.md). A queue is named by its id in the directory. */
 import type { KeyspaceResult, TransactionCommand } from '../keyspace/keyspace-commands.ts';
 import type { Revision } from '../state/values.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Runs the lease clock while this member leads. It submits the clock's commands, and answers keep-alives and
- * questions about the time to live. It keeps the rules on which the clock relies (C19, docs/spec/leases.md): announce
+ * questions about the time to live. It keeps the rules on which the clock relies (C19, docs/internals/spec/leases.md): announce
  * the leadership in the log before the clock starts, and confirm it with a quorum before a lease is renewed.
  */
 import { type ReplicaApi, unreachable } from '@synod/consensus';

@@ -3,7 +3,7 @@
  * applied (S6). Every call passes the current time in milliseconds of a monotonic clock.
  *
  * No session ends before its timeout, counted from the client's last message that a member confirmed, also after a change of
- * leader, for the reasons in docs/spec/leases.md (C19). Sessions are short, so a new leader begins with their full timeouts
+ * leader, for the reasons in docs/internals/spec/leases.md (C19). Sessions are short, so a new leader begins with their full timeouts
  * and there are no checkpoints. The caller has the same duties as with the lease clock.
  */
 import { assert } from '@synod/consensus';

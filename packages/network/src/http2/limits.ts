@@ -1,5 +1,5 @@
 /**
- * The limits of HTTP/2, each with what happens there. Most hold for one connection. docs/spec/http2.md has a line and
+ * The limits of HTTP/2, each with what happens there. Most hold for one connection. docs/internals/spec/http2.md has a line and
  * a test for each of them.
  */
 

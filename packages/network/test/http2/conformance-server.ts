@@ -1,6 +1,6 @@
 /**
  * A plain server on our HTTP/2, for external conformance suites: it answers each request once it is complete.
- * docs/spec/http2.md has the command for h2spec and its results. Takes the port, and prints it when it listens.
+ * docs/internals/spec/http2.md has the command for h2spec and its results. Takes the port, and prints it when it listens.
  */
 import { createServer } from 'node:net';
 import { encodeStateless } from '../../src/http2/hpack/encoder.ts';

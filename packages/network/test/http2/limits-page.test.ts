@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import * as limits from '../../src/http2/limits.ts';
 
-const page = readFileSync(new URL('../../../../docs/spec/http2.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../../docs/internals/spec/http2.md', import.meta.url), 'utf8');
 
-test('docs/spec/http2.md has a row for every limit', () => {
+test('docs/internals/spec/http2.md has a row for every limit', () => {
   const bounds = Object.keys(limits).filter(
     (name) => /(MAX|REMEMBERED)$/.test(name) && !name.startsWith('OUTPUT'),
   );

@@ -1,6 +1,6 @@
 /**
  * Each limit, and what happens when it is exceeded. Names are those of limits.ts; the attacks are those of
- * docs/spec/http2.md.
+ * docs/internals/spec/http2.md.
  */
 
 import assert from 'node:assert/strict';

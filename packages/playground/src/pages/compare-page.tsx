@@ -78,8 +78,8 @@ export function ComparePage() {
       <p class="muted">
         These figures describe Synod’s two implementations. Throughput depends on the machine and varies
         between runs; <code>docs/benchmarks.md</code> has its hardware, options and method. All others come
-        from the simulator and are the same everywhere; <code>docs/raft-or-paxos.md</code> has the full
-        tables.
+        from the simulator and are the same everywhere; <code>docs/operate/raft-or-paxos.md</code> has the
+        full tables.
       </p>
     </div>
   );

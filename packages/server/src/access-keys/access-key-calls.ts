@@ -8,8 +8,8 @@ import {
 } from '@synod/coordination/access-keys/access-keys-module.ts';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { type OwnCall, OwnCallError } from '../protocols/own-calls.ts';
-import { submitPatiently } from '../protocols/patient-submission.ts';
+import { type OwnCall, OwnCallError } from '../host/own-calls.ts';
+import { submitPatiently } from '../host/patient-submission.ts';
 import { sealSecret } from './secret-seal.ts';
 
 /** An id has 20 characters and a secret 40, as those of AWS, which some tools check. */

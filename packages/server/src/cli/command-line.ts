@@ -97,7 +97,7 @@ Examples:
 const REBUILD_HELP_END = `
 Use it if a member's data differs from that of the others (the CORRUPT alarm names the member), or
 if its store cannot be opened. The journal stays, because a member must not forget its votes.
-docs/spec/corruption.md explains why this is safe.
+docs/internals/spec/corruption.md explains why this is safe.
 
 Examples:
   synod rebuild --data-dir /var/lib/synod          stop the member first, and start it afterwards
@@ -107,7 +107,7 @@ Examples:
 
 const IMPORT_ZNODES_HELP_END = `
 The command reads as a client, so the source may be in use. It copies paths, data, access lists and
-quotas, and prints what it left. docs/protocols/zookeeper.md has the steps of a migration.
+quotas, and prints what it left. docs/use/zookeeper.md has the steps of a migration.
 
 Examples:
   synod import-znodes zk1.example:2181 127.0.0.1:2181
@@ -117,7 +117,7 @@ Examples:
 const IMPORT_CONSUL_HELP_END = `
 The command reads as a client, so the source may be in use. It copies keys, values and flags, and
 prints what it left. Without --prefix it also copies external nodes (those without an agent).
-docs/protocols/consul.md has the steps of a migration.
+docs/use/consul.md has the steps of a migration.
 
 Examples:
   synod import-consul consul1.example:8500 127.0.0.1:8500
@@ -279,7 +279,7 @@ function addCheck(program: Command): void {
   program
     .command('check')
     .description('check whether a recorded history is linearizable')
-    .argument('<file>', 'one JSON operation per line (see docs/simulator.md); -: standard input')
+    .argument('<file>', 'one JSON operation per line (see docs/internals/simulator.md); -: standard input')
     .action(async (file: string) => {
       const { checkHistoryFile } = await import('./check-history.ts');
       process.exitCode = await checkHistoryFile(file);

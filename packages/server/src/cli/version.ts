@@ -1,5 +1,5 @@
 /** `synod version`. */
-import { ETCD_DEFAULTS } from '../protocols/etcd/calls/limits.ts';
+import { ETCD_DEFAULTS } from '../capabilities/keys/calls/limits.ts';
 import { releaseVersion } from '../release/release-version.ts';
 
 export interface VersionFacts {

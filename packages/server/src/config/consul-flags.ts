@@ -1,5 +1,5 @@
 /** The settings of Consul's protocol. */
-import { TargetRules } from '../protocols/consul/checks/target-rules.ts';
+import { TargetRules } from '../capabilities/consul/checks/target-rules.ts';
 import { refuse } from './config-problem.ts';
 import { booleanOf, listOf, type Values } from './flag-values.ts';
 import type { MemberConfig } from './member-config.ts';

@@ -1,5 +1,5 @@
 /** The settings of the dashboard. */
-import type { DashboardAction, DashboardSettings } from '../protocols/dashboard/calls/dashboard-config.ts';
+import type { DashboardAction, DashboardSettings } from '../dashboard/calls/dashboard-config.ts';
 import { refuse } from './config-problem.ts';
 import { listOf, type Values } from './flag-values.ts';
 import type { GivenValue } from './given-flags.ts';

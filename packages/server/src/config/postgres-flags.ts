@@ -6,7 +6,7 @@ import {
   isManagedParameter,
   type PostgresSettings,
   type ServerParameters,
-} from '../protocols/postgres/settings/settings.ts';
+} from '../capabilities/postgres/settings/settings.ts';
 import { refuse } from './config-problem.ts';
 import type { ConfigSources } from './config-sources.ts';
 import { countOf, invalid, listenUrlsOf, type Values } from './flag-values.ts';

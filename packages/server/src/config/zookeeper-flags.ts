@@ -1,7 +1,7 @@
 /** The flags for ZooKeeper's protocol. Its settings have their names in ZooKeeper, and may come from its own file, `zoo.cfg`. */
 import { resolve } from 'node:path';
 import { textOfFile } from '@synod/network/files/file-text.ts';
-import type { ZooKeeperSettings } from '../protocols/zookeeper/settings/settings.ts';
+import type { ZooKeeperSettings } from '../capabilities/zookeeper/settings/settings.ts';
 import { refuse } from './config-problem.ts';
 import { countOf, invalid, listenUrlsOf, type Values } from './flag-values.ts';
 import type { GivenValue } from './given-flags.ts';

@@ -178,7 +178,7 @@ function neverAMajority(reason: string): never {
 function isAlone(dataDirectory: string, names: readonly string[]): InvalidError {
   return new InvalidError(
     `The cluster of ${dataDirectory} has only this member, but \`peers\` names ${names.join(', ')}`,
-    'To found a cluster of all, give each an empty directory. To keep these data, save a backup of this member alone, and restore it for each member (docs/embedded.md).',
+    'To found a cluster of all, give each an empty directory. To keep these data, save a backup of this member alone, and restore it for each member (docs/use/embedded.md).',
   );
 }
 

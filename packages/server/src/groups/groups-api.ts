@@ -1,4 +1,4 @@
-/** Replicated logs beside group 0, and streams between members, as protocols use them (docs/spec/groups.md). */
+/** Replicated logs beside group 0, and streams between members, as protocols use them (docs/internals/spec/groups.md). */
 import type { Socket } from 'node:net';
 import type {
   MemberId,

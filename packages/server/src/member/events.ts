@@ -201,7 +201,7 @@ export function memberObserver(
 }
 
 const WHAT_TO_DO =
-  'stop the member that differs, run "synod rebuild --data-dir DIR" for its directory, start it, then "synod alarm disarm" (docs/spec/corruption.md)';
+  'stop the member that differs, run "synod rebuild --data-dir DIR" for its directory, start it, then "synod alarm disarm" (docs/internals/spec/corruption.md)';
 
 const CHECKS: Readonly<Record<CorruptionCheck, string>> = {
   start: 'at start',

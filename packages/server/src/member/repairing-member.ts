@@ -1,4 +1,4 @@
-/** Runs a member. When that finds damage, stops it, repairs it, and starts it again (docs/spec/repair.md). */
+/** Runs a member. When that finds damage, stops it, repairs it, and starts it again (docs/internals/spec/repair.md). */
 import type { Duplex } from 'node:stream';
 import { AssertionFailure } from '@synod/consensus';
 import type { MemberConfig } from '../config/member-config.ts';

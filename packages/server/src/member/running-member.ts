@@ -1,8 +1,8 @@
 /** A running member as the code that started it sees it. */
 import type { Duplex } from 'node:stream';
 import type { MemberConfig } from '../config/member-config.ts';
+import type { ProtocolPlugin } from '../host/protocol.ts';
 import type { ConnectionRefusal } from '../log/refusal-log.ts';
-import type { ProtocolPlugin } from '../protocols/protocol.ts';
 import type { DiscoveryPaces } from './discover-founders.ts';
 import type { JoinPaces } from './join-cluster.ts';
 

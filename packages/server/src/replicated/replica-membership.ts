@@ -1,6 +1,6 @@
 /**
  * The members of a replicated state: who they are, and how they come and go while it runs. The rules are those of the server
- * (docs/spec/membership.md): the list of members is part of the state, and the leader makes the consensus follow it.
+ * (docs/internals/spec/membership.md): the list of members is part of the state, and the leader makes the consensus follow it.
  */
 import { randomBytes } from 'node:crypto';
 import type { LogIndex, MemberId, ProposalFailure, Replica } from '@synod/consensus';

@@ -1,7 +1,7 @@
 /** Published faults in the access control of etcd, Consul, ZooKeeper and MinIO do not occur here. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DoorClient, presigned } from '../protocols/doors/door-client.ts';
+import { DoorClient, presigned } from '../capabilities/files/door-client.ts';
 import { reveals } from './authority-table.ts';
 import { putConsul, seedCatalogue, sendConsul } from './consul-requests.ts';
 import { seedKeys, sendEtcd } from './etcd-requests.ts';

@@ -1,11 +1,11 @@
-/** Reads the tables of docs/spec/authority.md, and checks each cell with a request. */
+/** Reads the tables of docs/internals/spec/authority.md, and checks each cell with a request. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { before, describe, test } from 'node:test';
 import { BAD_CERTIFICATES, type GuardedMember, SECRET } from './guarded-member.ts';
 import type { Reply, Sender } from './secure-requests.ts';
 
-const PAGE = readFileSync(new URL('../../../../docs/spec/authority.md', import.meta.url), 'utf8');
+const PAGE = readFileSync(new URL('../../../../docs/internals/spec/authority.md', import.meta.url), 'utf8');
 const CLOSED = /^(ECONNRESET|EPIPE|ERR_SSL_|ERR_HTTP2_STREAM_CANCEL)/;
 
 /** How the tests speak one protocol. */

@@ -3,11 +3,11 @@ import { mock } from 'node:test';
 import { catalogueModule } from '@synod/coordination';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
 import { askOverUdp, headerOf, queryBytes } from '../../../network/test/dns/raw-query.ts';
-import { ANONYMOUS } from '../../src/protocols/consul/acl/token-users.ts';
-import type { ConsulRoute } from '../../src/protocols/consul/calls/route.ts';
-import { RouteTable } from '../../src/protocols/consul/http/route-table.ts';
-import { stateOf } from '../../src/protocols/sqs/broker/service-calls.ts';
-import { until } from '../protocols/doors/served-doors.ts';
+import { ANONYMOUS } from '../../src/capabilities/consul/acl/token-users.ts';
+import type { ConsulRoute } from '../../src/capabilities/consul/calls/route.ts';
+import { RouteTable } from '../../src/capabilities/consul/http/route-table.ts';
+import { stateOf } from '../../src/capabilities/queues/broker/service-calls.ts';
+import { until } from '../capabilities/files/served-doors.ts';
 import { namesInSource, type Surface, withoutRemark } from './authority-table.ts';
 import { type GuardedMember, SECRET } from './guarded-member.ts';
 import { type HttpParts, type Reply, type Sender, succeeded } from './secure-requests.ts';
@@ -88,7 +88,7 @@ export async function dnsSurface(member: GuardedMember): Promise<Surface> {
   await seedCatalogue(member);
   await putConsul(member, 'catalog/register', { Node: 'app', Address: '192.0.2.2', NodeMeta: { a: SECRET } });
   return {
-    served: () => namesInSource('protocols/consul/dns/dns-name.ts', /readonly kind: '(\w+)'/g),
+    served: () => namesInSource('capabilities/consul/dns/dns-name.ts', /readonly kind: '(\w+)'/g),
     async send(call, { user }) {
       const [name, type] = questions[call]!;
       await putConsul(member, `acl/token/${ANONYMOUS}`, { Policies: user ? [{ Name: user }] : [] });

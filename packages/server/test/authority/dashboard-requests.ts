@@ -1,6 +1,6 @@
 /** The table's requests for the dashboard, which shows the data of the other protocols. */
 
-import { callTable, type DashboardParts } from '../../src/protocols/dashboard/call-table.ts';
+import { callTable, type DashboardParts } from '../../src/dashboard/call-table.ts';
 import { namesInSource, type Surface, withoutRemark } from './authority-table.ts';
 import { putConsul } from './consul-requests.ts';
 import { seedKeys } from './etcd-requests.ts';
@@ -19,7 +19,7 @@ export async function dashboardSurface(member: GuardedMember): Promise<Surface> 
   return {
     served: () => [
       ...Object.keys(callTable({ host: member.host, config: member.config } as unknown as DashboardParts)),
-      ...namesInSource('protocols/dashboard/dashboard-front.ts', /name === '(\w+)'/g),
+      ...namesInSource('dashboard/dashboard-front.ts', /name === '(\w+)'/g),
     ],
     state: () => member.host.service.revision,
     async prepare() {

@@ -1,4 +1,4 @@
-/** Every call of every protocol answers every caller as docs/spec/authority.md says. PostgreSQL's table is in the interop tests. */
+/** Every call of every protocol answers every caller as docs/internals/spec/authority.md says. PostgreSQL's table is in the interop tests. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FLAGS } from '../../src/config/flags.ts';

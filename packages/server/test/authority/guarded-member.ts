@@ -11,16 +11,16 @@ import type { CoordinationService } from '@synod/coordination/service/service-ap
 import { SimpleTokens } from '@synod/coordination/service/simple-tokens.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
+import { jsonToProtobuf } from '../../src/capabilities/keys/gateway/json-to-protobuf.ts';
 import type { MemberConfig } from '../../src/config/member-config.ts';
 import { readConfig } from '../../src/config/read-config.ts';
+import { SignIns } from '../../src/dashboard/http/sign-ins.ts';
+import type { ProtocolHost } from '../../src/host/protocol.ts';
 import { wireProtocols } from '../../src/member/protocol-list.ts';
 import type { RunningMember } from '../../src/member/running-member.ts';
 import { startMember } from '../../src/member/start-member.ts';
-import { SignIns } from '../../src/protocols/dashboard/http/sign-ins.ts';
-import { jsonToProtobuf } from '../../src/protocols/etcd/gateway/json-to-protobuf.ts';
-import type { ProtocolHost } from '../../src/protocols/protocol.ts';
+import type { Credentials } from '../capabilities/files/door-client.ts';
 import { logInto, TEST_TUNING } from '../member/test-cluster.ts';
-import type { Credentials } from '../protocols/doors/door-client.ts';
 import { grpcFrame, grpcReply, type Reply, SecureClient, type Sender, succeeded } from './secure-requests.ts';
 
 /** All protected data contains this word. */

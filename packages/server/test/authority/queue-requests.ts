@@ -1,6 +1,6 @@
 /** The table's requests for queues, over SQS and through Synod's own call. */
-import { ACTIONS } from '../../src/protocols/sqs/actions/action-list.ts';
-import { signed } from '../protocols/sqs/signing.ts';
+import { ACTIONS } from '../../src/capabilities/queues/actions/action-list.ts';
+import { signed } from '../capabilities/queues/signing.ts';
 import type { Surface } from './authority-table.ts';
 import { type GuardedMember, SECRET } from './guarded-member.ts';
 import { inWords, type Reply, type Sender } from './secure-requests.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
-import { DoorClient, presigned } from '../protocols/doors/door-client.ts';
-import { until } from '../protocols/doors/served-doors.ts';
+import { DoorClient, presigned } from '../capabilities/files/door-client.ts';
+import { until } from '../capabilities/files/served-doors.ts';
 import { reveals } from './authority-table.ts';
 import { putConsul, sendConsul } from './consul-requests.ts';
 import { openEtcd, STREAM_ENDS, seedKeys, sendEtcd } from './etcd-requests.ts';

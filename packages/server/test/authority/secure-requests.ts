@@ -11,7 +11,7 @@ import {
 import { Agent, request } from 'node:https';
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import type { Issued } from '@synod/network/test/tls/test-authority.ts';
-import type { Credentials, Fields } from '../protocols/doors/door-client.ts';
+import type { Credentials, Fields } from '../capabilities/files/door-client.ts';
 
 export interface Reply {
   readonly status: string;

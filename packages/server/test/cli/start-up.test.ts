@@ -1,6 +1,6 @@
 /**
  * Limits on the cost of a start: the files it loads, and its processor time compared with that of an empty Node process, which makes
- * the result independent of the machine. docs/start-up.md has the measured figures.
+ * the result independent of the machine. docs/internals/start-up.md has the measured figures.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

@@ -1,10 +1,10 @@
-/** docs/configuration.md and the table of flags agree, and both contain every flag of etcd with its default. */
+/** docs/reference/configuration.md and the table of flags agree, and both contain every flag of etcd with its default. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { FLAGS, flagNamed, type StartFlag } from '../../src/config/flags.ts';
 
-const page = readFileSync(new URL('../../../../docs/configuration.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../../docs/reference/configuration.md', import.meta.url), 'utf8');
 const flags = Object.entries<StartFlag>(FLAGS);
 
 /** Name and default of every flag of etcd. The default is empty if etcd computes it. */
@@ -100,7 +100,7 @@ test('lists the flags that etcd’s table lacks', () => {
   );
 });
 
-test('docs/configuration.md has a row for every working flag, with variable, default and choices', () => {
+test('docs/reference/configuration.md has a row for every working flag, with variable, default and choices', () => {
   const rows = page.split('\n').filter((line) => line.startsWith('| `--'));
   for (const [name, flag] of flags) {
     if (flag.status !== 'works') continue;
@@ -130,7 +130,7 @@ for (const [status, heading, next] of [
   ['older', 'Flags that etcd removed', 'Flags that are refused'],
   ['gone', 'Flags that are refused', '`synod dev`'],
 ] as const)
-  test(`docs/configuration.md lists exactly the ${status} flags and their texts`, () => {
+  test(`docs/reference/configuration.md lists exactly the ${status} flags and their texts`, () => {
     const known = new Map<string, string>();
     for (const [name, flag] of flags) if (flag.status === status) known.set(name, flag.instead);
     assert.deepEqual(saidBetween(heading, next), known);

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect, InvalidError } from '@synod/sdk';
-import { freePorts } from '../../interop/cluster/free-ports.ts';
+import { freePorts } from '../../../lab/interop/cluster/free-ports.ts';
 import { type EmbeddedMember, type MemberOptions, openMember } from '../../src/embedded/open-member.ts';
 
 function directory(context: TestContext): string {

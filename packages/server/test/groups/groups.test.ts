@@ -8,10 +8,10 @@ import { describe, type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
 import { counterModule } from '../../../simulator/test/toy-module/counter-module.ts';
+import { etcd } from '../../src/capabilities/keys/etcd.ts';
 import { rebuild } from '../../src/cli/rebuild.ts';
 import type { GroupState } from '../../src/groups/groups-api.ts';
-import { etcd } from '../../src/protocols/etcd/etcd.ts';
-import type { Protocol, ProtocolHost } from '../../src/protocols/protocol.ts';
+import type { Protocol, ProtocolHost } from '../../src/host/protocol.ts';
 import { segmentOf } from '../member/damaged-files.ts';
 import { type ClusterOptions, PROTOCOLS, TestCluster, type TestMember } from '../member/test-cluster.ts';
 

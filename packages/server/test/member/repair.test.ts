@@ -1,4 +1,4 @@
-/** Members with damaged files repair themselves, or refuse (docs/spec/repair.md). */
+/** Members with damaged files repair themselves, or refuse (docs/internals/spec/repair.md). */
 import assert from 'node:assert/strict';
 import fs, { existsSync, mkdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

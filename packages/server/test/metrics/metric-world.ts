@@ -2,10 +2,14 @@
 import { memberId } from '@synod/consensus';
 import { type Alarm, type KeyspaceTally, revision } from '@synod/coordination';
 import { EVERYTHING } from '../../../coordination/test/keyspace/everything.ts';
+import {
+  CallMetrics,
+  CallTimes,
+  type CountedCall,
+} from '../../src/capabilities/keys/metrics/call-metrics.ts';
+import { addEtcdFacts, EtcdMetrics } from '../../src/capabilities/keys/metrics/etcd-metrics.ts';
 import { SlowRequests } from '../../src/log/slow-requests.ts';
 import { MemberMetrics } from '../../src/metrics/member-metrics.ts';
-import { CallMetrics, CallTimes, type CountedCall } from '../../src/protocols/etcd/metrics/call-metrics.ts';
-import { addEtcdFacts, EtcdMetrics } from '../../src/protocols/etcd/metrics/etcd-metrics.ts';
 
 /** The values of the sources. A test changes them. */
 export function metricWorld() {

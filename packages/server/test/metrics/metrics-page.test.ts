@@ -1,4 +1,4 @@
-/** Compares docs/metrics.md with the code and with etcd: each metric of etcd is served, or listed with the reason. */
+/** Compares docs/reference/metrics.md with the code and with etcd: each metric of etcd is served, or listed with the reason. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';

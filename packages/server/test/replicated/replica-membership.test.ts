@@ -1,10 +1,10 @@
-/** Members of a replicated state come and go while it changes, on both protocols. The rules are those of docs/spec/membership.md. */
+/** Members of a replicated state come and go while it changes, on both protocols. The rules are those of docs/internals/spec/membership.md. */
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { OutcomeUnknownError } from '@synod/sdk/errors.ts';
-import { freePorts } from '../../interop/cluster/free-ports.ts';
+import { freePorts } from '../../../lab/interop/cluster/free-ports.ts';
 import { type ReplicatedState, type ReplicationOptions, replicate } from '../../src/replicated/replicate.ts';
 import { type Change, counter, optionsOf } from './counter.ts';
 

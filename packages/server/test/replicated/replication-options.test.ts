@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
-import { freePorts } from '../../interop/cluster/free-ports.ts';
+import { freePorts } from '../../../lab/interop/cluster/free-ports.ts';
 import { type ReplicationOptions, replicate } from '../../src/replicated/replicate.ts';
 import { counter, optionsOf } from './counter.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TIMER_MS_MAX, timerMs } from '@synod/network/timers/timer-ms.ts';
-import { WatchProgress } from '../../src/protocols/etcd/services/watch.ts';
+import { WatchProgress } from '../../src/capabilities/keys/services/watch.ts';
 
 const MONTH_MS = 30 * 24 * 3_600_000;
 

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { etcd } from '../../src/protocols/etcd/etcd.ts';
+import { etcd } from '../../src/capabilities/keys/etcd.ts';
 import { TestCluster } from '../member/test-cluster.ts';
 import { toy } from './toy-protocol.ts';
 

@@ -12,7 +12,7 @@ import { DnsListener } from '@synod/network/dns/dns-listener.ts';
 import { DNS_TYPES } from '@synod/network/dns/dns-message.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { listeningPort, openPort } from '@synod/network/sockets/open-port.ts';
-import type { Protocol, ProtocolHost, ProtocolPlugin } from '../../src/protocols/protocol.ts';
+import type { Protocol, ProtocolHost, ProtocolPlugin } from '../../src/host/protocol.ts';
 
 export const toy: ProtocolPlugin<object> = { create: (host) => new Toy(host) };
 

@@ -1,5 +1,5 @@
 /**
- * The promises of queues, U1 to U6 in docs/spec/queues.md. It sees each command with its outcome in the order of the log,
+ * The promises of queues, U1 to U6 in docs/internals/spec/queues.md. It sees each command with its outcome in the order of the log,
  * knows messages by their content, and measures in the world's true time. So it shares no logic with the module.
  */
 import { latin1Decode } from '@synod/consensus';

@@ -1,5 +1,5 @@
 /**
- * The reference's lock sessions and batches, written from the rules (docs/spec/sessions.md). It changes the reference's keyspace and leases,
+ * The reference's lock sessions and batches, written from the rules (docs/internals/spec/sessions.md). It changes the reference's keyspace and leases,
  * so that everything that clients read is compared with it.
  */
 import type {

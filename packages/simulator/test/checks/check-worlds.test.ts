@@ -1,4 +1,4 @@
-/** Health checks, their sessions and blocking reads under faults, and a planted bug for each rule (docs/protocols/consul-discovery.md). */
+/** Health checks, their sessions and blocking reads under faults, and a planted bug for each rule (docs/use/consul-discovery.md). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {

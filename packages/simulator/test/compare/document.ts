@@ -1,5 +1,5 @@
 /**
- * The measured tables of docs/raft-or-paxos.md. `node packages/simulator/test/compare/document.ts --write` measures all of them
+ * The measured tables of docs/operate/raft-or-paxos.md. `node packages/simulator/test/compare/document.ts --write` measures all of them
  * again, and `… --write idle latency` only those.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { raftUnderTest } from '../../src/checkers/raft/raft-under-test.ts';
 import { MEASUREMENTS } from '../../src/compare/catalogue.ts';
 import { tableAsText } from '../../src/compare/measurement-table.ts';
 
-const DOCUMENT = fileURLToPath(new URL('../../../../docs/raft-or-paxos.md', import.meta.url));
+const DOCUMENT = fileURLToPath(new URL('../../../../docs/operate/raft-or-paxos.md', import.meta.url));
 
 /** A table in the document: the line with its command and title, and the rows. */
 const BLOCK = /^`npm run sim -- --compare (\w+)`: .*\n\n(?:\|.*\n)+/gm;

@@ -1,4 +1,4 @@
-/** Lock sessions and blocking reads under faults, and that each rule's checker finds a bug planted against it (docs/spec/sessions.md). */
+/** Lock sessions and blocking reads under faults, and that each rule's checker finds a bug planted against it (docs/internals/spec/sessions.md). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { batchesModule } from '@synod/coordination/batches/batches-module.ts';

@@ -1,4 +1,4 @@
-/** Queues under faults, and planted bugs for each promise (docs/spec/queues.md). `SEEDS=500` runs more worlds. */
+/** Queues under faults, and planted bugs for each promise (docs/internals/spec/queues.md). `SEEDS=500` runs more worlds. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { paxosUnderTest, raftUnderTest } from '@synod/simulator';

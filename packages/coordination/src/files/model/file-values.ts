@@ -1,5 +1,5 @@
 /**
- * What the file store holds, as its users see it (docs/spec/files.md).
+ * What the file store holds, as its users see it (docs/internals/spec/files.md).
  *
  * A *key* is a path in a bucket without a leading slash, ordered by its UTF-8 bytes. A *folder* is named by '' or by a
  * key that ends in a slash. It exists while a file lies below it. The file whose key is the folder's name is its

@@ -1,4 +1,4 @@
-/** The file store as a state module. It runs in a group of its own (docs/spec/files.md). */
+/** The file store as a state module. It runs in a group of its own (docs/internals/spec/files.md). */
 import { ByteReader, ByteWriter } from '@synod/consensus';
 import type { StateModule } from '../../state/state-module.ts';
 import type { ChangeInput, StoreChanges } from '../model/blob-upkeep.ts';

@@ -1,6 +1,6 @@
 /**
  * Runs the corruption checks: plans them, raises the alarm for a member whose data differs, and moves leadership away
- * from such a member (docs/spec/corruption.md).
+ * from such a member (docs/internals/spec/corruption.md).
  */
 import { type MemberId, type ReplicaApi, successorOf } from '@synod/consensus';
 import { type AlarmCommand, isNamedCorrupt } from '../../alarms/alarm.ts';

@@ -1,5 +1,5 @@
 /** Copies the nodes of a running Consul, with their services and the last results of their checks. */
-import { toJson } from '../../protocols/consul/calls/json.ts';
+import { toJson } from '../../capabilities/consul/calls/json.ts';
 import type { ConsulHttp } from './consul-http.ts';
 
 export interface CatalogueImport {

@@ -1,5 +1,5 @@
 /** Requests to Consul's HTTP API, for commands. Knows no command. */
-import { fromJson } from '../../protocols/consul/calls/json.ts';
+import { fromJson } from '../../capabilities/consul/calls/json.ts';
 
 export interface ConsulPlace {
   readonly url: URL;

@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { connect, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectSecurely } from 'node:tls';
-import { OPERATOR_PARAMETER, OPERATOR_VERSION } from '../../protocols/postgres/proxy/operator-requests.ts';
-import { inTime } from '../../protocols/postgres/waiting/changes.ts';
-import { MessageStream } from '../../protocols/postgres/wire/message-stream.ts';
-import { int32, message, OPENING } from '../../protocols/postgres/wire/messages.ts';
-import { passwordSecret } from '../../protocols/postgres/wire/scram.ts';
-import { SqlConnection } from '../../protocols/postgres/wire/sql-connection.ts';
+import { OPERATOR_PARAMETER, OPERATOR_VERSION } from '../../capabilities/postgres/proxy/operator-requests.ts';
+import { inTime } from '../../capabilities/postgres/waiting/changes.ts';
+import { MessageStream } from '../../capabilities/postgres/wire/message-stream.ts';
+import { int32, message, OPENING } from '../../capabilities/postgres/wire/messages.ts';
+import { passwordSecret } from '../../capabilities/postgres/wire/scram.ts';
+import { SqlConnection } from '../../capabilities/postgres/wire/sql-connection.ts';
 import { devDatabaseUrl, devPasswordFile } from './dev-password.ts';
 
 export interface DatabaseUrlOption {

@@ -9,7 +9,7 @@ import {
   BUNDLE_VERSION,
   bundleCache,
   findBundle,
-} from '../../protocols/postgres/server/programs.ts';
+} from '../../capabilities/postgres/server/programs.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
 import { devPasswordFile } from './dev-password.ts';
 

@@ -10,8 +10,8 @@ import {
   REQUEST,
   readFailure,
   readRow,
-} from '../../protocols/postgres/wire/messages.ts';
-import type { SqlConnection } from '../../protocols/postgres/wire/sql-connection.ts';
+} from '../../capabilities/postgres/wire/messages.ts';
+import type { SqlConnection } from '../../capabilities/postgres/wire/sql-connection.ts';
 import { EXIT_FAILED, EXIT_OK } from '../process/exit-codes.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
 import { columns } from './columns.ts';

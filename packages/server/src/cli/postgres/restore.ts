@@ -2,14 +2,14 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
-import { lsnText, parseLsn } from '../../protocols/postgres/log/positions.ts';
-import { findPrograms } from '../../protocols/postgres/server/programs.ts';
+import { lsnText, parseLsn } from '../../capabilities/postgres/log/positions.ts';
+import { findPrograms } from '../../capabilities/postgres/server/programs.ts';
 import {
   RESTORED_DIRECTORY,
   type RecoveryTarget,
   restoreDatabase,
-} from '../../protocols/postgres/server/restore-backup.ts';
-import { GROUP_NAME } from '../../protocols/postgres/settings/settings.ts';
+} from '../../capabilities/postgres/server/restore-backup.ts';
+import { GROUP_NAME } from '../../capabilities/postgres/settings/settings.ts';
 import { groupDirectory } from '../../storage/group-directory.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
 import { microsecondsOf } from './target-time.ts';

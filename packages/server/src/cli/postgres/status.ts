@@ -1,5 +1,5 @@
 /** `synod postgres status` and `synod postgres hand-over`. */
-import type { OperatorRequest, PostgresStatus } from '../../protocols/postgres/proxy/operator-requests.ts';
+import type { OperatorRequest, PostgresStatus } from '../../capabilities/postgres/proxy/operator-requests.ts';
 import { columns } from './columns.ts';
 import { connectAsOperator, type DatabaseUrlOption, databaseUrl } from './database-url.ts';
 

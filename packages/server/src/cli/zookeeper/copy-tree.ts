@@ -4,8 +4,8 @@
  */
 import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
 import { type Acl, ALL_PERMISSIONS, NO_SESSION, OPEN_ACL } from '@synod/coordination/tree/znode.ts';
-import { OPCODE } from '../../protocols/zookeeper/records/opcodes.ts';
-import { REPLIES, REQUESTS } from '../../protocols/zookeeper/records/records.ts';
+import { OPCODE } from '../../capabilities/zookeeper/records/opcodes.ts';
+import { REPLIES, REQUESTS } from '../../capabilities/zookeeper/records/records.ts';
 import { creationsOf, raiseSequence } from './sequence-numbers.ts';
 import { RequestRefused, type ZooKeeperClient } from './zookeeper-client.ts';
 

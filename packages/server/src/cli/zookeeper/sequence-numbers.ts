@@ -3,9 +3,9 @@
  * were ever created there, which no client can set. So children are created and deleted again until the count is right.
  */
 import { OPEN_ACL, type ZnodeStat } from '@synod/coordination/tree/znode.ts';
-import type { Format } from '../../protocols/zookeeper/records/jute.ts';
-import { OPCODE } from '../../protocols/zookeeper/records/opcodes.ts';
-import { MULTI_HEADER, REPLIES, REQUESTS } from '../../protocols/zookeeper/records/records.ts';
+import type { Format } from '../../capabilities/zookeeper/records/jute.ts';
+import { OPCODE } from '../../capabilities/zookeeper/records/opcodes.ts';
+import { MULTI_HEADER, REPLIES, REQUESTS } from '../../capabilities/zookeeper/records/records.ts';
 import { RequestRefused, type ZooKeeperClient } from './zookeeper-client.ts';
 
 /** Children in one request, which must not be above the limit of a frame. */

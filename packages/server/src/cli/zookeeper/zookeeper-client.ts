@@ -1,16 +1,16 @@
 /** A small client for ZooKeeper's protocol: one connection with a session, and as many requests at once as the caller wants. */
 import { connect, type Socket } from 'node:net';
 import { type Acl, NO_SESSION, type ZnodeStat } from '@synod/coordination/tree/znode.ts';
-import { FrameSplitter } from '../../protocols/zookeeper/connection/frame-splitter.ts';
-import { ERROR } from '../../protocols/zookeeper/records/error-codes.ts';
+import { FrameSplitter } from '../../capabilities/zookeeper/connection/frame-splitter.ts';
+import { ERROR } from '../../capabilities/zookeeper/records/error-codes.ts';
 import {
   type Format,
   framed,
   JuteReader,
   type JuteWriter,
   type ValueOf,
-} from '../../protocols/zookeeper/records/jute.ts';
-import { OPCODE } from '../../protocols/zookeeper/records/opcodes.ts';
+} from '../../capabilities/zookeeper/records/jute.ts';
+import { OPCODE } from '../../capabilities/zookeeper/records/opcodes.ts';
 import {
   CONNECT_REQUEST,
   CONNECT_RESPONSE,
@@ -19,7 +19,7 @@ import {
   REQUEST_HEADER,
   REQUESTS,
   WATCHER_EVENT,
-} from '../../protocols/zookeeper/records/records.ts';
+} from '../../capabilities/zookeeper/records/records.ts';
 
 export interface ServerPlace {
   readonly host: string;

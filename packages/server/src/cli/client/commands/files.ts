@@ -1,6 +1,6 @@
 /** `synod files ls|rm|bucket|snapshot|empty-trash|health`. */
 import { DAY_MS } from '@synod/coordination/files/model/limits.ts';
-import type { FilesHealth } from '../../../protocols/file-store/core/health-report.ts';
+import type { FilesHealth } from '../../../capabilities/files/core/health-report.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
 import { clientCommand } from '../client-command.ts';
 import { badArguments } from '../command-failure.ts';

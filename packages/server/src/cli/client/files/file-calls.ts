@@ -1,8 +1,8 @@
 /** What the `synod files` commands share: their calls, and how they read paths and moments. */
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import type { FilePlace, PastMoment, TrashedName } from '@synod/coordination/files/model/file-values.ts';
+import type { AdminEntry, FileAdminActions } from '../../../capabilities/files/core/admin-actions.ts';
 import { parseDuration } from '../../../go-values/durations.ts';
-import type { AdminEntry, FileAdminActions } from '../../../protocols/file-store/core/admin-actions.ts';
 import { EXIT_FAILED } from '../../process/exit-codes.ts';
 import { badArguments, CommandFailure } from '../command-failure.ts';
 import { textFlag } from '../flags.ts';

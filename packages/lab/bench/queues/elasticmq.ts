@@ -1,0 +1,24 @@
+/** ElasticMQ with its defaults: one process, and everything in memory. Maven downloads it. */
+
+import { QueueClient, until } from '../../../server/test/capabilities/queues/queue-client.ts';
+import { freePorts } from '../../interop/cluster/free-ports.ts';
+import { JavaProgram } from '../../interop/zookeeper/java-programs.ts';
+import type { MeasuredServer } from './load.ts';
+
+export async function startElasticMq(): Promise<MeasuredServer & AsyncDisposable> {
+  const [port] = await freePorts(1);
+  const settings = [
+    'rest-sqs.bind-hostname=127.0.0.1',
+    `rest-sqs.bind-port=${port}`,
+    'node-address.host=127.0.0.1',
+    `node-address.port=${port}`,
+    'rest-stats.enabled=false',
+  ];
+  const java = new JavaProgram('elasticMq', [
+    ...settings.map((setting) => `-D${setting}`),
+    'org.elasticmq.server.Main',
+  ]);
+  const client = new QueueClient(port!);
+  await until(() => client.call('ListQueues').catch(() => false));
+  return { clients: [client], processIds: [java.child.pid!], [Symbol.asyncDispose]: () => java.kill() };
+}

@@ -1,0 +1,136 @@
+/**
+ * A proxy in front of every member's peer port. It reads from the hello who talks to whom, splits each direction into frames, and
+ * lets a fault decide what happens to each frame. Handshakes, and connections that are not links, pass unchanged.
+ */
+import { once } from 'node:events';
+import { connect, createServer, type Socket } from 'node:net';
+import {
+  frameHead,
+  isForReplica,
+  type PeerFrame,
+  PeerFrameReader,
+} from '../../../server/src/transport/frames.ts';
+import {
+  ANSWER_BYTES,
+  decodeHello,
+  HELLO_BYTES,
+  type Hello,
+  mayBeHello,
+} from '../../../server/src/transport/handshake.ts';
+import type { Address, Machine } from './machines.ts';
+
+/** Gets each encoded frame in place of the receiver. */
+export type Tamper = (frame: Buffer, flow: Flow) => void;
+
+const REMEMBERED_FRAMES_MAX = 2_000;
+
+export class FrameProxy {
+  tamper: Tamper | undefined;
+  readonly flows = new Set<Flow>();
+
+  async serve({ proxy, peer }: Pick<Machine, 'proxy' | 'peer'>): Promise<void> {
+    const server = createServer({ noDelay: true }, (near) => {
+      let start = Buffer.alloc(0);
+      near.on('error', () => {});
+      near.on('data', (chunk: Buffer) => {
+        start = Buffer.concat([start, chunk]);
+        if (mayBeHello(start) && start.length < HELLO_BYTES) return;
+        near.removeAllListeners('data');
+        this.forward(near, start, peer);
+      });
+    });
+    await once(server.listen(proxy).unref(), 'listening');
+  }
+
+  private forward(near: Socket, start: Buffer, target: Address): void {
+    const far = connect({ ...target, noDelay: true }).on('error', () => {});
+    if (!mayBeHello(start)) {
+      far.write(start);
+      near.on('close', () => far.destroySoon()).pipe(far);
+      far.on('close', () => near.destroySoon()).pipe(near);
+      return;
+    }
+    const { from, to } = decodeHello(start.subarray(0, HELLO_BYTES)) as Hello;
+    new Flow(this, { from, to, source: near, sink: far }, HELLO_BYTES).read(start);
+    new Flow(this, { from: to, to: from, source: far, sink: near }, ANSWER_BYTES);
+  }
+}
+
+interface Ends {
+  /** Ids of members. */
+  readonly from: string;
+  readonly to: string;
+  readonly source: Socket;
+  readonly sink: Socket;
+}
+
+/** One direction of one connection. */
+export class Flow {
+  readonly ends: Ends;
+  /** A sample of earlier frames, which gets thinner with age. */
+  remembered: Buffer[] = [];
+  private readonly proxy: FrameProxy;
+  private readonly reader = new PeerFrameReader();
+  private readonly waiting: { readonly dueMs: number; readonly act: () => void }[] = [];
+  private handshakeBytesLeft: number;
+  private passesClose = true;
+
+  constructor(proxy: FrameProxy, ends: Ends, handshakeBytes: number) {
+    this.proxy = proxy;
+    this.ends = ends;
+    this.handshakeBytesLeft = handshakeBytes;
+    proxy.flows.add(this);
+    ends.source.on('data', (chunk: Buffer) => this.read(chunk));
+    ends.source.on('close', () => {
+      proxy.flows.delete(this);
+      if (this.passesClose) this.enqueue(0, () => ends.sink.destroySoon());
+    });
+  }
+
+  /** Keeps the order: later bytes wait for these. */
+  send(bytes: Buffer, delayMs = 0): void {
+    const { sink } = this.ends;
+    this.enqueue(delayMs, () => sink.writable && sink.write(bytes));
+  }
+
+  /** Both members get a TCP reset. */
+  reset(): void {
+    for (const socket of [this.ends.source, this.ends.sink]) if (socket.writable) socket.resetAndDestroy();
+  }
+
+  /** Closes the sender's end without telling the receiver. */
+  leaveHalfOpen(): void {
+    this.passesClose = false;
+    this.ends.source.destroy();
+  }
+
+  read(chunk: Buffer): void {
+    const handshake = chunk.subarray(0, this.handshakeBytesLeft);
+    this.handshakeBytesLeft -= handshake.length;
+    this.ends.sink.cork();
+    if (handshake.length > 0) this.send(handshake);
+    this.reader.read(chunk.subarray(handshake.length), (frame) => this.take(frame));
+    this.ends.sink.uncork();
+  }
+
+  private take(frame: PeerFrame): void {
+    const { lane, bytes, group } = frame;
+    const encoded = Buffer.concat([frameHead(lane, bytes, group), bytes]);
+    if (isForReplica(frame) && this.remembered.push(encoded) > REMEMBERED_FRAMES_MAX)
+      this.remembered = this.remembered.filter((_, at) => at % 2 === 0);
+    const isHandshake = !isForReplica(frame) && lane !== 'ping' && lane !== 'pong';
+    if (isHandshake || this.proxy.tamper === undefined) this.send(encoded);
+    else this.proxy.tamper(encoded, this);
+  }
+
+  private enqueue(delayMs: number, act: () => void): void {
+    if (this.waiting.push({ dueMs: performance.now() + delayMs, act }) === 1) this.drain();
+  }
+
+  private drain(): void {
+    const { waiting } = this;
+    const nowMs = performance.now();
+    while (waiting.length > 0 && waiting[0]!.dueMs <= nowMs) waiting.shift()!.act();
+    if (waiting.length > 0) setTimeout(() => this.drain(), waiting[0]!.dueMs - nowMs);
+  }
+}

@@ -1,0 +1,33 @@
+/** docs/internals/spec/nemesis.md accounts for every planted bug of the simulator, and `--plant` agrees with it. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { FILE_MUTANTS } from '@synod/simulator/files/file-mutants.ts';
+import { QUEUE_MUTANTS } from '@synod/simulator/mutants/queue-mutants.ts';
+import { faultsNamed } from '../../nemesis/faults/catalogue.ts';
+import { HUNT_BY_BUG, huntFor } from '../../nemesis/planted/hunts.ts';
+import { NAMED_MUTANTS } from '../../nemesis/planted/mutants.ts';
+
+const page = readFileSync(new URL('../../../../docs/internals/spec/nemesis.md', import.meta.url), 'utf8');
+const [hunted = '', beyond = ''] = page.slice(page.indexOf('### Found')).split('### Beyond the nemesis');
+const namesIn = (text: string): string[] =>
+  [...text.matchAll(/`([a-z][a-z0-9-]+)`/g)].map((match) => match[1]!).sort();
+
+test('every planted bug is in the tables once', () => {
+  assert.deepEqual(namesIn(hunted + beyond), NAMED_MUTANTS.map(({ name }) => name).sort());
+  assert.ok(beyond.includes(`the ${FILE_MUTANTS.length} bugs of the file store`));
+  assert.ok(beyond.includes(`the ${QUEUE_MUTANTS.length} bugs of queues`));
+});
+
+test('--plant knows faults for every bug that is not beyond the nemesis', () => {
+  assert.deepEqual([...HUNT_BY_BUG.keys()].sort(), namesIn(hunted));
+  for (const name of ['nothing', ...namesIn(hunted)]) faultsNamed(huntFor(name).faults!);
+  for (const name of namesIn(beyond)) assert.throws(() => huntFor(name), /is beyond the nemesis/);
+  assert.throws(() => huntFor('misspelt'), /no planted bug/);
+});
+
+test('the hook that plants bugs finds the module that it replaces', () => {
+  const { status, stderr } = spawnSync(process.execPath, [...huntFor('nothing').nodeArguments!, '--eval=0']);
+  assert.equal(status, 0, `${stderr}`);
+});

@@ -1,0 +1,113 @@
+/**
+ * Finds out who sends a request. A token is one that /v1/acl or etcd's API issued, or `name:password` of a user. So Consul's clients have
+ * the rights that the user's roles give, and no others. Does not decide what the caller may do.
+ */
+import { createHash } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import type { AuthFacts, Caller } from '@synod/coordination';
+import { authModule } from '@synod/coordination/auth/auth-module.ts';
+import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import { certificateUser } from '../../../host/http/certificate-user.ts';
+import type { PasswordHasher } from '../../../passwords/password-hasher.ts';
+import type { Tokens } from '../../../tokens/tokens.ts';
+import { ANONYMOUS, accessorOf, userOfToken } from '../acl/token-users.ts';
+import { promised } from '../calls/consul-call.ts';
+import { ConsulError } from '../calls/consul-error.ts';
+import { KNOWN_PASSWORDS_MAX } from '../calls/limits.ts';
+import { tokenOf } from '../calls/request-token.ts';
+import { isUuid } from '../calls/uuid.ts';
+
+export interface CallerFinderParts {
+  readonly service: CoordinationService;
+  readonly tokens: Tokens;
+  readonly passwords: PasswordHasher;
+  readonly commonNameIsUser: boolean;
+}
+
+export class CallerFinder {
+  private readonly parts: CallerFinderParts;
+  /**
+   * The hash of each password that was right, by a digest of the token. To compare a password takes tens of milliseconds, and Consul's
+   * clients send their token with every request.
+   */
+  private readonly known = new Map<string, string>();
+
+  constructor(parts: CallerFinderParts) {
+    this.parts = parts;
+  }
+
+  /** Undefined: the request does not say, or authentication is disabled. @throws ConsulError if it has a wrong token */
+  async find(
+    request: IncomingMessage,
+    query: URLSearchParams,
+    linearizable: boolean,
+  ): Promise<Caller | undefined> {
+    const { service, commonNameIsUser } = this.parts;
+    if (!service.authEnabled) return undefined;
+    const token = tokenOf(request.headers, query);
+    if (token === '') {
+      const certified = commonNameIsUser ? callerOfCertificate(request, service.authRevision) : undefined;
+      return certified ?? this.callerOfAccessor(ANONYMOUS, linearizable);
+    }
+    const caller = isUuid(token)
+      ? await this.callerOfAccessor(accessorOf(token), linearizable)
+      : ((await this.callerOfPassword(token, linearizable)) ?? (await this.callerOfToken(token)));
+    if (caller === undefined) throw new ConsulError(403, 'ACL not found');
+    return caller;
+  }
+
+  private accounts(linearizable: boolean): Promise<AuthFacts> {
+    return promised((completion) =>
+      this.parts.service.ask(authModule, linearizable, (auth): AuthFacts => auth, completion),
+    );
+  }
+
+  private async callerOfAccessor(accessor: string, linearizable: boolean): Promise<Caller | undefined> {
+    const name = userOfToken(accessor);
+    const facts = await this.accounts(linearizable);
+    const user = facts.user(name);
+    if (user === undefined || (accessor === ANONYMOUS && user.roles.length === 0)) return undefined;
+    return { kind: 'user', name, authRevision: facts.revision };
+  }
+
+  private callerOfToken(token: string): Promise<Caller | undefined> {
+    return new Promise((resolve) => this.parts.tokens.identify(token, (owner) => resolve(owner?.caller())));
+  }
+
+  private async callerOfPassword(token: string, linearizable: boolean): Promise<Caller | undefined> {
+    const colon = token.indexOf(':');
+    if (colon < 0) return undefined;
+    const name = token.slice(0, colon);
+    const facts = await this.accounts(linearizable);
+    const authRevision = facts.revision;
+    const passwordHash = facts.user(name)?.passwordHash;
+    const digest = createHash('sha256').update(token).digest('base64');
+    if (passwordHash === undefined || this.known.get(digest) !== passwordHash) {
+      if (!(await this.matches(token.slice(colon + 1), passwordHash))) return undefined;
+      this.remember(digest, passwordHash!);
+    }
+    return { kind: 'user', name, authRevision };
+  }
+
+  private matches(password: string, passwordHash: string | undefined): Promise<boolean> {
+    return new Promise((resolve, reject) =>
+      this.parts.passwords.matches(password, passwordHash, (matches) => {
+        if (matches === undefined) reject(new ConsulError(429, 'too many passwords wait to be compared'));
+        else resolve(matches);
+      }),
+    );
+  }
+
+  private remember(digest: string, passwordHash: string): void {
+    for (const oldest of this.known.keys()) {
+      if (this.known.size < KNOWN_PASSWORDS_MAX) break;
+      this.known.delete(oldest);
+    }
+    this.known.set(digest, passwordHash);
+  }
+}
+
+function callerOfCertificate(request: IncomingMessage, authRevision: number): Caller | undefined {
+  const name = certificateUser(request);
+  return name === undefined ? undefined : { kind: 'user', name, authRevision };
+}

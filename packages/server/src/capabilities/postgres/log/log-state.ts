@@ -1,0 +1,163 @@
+/** The entries of PostgreSQL's group, and the rules by which all members accept or ignore them (docs/internals/spec/postgres.md). */
+import { ByteReader, ByteWriter, MalformedBytes, type MemberId, unreachable } from '@synod/consensus';
+import { SEGMENT_BYTES, type WalTimeline } from './positions.ts';
+
+export interface WalLogState {
+  /** Counts takeovers. Only entries of the current reign have an effect. */
+  readonly reign: number;
+  /** The member that made the last takeover. */
+  readonly primary?: MemberId;
+  readonly phase: 'claimed' | 'founding' | 'serving' | 'draining';
+  /** While draining: the member that should take over. */
+  readonly successor?: MemberId | undefined;
+  /** Bytes of the first base copy that have arrived in this reign. */
+  readonly seedBytes: number;
+  readonly database?: DatabaseFacts | undefined;
+  /** The log has all WAL below this position. It falls only when a timeline drops an unfinished record. */
+  readonly endLsn: number;
+}
+
+export interface DatabaseFacts {
+  /** The reign that founded it. Files carry this number, so an unfinished founding leaves nothing in the way. */
+  readonly founding: number;
+  readonly systemId: string;
+  /** Files and WAL fit only this major version and this system and processor. */
+  readonly major: number;
+  readonly platform: string;
+  /** The founding is complete when the log reaches this position. */
+  readonly foundedLsn: number;
+  readonly isRestored: boolean;
+  /** The password that the founder made up, if it was given none. */
+  readonly initialPassword?: string | undefined;
+  /** The highest values that a primary has had. */
+  readonly capacities: Readonly<Record<string, number>>;
+  readonly timelines: readonly WalTimeline[];
+}
+
+/** A copy of PostgreSQL's files. It is consistent after the WAL from `startLsn` to `endLsn` is replayed. */
+export interface BaseCopy {
+  readonly bytes: number;
+  readonly timeline: number;
+  readonly startLsn: number;
+  readonly endLsn: number;
+  /** By the wall clock, when the copy was complete. */
+  readonly takenAtMs: number;
+}
+
+export type WalCommand =
+  | { readonly kind: 'takeover'; readonly member: MemberId }
+  /** With a piece of the first base copy. */
+  | { readonly kind: 'seed'; readonly offset: number }
+  | {
+      readonly kind: 'found';
+      readonly database: DatabaseFacts;
+      readonly base: BaseCopy;
+      readonly lsn: number;
+    }
+  /** With its first WAL, so that no timeline is without a record. */
+  | {
+      readonly kind: 'timeline';
+      readonly id: number;
+      readonly lsn: number;
+      readonly capacities: DatabaseFacts['capacities'];
+    }
+  | { readonly kind: 'wal'; readonly lsn: number }
+  | { readonly kind: 'drain'; readonly successor: MemberId | undefined };
+
+export interface WalEntry {
+  readonly reign: number;
+  readonly command: WalCommand;
+  readonly bytes: Uint8Array;
+}
+
+export const EMPTY_STATE: WalLogState = { reign: 0, phase: 'claimed', seedBytes: 0, endLsn: 0 };
+
+/** Undefined until the log has enough WAL to make the first base copy consistent. */
+export function foundedDatabase({ database, endLsn }: WalLogState): DatabaseFacts | undefined {
+  return database !== undefined && endLsn >= database.foundedLsn ? database : undefined;
+}
+
+/** Undefined: the entry is late, early or a repetition, and has no effect. */
+export function stateAfter(state: WalLogState, { reign, command, bytes }: WalEntry): WalLogState | undefined {
+  if (reign !== state.reign + (command.kind === 'takeover' ? 1 : 0)) return undefined;
+  const { database, phase, endLsn, seedBytes } = state;
+  switch (command.kind) {
+    case 'takeover':
+      return { ...EMPTY_STATE, reign, primary: command.member, database: foundedDatabase(state), endLsn };
+    case 'seed':
+      if (database !== undefined || command.offset !== seedBytes) return undefined;
+      return { ...state, seedBytes: seedBytes + bytes.length };
+    case 'found':
+      if (database !== undefined || command.base.bytes !== seedBytes) return undefined;
+      return { ...state, phase: 'founding', database: command.database, endLsn: command.lsn };
+    case 'timeline': {
+      const { id, lsn, capacities } = command;
+      if (database === undefined || phase !== 'claimed') return undefined;
+      const last = database.timelines.at(-1)!;
+      // After a record that ends its segment, PostgreSQL goes on in the next one without reading the padding.
+      const leavesGap = lsn > endLsn && lsn !== Math.ceil(endLsn / SEGMENT_BYTES) * SEGMENT_BYTES;
+      if (id <= last.id || lsn <= last.startLsn || leavesGap) return undefined;
+      const timelines = [...database.timelines, { id, startLsn: lsn }];
+      return {
+        ...state,
+        phase: 'serving',
+        database: { ...database, capacities, timelines },
+        endLsn: lsn + bytes.length,
+      };
+    }
+    case 'wal':
+      if (phase === 'claimed' || command.lsn !== endLsn) return undefined;
+      return { ...state, endLsn: endLsn + bytes.length };
+    case 'drain':
+      return phase === 'serving' ? { ...state, phase: 'draining', successor: command.successor } : undefined;
+    default:
+      return unreachable(command);
+  }
+}
+
+const ENTRY_VERSION = 1;
+/** Nearly all entries are WAL, and have only a position. The others have their command as JSON. */
+const FORM = { wal: 0, json: 1 } as const;
+
+export function encodeEntry({ reign, command, bytes }: WalEntry): Uint8Array {
+  const writer = new ByteWriter();
+  writer.u8(ENTRY_VERSION);
+  writer.varint(reign);
+  writer.u8(command.kind === 'wal' ? FORM.wal : FORM.json);
+  if (command.kind === 'wal') writer.varint(command.lsn);
+  else writer.bytes(Buffer.from(JSON.stringify(command)));
+  writePadded(writer, bytes);
+  return writer.finish();
+}
+
+/** @throws MalformedBytes */
+export function decodeEntry(payload: Uint8Array): WalEntry {
+  const reader = new ByteReader(payload);
+  const version = reader.u8();
+  if (version !== ENTRY_VERSION)
+    throw new MalformedBytes(`an entry of version ${version} needs a newer Synod`);
+  const reign = reader.varint();
+  const command: WalCommand =
+    reader.u8() === FORM.wal ? { kind: 'wal', lsn: reader.varint() } : readJson(reader);
+  return { reign, command, bytes: readPadded(reader) };
+}
+
+const UTF8 = new TextDecoder();
+
+export function readJson<Value>(reader: ByteReader): Value {
+  return JSON.parse(UTF8.decode(reader.bytes())) as Value;
+}
+
+/** Counts the zeros at the end instead of writing them. Each base copy makes PostgreSQL pad whole segments. */
+export function writePadded(writer: ByteWriter, bytes: Uint8Array): void {
+  let length = bytes.length;
+  while (length > 0 && bytes[length - 1] === 0) length--;
+  writer.bytes(bytes.subarray(0, length));
+  writer.varint(bytes.length - length);
+}
+
+export function readPadded(reader: ByteReader): Uint8Array {
+  const bytes = reader.bytes();
+  const zeros = reader.varint();
+  return zeros === 0 ? bytes : Buffer.concat([bytes, Buffer.alloc(zeros)]);
+}

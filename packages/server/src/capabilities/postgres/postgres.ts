@@ -1,0 +1,229 @@
+/** Replicated PostgreSQL as a member serves it (docs/use/postgres.md, docs/internals/spec/postgres.md). */
+
+import { join } from 'node:path';
+import { memberId } from '@synod/consensus';
+import { sendText } from '@synod/network/http1/text-answers.ts';
+import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
+import type { GroupLog } from '../../groups/groups-api.ts';
+import type { RouteHandler } from '../../host/http/http-routes.ts';
+import type { Protocol, ProtocolHost, ProtocolPlugin } from '../../host/protocol.ts';
+import { WalArchive } from './log/archive.ts';
+import { foundedDatabase } from './log/log-state.ts';
+import { addPostgresMetrics } from './postgres-metrics.ts';
+import { SqlPorts } from './proxy/client-ports.ts';
+import { ProxiedSession } from './proxy/client-session.ts';
+import { OperatorDesk } from './proxy/operator.ts';
+import { OPERATOR_PARAMETER, type PostgresStatus } from './proxy/operator-requests.ts';
+import { hangUp, PrimaryRouter } from './proxy/router.ts';
+import { PostgresPeers, STREAM_NAME } from './roles/peers.ts';
+import { Supervisor } from './roles/supervisor.ts';
+import { checkFits, findPrograms } from './server/programs.ts';
+import { ServerDirectory } from './server/server-directory.ts';
+import {
+  DRAIN_MS,
+  LOG_TRIMMING,
+  PRIMARY_WAIT_MS,
+  SLOW_DISK_MS,
+  THRIFTY_INTERVAL_MS,
+} from './settings/limits.ts';
+import { GROUP_NAME, type PostgresSettings } from './settings/settings.ts';
+import { Changes } from './waiting/changes.ts';
+import type { MessageStream } from './wire/message-stream.ts';
+import { OPENING, readStartup } from './wire/messages.ts';
+
+export interface PostgresConfig {
+  readonly postgres?: PostgresSettings;
+  /** For secure addresses. */
+  readonly clientTls?: TlsConfig;
+}
+
+/** Only for a member that has settings for it. */
+export const postgres: ProtocolPlugin<PostgresConfig> = {
+  create: (host, config) => new Postgres(host, config.postgres!, config.clientTls),
+};
+
+class Postgres implements Protocol {
+  private readonly host: ProtocolHost;
+  private readonly settings: PostgresSettings;
+  private readonly listeners: readonly [toPrimary: SqlPorts, toOwnCopy: SqlPorts];
+  private readonly changes = new Changes();
+  private readonly logListeners = new Set<() => void>();
+  private readonly stopping = new AbortController();
+  private readonly sessions = new Set<ProxiedSession>();
+  /** From `prepare` on. */
+  private files:
+    | { readonly home: string; readonly archive: WalArchive; readonly directory: ServerDirectory }
+    | undefined;
+  /** Once the group is open. */
+  private running:
+    | { readonly group: GroupLog; readonly router: PrimaryRouter; readonly desk: OperatorDesk }
+    | undefined;
+  private isLeaving = false;
+
+  constructor(host: ProtocolHost, settings: PostgresSettings, tls: TlsConfig | undefined) {
+    this.host = host;
+    this.settings = settings;
+    const portsFor = (urls: readonly string[], isForReads: boolean): SqlPorts =>
+      new SqlPorts({
+        host,
+        urls,
+        tls,
+        serve: (client, opening) => this.serveClient(client, opening, isForReads),
+      });
+    this.listeners = [portsFor(settings.listenUrls, false), portsFor(settings.listenReadUrls, true)];
+    for (const role of ['primary', 'standby']) {
+      const path = `/postgres/${role}`;
+      const handler: RouteHandler = (_request, response) => {
+        const own = this.roleForBalancers;
+        sendText(response, own === role ? 200 : 503, `${own}\n`);
+      };
+      // HAProxy checks with OPTIONS by default.
+      host.routes.add({ path, handler }, { method: 'OPTIONS', path, handler });
+    }
+  }
+
+  get urls(): readonly string[] {
+    return [...this.settings.listenUrls, ...this.settings.listenReadUrls];
+  }
+
+  get ports(): Readonly<Record<string, readonly number[]>> {
+    return { postgres: this.listeners[0].ports, postgresRead: this.listeners[1].ports };
+  }
+
+  async prepare(): Promise<void> {
+    const { host, settings } = this;
+    const programs = await findPrograms(settings);
+    const home = host.groups.directoryOf(GROUP_NAME);
+    const archive = new WalArchive(join(home, 'archive'), {
+      changed: (isOnlyWal) => this.logChanged(isOnlyWal),
+      failed: ({ message }) =>
+        host.failed(
+          `PostgreSQL's archive in ${home} cannot be written (${message}). Free space or repair the disk, and start the member again`,
+        ),
+    });
+    const directory = new ServerDirectory(join(home, 'server'), programs);
+    this.files = { home, archive, directory };
+    const database = foundedDatabase(archive.state);
+    if (database !== undefined) checkFits(database, programs);
+    await directory.endOrphan();
+    directory.configure(settings.parameters);
+    await directory.run('postgres', ['-C', 'port', '-D', directory.inside]).catch(({ message }: Error) => {
+      throw new Error(`PostgreSQL does not accept --postgres-settings: ${message}`);
+    });
+    const user =
+      programs.account === undefined
+        ? ''
+        : ` as user ${programs.account.name}, because it does not run as root`;
+    host.log.info(`uses PostgreSQL ${programs.version}${user}`, { directory: programs.directory });
+  }
+
+  async listen(): Promise<void> {
+    for (const listener of this.listeners) await listener.listen();
+  }
+
+  serve(): void {
+    void this.openGroup();
+  }
+
+  /** Undefined until the group is open. */
+  async status(): Promise<PostgresStatus | undefined> {
+    return this.running?.desk.status();
+  }
+
+  async handOver(): Promise<void> {
+    this.isLeaving = true;
+    for (const listener of this.listeners) listener.stopListening();
+    for (const session of this.sessions) session.endWhenIdle();
+    await Promise.all([
+      this.running?.router.supervisor.leave(),
+      this.changes.until(() => this.sessions.size === 0, DRAIN_MS),
+    ]);
+  }
+
+  async shutDown(): Promise<void> {
+    for (const listener of this.listeners) listener.close();
+  }
+
+  async stop(): Promise<void> {
+    if (this.stopping.signal.aborted) return;
+    this.stopping.abort();
+    this.changes.notify();
+    await this.shutDown();
+    await this.running?.group.close();
+    await this.running?.router.supervisor.ended;
+    if (this.running !== undefined) await this.files?.archive.close();
+    this.files?.directory.close();
+  }
+
+  private get roleForBalancers(): string {
+    if (this.isLeaving) return 'stopping';
+    return this.running?.group.replica.status().leader === undefined
+      ? 'without a quorum'
+      : this.running.router.supervisor.role;
+  }
+
+  private async openGroup(): Promise<void> {
+    const { host, changes, settings } = this;
+    const group = await host.groups.openLog({
+      name: GROUP_NAME,
+      machine: this.files!.archive,
+      trimming: LOG_TRIMMING,
+      thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
+      diskTimeoutMs: SLOW_DISK_MS,
+      observe: ({ kind }) => {
+        if (kind === 'roleChanged') changes.notify();
+      },
+    });
+    if (group === undefined || this.stopping.signal.aborted) return;
+    const supervisor = new Supervisor({
+      ...this.files!,
+      self: memberId(host.service.memberId),
+      replica: group.replica,
+      listeners: this.logListeners,
+      peers: new PostgresPeers(host.streams),
+      log: host.log,
+      stopped: this.stopping.signal,
+      settings,
+      changes,
+    });
+    const router = new PrimaryRouter(supervisor);
+    this.running = { group, router, desk: new OperatorDesk(router, host.service) };
+    host.streams.serve(STREAM_NAME, (stream) => void router.accept(stream));
+    addPostgresMetrics(host.metrics, supervisor, () => this.sessions.size);
+  }
+
+  private logChanged(isOnlyWal: boolean): void {
+    for (const listener of this.logListeners) listener();
+    if (isOnlyWal) return;
+    this.changes.notify();
+    for (const session of this.sessions) session.review();
+  }
+
+  private async serveClient(client: MessageStream, opening: Buffer, isForReads: boolean): Promise<void> {
+    const { stream } = client;
+    await this.changes.until(() => this.running !== undefined || stream.destroyed, PRIMARY_WAIT_MS);
+    if (this.running === undefined)
+      throw new Error('the database is not available: this member has not reached a quorum yet');
+    const { router, desk } = this.running;
+    if (opening.readUInt32BE() === OPENING.cancel) {
+      const key = opening.toString('hex', 4);
+      await Promise.allSettled([
+        router.askPrimary({ kind: 'cancel', key }),
+        isForReads && router.supervisor.standby?.server.cancel(key),
+      ]);
+      return hangUp(stream);
+    }
+    let startup = readStartup(opening);
+    if (OPERATOR_PARAMETER in startup.parameters) return desk.serve(client, startup);
+    if (isForReads)
+      startup = { ...startup, parameters: { ...startup.parameters, default_transaction_read_only: 'on' } };
+    const upstream = await (isForReads
+      ? router.toOwnCopy(stream, startup)
+      : router.toPrimary(stream, startup));
+    const session = new ProxiedSession(client.release(), startup, router, upstream);
+    if (stream.destroyed) return;
+    this.sessions.add(session);
+    stream.once('close', () => this.sessions.delete(session));
+    if (this.isLeaving) session.endWhenIdle();
+  }
+}

@@ -1,0 +1,132 @@
+/** Listens for PostgreSQL's clients, agrees on TLS with them, and reads their first real message. */
+import { createServer, type Server, type Socket } from 'node:net';
+import { listeningPort, openPort } from '@synod/network/sockets/open-port.ts';
+import { addressOf, isSecureUrl } from '@synod/network/sockets/socket-url.ts';
+import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
+import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
+import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
+import type { ProtocolHost } from '../../../host/protocol.ts';
+import { REFUSAL_LOG_INTERVAL_MS } from '../../../log/limits.ts';
+import { RefusalLog } from '../../../log/refusal-log.ts';
+import { KEEPALIVE_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
+import { inTime } from '../waiting/changes.ts';
+import { MessageStream } from '../wire/message-stream.ts';
+import { fatal, OPENING, SQL_STATE, SqlFailure } from '../wire/messages.ts';
+import { hangUp } from './router.ts';
+
+export interface SqlPortOptions {
+  readonly host: Pick<ProtocolHost, 'connections' | 'log'>;
+  /** An address that is listed with and without TLS leaves the choice to the client. */
+  readonly urls: readonly string[];
+  readonly tls: TlsConfig | undefined;
+  /** Gets a startup message or a request to cancel. A rejection goes to the client. */
+  readonly serve: (client: MessageStream, opening: Buffer) => Promise<void>;
+}
+
+interface Offer {
+  readonly tls: boolean;
+  readonly plain: boolean;
+}
+
+/** A client may ask for GSS and for TLS before it begins. */
+const OPENINGS_MAX = 3;
+
+export class SqlPorts {
+  private readonly options: SqlPortOptions;
+  private readonly servers: Server[] = [];
+  private readonly sockets = new Set<Socket>();
+  private secure: SecureServer | undefined;
+
+  constructor(options: SqlPortOptions) {
+    this.options = options;
+  }
+
+  get ports(): number[] {
+    return this.servers.map(listeningPort);
+  }
+
+  async listen(): Promise<void> {
+    const { urls, tls, host } = this.options;
+    if (urls.some(isSecureUrl)) this.secure = this.secureServer(tls!);
+    const placeOf = (url: string): string => url.slice(url.indexOf(':'));
+    for (const place of new Set(urls.map(placeOf))) {
+      const same = urls.filter((url) => placeOf(url) === place);
+      const offer = { tls: same.some(isSecureUrl), plain: !same.every(isSecureUrl) };
+      // The transaction of a client that has vanished would keep its locks for ever.
+      const server = createServer(
+        { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEPALIVE_MS },
+        (socket) => {
+          if (host.connections.admit(socket)) void this.greet(socket, offer);
+        },
+      );
+      this.servers.push(server);
+      await openPort(server, addressOf(same[0]!));
+      server.on('error', ({ message }) =>
+        host.log.warn("a PostgreSQL client's connection could not be taken", { error: message }),
+      );
+    }
+  }
+
+  stopListening(): void {
+    for (const server of this.servers) server.close();
+  }
+
+  close(): void {
+    this.stopListening();
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  private secureServer(config: TlsConfig): SecureServer {
+    const refusals = new RefusalLog({
+      intervalMs: REFUSAL_LOG_INTERVAL_MS,
+      nowMs: () => performance.now(),
+      write: (address, reason) =>
+        this.options.host.log.warn(`closed a connection of a PostgreSQL client: ${reason}`, {
+          'remote-addr': address,
+        }),
+    });
+    return createSecureServer({
+      config,
+      protocols: ['postgresql'],
+      onSocket: (socket) => void this.greet(socket, { tls: false, plain: true }),
+      onRefused: (address, failure) => refusals.report(address, failure),
+    });
+  }
+
+  private async greet(socket: Socket, offer: Offer): Promise<void> {
+    this.sockets.add(socket);
+    socket.once('close', () => this.sockets.delete(socket));
+    const client = new MessageStream(socket);
+    try {
+      const opening = await inTime(negotiate(client, offer), STARTUP_TIMEOUT_MS, 'the startup message');
+      if (opening === 'tls') this.secure!.server.emit('connection', client.release());
+      else await this.options.serve(client, opening);
+    } catch (error) {
+      hangUp(socket, fatal(error as Error));
+    }
+  }
+}
+
+async function negotiate(client: MessageStream, offer: Offer): Promise<Buffer | 'tls'> {
+  const first = await client.take(1);
+  client.stream.unshift(first);
+  if (offer.tls && isTlsStart(first)) return 'tls';
+  for (let count = 0; count < OPENINGS_MAX; count++) {
+    const opening = await client.opening();
+    const code = opening.readUInt32BE();
+    if (code === OPENING.tls && offer.tls) {
+      // Bytes that were sent behind the request go into the handshake and break it. They never count as encrypted.
+      client.stream.write('S');
+      return 'tls';
+    }
+    if (code === OPENING.tls || code === OPENING.gss) client.stream.write('N');
+    // Most clients cancel without TLS.
+    else if (offer.plain || code === OPENING.cancel) return opening;
+    else
+      throw new SqlFailure(
+        SQL_STATE.notAuthorized,
+        'this address needs TLS. Connect with sslmode=verify-full',
+      );
+  }
+  throw new SqlFailure(SQL_STATE.protocolViolation, 'the client has sent no startup message');
+}

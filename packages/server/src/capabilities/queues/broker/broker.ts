@@ -1,0 +1,191 @@
+/** The queues of a cluster at one member: finds them in the directory, changes their definitions, and opens their groups. */
+import type { StateModule } from '@synod/coordination';
+import { QUEUES_MAX } from '@synod/coordination/queues/limits.ts';
+import type { MessageStatus } from '@synod/coordination/queues/message-state.ts';
+import type { PartAddress } from '@synod/coordination/queues/queue-commands.ts';
+import {
+  type QueueDirectory,
+  type QueueListing,
+  queueDirectoryModule,
+} from '@synod/coordination/queues/queue-directory.ts';
+import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
+import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
+import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { ProtocolHost } from '../../../host/protocol.ts';
+import { decodeContent } from '../model/message-content.ts';
+import { type DefinedQueue, definedQueue, type QueueDefinition } from '../model/queue-definition.ts';
+import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
+import { QueueGroup } from './queue-group.ts';
+import { catchUp, inTime, stateOf, submit, unavailable } from './service-calls.ts';
+
+/** A quarter of what group 0 keeps in memory, because there may be many groups. A member that lags further gets a snapshot. */
+const TRIMMING = { logBytesMax: 16 * 1024 * 1024 };
+
+export class QueueBroker {
+  readonly service: CoordinationService;
+  readonly directory: QueueDirectory;
+  /** By number: the groups that are open at this member. */
+  readonly groups = new Map<number, QueueGroup>();
+  /** Called inside the apply after each command of a group, with the queues that it touched. They may only take note. */
+  readonly listeners: ((group: QueueGroup, queues: ReadonlySet<number>) => void)[] = [];
+  private readonly host: ProtocolHost;
+  private readonly opening = new Map<number, Promise<QueueGroup>>();
+  private readonly parsed = new WeakMap<QueueListing, DefinedQueue>();
+
+  constructor(host: ProtocolHost, directory: QueueDirectory) {
+    this.host = host;
+    this.service = host.service;
+    this.directory = directory;
+  }
+
+  /** As far as this member knows. */
+  named(name: string): DefinedQueue | undefined {
+    const listing = this.directory.byName.get(name);
+    return listing && this.parse(listing);
+  }
+
+  withId(id: number): DefinedQueue | undefined {
+    const listing = this.directory.byId.get(id);
+    return listing && this.parse(listing);
+  }
+
+  /** In the order of their creation. */
+  all(): DefinedQueue[] {
+    return Array.from(this.directory.byId.values(), (listing) => this.parse(listing));
+  }
+
+  /** The queue as the cluster knows it now. */
+  async current(name: string): Promise<DefinedQueue> {
+    await catchUp(this.service);
+    return this.existing(name);
+  }
+
+  /**
+   * Runs work on a queue without asking the leader of the directory, so that messages put no load on the group of the
+   * keys. If this member's directory was behind, the work fails without effect and runs again.
+   */
+  async use<Result>(name: string, work: (queue: DefinedQueue) => Promise<Result>): Promise<Result> {
+    const known = this.named(name);
+    try {
+      if (known !== undefined) return await work(known);
+    } catch (error) {
+      if (!(error instanceof SqsError) || error.name !== 'QueueDoesNotExist') throw error;
+    }
+    return await work(await this.current(name));
+  }
+
+  /** Creates, changes or deletes a queue. @returns false if another change came first */
+  async define(
+    { id, name, version }: Omit<QueueListing, 'definition'>,
+    next: QueueDefinition | undefined,
+  ): Promise<boolean> {
+    const definition = next && JSON.stringify(next);
+    const { outcome } = await submit(this.service, queueDirectoryModule, {
+      module: 'queueDirectory',
+      kind: 'defineQueue',
+      id,
+      name,
+      version,
+      definition,
+      wallMs: Date.now(),
+    });
+    if (outcome === 'tooManyQueues')
+      throw new SqsError('OverLimit', `A cluster has at most ${QUEUES_MAX} queues. Delete some.`);
+    return outcome === 'done';
+  }
+
+  /** Changes a definition atomically. `change` may be called several times, and deletes the queue by giving undefined. */
+  async change(name: string, change: (queue: DefinedQueue) => QueueDefinition | undefined): Promise<void> {
+    let queue = await this.current(name);
+    while (!(await this.define(queue, change(queue)))) queue = this.existing(name);
+    await this.spread(queue);
+  }
+
+  /** Tells the groups of a queue what the directory says. If this member fails before, their leaders do it. */
+  async spread(queue: DefinedQueue): Promise<void> {
+    const next = this.withId(queue.id);
+    const groups = await this.groupsOf(queue);
+    await Promise.all(
+      groups.map((group) =>
+        next === undefined ? group.submit({ kind: 'drop', queue: queue.id }) : group.configure(next),
+      ),
+    );
+  }
+
+  /** Also groups whose queues were all deleted: they may still have letters, and their membership must follow the cluster's. */
+  groupNumbers(): Set<number> {
+    const founded = this.host.groups.list().flatMap(({ name }) => /^queues-(\d+)$/.exec(name)?.[1] ?? []);
+    return new Set([0, ...founded.map(Number), ...this.all().flatMap(({ definition }) => definition.groups)]);
+  }
+
+  group(number: number): QueueGroup | Promise<QueueGroup> {
+    return this.groups.get(number) ?? inTime(this.open(number));
+  }
+
+  groupsOf({ definition }: DefinedQueue): Promise<QueueGroup[]> {
+    return Promise.all(definition.groups.map((number) => this.group(number)));
+  }
+
+  /** Afterwards this member knows all messages that the queues had at the call. */
+  async catchUpWith(queues: readonly DefinedQueue[]): Promise<void> {
+    const numbers = new Set(queues.flatMap(({ definition }) => definition.groups));
+    await Promise.all([...numbers].map(async (number) => catchUp((await this.group(number)).service)));
+  }
+
+  /** Where messages of a group go to reach a queue: the same group if possible. */
+  async addressOf(queue: DefinedQueue, from: QueueGroup): Promise<PartAddress> {
+    const { groups } = queue.definition;
+    if (!groups.includes(from.number)) return { queue: queue.id, group: groups[0] };
+    await from.configure(queue);
+    return { queue: queue.id, group: undefined };
+  }
+
+  partsOf(queue: DefinedQueue): QueuePart[] {
+    return queue.definition.groups.flatMap((number) => this.groups.get(number)?.partOf(queue) ?? []);
+  }
+
+  countOf(queue: DefinedQueue, status: MessageStatus): number {
+    return this.partsOf(queue).reduce((count, { counts }) => count + counts[status], 0);
+  }
+
+  /** How long ago the oldest message was sent. 0 without messages. */
+  oldestAgeMs(queue: DefinedQueue): number {
+    const ages = this.partsOf(queue).map(({ oldest, shelf }) =>
+      oldest === undefined ? 0 : Date.now() - decodeContent(shelf.content(oldest.number)!).sentMs,
+    );
+    return Math.max(0, ...ages);
+  }
+
+  /** Waits without a limit. */
+  open(number: number): Promise<QueueGroup> {
+    const opening = this.opening.get(number) ?? this.openOnce(number);
+    this.opening.set(number, opening);
+    return opening;
+  }
+
+  private async openOnce(number: number): Promise<QueueGroup> {
+    const modules = [queuesModule as unknown as StateModule];
+    const opened =
+      number === 0
+        ? this.host
+        : await this.host.groups.openState({ name: `queues-${number}`, modules, trimming: TRIMMING });
+    if (opened === undefined) throw unavailable('stopped');
+    const group = new QueueGroup(number, opened.service, await stateOf(opened.service, queuesModule));
+    group.state.listeners.add((queues) => {
+      for (const listener of this.listeners) listener(group, queues);
+    });
+    this.groups.set(number, group);
+    return group;
+  }
+
+  private existing(name: string): DefinedQueue {
+    const queue = this.named(name);
+    if (queue === undefined) throw noSuchQueue();
+    return queue;
+  }
+
+  private parse(listing: QueueListing): DefinedQueue {
+    if (!this.parsed.has(listing)) this.parsed.set(listing, definedQueue(listing));
+    return this.parsed.get(listing)!;
+  }
+}

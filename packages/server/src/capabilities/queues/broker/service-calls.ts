@@ -1,0 +1,103 @@
+/** Commands and reads of a group as promises that reject with SqsError. A missing leader is always a 503 (Q27). */
+
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Failure, MEMBER_CALLER } from '@synod/coordination';
+import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import type {
+  ModuleState,
+  StateCommand,
+  StateModule,
+  StateResult,
+} from '@synod/coordination/state/state-module.ts';
+import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
+import { submitPatiently } from '../../../host/patient-submission.ts';
+import { UNAVAILABLE_AFTER_MS } from '../model/limits.ts';
+import { SqsError } from '../model/sqs-error.ts';
+
+const READ_RETRY_MS = 25;
+
+/** Submits on behalf of the member, so check the caller's rights first. */
+export async function submit<Command extends StateCommand, Result extends StateResult>(
+  service: CoordinationService,
+  module: StateModule<Command, Result>,
+  command: Command,
+): Promise<Result> {
+  const result = await submitPatiently(service, module, command, MEMBER_CALLER);
+  if (isFailure(result)) throw errorOf(result);
+  return result;
+}
+
+/** The live state of a module at this member. */
+export function stateOf<
+  Command extends StateCommand,
+  Result extends StateResult,
+  State extends ModuleState<Command, Result>,
+>(service: CoordinationService, module: StateModule<Command, Result, State>): Promise<State> {
+  return new Promise((resolve, reject) =>
+    service.ask(module, false, (state) => ({ kind: 'state' as const, state }), {
+      complete: (answer) => (isFailure(answer) ? reject(errorOf(answer)) : resolve(answer.state)),
+    }),
+  );
+}
+
+/** Resolves when this member has applied all that was committed before. Waits through an election, which clients' retries would not. */
+export async function catchUp(service: CoordinationService): Promise<void> {
+  const endMs = performance.now() + UNAVAILABLE_AFTER_MS;
+  for (;;) {
+    const failure = await new Promise<ServiceFailure | undefined>((complete) =>
+      service.ask(versionsModule, true, () => undefined, { complete }),
+    );
+    if (failure === undefined) return;
+    const isElection = failure.code === 'noLeader' || failure.code === 'leaderChanged';
+    if (!isElection || performance.now() > endMs) throw errorOf(failure);
+    await delay(READ_RETRY_MS);
+  }
+}
+
+/** Rejects if something that needs a leader takes too long. */
+export function inTime<Result>(work: Promise<Result>): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(unavailable('noLeader')), UNAVAILABLE_AFTER_MS).unref();
+    work.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
+
+export function leads(service: CoordinationService): boolean {
+  return service.status().leader === service.memberId;
+}
+
+export function unavailable(cause: string): SqsError {
+  return new SqsError(
+    'ServiceUnavailable',
+    `The cluster cannot answer through this member now (${cause}). Try again, and check that most members run.`,
+  );
+}
+
+export function isFailure(result: { readonly kind: string }): result is Failure | ServiceFailure {
+  return result.kind === 'failure' || result.kind === 'serviceFailure';
+}
+
+export function errorOf(failure: Failure | ServiceFailure): SqsError {
+  const { code } = failure.kind === 'failure' ? failure.reason : failure;
+  switch (code) {
+    case 'tooManyRequests':
+      return new SqsError('RequestThrottled', 'Too many requests wait at this member. Send more slowly.');
+    case 'noSpace':
+      return new SqsError(
+        'RequestThrottled',
+        'The store is full. Delete messages, or raise --quota-backend-bytes.',
+      );
+    case 'requestTooLarge':
+      return new SqsError(
+        'InvalidParameterValue',
+        'The request is larger than --max-request-bytes of this member.',
+      );
+    case 'clusterVersionTooLow':
+      return new SqsError(
+        'ServiceUnavailable',
+        'Queues begin when every member has run this release. Start or upgrade the others.',
+      );
+    default:
+      return unavailable(code);
+  }
+}

@@ -1,0 +1,101 @@
+/** One HTTP request from its head to its answer: body, signature, form, action. */
+import { randomUUID } from 'node:crypto';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { TLSSocket } from 'node:tls';
+import { answersForAccess, type WebAccess } from '@synod/network/http1/web-access.ts';
+import { type ArrivingBodies, type BodyProblem, receiveWholeBody } from '../../../host/http/whole-body.ts';
+import { WaitingClient } from '../../../host/own-calls.ts';
+import type { ActionCall, QueueMember } from '../actions/action-call.ts';
+import { REQUEST_BYTES_MAX } from '../model/limits.ts';
+import { RequestParameters } from '../model/parameters.ts';
+import { SqsError } from '../model/sqs-error.ts';
+import { JSON_FORM, TARGET_HEADER } from './json-form.ts';
+import type { Signers } from './signers.ts';
+import type { WireForm } from './wire-form.ts';
+import { XML_FORM } from './xml-form.ts';
+
+export interface ServedQueues {
+  readonly member: QueueMember;
+  readonly signers: Signers;
+}
+
+export interface SqsFrontParts {
+  /** Waits until the member serves. */
+  served(): ServedQueues | Promise<ServedQueues>;
+  run(action: string, call: ActionCall): Promise<object | undefined>;
+  /** Counts an error, and logs it if it is a bug. */
+  failed(error: unknown): SqsError;
+}
+
+export class SqsFront {
+  private readonly parts: SqsFrontParts;
+  private readonly webAccess: WebAccess;
+  private readonly arriving: ArrivingBodies = { bytes: 0 };
+
+  constructor(parts: SqsFrontParts, webAccess: WebAccess) {
+    this.parts = parts;
+    this.webAccess = webAccess;
+  }
+
+  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const needsCheck = this.webAccess.hosts !== 'any' || request.headers.origin !== undefined;
+    if (needsCheck && answersForAccess(this.webAccess, request, response)) return;
+    const form = TARGET_HEADER in request.headers ? JSON_FORM : XML_FORM;
+    const requestId = randomUUID();
+    const client = new WaitingClient();
+    response.on('close', () => client.hangUp());
+    const send = (status: number, text: string): void => {
+      const headers = {
+        'content-type': form.contentType,
+        'content-length': Buffer.byteLength(text),
+        'x-amzn-RequestId': requestId,
+      };
+      response.writeHead(status, headers).end(text);
+    };
+    try {
+      const { action, output } = await this.answer(request, form, client);
+      send(200, form.writeAnswer(action, output, requestId));
+    } catch (thrown) {
+      const error = this.parts.failed(thrown);
+      response.setHeader('x-amzn-query-error', `${error.code};${error.fault}`);
+      // The client's next attempt may then reach another member.
+      if (error.name === 'ServiceUnavailable') response.setHeader('connection', 'close');
+      send(error.status, form.writeError(error, requestId));
+    }
+  }
+
+  private async answer(
+    request: IncomingMessage,
+    form: WireForm,
+    client: WaitingClient,
+  ): Promise<{ action: string; output: object | undefined }> {
+    const body = await receiveWholeBody(request, this.arriving, {
+      bytesMax: REQUEST_BYTES_MAX,
+      errorOf: errorOfBody,
+    });
+    const { member, signers } = await this.parts.served();
+    const { user, sender } = await signers.find(request, body);
+    const { action, input } = form.read(request, body);
+    const { headers } = request;
+    const invocation = headers['amz-sdk-invocation-id'] as string | undefined;
+    const isSecure = request.socket instanceof TLSSocket || headers['x-forwarded-proto'] === 'https';
+    const output = await this.parts.run(action, {
+      member,
+      user,
+      sender,
+      input: new RequestParameters(input, action),
+      origin: `${isSecure ? 'https' : 'http'}://${headers.host ?? 'localhost'}`,
+      invocation,
+      mayBeRepeated: invocation !== undefined && !/\battempt=1\b/.test(String(headers['amz-sdk-request'])),
+      client,
+    });
+    return { action, output };
+  }
+}
+
+function errorOfBody({ kind, message }: BodyProblem): SqsError {
+  return new SqsError(
+    kind === 'busy' ? 'RequestThrottled' : 'InvalidParameterValue',
+    `The request was refused: ${message}.`,
+  );
+}

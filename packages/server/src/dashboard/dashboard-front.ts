@@ -1,0 +1,103 @@
+/** Takes every request through the guards, finds its visitor, and answers it. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { AuthKnown } from '@synod/coordination/service/service-api.ts';
+import { API_PATH } from '@synod/dashboard/api/calls.ts';
+import { sendText } from '@synod/network/http1/text-answers.ts';
+import { requestTarget } from '../host/http/request-target.ts';
+import { callTable, type DashboardParts, LEADERLESS_CALLS, type PageCallTable } from './call-table.ts';
+import { CallFields } from './calls/call-fields.ts';
+import { JSON_BYTES_PER_BYTE, REQUEST_BYTES_MAX } from './calls/limits.ts';
+import { PageCall } from './calls/page-call.ts';
+import { PageRefusal, refusalFor, resultOf } from './calls/page-refusal.ts';
+import { PageFiles } from './http/page-files.ts';
+import { SignIns } from './http/sign-ins.ts';
+import { GUARD_HEADERS, requireJsonPost, requireKnownHost, requireOwnPage } from './http/site-guard.ts';
+import { BackupDownloads } from './views/backup-downloads.ts';
+import { watchLive } from './views/live-watch.ts';
+
+export class DashboardFront {
+  private readonly parts: DashboardParts;
+  private readonly isServing: () => boolean;
+  private readonly calls: PageCallTable;
+  private readonly signIns: SignIns;
+  private readonly hostNames: readonly string[];
+  private readonly arriving = { bytes: 0 };
+  private readonly files = new PageFiles();
+
+  constructor(parts: Omit<DashboardParts, 'backups'>, isServing: () => boolean) {
+    const { dashboard, advertiseClientUrls, clientTls } = parts.config;
+    this.parts = { ...parts, backups: new BackupDownloads(parts.host) };
+    this.isServing = isServing;
+    this.calls = callTable(this.parts);
+    this.signIns = new SignIns(parts.host, clientTls?.commonNameIsUser === true);
+    this.hostNames = [
+      ...dashboard.hosts,
+      ...advertiseClientUrls.flatMap((url) => URL.parse(url)?.hostname || []),
+    ];
+  }
+
+  /** Rejects only for a fault of the member. */
+  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    response.setHeaders(GUARD_HEADERS);
+    try {
+      await this.route(request, response);
+    } catch (error) {
+      if (!(error instanceof PageRefusal)) throw error;
+      if (response.headersSent) response.end();
+      else sendText(response, error.status, `${error.message}\n`);
+    }
+  }
+
+  private async route(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    requireKnownHost(request, this.hostNames);
+    const { path = '', query = '' } = requestTarget(request.url ?? '') ?? {};
+    if (!path.startsWith(`/${API_PATH}`)) return this.files.send(path, request, response);
+    const name = path.slice(`/${API_PATH}`.length);
+    requireOwnPage(request);
+    if (name === 'backup') return this.parts.backups.send(query, response);
+    requireJsonPost(request);
+    if (name === 'signIn') return sendJson(response, { token: await this.signIn(request) });
+    if (name === 'signOut') {
+      this.signIns.end(request);
+      return sendJson(response, {});
+    }
+    if (name === 'watch') return watchLive(await this.admit(name, request), response);
+    if (!Object.hasOwn(this.calls, name))
+      throw new PageRefusal(404, 'This member does not know the call. Reload the page.');
+    const call = await this.admit(name, request);
+    sendJson(response, await this.calls[name as keyof PageCallTable](call), call.workMs);
+  }
+
+  private async signIn(request: IncomingMessage): Promise<string> {
+    const fields = await CallFields.read(request, this.arriving, REQUEST_BYTES_MAX);
+    return this.signIns.begin({
+      name: fields.text('name'),
+      password: fields.text('password'),
+      address: request.socket.remoteAddress ?? '',
+    });
+  }
+
+  private async admit(name: string, request: IncomingMessage): Promise<PageCall> {
+    const { host, config } = this.parts;
+    const { service } = host;
+    // Strangers get no memory for a long request, and no quorum round.
+    let visitor = await this.signIns.visitorOf(request);
+    const valueBytesMax = name === 'putKey' ? JSON_BYTES_PER_BYTE * config.requestBytesMax : 0;
+    const fields = await CallFields.read(request, this.arriving, REQUEST_BYTES_MAX + valueBytesMax);
+    if (!LEADERLESS_CALLS.has(name)) {
+      if (!service.hasLeader) throw refusalFor('noLeader');
+      if (!this.isServing())
+        throw new PageRefusal(503, 'This member is still catching up. Try again in a moment.');
+      await resultOf<AuthKnown>((completion) => service.auth(completion));
+      visitor = await this.signIns.visitorOf(request);
+    }
+    return new PageCall(service, visitor, fields);
+  }
+}
+
+function sendJson(response: ServerResponse, answer: unknown, workMs = 0): void {
+  const startedMs = performance.now();
+  const body = Buffer.from(JSON.stringify(answer));
+  response.setHeader('server-timing', `work;dur=${Math.round(workMs + performance.now() - startedMs)}`);
+  response.setHeader('content-type', 'application/json').end(body);
+}

@@ -1,0 +1,81 @@
+/** Backups that a browser downloads: the same file as `synod snapshot save` writes, for root only. */
+import { randomUUID } from 'node:crypto';
+import type { ServerResponse } from 'node:http';
+import { pipeline } from 'node:stream/promises';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { StateBackup } from '@synod/coordination/service/service-api.ts';
+import type { ShownBackup } from '@synod/dashboard/api/calls.ts';
+import { BackupWriter } from '../../backup/backup-format.ts';
+import { restAfterPieceMs } from '../../backup/backup-pace.ts';
+import type { ProtocolHost } from '../../host/protocol.ts';
+import { ROWS_MAX, TICKET_LIFE_MS } from '../calls/limits.ts';
+import { PageRefusal, refusalFor, resultOf } from '../calls/page-refusal.ts';
+import type { Visitor } from '../calls/visitor.ts';
+
+export class BackupDownloads {
+  private readonly host: ProtocolHost;
+  private readonly tickets = new Map<string, Visitor>();
+  /** Newest first. */
+  private recent: ShownBackup[] = [];
+
+  constructor(host: ProtocolHost) {
+    this.host = host;
+  }
+
+  list(visitor: Visitor): readonly ShownBackup[] {
+    return visitor.isRoot ? this.recent : [];
+  }
+
+  issueTicket(visitor: Visitor): string {
+    if (!visitor.isRoot) throw refusalFor('permissionDenied');
+    if (this.tickets.size >= ROWS_MAX) throw refusalFor('tooManyRequests');
+    const ticket = randomUUID();
+    this.tickets.set(ticket, visitor);
+    setTimeout(() => this.tickets.delete(ticket), TICKET_LIFE_MS).unref();
+    return ticket;
+  }
+
+  async send(ticket: string, response: ServerResponse): Promise<void> {
+    const visitor = this.tickets.get(ticket);
+    this.tickets.delete(ticket);
+    if (visitor?.isRoot !== true)
+      throw new PageRefusal(403, 'This download has expired. Start another one in the dashboard.');
+    const user = visitor.caller?.name;
+    const backup = await resultOf<StateBackup>((completion) => this.host.service.backup(completion));
+    const { revision } = backup;
+    const shown: ShownBackup = { unixMs: Date.now(), user, revision, bytes: 0, state: 'running' };
+    this.recent = [shown, ...this.recent].slice(0, ROWS_MAX);
+    this.host.log.info('the dashboard sends a backup', { user: user ?? '', revision });
+    try {
+      response.writeHead(200, {
+        'content-type': 'application/octet-stream',
+        'content-disposition': `attachment; filename="synod-${revision}.db"`,
+      });
+      await pipeline(paced(this.piecesOf(backup), shown), response);
+      shown.state = 'complete';
+    } finally {
+      if (shown.state === 'running') shown.state = 'aborted';
+      backup.close();
+    }
+  }
+
+  private *piecesOf(backup: StateBackup): Generator<Uint8Array> {
+    const { clusterId, memberId } = this.host.service;
+    const writer = new BackupWriter();
+    yield writer.begin({ index: backup.index, revision: backup.revision, clusterId, memberId });
+    for (let piece = backup.next(); piece !== undefined; piece = backup.next()) yield writer.add(piece);
+    yield writer.end();
+  }
+}
+
+/** Rests after each piece, so that clients do not wait for the backup. */
+async function* paced(pieces: Iterable<Uint8Array>, shown: ShownBackup): AsyncGenerator<Uint8Array> {
+  let begunMs = performance.now();
+  for (const piece of pieces) {
+    const copy = Buffer.from(piece);
+    shown.bytes += copy.length;
+    await delay(restAfterPieceMs(performance.now() - begunMs));
+    yield copy;
+    begunMs = performance.now();
+  }
+}

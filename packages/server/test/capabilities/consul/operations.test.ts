@@ -1,0 +1,69 @@
+/** What operators rely on: reads without a quorum, backups, and the nodes of clients on other machines. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { ConsulMember } from '../../../src/capabilities/consul/calls/consul-member.ts';
+import { JsonFields } from '../../../src/capabilities/consul/calls/json.ts';
+import { queryOptionsOf } from '../../../src/capabilities/consul/calls/query-options.ts';
+import { agentNodeOf } from '../../../src/capabilities/consul/catalogue/agent-node.ts';
+import { newSession } from '../../../src/capabilities/consul/sessions/new-session.ts';
+import { run } from '../../cli/synod-process.ts';
+import { clientOf, consulCluster } from './consul-client.ts';
+
+const LIMIT = { timeout: 120_000 };
+
+test('without a quorum, only stale and cached reads are answered', LIMIT, async (t) => {
+  const cluster = await consulCluster(t, { size: 2 });
+  const { members } = cluster;
+  const consul = clientOf(members[0]!);
+  await consul.send('PUT /v1/agent/service/register', { body: '{"Name": "web"}' });
+  await cluster.stop(members[1]!);
+  assert.equal((await consul.send('/v1/health/service/web')).status, 500);
+  for (const mode of ['stale', 'cached', 'max_stale=1h'])
+    assert.match((await consul.send(`/v1/health/service/web?${mode}`)).text, /"Service":"web"/, mode);
+  assert.equal((await consul.send('/v1/agent/self')).status, 200);
+});
+
+test('a client says how old an answer may be', () => {
+  for (const [query, cacheControl, mode] of [
+    ['cached', 'max-age=6', 'stale'],
+    ['cached', 'max-age=4', 'default'],
+    ['cached', 'max-age=4, stale-if-error=6', 'stale'],
+    ['cached', 'must-revalidate', 'default'],
+    ['max_stale=6s', '', 'stale'],
+    ['stale&max_stale=4s', '', 'default'],
+  ] as const)
+    assert.equal(
+      queryOptionsOf(new URLSearchParams(query), { ageMs: 5_000, isCacheable: true, cacheControl }).mode,
+      mode,
+      `${query} ${cacheControl}`,
+    );
+});
+
+test('a snapshot is a backup that Synod restores', LIMIT, async (t) => {
+  const consul = clientOf((await consulCluster(t)).members[0]!);
+  for (const name of 'abc') await consul.send(`PUT /v1/kv/${name}`, { body: name.repeat(200_000) });
+  const directory = mkdtempSync(join(tmpdir(), 'synod-consul-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const bytes = await (await fetch(`http://127.0.0.1:${consul.port}/v1/snapshot`)).bytes();
+  assert.ok(bytes.length > 600_000);
+  writeFileSync(join(directory, 'backup'), bytes);
+  const { code, stderr } = await run(t, [
+    'snapshot',
+    'restore',
+    join(directory, 'backup'),
+    '--data-dir',
+    join(directory, 'data'),
+  ]);
+  assert.equal(code, 0, stderr);
+});
+
+test('clients on other machines have nodes with different ids, and sessions with their own checks', () => {
+  const member = { agent: { hasNodesForClients: true } } as ConsulMember;
+  assert.notEqual(agentNodeOf(member, '198.51.100.1').facts.id, agentNodeOf(member, '198.51.100.2').facts.id);
+  const nodeOf = (body: object): string =>
+    newSession(new JsonFields(body), { member: 'm', client: 'c' }).node;
+  assert.deepEqual([nodeOf({}), nodeOf({ ServiceChecks: [{ ID: 'service:web' }] })], ['m', 'c']);
+});

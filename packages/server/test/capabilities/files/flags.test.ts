@@ -1,0 +1,44 @@
+/** The flags of S3 and WebDAV. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { memberSpecs, startFlags } from '../../../src/cli/dev/dev-options.ts';
+import { accepted, refused } from '../../config/read.ts';
+
+const S3 = '--listen-s3-urls=http://127.0.0.1:9000';
+
+test('a member keeps files only if it has an address for them', () => {
+  assert.equal(accepted('').files, undefined);
+  assert.partialDeepStrictEqual(accepted(`${S3} --s3-domains=S3.example.com`).files, {
+    domains: ['s3.example.com'],
+    allowsAnonymous: false,
+    reserveBytes: 2 ** 30,
+  });
+});
+
+test('a wrong value is refused with its flag', () => {
+  for (const flag of [
+    's3-domains=http://example.com',
+    's3-region=a/b',
+    'files-reserve-bytes=-1',
+    'listen-webdav-urls=9001',
+  ])
+    assert.match(refused(`${S3} --${flag}`).message, new RegExp(flag.split('=')[0]!));
+  assert.match(refused('--listen-webdav-urls=https://127.0.0.1:9001').message, /cert/);
+});
+
+test('`synod dev --with files` opens each door once', () => {
+  const options = {
+    members: 1,
+    basePort: 2379,
+    dataDir: '.synod',
+    restart: true,
+    consensus: 'raft',
+    with: ['files', 's3'],
+  } as const;
+  const specs = memberSpecs(options);
+  assert.equal(specs[0]!.otherUrls.length, 2);
+  assert.deepEqual(accepted(startFlags(specs[0]!, specs, options)).files?.urls, [
+    'http://127.0.0.1:2387',
+    'http://127.0.0.1:2388',
+  ]);
+});

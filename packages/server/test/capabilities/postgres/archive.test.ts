@@ -1,0 +1,184 @@
+/** The log of PostgreSQL's group and its files, without a PostgreSQL (docs/internals/spec/postgres.md). */
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { promisify } from 'node:util';
+import { type Epoch, logIndex, memberId } from '@synod/consensus';
+import { WalArchive } from '../../../src/capabilities/postgres/log/archive.ts';
+import { ArchiveFiles } from '../../../src/capabilities/postgres/log/archive-files.ts';
+import { encodeEntry, type WalCommand } from '../../../src/capabilities/postgres/log/log-state.ts';
+import {
+  historyFile,
+  parseHistory,
+  SEGMENT_BYTES,
+  segmentName,
+} from '../../../src/capabilities/postgres/log/positions.ts';
+import { isUnfinishedRecord } from '../../../src/capabilities/postgres/log/wal-tail.ts';
+import { Reign } from '../../../src/capabilities/postgres/replication/reign.ts';
+
+const ONE = memberId('0000000000000001');
+const TWO = memberId('0000000000000002');
+/** Above 32 bits. */
+const START = 300 * SEGMENT_BYTES;
+const BASE = { bytes: 4, timeline: 1, startLsn: START, endLsn: START + 2, takenAtMs: 0 };
+const DATABASE = {
+  founding: 1,
+  systemId: '7',
+  major: 19,
+  platform: 'any',
+  foundedLsn: BASE.endLsn,
+  isRestored: false,
+  capacities: {},
+  timelines: [{ id: 1, startLsn: 0 }],
+};
+
+class TestLog {
+  readonly listeners = new Set<() => void>();
+  readonly archive: WalArchive;
+
+  constructor(context: TestContext, directory = mkdtempSync(join(tmpdir(), 'synod-archive-'))) {
+    const changed = (): void => {
+      for (const listener of this.listeners) listener();
+    };
+    this.archive = new WalArchive(directory, { changed, failed: assert.ifError });
+    context.after(async () => {
+      await this.archive.files.written();
+      rmSync(directory, { recursive: true, force: true });
+    });
+  }
+
+  commit(payload: Uint8Array): void {
+    this.archive.apply([
+      { index: logIndex(this.archive.appliedIndex + 1), epoch: 1 as Epoch, kind: 'command', payload },
+    ]);
+  }
+
+  add(reign: number, command: WalCommand, text = ''): this {
+    this.commit(encodeEntry({ reign, command, bytes: Buffer.from(text) }));
+    return this;
+  }
+
+  found(wal: string): this {
+    this.add(1, { kind: 'takeover', member: ONE }).add(1, { kind: 'seed', offset: 0 }, 'base');
+    return this.add(1, { kind: 'found', database: DATABASE, base: BASE, lsn: START }).add(
+      1,
+      { kind: 'wal', lsn: START },
+      wal,
+    );
+  }
+
+  get wal(): string {
+    const { files, state } = this.archive;
+    let text = '';
+    while (START + text.length < state.endLsn)
+      text += files.readWal(state.database!, START + text.length, state.endLsn).bytes;
+    return text;
+  }
+}
+
+const timeline = (id: number, offset: number) =>
+  ({ kind: 'timeline', id, lsn: START + offset, capacities: {} }) as const;
+
+test('PG3 repetitions, gaps and entries of an ended reign have no effect', (context) => {
+  const log = new TestLog(context).found('abc');
+  log.add(1, { kind: 'wal', lsn: START }, 'again').add(1, { kind: 'wal', lsn: START + 4 }, 'gap');
+  log.add(2, { kind: 'takeover', member: TWO }).add(2, { kind: 'takeover', member: ONE });
+  log.add(2, { kind: 'wal', lsn: START + 3 }, 'before its timeline').add(2, timeline(2, 4), 'gap');
+  log.add(2, timeline(2, 2), 'X\0\0').add(1, { kind: 'wal', lsn: START + 5 }, 'late');
+  assert.equal(log.wal, 'abX\0\0');
+  assert.equal(log.archive.state.primary, TWO);
+});
+
+test('PG1 a reign does not take the WAL of its successor for its own', async (context) => {
+  const log = new TestLog(context).found('abc');
+  let isConnected = true;
+  const submit = (payload: Uint8Array): boolean => {
+    if (isConnected) log.commit(payload);
+    return true;
+  };
+  const reign = (await Reign.claim(
+    { ...log, self: ONE, replica: { submit, read: (done) => done(undefined) } },
+    1,
+  ))!;
+  context.after(() => reign.end());
+  reign.proposeWal(timeline(2, 3), Buffer.from('d'));
+  isConnected = false;
+  reign.proposeWal({ kind: 'wal', lsn: START + 4 }, Buffer.from('e'));
+  log.add(3, { kind: 'takeover', member: TWO }).add(3, timeline(3, 4), 'XYZ');
+  assert.equal(reign.acceptedLsn, START + 4);
+  assert.equal(await new Promise((resolve) => reign.confirm(resolve)), false);
+});
+
+test('a takeover drops a founding that is not complete, with its files', async (context) => {
+  const { archive } = new TestLog(context).found('a').add(2, { kind: 'takeover', member: TWO });
+  await archive.close();
+  assert.equal(archive.state.database, undefined);
+  assert.deepEqual(readdirSync(archive.files.directory), ['manifest.json']);
+});
+
+test('an image is unaffected by a later timeline and base copy, and survives a restart of its receiver', async (context) => {
+  const source = new TestLog(context).found('abcdef');
+  const image = source.archive.capture();
+  source.add(2, { kind: 'takeover', member: TWO }).add(2, timeline(2, 3), 'XYZ');
+  await source.archive.adoptBase('other.base', BASE);
+  const { archive } = new TestLog(context);
+  const restore = archive.beginRestore(image.index);
+  for (let piece = image.next(); piece !== undefined; piece = image.next())
+    for (const byte of piece) restore.write(Uint8Array.of(byte));
+  await promisify(restore.finish)();
+  const restarted = new TestLog(context, archive.files.directory);
+  assert.equal(restarted.wal, 'abcdef');
+  assert.equal(restarted.archive.appliedIndex, image.index);
+  assert.equal(String(archive.files.read(restarted.archive.content.baseName, 0, 4)), 'base');
+});
+
+test('applying touches no file, and readers get bytes from both the file and the queue', async (context) => {
+  const log = new TestLog(context).found('abc');
+  const { files } = log.archive;
+  const fetch = async (from: number): Promise<string> =>
+    String(Buffer.from(await files.fetchWal(DATABASE, START + from, START + 6)));
+  assert.deepEqual(readdirSync(files.directory), []);
+  await files.written();
+  log.add(1, { kind: 'wal', lsn: START + 3 }, 'de').add(1, { kind: 'wal', lsn: START + 5 }, 'fg');
+  assert.equal(log.wal, 'abcdefg');
+  assert.equal(String(files.readWal(DATABASE, START + 4, START + 6).bytes), 'ef');
+  assert.equal(await fetch(4), 'ef');
+  assert.equal(await fetch(1), 'bcdef');
+});
+
+test('PG3 after a write has failed in the background, no sync succeeds', async (context) => {
+  const failures: Error[] = [];
+  const files = new ArchiveFiles(new TestLog(context).archive.files.directory, (error) =>
+    failures.push(error),
+  );
+  mkdirSync(files.pathOf('taken'));
+  files.write('taken', 0, Buffer.of(1));
+  await assert.rejects(files.sync(), /EISDIR/);
+  await assert.rejects(files.sync(), /EISDIR/);
+  assert.equal(failures.length, 1);
+});
+
+test('names and histories are those of PostgreSQL', () => {
+  assert.equal(segmentName(10, START + 5), '0000000A000000010000002C');
+  const timelines = parseHistory('1\t0/3000148\tsome reason\n\n2\t1/00000A00\tanother\n', 4);
+  assert.deepEqual(historyFile(timelines, 4), {
+    filename: '00000004.history',
+    content: '1\t0/3000148\tpromotion\n2\t1/A00\tpromotion\n',
+  });
+});
+
+test('PG5 a promotion may drop only a record whose end the log lacks', () => {
+  const mayDrop = (numbers: Record<number, number>, endLsn: number): boolean =>
+    isUnfinishedRecord((lsn) => Buffer.from(Uint32Array.of(numbers[lsn] ?? 0).buffer), {
+      fromLsn: 8_000,
+      endLsn,
+    });
+  assert.equal(mayDrop({}, 8_000), true);
+  assert.equal(mayDrop({ 8000: 193 }, 8_192), true);
+  assert.equal(mayDrop({ 8000: 10_000, 8208: 9_808 }, 16_384), true);
+  assert.equal(mayDrop({ 8000: 192 }, 8_192), false);
+  assert.equal(mayDrop({ 8000: 10_000 }, 8_100), false);
+  assert.equal(mayDrop({ 8000: 10_000, 8208: 40 }, 16_384), false);
+});

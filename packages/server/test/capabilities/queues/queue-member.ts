@@ -1,0 +1,72 @@
+/** A single member with a port for SQS clients, whose queue time a test can advance. */
+import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
+import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import { etcd } from '../../../src/capabilities/keys/etcd.ts';
+import { stateOf, submit } from '../../../src/capabilities/queues/broker/service-calls.ts';
+import { sqs } from '../../../src/capabilities/queues/sqs.ts';
+import { run } from '../../cli/client/recorded-terminal.ts';
+import { type ClusterOptions, type Ending, TestCluster, type TestMember } from '../../member/test-cluster.ts';
+import { QueueClient, type TestQueue, until } from './queue-client.ts';
+
+export const ANY_PORT = { listenUrls: ['http://127.0.0.1:0'] };
+
+export function clientAt({ running }: TestMember): QueueClient {
+  return new QueueClient(running!.protocolPorts['sqs']![0]!);
+}
+
+export async function queueMember(ending: Ending, options: ClusterOptions = {}) {
+  /** Group 0, and then the others as they are opened. */
+  const services: CoordinationService[] = [];
+  const watched: typeof sqs = {
+    create(host, config) {
+      const open = host.groups.openState.bind(host.groups);
+      services.push(host.service);
+      host.groups.openState = async (asked) => {
+        const group = await open(asked);
+        if (group !== undefined) services.push(group.service);
+        return group;
+      };
+      return sqs.create(host, config);
+    },
+  };
+  const cluster = await TestCluster.started(ending, {
+    ...options,
+    size: 1,
+    sqs: { ...ANY_PORT, groups: 1, ...options.sqs },
+    wireProtocols: [etcd, watched],
+  });
+  const member = cluster.members[0]!;
+  const endpoint = `http://127.0.0.1:${member.running!.clientPorts[0]}`;
+  const metrics = async (): Promise<string> => (await fetch(`${endpoint}/metrics`)).text();
+  return {
+    member,
+    services,
+    endpoint,
+    metrics,
+    client: clientAt(member),
+    synod: (line: string, stdin: string | Uint8Array = '') =>
+      run([`--endpoints=${endpoint}`, ...line.split(' ')], { stdin }),
+    pass: (seconds: number) => Promise.all(services.map((service) => passTime(service, seconds * 1000))),
+    untilWaiting: ({ name }: TestQueue, count: number) =>
+      until(async () =>
+        (await metrics()).includes(`synod_queue_waiting_receives{queue="${name}"} ${count}\n`),
+      ),
+  };
+}
+
+/** Writes a tick as a leader would. Tries again if the real leader's came first. */
+async function passTime(service: CoordinationService, elapsedMs: number): Promise<void> {
+  const { store } = await stateOf(service, queuesModule);
+  await until(async () => {
+    const { ticks: follows, stamp: seen } = store.clock;
+    const { kind } = await submit(service, queuesModule, {
+      module: 'queues',
+      kind: 'tick',
+      follows,
+      elapsedMs,
+      seen,
+      seenAgoMs: elapsedMs,
+    });
+    return kind === 'queueDone';
+  });
+}

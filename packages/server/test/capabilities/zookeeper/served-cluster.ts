@@ -1,0 +1,44 @@
+/** Clusters whose members serve ZooKeeper clients, for tests. */
+import { etcd } from '../../../src/capabilities/keys/etcd.ts';
+import type { ZooKeeperSettings } from '../../../src/capabilities/zookeeper/settings/settings.ts';
+import { zookeeper } from '../../../src/capabilities/zookeeper/zookeeper.ts';
+import { type ClusterOptions, type Ending, TestCluster, type TestMember } from '../../member/test-cluster.ts';
+
+export const TEST_SETTINGS: ZooKeeperSettings = {
+  listenUrls: ['http://127.0.0.1:0'],
+  tickTimeMs: 500,
+  minSessionTimeoutMs: 1_000,
+  maxSessionTimeoutMs: 60_000,
+  frameBytesMax: 0xfffff,
+  connectionsPerAddressMax: Number.POSITIVE_INFINITY,
+  extendedTypes: true,
+  enforcesQuotas: true,
+  reconfigEnabled: false,
+  linearizableReads: false,
+  skipsAcl: false,
+  readOnlyMode: false,
+  requiredSchemes: [],
+  allowedWords: 'all',
+  digestAlgorithm: 'sha1',
+  superDigest: undefined,
+  x509SuperUser: undefined,
+};
+
+export function servedCluster(
+  ending: Ending,
+  settings: Partial<ZooKeeperSettings> = {},
+  options: ClusterOptions = {},
+): Promise<TestCluster> {
+  const served = { ...TEST_SETTINGS, ...settings };
+  const plugin = {
+    create: (...[host, { clientTls }]: Parameters<typeof zookeeper.create>) =>
+      zookeeper.create(host, { zookeeper: served, ...(clientTls === undefined ? {} : { clientTls }) }),
+  };
+  // A new cluster has sessions after an election timeout.
+  const sizes = { size: 1, electionTimeoutMs: 600 };
+  return TestCluster.started(ending, { ...sizes, ...options, wireProtocols: [etcd, plugin] });
+}
+
+export function zookeeperPort(member: TestMember | undefined): number {
+  return member!.running!.protocolPorts['zookeeper']![0]!;
+}

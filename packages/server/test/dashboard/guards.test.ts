@@ -1,0 +1,194 @@
+/** What the dashboard refuses: other sites, bad requests, and whatever a user's roles do not permit. */
+import assert from 'node:assert/strict';
+import { type IncomingMessage, request } from 'node:http';
+import { after, before, describe, test } from 'node:test';
+import { etcd } from '../../src/capabilities/keys/etcd.ts';
+import { callTable, type DashboardParts } from '../../src/dashboard/call-table.ts';
+import {
+  SIGN_IN_IDLE_MS,
+  SIGN_IN_LIFE_MS,
+  WRONG_PASSWORD_PAUSE_MS,
+  WRONG_PASSWORDS_MAX,
+} from '../../src/dashboard/calls/limits.ts';
+import { dashboard } from '../../src/dashboard/dashboard.ts';
+import { SignIns } from '../../src/dashboard/http/sign-ins.ts';
+import type { ProtocolHost } from '../../src/host/protocol.ts';
+import { TestCluster } from '../member/test-cluster.ts';
+import { DashboardClient, SETTINGS } from './dashboard-client.ts';
+
+test('only the dashboard’s own page may call it, and only under a known name', async (t) => {
+  const { url } = await DashboardClient.started(t, { hosts: ['ops.test'] });
+  const cases: readonly (readonly [headers: Record<string, string>, status: number, method?: string])[] = [
+    [{ origin: url }, 200],
+    [{ host: 'localhost:9' }, 200],
+    [{ host: '[::1]:9' }, 200],
+    [{ host: 'OPS.test' }, 200],
+    [{ origin: 'https://proxy.test', 'sec-fetch-site': 'same-origin' }, 200],
+    [{ host: 'rebound.test', origin: 'http://rebound.test' }, 421],
+    [{ host: '127.0.0.1.rebound.test' }, 421],
+    [{ origin: 'http://127.0.0.1:9' }, 403],
+    [{ origin: 'null' }, 403],
+    [{ 'sec-fetch-site': 'same-site' }, 403],
+    [{ 'content-type': 'text/plain; application/json' }, 400],
+    [{ origin: 'http://other.test' }, 403, 'OPTIONS'],
+  ];
+  for (const [given, status, method = 'POST'] of cases) {
+    const headers = { 'content-type': 'application/json', 'content-length': 2, ...given };
+    const response = await new Promise<IncomingMessage>((resolve) =>
+      request(`${url}/api/v1/visit`, { method, headers }, resolve).end('{}'),
+    );
+    assert.equal(response.resume().statusCode, status, JSON.stringify(given));
+    assert.equal(response.headers['access-control-allow-origin'], undefined);
+    assert.match(
+      String(response.headers['content-security-policy']),
+      /^default-src 'none'; script-src 'self';/,
+    );
+  }
+});
+
+test('a dashboard changes nothing and gives no backup unless it is allowed to', async (t) => {
+  const page = await DashboardClient.started(t, { allowed: [] });
+  await page.synod('put a 1');
+  for (const name of ['putKey', 'deleteKey', 'backupTicket'])
+    assert.equal(await page.status(name, { key: 'a', value: '2', modRevision: 2 }), 403);
+  assert.equal(await page.member.client.get('a'), '1');
+});
+
+test('bad requests are refused', async (t) => {
+  const page = await DashboardClient.started(t);
+  const put = { key: 'a', value: '', modRevision: 0 };
+  for (const bad of [
+    null,
+    7,
+    { ...put, key: '' },
+    { ...put, key: '€' },
+    { ...put, value: 1 },
+    { ...put, modRevision: -1 },
+  ])
+    assert.equal(await page.status('putKey', bad), 400, JSON.stringify(bad));
+  assert.equal(await page.status('putKey', { ...put, value: 'x'.repeat(2_000_000) }), 413);
+  assert.equal(await page.status('signIn', { name: 'x'.repeat(100_000) }), 413);
+  assert.equal(await page.status('key', { key: 'a', revision: 99 }), 400);
+  assert.equal(await page.status('constructor'), 404);
+  assert.equal(await page.status('znode', { path: '/', digest: '' }), 404);
+});
+
+describe('with authentication', () => {
+  const endings: (() => unknown)[] = [];
+  let host: ProtocolHost;
+  let stranger: DashboardClient;
+  let ann: DashboardClient;
+  let ownLease: string;
+
+  before(async () => {
+    const create: ReturnType<typeof dashboard>['create'] = (given, config) => {
+      host = given;
+      return dashboard(SETTINGS).create(given, config);
+    };
+    const cluster = await TestCluster.started(
+      { after: (job) => endings.push(job) },
+      { size: 1, wireProtocols: [etcd, { create }] },
+    );
+    stranger = new DashboardClient(cluster.members[0]!);
+    await stranger.synod(
+      ...['root', 'ann', 'bob', 'cid'].flatMap((name) => [
+        `user add ${name}:secret`,
+        `role add ${name}`,
+        `user grant-role ${name} ${name}`,
+      ]),
+      'role grant-permission ann --prefix readwrite app/own/',
+      'role grant-permission ann read motd',
+      'role grant-permission bob --prefix read news/',
+      ...['app/own/a', 'app/hidden', 'hidden/a', 'motd', 'motd2', 'services/hidden/a'].map(
+        (key) => `put ${key} {"Addr":"a"}`,
+      ),
+      'lease grant 600',
+      'auth enable',
+    );
+    ownLease = await stranger.contend('app/own/lock');
+    await stranger.contend('hidden/lock');
+    ann = await stranger.signedIn('ann');
+  });
+  after(() => Promise.all(endings.map((job) => job())));
+
+  test('every call needs a sign-in', async () => {
+    const names = Object.keys(callTable({ host: {}, config: { dashboard: SETTINGS } } as DashboardParts));
+    for (const page of [stranger, new DashboardClient(stranger.member, 'invented')])
+      for (const name of [...names, 'watch']) assert.equal(await page.status(name), 401, name);
+  });
+
+  test('lists have no trace of what a user may not read', async () => {
+    assert.deepEqual((await ann.call('keys', { prefix: '', from: '' })).branches, [
+      { below: { prefix: 'app/', count: 2 } },
+      { path: 'motd' },
+    ]);
+    assert.deepEqual((await ann.call('keys', { prefix: 'hidden/', from: '' })).branches, []);
+    assert.deepEqual(
+      (await ann.call('leases', { filter: '' })).rows.map(({ id }) => id),
+      [ownLease],
+    );
+    assert.deepEqual(
+      (await ann.call('locks', { filter: '' })).rows.map(({ name }) => name),
+      ['app/own/lock'],
+    );
+    assert.equal((await ann.call('services', { filter: '' })).total, 0);
+    const { users, roles } = await ann.call('accounts', {});
+    assert.deepEqual(users, [{ name: 'ann', roles: ['ann'], hasPassword: true }]);
+    assert.equal(roles.length, 1);
+  });
+
+  test('reads and changes need their permissions', async () => {
+    const fields = { prefix: 'app/', value: '', revision: 0, before: 0, fromRevision: 0, modRevision: 0 };
+    for (const name of ['key', 'keyHistory', 'watch', 'backupTicket'])
+      assert.equal(await ann.status(name, { ...fields, key: 'app/hidden' }), 403, name);
+    for (const name of ['putKey', 'deleteKey'])
+      assert.equal(await ann.status(name, { ...fields, key: 'motd' }), 403, name);
+    assert.equal(await ann.status('putKey', { ...fields, key: 'app/own/b' }), 200);
+  });
+
+  test('a watch ends when its permission is revoked', async () => {
+    const watch = await (await stranger.signedIn('bob')).post('watch', { prefix: 'news/', fromRevision: 0 });
+    assert.equal(watch.status, 200);
+    await stranger.synod('user revoke-role bob bob', 'put news/a confidential');
+    for await (const chunk of watch.body!) assert.doesNotMatch(Buffer.from(chunk).toString(), /confidential/);
+  });
+
+  test('a sign-in ends with a sign-out, another password, or its user', async () => {
+    const [left, changed, deleted] = await Promise.all(
+      ['ann', 'bob', 'cid'].map((name) => stranger.signedIn(name)),
+    );
+    await left!.call('signOut', {});
+    await stranger.synod('user passwd bob --interactive=false', 'user delete cid', 'user add cid:secret');
+    for (const page of [left!, changed!, deleted!]) assert.equal(await page.status('visit'), 401);
+    assert.equal(await ann.status('visit'), 200);
+  });
+
+  test('sign-ins expire, and wrong passwords cause a pause', async () => {
+    let nowMs = 0;
+    const signIns = new SignIns(host, false, () => nowMs);
+    const begin = (password: string, address = 'here'): Promise<string> =>
+      signIns.begin({ name: 'ann', password, address });
+    const use = (token: string) =>
+      signIns.visitorOf({ headers: { 'synod-token': token } } as unknown as IncomingMessage);
+    for (let tries = 0; tries < WRONG_PASSWORDS_MAX; tries++)
+      await assert.rejects(begin('wrong'), { status: 403 });
+    await assert.rejects(begin('secret'), { status: 429 });
+    const idle = await begin('secret', 'elsewhere');
+    nowMs += WRONG_PASSWORD_PAUSE_MS + 1;
+    const busy = await begin('secret');
+    const endMs = nowMs + SIGN_IN_LIFE_MS;
+    nowMs += SIGN_IN_IDLE_MS;
+    await assert.rejects(use(idle), { status: 401 });
+    for (; nowMs <= endMs; nowMs += SIGN_IN_IDLE_MS) await use(busy);
+    await assert.rejects(use(busy), { status: 401 });
+  });
+
+  test('a ticket gives one backup', async () => {
+    const { ticket } = await (await stranger.signedIn('root')).call('backupTicket', {});
+    for (const status of [200, 403]) {
+      const response = await fetch(`${stranger.url}/api/v1/backup?${ticket}`);
+      await response.arrayBuffer();
+      assert.equal(response.status, status);
+    }
+  });
+});
