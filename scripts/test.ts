@@ -1,59 +1,67 @@
 /**
- * `npm test`: runs all tests that need only Node. Words after `--` select files by part of their path:
- * `npm test -- raft journal`.
+ * `npm test`: runs the tests that need only Node, and ends with a summary. Words after `--` select files: see
+ * test-selection.ts. `--long` runs the long searches instead. `--verbose` prints every test.
  */
-import { spawnSync } from 'node:child_process';
-import { globSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { type ProcessResult, runTestProcess } from './test-process.ts';
+import { ROOT, selectedFiles, testProcesses } from './test-selection.ts';
 
-const root = join(dirname(fileURLToPath(import.meta.url)), '..');
-/** Ends a test that hangs. Many times the duration of the slowest test, because other processes may keep the machine busy. */
-const TEST_TIMEOUT_MS = 300_000;
-/** Limit for the whole run. Ends a file whose process hangs after its tests. */
-const RUN_TIMEOUT_MS = 3_000_000;
-/** Node's default leaves one processor free, but tests of clusters mostly wait for disks and elections. */
-const FILES_AT_ONCE = Math.max(2, availableParallelism());
-/** Pure packages first, then the server; within the server its cluster tests come last. */
-const ORDER = [
-  'scripts/tidy.test.ts',
-  'packages/consensus/test/**/*.test.ts',
-  'packages/coordination/test/**/*.test.ts',
-  'packages/simulator/test/**/*.test.ts',
-  'packages/playground/test/**/*.test.ts',
-  'packages/network/test/**/*.test.ts',
-  'packages/client/test/**/*.test.ts',
-  'packages/sdk/test/**/*.test.ts',
-  'packages/dashboard/test/**/*.test.ts',
-  'packages/server/test/**/*.test.ts',
-  'packages/lab/test/**/*.test.ts',
-];
+/** Tests of clusters wait for disks and elections about half of their time. */
+const PROCESSES_AT_ONCE = 2 * availableParallelism();
+const SLOWEST_SHOWN = 5;
 
-const wanted = process.argv.slice(2);
-const files = ORDER.flatMap((pattern) => globSync(pattern, { cwd: root }).sort()).filter(
-  (file) => wanted.length === 0 || wanted.some((word) => file.includes(word)),
-);
+const { values: flags, positionals: words } = parseArgs({
+  allowPositionals: true,
+  options: { long: { type: 'boolean', default: false }, verbose: { type: 'boolean', default: false } },
+});
+const files = selectedFiles(words, flags.long);
 if (files.length === 0) {
-  process.stderr.write(`No test file has ${wanted.join(' or ')} in its path.\n`);
+  console.error(`No ${flags.long ? 'long ' : ''}test file has ${words.join(' or ')} in its path.`);
   process.exit(1);
 }
-const result = spawnSync(
-  process.execPath,
-  [
-    '--test',
-    '--test-reporter=spec',
-    `--test-concurrency=${FILES_AT_ONCE}`,
-    `--test-timeout=${TEST_TIMEOUT_MS}`,
-    ...files,
-  ],
-  {
-    cwd: root,
-    stdio: 'inherit',
-    timeout: RUN_TIMEOUT_MS,
-    // Most files load the same several hundred modules. Compiling them each time would take a third of the run.
-    env: { NODE_COMPILE_CACHE: join(root, 'node_modules', '.cache', 'tests'), ...process.env },
-  },
-);
-if (result.error !== undefined) process.stderr.write(`Stopped after ${RUN_TIMEOUT_MS / 60_000} minutes.\n`);
-process.exit(result.status ?? 1);
+// Most files load the same several hundred modules. Compiling them each time would take a third of the run.
+process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules', '.cache', 'tests');
+process.chdir(ROOT);
+// Every running process has its own listeners for signals and errors.
+process.setMaxListeners(0);
+
+const waiting = testProcesses(files);
+const results: ProcessResult[] = [];
+console.log(`Running ${files.length} test files.`);
+await Promise.all(Array.from({ length: PROCESSES_AT_ONCE }, runWaiting));
+printSummary();
+// A process that hung may have left children, which hold its pipes open.
+process.stdout.write('', () => process.exit(results.some(({ failures }) => failures.length > 0) ? 1 : 0));
+
+async function runWaiting(): Promise<void> {
+  for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
+    const result = await runTestProcess(next);
+    results.push(result);
+    if (flags.verbose)
+      console.log(`${result.name} (${result.seconds.toFixed(1)} s)\n${indented(result.lines.join('\n'))}`);
+    else if (result.failures.length > 0) console.log(`✖ ${result.name}`);
+    else if (process.stdout.isTTY) process.stdout.write(`${waiting.length} to go \r`);
+  }
+}
+
+function printSummary(): void {
+  const failures = results.flatMap((result) => result.failures);
+  for (const { name, output } of results.filter((result) => result.failures.length > 0))
+    if (output !== '') console.log(`\nOutput of ${name}:\n${indented(output.trimEnd())}`);
+  for (const { title, file, message } of failures) {
+    const command = `npm test -- ${flags.long ? '--long ' : ''}${file}`;
+    console.log(`\n✖ ${title}\n  in ${file}\n${indented(message)}\n  Repeat with: ${command}`);
+  }
+  console.log('\nSlowest:');
+  for (const { name, seconds } of results.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_SHOWN))
+    console.log(`${seconds.toFixed(1).padStart(7)} s  ${name}`);
+  const total = (count: 'passed' | 'skipped'): number => results.reduce((sum, each) => sum + each[count], 0);
+  console.log(`\n${files.length} files in ${process.uptime().toFixed(0)} s`);
+  console.log(`${total('passed')} passed, ${failures.length} failed, ${total('skipped')} skipped`);
+}
+
+function indented(text: string): string {
+  return text.replace(/^/gm, '  ');
+}

@@ -1,0 +1,63 @@
+/** Chooses the files that `npm test` runs, their order, and which of them share a process. */
+import { existsSync, globSync } from 'node:fs';
+import { join } from 'node:path';
+
+export const ROOT = join(import.meta.dirname, '..');
+
+export interface TestProcess {
+  /** The path of its file, or of the folder of its files. */
+  readonly name: string;
+  /** Relative to the root. */
+  readonly files: readonly string[];
+}
+
+const PATTERNS = ['scripts/{tidy,test-runner}.test.ts', 'packages/*/test/**/*.test.ts'];
+/** The tests of these packages use no timer, socket or global state. Most take less time than the start of a process. */
+const SHARES_A_PROCESS = /^packages\/(consensus|coordination|playground)\/test\//;
+/** Files that mostly wait go first. Those that only compute keep the processors busy until the end. */
+const ORDER = [
+  /\/server\/test\/(member|replicated|cli)\//,
+  /\/(sdk|lab)\//,
+  /\/server\//,
+  /\/simulator\//,
+  /./,
+];
+/** Calls every capability with every kind of credential. */
+const OF_EVERY_CAPABILITY = 'packages/server/test/authority/';
+/** These packages are clients of the keys. */
+const OF_KEYS = /^packages\/(client|sdk)\/test\//;
+
+/**
+ * The files that one of `words` selects, or all if there is no word. The name of a capability selects the folders and
+ * files of exactly that name. Any other word selects by a part of the path. Files named `*.long.test.ts` are a set of their own.
+ */
+export function selectedFiles(words: readonly string[], isLong: boolean): string[] {
+  return globSync(PATTERNS, { cwd: ROOT })
+    .sort()
+    .filter((file) => file.endsWith('.long.test.ts') === isLong)
+    .filter((file) => words.length === 0 || words.some((word) => selects(word, file)));
+}
+
+/** The processes that run `files`, in the order of their start. */
+export function testProcesses(files: readonly string[]): TestProcess[] {
+  const rank = ({ name }: TestProcess): number => ORDER.findIndex((pattern) => pattern.test(name));
+  const groups = new Map<string, string[]>();
+  for (const file of files) {
+    const key = SHARES_A_PROCESS.exec(file)?.[0] ?? file;
+    groups.set(key, [...(groups.get(key) ?? []), file]);
+  }
+  return [...groups]
+    .map(([folder, shared]) => ({ name: shared.length === 1 ? shared[0]! : folder, files: shared }))
+    .sort((a, b) => rank(a) - rank(b));
+}
+
+function selects(word: string, file: string): boolean {
+  const isCapability =
+    /^[a-z-]+$/.test(word) && existsSync(join(ROOT, 'packages/server/src/capabilities', word));
+  if (!isCapability) return file.includes(word);
+  return (
+    file.split(/[/.]/).includes(word) ||
+    file.startsWith(OF_EVERY_CAPABILITY) ||
+    (word === 'keys' && OF_KEYS.test(file))
+  );
+}
