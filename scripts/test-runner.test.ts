@@ -1,7 +1,7 @@
 /** `npm test` selects the right files, and notices every way in which a file can fail. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -62,6 +62,14 @@ test('every selected file runs in exactly one process', () => {
       .sort(),
     files,
   );
+});
+
+test('a file that shares a process has no hook outside a suite, which would run for the tests of the other files', () => {
+  const shared = testProcesses(selectedFiles([], false)).flatMap(({ files }) =>
+    files.length > 1 ? files : [],
+  );
+  const hasHook = (file: string) => /^(before|after)(Each)?\(/m.test(readFileSync(join(ROOT, file), 'utf8'));
+  assert.deepEqual(shared.filter(hasHook), []);
 });
 
 test('the name of a capability selects whole names, and other words select parts', () => {

@@ -4,7 +4,7 @@ import type { FigureRow, MeasuredFigures } from '../src/pages/figures.ts';
 
 type Cells = readonly string[];
 
-const COMPARISON = 'raft-or-paxos.md';
+const COMPARISON = 'operate/raft-or-paxos.md';
 /** A partition that takes no longer, in election timeouts, did not interrupt the cluster. */
 const UNINTERRUPTED = 0.1;
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { MalformedBytes } from '@synod/consensus';
 import { type Command, decodeCommands, encodeCommands, key, leaseId, putCommand } from '@synod/coordination';
 import fc from 'fast-check';
-import { entries } from '../keyspace/random-commands.ts';
+import { entries } from '../keys/keyspace/random-commands.ts';
 
 test('every list of commands survives encoding', () => {
   fc.assert(

@@ -15,8 +15,8 @@ import {
   revision,
 } from '@synod/coordination';
 import fc from 'fast-check';
-import { EVERYTHING } from '../keyspace/everything.ts';
-import { anyCommand } from '../keyspace/random-commands.ts';
+import { EVERYTHING } from '../keys/keyspace/everything.ts';
+import { anyCommand } from '../keys/keyspace/random-commands.ts';
 import { MachineUnderTest, MEMBER } from './machine-under-test.ts';
 
 const A_KEY_A_TURN = { ...APPLY_LIMITS, keysATurn: 1 };

@@ -16,7 +16,7 @@ import {
   rangeQuery,
 } from '@synod/coordination';
 import fc from 'fast-check';
-import { entries } from '../keyspace/random-commands.ts';
+import { entries } from '../keys/keyspace/random-commands.ts';
 import { MachineUnderTest, MEMBER } from './machine-under-test.ts';
 
 const put = (name: string, more: Partial<PutCommand> = {}): PutCommand =>

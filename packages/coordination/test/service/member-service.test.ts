@@ -38,7 +38,7 @@ import type { ServiceErrorCode } from '../../src/service/service-api.ts';
 import { StateHashes } from '../../src/service/state-hashes.ts';
 import { HubPump } from '../../src/service/watch-streams.ts';
 import { APPLY_LIMITS } from '../../src/state/apply-meter.ts';
-import { EVERYTHING } from '../keyspace/everything.ts';
+import { EVERYTHING } from '../keys/keyspace/everything.ts';
 
 const SELF = memberId('0000000000000005');
 const COMMAND_BYTES_MAX = 3 * 1024 * 1024;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { ALL_AFTER, type Command, key, leaseId, putCommand, revision } from '@synod/coordination';
-import { EVERYTHING } from '../../../coordination/test/keyspace/everything.ts';
+import { EVERYTHING } from '../../../coordination/test/keys/keyspace/everything.ts';
 import type { LogFacts } from '../../src/log/log.ts';
 import { commandText, rangeText } from '../../src/log/request-text.ts';
 import { SlowRequests } from '../../src/log/slow-requests.ts';

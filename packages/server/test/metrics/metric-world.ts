@@ -1,7 +1,7 @@
 /** A member's metrics, including those of the etcd protocol, with sources and clocks that a test controls. */
 import { memberId } from '@synod/consensus';
 import { type Alarm, type KeyspaceTally, revision } from '@synod/coordination';
-import { EVERYTHING } from '../../../coordination/test/keyspace/everything.ts';
+import { EVERYTHING } from '../../../coordination/test/keys/keyspace/everything.ts';
 import {
   CallMetrics,
   CallTimes,

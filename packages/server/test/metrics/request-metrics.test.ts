@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Command, type CommandResult, key, leaseId, putCommand, revision } from '@synod/coordination';
-import { EVERYTHING } from '../../../coordination/test/keyspace/everything.ts';
+import { EVERYTHING } from '../../../coordination/test/keys/keyspace/everything.ts';
 import { connectedMetrics, metricWorld, scrape } from './metric-world.ts';
 
 const PUT: Command = putCommand(key('k'), new Uint8Array(1));

@@ -14,7 +14,7 @@ import {
 import { BlockingRead } from '@synod/coordination/recipes/blocking-read.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
 import type { World } from '@synod/simulator';
-import { check, setNode, setService } from '../../../coordination/test/catalogue/catalogue-facts.ts';
+import { check, setNode, setService } from '../../../coordination/test/consul/catalogue/catalogue-facts.ts';
 import type { SimulatedMember } from '../../src/members/simulated-member.ts';
 import { require } from '../../src/model/rule-broken.ts';
 import { SeededRandom } from '../../src/random/seeded-random.ts';
