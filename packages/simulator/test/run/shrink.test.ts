@@ -1,10 +1,12 @@
 /** Shrinking makes a failing schedule shorter. The shorter one breaks the same rule and can be replayed by its numbers. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { raftUnderTest } from '../../src/checkers/raft/raft-under-test.ts';
 import { MUTANTS } from '../../src/mutants/catalogue.ts';
 import { runSeed } from '../../src/run/run-seed.ts';
 import { shrink } from '../../src/run/shrink.ts';
+import { byEffort } from '../effort.ts';
 
 test('shrinking keeps only the faults that the failure needs', () => {
   const mutant = MUTANTS.find(({ name }) => name === 'damage-taken-for-torn-tail')!;
@@ -24,7 +26,7 @@ test('shrinking keeps only the faults that the failure needs', () => {
 });
 
 test('R20 worlds without faults have one leader', () => {
-  for (let seed = 1; seed <= 30; seed++) {
+  for (let seed = 1; seed <= byEffort({ short: 3, long: 30 }); seed++) {
     const report = runSeed(seed, { protocol: raftUnderTest, faults: [] });
     assert.equal(report.failure, undefined);
     assert.equal(report.elections, 1, `seed ${seed}`);

@@ -2,6 +2,7 @@
  * Clients cannot tell the protocols apart on the same seed. Bugs that change requests before they reach the log are found by this
  * comparison, though every check inside the world passes.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Command, TransactionOperation } from '@synod/coordination';
@@ -11,9 +12,10 @@ import { raftUnderTest } from '../../src/checkers/raft/raft-under-test.ts';
 import type { Mutant } from '../../src/members/mutant.ts';
 import { runSeed } from '../../src/run/run-seed.ts';
 import { runSideBySide, SAME_TO_CLIENTS } from '../../src/run/run-side-by-side.ts';
+import { byEffort } from '../effort.ts';
 
 const PROTOCOLS = [raftUnderTest, paxosUnderTest];
-const SEEDS = 20;
+const SEEDS = byEffort({ short: 4, long: 20 });
 const SEEDS_TO_FIND_MAX = 40;
 
 test('clients cannot tell Raft from Multi-Paxos by answers, watches or the final state', () => {

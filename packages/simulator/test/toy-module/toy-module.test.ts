@@ -1,8 +1,10 @@
 /** A new state module plugs in from its own folder. It runs on members under faults, and the simulator finds its bugs. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MODULES, type StateModule, StateModules } from '@synod/coordination';
 import { paxosUnderTest, raftUnderTest, runSeed, World } from '@synod/simulator';
+import { byEffort } from '../effort.ts';
 import { counterModule } from './counter-module.ts';
 import { simulatedCounter } from './simulated-counter.ts';
 
@@ -13,7 +15,7 @@ const correct = counterModule as unknown as StateModule;
 
 test('a module from its own folder runs under faults on both protocols', () => {
   for (const protocol of PROTOCOLS)
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (let seed = 1; seed <= byEffort({ short: 2, long: SEEDS }); seed++) {
       const { failure } = runSeed(seed, { protocol, modules: [simulatedCounter(correct)] });
       assert.equal(failure, undefined, `${protocol.name}, seed ${seed}: ${failure?.message}`);
     }
@@ -55,14 +57,9 @@ test('the simulator finds a bug planted in a module', () => {
       return counter;
     },
   } as unknown as StateModule;
-  const failures = Array.from(
-    { length: SEEDS },
-    (_, at) => runSeed(at + 1, { protocol: raftUnderTest, modules: [simulatedCounter(forgetful)] }).failure,
-  );
-  assert.ok(
-    failures.some((failure) => failure !== undefined),
-    `none of ${SEEDS} seeds shows it`,
-  );
+  const fails = (seed: number): boolean =>
+    runSeed(seed, { protocol: raftUnderTest, modules: [simulatedCounter(forgetful)] }).failure !== undefined;
+  assert.ok(Array.from({ length: SEEDS }, (_, at) => at + 1).some(fails), `none of ${SEEDS} seeds shows it`);
 });
 
 test('two modules cannot share a table or a tag', () => {

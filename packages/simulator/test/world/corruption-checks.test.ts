@@ -1,11 +1,13 @@
 /** The corruption checks find no difference between healthy members, in worlds full of faults (K1, K5, K6). */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { paxosUnderTest } from '../../src/checkers/paxos/paxos-under-test.ts';
 import { raftUnderTest } from '../../src/checkers/raft/raft-under-test.ts';
 import { World } from '../../src/run/world.ts';
+import { byEffort } from '../effort.ts';
 
-const SEEDS = 40;
+const SEEDS = byEffort({ short: 4, long: 40 });
 const CHECKS = { periodMs: 700, compactionPeriodMs: 900 };
 
 for (const protocol of [raftUnderTest, paxosUnderTest])

@@ -2,11 +2,13 @@
  * Seeds that once found a bug, each with its cause. After a change of the simulator a seed may give another world; the cause
  * still says what happened.
  */
+
 import { test } from 'node:test';
 import { paxosUnderTest } from '../../src/checkers/paxos/paxos-under-test.ts';
 import type { ProtocolUnderTest } from '../../src/checkers/protocol-under-test.ts';
 import { raftUnderTest } from '../../src/checkers/raft/raft-under-test.ts';
 import { World } from '../../src/run/world.ts';
+import { byEffort } from '../effort.ts';
 
 interface OnceFailing {
   readonly seed: number;
@@ -48,5 +50,8 @@ const ONCE_FAILING: readonly OnceFailing[] = [
   { seed: 1450, protocol: paxosUnderTest, errands: true, what: STATE_AHEAD },
 ];
 
-for (const { seed, protocol, what, errands = false } of ONCE_FAILING)
+for (const { seed, protocol, what, errands = false } of byEffort({
+  short: ONCE_FAILING.slice(-2),
+  long: ONCE_FAILING,
+}))
   test(`${what} (${protocol.name}, seed ${seed})`, () => new World({ seed, protocol, errands }).run());

@@ -1,12 +1,14 @@
 /** Runs fixed seeds of Multi-Paxos with all faults and all checkers. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { paxosUnderTest } from '../../src/checkers/paxos/paxos-under-test.ts';
 import { World } from '../../src/run/world.ts';
+import { byEffort } from '../effort.ts';
 
-const SEEDS = 200;
+const SEEDS = byEffort({ short: 12, long: 200 });
 /** Several tests share the seeds, so that a failure shows early. */
-const SEEDS_A_TEST = 50;
+const SEEDS_A_TEST = Math.min(SEEDS, 50);
 
 for (let first = 1; first <= SEEDS; first += SEEDS_A_TEST) {
   const last = first + SEEDS_A_TEST - 1;
