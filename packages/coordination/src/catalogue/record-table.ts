@@ -60,9 +60,13 @@ export class RecordTable<Facts> {
     return [...(this.groups.get(group) ?? [])].sort().map((key) => this.records.get(key)!);
   }
 
-  /** In arbitrary order. */
+  /**
+   * Sorted by row, as a member has them after a restart. The order in memory differs between members, and must not decide in which
+   * order sessions end.
+   */
   keysInGroup(group: string): readonly string[] {
-    return [...(this.groups.get(group) ?? [])];
+    const rowOf = (key: string): number => this.records.get(key)!.row;
+    return [...(this.groups.get(group) ?? [])].sort((one, other) => rowOf(one) - rowOf(other));
   }
 
   /** Sorted by key. */

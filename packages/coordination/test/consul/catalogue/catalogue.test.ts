@@ -247,6 +247,28 @@ test('a session ends with its node, and with a check that it depends on', () => 
   assert.deepEqual(sessions(), []);
 });
 
+test('a restarted member ends the sessions of a removed service in the same order as the others', () => {
+  const endedChecks = (restarts: boolean): string[] => {
+    const subject = new CatalogueUnderTest();
+    const guard = (id: string, output: string) => setCheck('n1', id, { serviceId: 'db', output });
+    subject.change(setNode('n1'), setService('n1', 'db'), guard('a', 'first'), guard('b', 'first'));
+    subject.change(guard('a', 'second'));
+    if (restarts) subject.subject.crash();
+    const { losses } = subject.catalogue.operate(
+      [{ step: { kind: 'removeService', node: 'n1', id: 'db' }, read: undefined }],
+      true,
+    );
+    return losses!.checks.map(({ id }) => id);
+  };
+  assert.deepEqual(
+    [endedChecks(false), endedChecks(true)],
+    [
+      ['a', 'b'],
+      ['a', 'b'],
+    ],
+  );
+});
+
 test('the catalogue is the same after a power cut, a restart and an image', () => {
   const subject = new CatalogueUnderTest();
   const run = { home: HOME, isMovable: false, ttlMs: 0, deregisterAfterMs: 0 };
