@@ -1,5 +1,7 @@
 /** The rules of sending, receiving and acknowledging messages (docs/internals/spec/queues.md). */
+
 import { ByteReader, ByteWriter, latin1Decode, latin1Encode, unreachable } from '@synod/consensus';
+import { present } from '../state/present.ts';
 import { DEAD_LETTER_ROUNDS_MAX, HIDDEN_MS_MAX, IN_FLIGHT_MAX } from './limits.ts';
 import type { MessageState } from './message-state.ts';
 import {
@@ -232,9 +234,19 @@ export class Deliveries {
     history: History,
   ): void {
     const { number, strand, priority } = message;
-    const letter = { queue, content: part.shelf.content(number)!, strand, priority, ...history };
+    const letter = {
+      queue,
+      content: present(part.shelf.content(number), 'a stored message has its content'),
+      strand,
+      priority,
+      ...history,
+    };
     part.remove(message);
-    if (group === undefined) this.store.edit(queue)!.add(letter, this.stamp);
+    if (group === undefined)
+      present(this.store.edit(queue), 'a message is forwarded only to a queue that exists').add(
+        letter,
+        this.stamp,
+      );
     else this.store.outbox.post(group, letter);
   }
 }

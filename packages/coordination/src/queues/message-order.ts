@@ -37,7 +37,7 @@ export class MessageOrder {
     if (!this.isOrdered) return;
     const first = this.strands.first(message.strand);
     if (first?.rank !== message.strand || first.number < message.number) return;
-    const successor = this.shelf.get(first.number)!;
+    const successor = this.shelf.indexed(first.number);
     if (successor.status === 'ready') this.offer(successor);
   }
 
@@ -53,12 +53,12 @@ export class MessageOrder {
 
   /** The messages that a receive gets. An ordered queue gives a strand up to its first hidden message, then the next (Q12, Q13). */
   next(count: number): MessageState[] {
-    const offered = this.offered.numbers(count).map((number) => this.shelf.get(number)!);
+    const offered = this.offered.numbers(count).map((number) => this.shelf.indexed(number));
     if (!this.isOrdered) return offered;
     const messages: MessageState[] = [];
     for (const { strand } of offered)
       for (const number of this.strands.numbers(count - messages.length, { from: strand, to: strand })) {
-        const message = this.shelf.get(number)!;
+        const message = this.shelf.indexed(number);
         if (message.status !== 'ready') break;
         messages.push(message);
       }
@@ -68,7 +68,7 @@ export class MessageOrder {
   /** The turn of the newest message of a strand. 0: it has no message. */
   lastTurnOf(strand: number): number {
     const last = this.strands.last(strand);
-    return last?.rank === strand ? this.shelf.get(last.number)!.turn : 0;
+    return last?.rank === strand ? this.shelf.indexed(last.number).turn : 0;
   }
 
   private mayBeNext({ strand, number }: MessageState): boolean {

@@ -3,8 +3,10 @@
  * used since the last commit are in memory, and a page is written once for all its changes. A purge gives the part a
  * new shelf, and ticks clear the old one.
  */
+
 import type { Backend } from '../backend/backend.ts';
 import { listOf, rowOf } from '../state/field-codec.ts';
+import { present } from '../state/present.ts';
 import { MESSAGE_STATE, type MessageState } from './message-state.ts';
 import { CONTENTS_TABLE, PAGES_TABLE, rowKey, rowsOf } from './queue-rows.ts';
 
@@ -32,6 +34,11 @@ export class MessageShelf {
 
   get(number: number): MessageState | undefined {
     return this.pageOf(number).messages[number % PAGE_MESSAGES];
+  }
+
+  /** The message of a number that one of the part's indexes has. */
+  indexed(number: number): MessageState {
+    return present(this.get(number), 'an indexed message is stored');
   }
 
   content(number: number): Uint8Array | undefined {

@@ -2,8 +2,10 @@
  * Letters between groups. A letter stays in the outbox of its group until the other group has adopted it. That group
  * remembers the last sequence number, so a letter that is brought twice arrives once.
  */
+
 import type { Backend } from '../backend/backend.ts';
 import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
+import { present } from '../state/present.ts';
 import type { Letter, NumberedLetter } from './queue-commands.ts';
 import {
   ADOPTED_TABLE,
@@ -58,7 +60,10 @@ export class QueueOutbox {
     const letters: NumberedLetter[] = [];
     let bytes = 0;
     for (let sequence = handedOver + 1; sequence <= posted; sequence++) {
-      const row = this.backend.get(OUTBOX_TABLE, rowKey(group, sequence))!;
+      const row = present(
+        this.backend.get(OUTBOX_TABLE, rowKey(group, sequence)),
+        'U1: a message stays in the outbox until it is handed over',
+      );
       bytes += row.length;
       if (bytes > bytesMax && letters.length > 0) break;
       letters.push(LETTER_ROW.decode(row));

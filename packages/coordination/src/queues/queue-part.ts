@@ -1,4 +1,5 @@
 /** The messages of one queue in one group, and how they change: delayed, ready, in flight, and gone. */
+import { assert } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
 import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
 import { IN_FLIGHT_MAX } from './limits.ts';
@@ -130,6 +131,7 @@ export class QueuePart {
   }
 
   remove(message: MessageState): void {
+    assert(this.counts[message.status] > 0, 'a removed message was counted');
     this.forgetDeadline(message);
     this.awaiting.delete(message.number);
     if (message.bornMs !== 0) this.births.delete(birthOf(message), message.number);
@@ -162,7 +164,7 @@ export class QueuePart {
   /** Begins the delays, timeouts and ages that await this time. */
   learnTime({ seen, atMs }: StampTime): void {
     for (const number of this.awaiting) {
-      const message = this.shelf.get(number)!;
+      const message = this.shelf.indexed(number);
       if (message.awaits > seen) continue;
       this.awaiting.delete(number);
       message.awaits = 0;
@@ -182,9 +184,9 @@ export class QueuePart {
   passTime(nowMs: number, countMax: number): number {
     const due = this.deadlines.inFlight.numbers(countMax, { to: nowMs });
     due.push(...this.deadlines.delayed.numbers(countMax - due.length, { to: nowMs - this.sharedDelayMs }));
-    for (const number of due) this.makeReady(this.shelf.get(number)!);
+    for (const number of due) this.makeReady(this.shelf.indexed(number));
     const old = this.births.numbers(countMax - due.length, { to: nowMs - this.facts.settings.retentionMs });
-    for (const number of old) this.remove(this.shelf.get(number)!);
+    for (const number of old) this.remove(this.shelf.indexed(number));
     this.facts.expired += old.length;
     return due.length + old.length;
   }
@@ -215,6 +217,7 @@ export class QueuePart {
   private changeStatus(message: MessageState, status: MessageStatus): void {
     this.forgetDeadline(message);
     if (message.status === status) return;
+    assert(this.counts[message.status] > 0, 'a changed message was counted');
     if (message.status === 'ready') this.order.withdraw(message);
     this.counts[message.status]--;
     message.status = status;

@@ -1,6 +1,8 @@
 /** All parts of queues in one group, with what they share: the clock, remembered ids, the outbox, and old shelves. */
+
 import type { Backend } from '../backend/backend.ts';
 import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
+import { present } from '../state/present.ts';
 import { DEDUPLICATION_WINDOW_MS, INVOCATION_WINDOW_MS, MESSAGES_A_TICK_MAX } from './limits.ts';
 import { MessageShelf } from './message-shelf.ts';
 import { QueueOutbox } from './outbox.ts';
@@ -178,11 +180,20 @@ export class QueueStore {
     if (id === undefined) return 0;
     const key = rowKey(SECTION.garbage, id);
     const shelf = new MessageShelf(this.backend, id);
-    const messages = shelf.list(NUMBER_ROW.decode(this.backend.get(FACTS_TABLE, key)!), MESSAGES_A_TICK_MAX);
+    const messages = shelf.list(
+      NUMBER_ROW.decode(
+        present(this.backend.get(FACTS_TABLE, key), 'the messages of a purged queue have a row of progress'),
+      ),
+      MESSAGES_A_TICK_MAX,
+    );
     for (const { number } of messages) shelf.remove(number);
     shelf.store();
     if (messages.length === MESSAGES_A_TICK_MAX)
-      this.backend.put(FACTS_TABLE, key, NUMBER_ROW.encode(messages.at(-1)!.number));
+      this.backend.put(
+        FACTS_TABLE,
+        key,
+        NUMBER_ROW.encode(present(messages.at(-1), 'a full batch has a last message').number),
+      );
     else {
       this.backend.remove(FACTS_TABLE, key);
       this.oldShelves.shift();

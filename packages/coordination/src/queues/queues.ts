@@ -1,8 +1,10 @@
 /** The queues of one group as replicated state: applies their commands, and tells listeners what changed. */
+
 import type { Rights } from '../auth/rights.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
+import { present } from '../state/present.ts';
 import type { StateHash } from '../state/state-hash.ts';
 import type { EntryInProgress, ModuleState, StateTable } from '../state/state-module.ts';
 import { Deliveries } from './deliveries.ts';
@@ -108,12 +110,20 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
       return part !== undefined && typeof this.deliveries.find(part, receipt, 'latest') !== 'string';
     });
     const chosen = areLatest ? transaction : { ...transaction, compares: [], success: transaction.failure };
-    const result = yield* this.keyspace.applyInSteps(entry, chosen)!;
+    const result = yield* present(
+      this.keyspace.applyInSteps(entry, chosen),
+      'a transaction is applied in steps',
+    );
     if (result.kind !== 'transaction') return result;
     if (!areLatest || !result.succeeded) return { ...result, succeeded: false };
     this.begin(entry);
     for (const receipt of receipts)
-      if (receipt.settles) this.deliveries.settle(this.store.edit(receipt.queue)!, receipt, 'latest');
+      if (receipt.settles)
+        this.deliveries.settle(
+          present(this.store.edit(receipt.queue), 'the queue of a valid receipt exists'),
+          receipt,
+          'latest',
+        );
     this.finish();
     return result;
   }

@@ -5,6 +5,7 @@
 
 import type { Backend } from '../backend/backend.ts';
 import { COUNT, fieldsOf, LATIN1, listOf, rowOf } from '../state/field-codec.ts';
+import { present } from '../state/present.ts';
 import { REMEMBERED_IDS_MAX } from './limits.ts';
 import type { StampTime } from './queue-part.ts';
 import { FACTS_TABLE, rowKey, rowsOf, secondOf } from './queue-rows.ts';
@@ -91,7 +92,7 @@ export class RecentIds {
   /** Forgets about `countMax` ids whose window has ended. */
   passTime(nowMs: number, countMax: number): void {
     for (let count = 0; count < countMax && this.nextExpiryMs <= nowMs; ) {
-      const row = this.byEnd.first()!.number;
+      const row = present(this.byEnd.first(), 'ids expire only if there are some').number;
       const { endsMs, ids } = this.read(row);
       for (const { id } of ids) this.byHash.delete(hashOf(id), row);
       this.byEnd.delete(endsMs, row);
@@ -121,7 +122,9 @@ export class RecentIds {
   }
 
   private read(row: number): Bundle {
-    return BUNDLE_ROW.decode(this.backend.get(FACTS_TABLE, rowKey(this.section, row))!);
+    return BUNDLE_ROW.decode(
+      present(this.backend.get(FACTS_TABLE, rowKey(this.section, row)), 'an indexed row of ids is stored'),
+    );
   }
 
   private write(row: number, bundle: Bundle): void {

@@ -2,6 +2,7 @@
  * A sorted set of pairs of numbers: a rank, and the number of a message or a row. A pair takes 16 bytes outside the heap,
  * so millions of them neither slow down garbage collection nor make the heap grow.
  */
+import { present } from '../state/present.ts';
 
 export interface RankedNumber {
   readonly rank: number;
@@ -28,10 +29,10 @@ export class SortedPairs {
     const index = this.runOf(rank, number);
     // Most pairs come last. They begin a new run, so that the others stay full.
     if (index === runs.length && (runs.at(-1)?.isFull ?? true)) runs.push(new Run());
-    let run = runs[index] ?? runs.at(-1)!;
+    let run = runs[index] ?? present(runs.at(-1), 'there is a run for a new pair');
     if (run.isFull) {
       runs.splice(index + 1, 0, run.splitOff());
-      if (run.endsBefore(rank, number)) run = runs[index + 1]!;
+      if (run.endsBefore(rank, number)) run = present(runs[index + 1], 'a split run has a second half');
     }
     run.insert(rank, number);
     this.count++;

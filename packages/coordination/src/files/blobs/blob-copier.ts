@@ -1,4 +1,5 @@
 /** Fetches the blobs that this member's disk is to get, and tells the state when it has them. */
+import { present } from '../../state/present.ts';
 import type { BlobFacts, BlobId } from '../model/blob-upkeep.ts';
 import { ignoreRefusal } from '../model/file-refusal.ts';
 import { fetchBlock } from './body-reader.ts';
@@ -22,7 +23,10 @@ export class BlobCopier {
     let hasProgress = false;
     let toldMs = ports.nowMs();
     for (const blob of blobs) {
-      const { plan } = blob.join.find((join) => join.disk === disk)!;
+      const { plan } = present(
+        blob.join.find((join) => join.disk === disk),
+        'F6: a blob that joins a disk has a plan for it',
+      );
       if (await shelf.exclusively(blob, () => this.copy(blob)).catch(ignoreRefusal))
         copied.push({ life: blob.life, number: blob.number, plan });
       if (copied.length > 0 && (blob === blobs.at(-1) || ports.nowMs() - toldMs > ports.tuning.roundMs)) {
@@ -49,7 +53,7 @@ export class BlobCopier {
       file ??= new Uint8Array(format.fileBytes(blob));
       file.set(bytes, format.span(blob, block).offset);
     }
-    await shelf.write(blob, file!);
+    await shelf.write(blob, present(file, 'a blob has a block'));
     ports.observe({ kind: 'copied', bytes: blob.size });
     return true;
   }

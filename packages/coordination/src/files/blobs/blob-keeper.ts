@@ -1,4 +1,5 @@
 /** The file store at one member: serves its users and the other members, and runs the tasks that keep blobs safe. */
+import { present } from '../../state/present.ts';
 import type { QuestionInput } from '../model/blob-upkeep.ts';
 import type { FileAccess } from '../model/file-access.ts';
 import type { FileQuestions } from '../model/file-questions.ts';
@@ -146,7 +147,8 @@ export class BlobKeeper implements FileAccess {
     const usedBytes = buckets.reduce((sum, { bytes, keptBytes }) => sum + bytes + keptBytes, 0);
     const { view } = watch;
     const room = roomFor(view, Math.max(1, Math.min(view.copiesWanted, answering(view))));
-    const quotaBytes = bucket === undefined ? 0 : buckets[0]!.quotaBytes;
+    const quotaBytes =
+      bucket === undefined ? 0 : present(buckets[0], 'a question for one bucket gives one').quotaBytes;
     return {
       usedBytes,
       availableBytes: quotaBytes === 0 ? room : Math.min(room, Math.max(0, quotaBytes - usedBytes)),

@@ -71,8 +71,9 @@ export class BlobSpreader {
     const isWorthTrying = (disk: DiskView) =>
       disk.isReachable || written.receipts.length + written.expected.length < receiptsNeeded;
     const sendCopy = async (): Promise<void> => {
-      while (candidates[0] !== undefined && isWorthTrying(candidates[0])) {
-        const { number, member } = candidates.shift()!;
+      for (let next = candidates[0]; next !== undefined && isWorthTrying(next); next = candidates[0]) {
+        const { number, member } = next;
+        candidates.shift();
         written.expected = [...written.expected, number];
         try {
           const { disk } = await this.life.ports.call(member, { kind: 'store', blob, bytes: file });

@@ -52,10 +52,10 @@ export async function bootDisk(
 async function identify(ports: KeeperPorts, shelf: BlobShelf): Promise<{ token: string; lastLife: number }> {
   const text = await shelf.readNote(IDENTITY);
   if (text !== undefined) {
-    const match = IDENTITY_TEXT.exec(text);
-    if (match === null)
+    const [, token, lastLife] = IDENTITY_TEXT.exec(text) ?? [];
+    if (token === undefined)
       throw new FileRefusal('foreignDisk', 'the file "identity" is damaged or of a newer release');
-    return { token: match[1]!, lastLife: Number(match[2]) };
+    return { token, lastLife: Number(lastLife) };
   }
   for await (const blobs of shelf.list())
     if (blobs.length > 0) throw new FileRefusal('foreignDisk', 'the file "identity" is missing');

@@ -1,4 +1,5 @@
 /** What follows from a view of the disks: how safe the blobs are, how much room is left, and who may go. */
+import { present } from '../../state/present.ts';
 import { COPIES } from '../model/limits.ts';
 import type { DiskView, StoreView } from './disk-watch.ts';
 
@@ -12,7 +13,10 @@ export interface CopyCount {
 export function countCopies({ placements }: StoreView, disks: readonly DiskView[]): CopyCount[] {
   const counts = Array.from({ length: COPIES + 1 }, (_, copies) => ({ copies, blobs: 0, bytes: 0 }));
   for (const { have, blobs, bytes } of placements) {
-    const count = counts[Math.min(COPIES, disks.filter(({ number }) => have.includes(number)).length)]!;
+    const count = present(
+      counts[Math.min(COPIES, disks.filter(({ number }) => have.includes(number)).length)],
+      'every number of copies has a count',
+    );
     count.blobs += blobs;
     count.bytes += bytes;
   }

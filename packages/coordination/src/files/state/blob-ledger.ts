@@ -2,6 +2,7 @@
  * Which disks have which blobs. Blobs are also counted and indexed by their holders. So repair and questions about
  * health cost by the number of combinations of disks, and not by the number of blobs.
  */
+import { present } from '../../state/present.ts';
 import type {
   BlobBatch,
   BlobFacts,
@@ -119,7 +120,7 @@ export class BlobLedger {
       if (!join.includes(disk) || (holders < from && !isBegun)) continue;
       for (const [key, id] of this.tables.placed.scan(holders, isBegun ? from.slice(holders.length) : '')) {
         if (blobs.length === BATCH_MAX) return { blobs, next: holders + key };
-        blobs.push(this.get(id)!);
+        blobs.push(present(this.get(id), 'a placed blob is in the ledger'));
       }
     }
     return { blobs, next: '' };

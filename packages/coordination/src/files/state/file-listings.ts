@@ -1,4 +1,5 @@
 /** Looks up and lists files, versions and trash. Each answer takes a bounded amount of work. */
+import { present } from '../../state/present.ts';
 import type { QuestionInput, QuestionOutput } from '../model/blob-upkeep.ts';
 import type { FileFound, FileListing, FileLookup } from '../model/file-questions.ts';
 import {
@@ -31,6 +32,8 @@ import type { FileStoreParts } from './store-parts.ts';
 
 const NO_PARTS: readonly FilePart[] = [];
 const NEWEST = Number.MAX_SAFE_INTEGER;
+
+const WALK_GIVES_FILES = 'a walk through the present names gives only files';
 
 export class FileListings {
   private readonly store: FileStoreParts;
@@ -84,7 +87,14 @@ export class FileListings {
       if ((group ?? key) <= page.after) continue;
       if (page.isFull) return { ...answer, isTruncated: true };
       if (group === undefined)
-        page.add({ kind: 'file', key: fromByteText(key), file: storedFile(row.file!, NO_PARTS) }, row.file);
+        page.add(
+          {
+            kind: 'file',
+            key: fromByteText(key),
+            file: storedFile(present(row.file, 'a listed key is a file'), NO_PARTS),
+          },
+          row.file,
+        );
       else {
         const folder = isShallow ? this.folderOf(row, at) : undefined;
         page.add({ kind: 'prefix', key: fromByteText(group), folder }, folder?.marker);
@@ -153,17 +163,27 @@ export class FileListings {
     let rows = 0;
     for (const { key, row } of tree.walk(buckets.named(bucket), { prefix: '', from })) {
       if (rows >= QUESTION_ROWS_MAX) return { keys, next: key };
-      const extents = row!.file!.parts.flatMap(({ id }) => [...tables.extents.scan(numberKey(id))]);
+      const extents = present(row?.file, WALK_GIVES_FILES).parts.flatMap(({ id }) => [
+        ...tables.extents.scan(numberKey(id)),
+      ]);
       rows += 2 + 2 * extents.length;
-      if (extents.some(([, id]) => !ledger.get(id)!.have.some((disk) => disks.includes(disk))))
+      if (
+        extents.some(
+          ([, id]) =>
+            !present(ledger.get(id), 'F14: the blob of an extent is in the ledger').have.some((disk) =>
+              disks.includes(disk),
+            ),
+        )
+      )
         keys.push(fromByteText(key));
     }
     return { keys, next: undefined };
   }
 
   private withInline(file: FileRow): StoredFile {
-    if (file.parts.length !== 1) return storedFile(file);
-    return { ...storedFile(file), inline: this.store.parts.inline(file.parts[0]!.id) };
+    const [part] = file.parts;
+    if (part === undefined || file.parts.length > 1) return storedFile(file);
+    return { ...storedFile(file), inline: this.store.parts.inline(part.id) };
   }
 
   private folderOf({ folder, sinceMs }: NameRow, at: number | undefined): StoredFolder {
@@ -191,7 +211,7 @@ export class FileListings {
       const otherKey = other.done ? AFTER_ALL : endedTextIn(other.value[0]);
       if (!name.done && name.value.key <= otherKey) {
         const { key, row } = name.value;
-        const file = row!.file!;
+        const file = present(row?.file, WALK_GIVES_FILES);
         if (key !== from.key || file.serial <= from.serial) yield { key, file, isDeleteMarker: false };
         name = current.next();
       } else {

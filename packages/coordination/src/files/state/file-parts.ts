@@ -1,4 +1,5 @@
 /** Parts: the immutable bytes of one uploaded body, inline or in blobs. Files share them by reference. */
+import { present } from '../../state/present.ts';
 import type { QuestionInput, QuestionOutput } from '../model/blob-upkeep.ts';
 import { FileRefusal } from '../model/file-refusal.ts';
 import { EMPTY_BODY, type FilePart, type WrittenBody } from '../model/file-values.ts';
@@ -79,7 +80,7 @@ export class FileParts {
       limit: EXTENTS_MAX,
     });
     const blobs = rows.map(([end, id]) => {
-      const blob = this.ledger.get(id)!;
+      const blob = present(this.ledger.get(id), 'F14: the blob of an extent is in the ledger');
       return { ...blob, offset: numberIn(end, 0) - blob.size };
     });
     // A part that is being freed has lost its first blobs (F12).

@@ -2,6 +2,7 @@
  * Ends what has expired: trash, uploads, locks, and data without a name. All steps here yield *before* each change and
  * leave a sound state there. So a command may stop after any number of them, and the first tells whether work is due.
  */
+import { present } from '../../state/present.ts';
 import { BATCH_MAX, TRASH_MIN_MS, UNNAMED_MS, UPLOAD_MS } from '../model/limits.ts';
 import type { RowSteps } from './file-parts.ts';
 import { type BucketEdit, type ChangeStamp, nextSerial, type TrashRow } from './file-tables.ts';
@@ -90,7 +91,10 @@ export class FileSweep {
 
   private forgetOrPin(edit: BucketEdit, trashed: TrashRow): void {
     const { tables, buckets, parts } = this.store;
-    const { since, file } = tables.history.get(trashed.historyKey)!;
+    const { since, file } = present(
+      tables.history.get(trashed.historyKey),
+      'a name in the trash has its row in the history',
+    );
     const until = numberIn(trashed.historyKey, -NUMBER_BYTES);
     if (trashed.ownedFolder !== 0) tables.folders.remove(numberKey(trashed.ownedFolder));
     buckets.raiseHorizon(edit.bucket, until);

@@ -1,5 +1,7 @@
 /** The file store as a state module. It runs in a group of its own (docs/internals/spec/files.md). */
+
 import { ByteReader, ByteWriter } from '@synod/consensus';
+import { present } from '../../state/present.ts';
 import type { StateModule } from '../../state/state-module.ts';
 import type { ChangeInput, StoreChanges } from '../model/blob-upkeep.ts';
 import { FileRefusal } from '../model/file-refusal.ts';
@@ -30,12 +32,12 @@ export const filesModule: StateModule<FilesCommand, FilesResult, FilesState> = {
   tables: FILE_TABLE_NUMBERS.map((number) => ({ number, inNewCluster: 'kept' })),
   tags: [...BY_TAG.keys()],
   write(writer, { kind, nowMs, encoded }) {
-    writer.u8(BY_KIND.get(kind)!.tag);
+    writer.u8(present(BY_KIND.get(kind), 'every kind of change has a tag').tag);
     writer.varint(nowMs);
     writer.bytes(encoded);
   },
   read(reader, tag) {
-    const { kind, input } = BY_TAG.get(tag)!;
+    const { kind, input } = present(BY_TAG.get(tag), 'the module is given only its own tags');
     const nowMs = reader.varint();
     const encoded = reader.bytes();
     return { module: 'files', kind, nowMs, encoded, input: input.read(new ByteReader(encoded)) };
@@ -53,7 +55,7 @@ export function filesCommand<Kind extends keyof StoreChanges>(
 ): FilesCommand {
   const writer = new ByteWriter();
   try {
-    BY_KIND.get(kind)!.input.write(writer, input);
+    present(BY_KIND.get(kind), 'every kind of change has a codec').input.write(writer, input);
   } catch {
     throw new FileRefusal('badRequest', kind);
   }

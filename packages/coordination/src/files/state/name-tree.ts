@@ -2,6 +2,7 @@
  * The names of all buckets, now and in the past. A folder's content hangs on its number, so one row moves or removes
  * all of it. A row that is replaced goes to the history with the span of revisions in which it was true.
  */
+import { present } from '../../state/present.ts';
 import type { FileParts } from './file-parts.ts';
 import {
   type BucketEdit,
@@ -113,8 +114,12 @@ export class NameTree {
     fate: NameFate,
   ): void {
     const parents = [edit.bucket.id];
-    for (const name of path.slice(0, -1)) parents.push(this.enter(edit, parents.at(-1)!, name));
-    const place = { folder: parents.at(-1)!, name: path.at(-1)! };
+    for (const name of path.slice(0, -1))
+      parents.push(this.enter(edit, present(parents.at(-1), 'a path begins at its bucket'), name));
+    const place = {
+      folder: present(parents.at(-1), 'a path begins at its bucket'),
+      name: present(path.at(-1), 'a path has a name'),
+    };
     const removed = this.retire(edit, place, fate === 'trashed' ? path.slice(1).join('') : undefined);
     if (meaning !== undefined)
       this.tables.names.put(numberKey(place.folder) + place.name, {
@@ -155,15 +160,24 @@ export class NameTree {
   /** Whether the folder lies in the trash exactly as it was at that revision. */
   isWholeInTrash(folder: number, at: number): boolean {
     const trashKey = this.tables.wholeFolders.get(numberKey(folder));
-    return trashKey !== undefined && this.tables.trash.get(trashKey)!.historyKey.endsWith(numberKey(at + 1));
+    return (
+      trashKey !== undefined &&
+      present(this.tables.trash.get(trashKey), 'a whole folder has its row in the trash').historyKey.endsWith(
+        numberKey(at + 1),
+      )
+    );
   }
 
   /** The caller gives the folder a name again. */
   takeFromTrash(folder: number): void {
     const { wholeFolders, trash } = this.tables;
-    const trashKey = wholeFolders.get(numberKey(folder))!;
+    const trashKey = present(wholeFolders.get(numberKey(folder)), 'only a whole folder leaves the trash');
     wholeFolders.remove(numberKey(folder));
-    trash.put(trashKey, { ...trash.get(trashKey)!, shownAs: undefined, ownedFolder: 0 });
+    trash.put(trashKey, {
+      ...present(trash.get(trashKey), 'a whole folder has its row in the trash'),
+      shownAs: undefined,
+      ownedFolder: 0,
+    });
   }
 
   private lookUp(bucket: BucketRow, path: NamePath, at: number | undefined): NameRow | undefined {

@@ -1,7 +1,9 @@
 /** One table of the store with typed values. Nothing is cached, so memory does not grow with the number of files. */
+
 import { latin1Decode, latin1Encode } from '@synod/consensus';
 import type { Backend, Table } from '../../backend/backend.ts';
 import { type FieldCodec, type RowCodec, rowOf } from '../../state/field-codec.ts';
+import { present } from '../../state/present.ts';
 import { AFTER_ALL } from './row-keys.ts';
 
 const ROW_FORMAT = 1;
@@ -46,7 +48,7 @@ export class TypedRows<Value> {
       for (const { key, value } of rows)
         yield [latin1Decode(key.subarray(prefix.length)), this.codec.decode(value)];
       if (rows.length < limit) return;
-      next = `${latin1Decode(rows.at(-1)!.key)}\0`;
+      next = `${latin1Decode(present(rows.at(-1), 'a full batch has a last row').key)}\0`;
     }
   }
 

@@ -1,0 +1,58 @@
+/** What holds for the queues of a group between two commands. The simulator checks it after each; a member does not, since it reads every message. */
+import { assert } from '@synod/consensus';
+import type { MessageState } from './message-state.ts';
+import type { QueuePart } from './queue-part.ts';
+import type { QueueClock, QueueStore } from './queue-store.ts';
+
+/** O(messages). */
+export function assertQueueInvariants({ parts, clock }: QueueStore): void {
+  const shelves = new Set<number>();
+  for (const [queue, part] of parts) {
+    assert(part.facts.queue === queue, 'a part is kept under its own queue');
+    assert(part.shelf.id <= clock.lastShelf, 'a shelf has a number that was given out');
+    assert(!shelves.has(part.shelf.id), 'no two parts share a shelf');
+    shelves.add(part.shelf.id);
+    assertPart(part, clock);
+  }
+}
+
+function assertPart(part: QueuePart, clock: QueueClock): void {
+  const messages = part.shelf.list(0, Number.POSITIVE_INFINITY);
+  for (const message of messages) assertMessage(message, part, clock);
+  for (const [status, count] of Object.entries(part.counts))
+    assert(
+      count === messages.filter((one) => one.status === status).length,
+      `the count of ${status} messages is right`,
+    );
+  assert(
+    part.awaitsTick === messages.some(({ awaits }) => awaits !== 0),
+    'a part awaits a tick exactly if a message does',
+  );
+  assert(
+    part.order.offeredCount === offeredOf(messages, part).length,
+    'U2: exactly the messages that may be next are offered',
+  );
+  const timeouts = messages.filter(({ status, awaits }) => status === 'inFlight' && awaits === 0);
+  assert(
+    timeouts.every(({ dueMs }) => part.nextReadyMs <= dueMs),
+    'U4: no timeout is forgotten',
+  );
+}
+
+function assertMessage(message: MessageState, { facts, shelf }: QueuePart, clock: QueueClock): void {
+  assert(message.number <= facts.lastNumber, 'a message has a number that was given out');
+  assert(shelf.content(message.number) !== undefined, 'a stored message has its content');
+  assert(message.fence <= clock.stamp, 'U5: a fence is the stamp of an applied command');
+  assert(message.awaits <= clock.stamp, 'a message awaits the time of an applied command');
+  assert(message.bornMs !== 0 || message.awaits !== 0, 'a message without an age awaits a tick');
+}
+
+/** The ready messages; in an ordered queue, only those that are the first of their group. */
+function offeredOf(messages: readonly MessageState[], { facts }: QueuePart): MessageState[] {
+  const seen = new Set<number>();
+  return messages.filter(({ strand, status }) => {
+    const isFirst = !seen.has(strand);
+    seen.add(strand);
+    return status === 'ready' && (isFirst || !facts.settings.isOrdered);
+  });
+}
