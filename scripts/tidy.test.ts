@@ -242,6 +242,8 @@ const NAMES_PROTOCOLS: Readonly<Record<string, string>> = {
   'network/src/dns/dns.ts': "the names of etcd's SRV records",
   'server/src/dashboard/': 'shows what the other protocols store',
   'dashboard/src/': 'shows what the other protocols store',
+  'simulator/src/worlds': 'a world has the name of its capability',
+  'simulator/src/consul/': "the parts of Consul's world",
   'client/src/': "the client of etcd's API",
   'sdk/src/': "works with every server of etcd's API",
   'coordination/src/tree/': "the tree's built-in znodes have ZooKeeper's names",
@@ -326,7 +328,7 @@ test('files have descriptive names and begin with a comment on their purpose', (
   const dumpingGrounds = new Set(['utils', 'helpers', 'common', 'types', 'misc', 'util', 'helper']);
   const offences: string[] = [];
   for (const file of everything) {
-    const name = basename(file.path).replace(/(\.test)?\.tsx?$/, '');
+    const name = basename(file.path).replace(/((\.long)?\.test)?\.tsx?$/, '');
     if (dumpingGrounds.has(name)) offences.push(`${file.path}: name it after its subject`);
     if (!/^[a-z0-9]+(-[a-z0-9]+)*$/.test(name)) offences.push(`${file.path}: kebab-case`);
     if (!/^(#!.*\n)?(\/\*\*|\/\/)/.test(file.text))

@@ -293,6 +293,7 @@ Examples:
   synod sim --seeds 1..2000              many runs, each with its own faults
   synod sim --seed 42 --trace            a single run, event by event
   synod sim --protocol both --seeds 1..2000 --jobs 2
+  synod sim --world all --protocol both  the world of each capability, and that of locks
   synod sim --faults crash,cut --timing asynchronous --minutes 10
   synod sim --mutants                    how soon the simulator finds each planted bug
   synod sim --connectivity               every partial partition of three and five members
@@ -308,6 +309,7 @@ function addSim(program: Command): void {
     .command('sim')
     .description('run simulated clusters under faults, and check every rule')
     .showHelpAfterError("See 'synod sim --help'.")
+    .option('--world <name>', 'run this world, or "all", at the current cluster version')
     .option('--protocol <name>', 'raft, paxos or both', 'raft')
     .option('--members <n>', 'number of members (default: chosen by the seed)')
     .option('--seed <n>', 'run a single seed')

@@ -1,12 +1,11 @@
 /** One planted bug for each rule of the file store. Each changes production objects after they were made. */
+
 import type { CoordinationMember } from '@synod/coordination';
 import type { BlobKeeper } from '@synod/coordination/files/blobs/blob-keeper.ts';
 import type { FilesState } from '@synod/coordination/files/state/files-state.ts';
+import type { Mutant } from '../members/mutant.ts';
 
-export interface FileMutant {
-  /** The rule whose checker must find it. */
-  readonly of: string;
-  readonly what: string;
+export interface FileMutant extends Mutant {
   readonly state?: (state: FilesState) => void;
   readonly keeper?: (keeper: BlobKeeper, member: CoordinationMember) => void;
 }
@@ -22,11 +21,13 @@ function plant<Target extends object, Name extends keyof Target>(
 
 export const FILE_MUTANTS: readonly FileMutant[] = [
   {
+    name: 'one-receipt-is-enough',
     of: 'F1',
     what: 'one receipt is enough',
     state: ({ store }) => Object.defineProperty(store.disks, 'receiptsNeeded', { value: 1 }),
   },
   {
+    name: 'unknown-put-acknowledged',
     of: 'F2',
     what: 'a put whose outcome is unknown is acknowledged',
     keeper: (keeper) =>
@@ -40,11 +41,13 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
       ),
   },
   {
+    name: 'receipt-before-name-synced',
     of: 'F3',
     what: 'a receipt is given before the name of the file is synced',
     keeper: ({ life }) => plant(life.ports.disk, 'syncNames', () => async () => {}),
   },
   {
+    name: 'garbage-above-the-floor',
     of: 'F4',
     what: 'a file that the state does not know is garbage, even above the floor',
     state: ({ store }) =>
@@ -55,12 +58,14 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
       ),
   },
   {
+    name: 'late-entry-below-the-floor',
     of: 'F5',
     what: 'a late entry is not compared with the floor',
     state: ({ store }) =>
       plant(store.ledger, 'admit', (admit) => (body) => admit({ ...body, life: Number.MAX_SAFE_INTEGER })),
   },
   {
+    name: 'copy-counts-for-any-plan',
     of: 'F6',
     what: 'a finished copy counts for any plan',
     state: ({ store }) =>
@@ -71,11 +76,13 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
       ),
   },
   {
+    name: 'blob-jobs-side-by-side',
     of: 'F7',
     what: 'jobs for one blob run side by side',
     keeper: ({ life }) => plant(life.shelf, 'exclusively', () => (_, job) => job()),
   },
   {
+    name: 'drop-without-counting',
     of: 'F8',
     what: 'a drop does not count the other copies',
     state: ({ store }) =>
@@ -86,6 +93,7 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
       }),
   },
   {
+    name: 'bad-copy-deleted',
     of: 'F9',
     what: 'a bad copy is deleted when it is found',
     keeper: ({ life: { shelf } }) =>
@@ -96,11 +104,13 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
       ),
   },
   {
+    name: 'floor-never-rises',
     of: 'F10',
     what: 'the floor never rises',
     state: ({ store }) => plant(store.disks, 'raiseFloor', () => () => {}),
   },
   {
+    name: 'answer-amid-an-entry',
     of: 'F11',
     what: 'a question is answered in the middle of an entry',
     keeper: (_, { service, machine }) =>
@@ -114,6 +124,7 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
       ),
   },
   {
+    name: 'block-checksums-ignored',
     of: 'F12',
     what: 'the checksums of blocks are not compared',
     keeper: ({ life }) =>
@@ -122,6 +133,7 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
       }),
   },
   {
+    name: 'page-skips-keys',
     of: 'F13',
     what: 'the next page skips the keys that begin with the last one',
     state: ({ listings }) =>
@@ -132,11 +144,13 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
       ),
   },
   {
+    name: 'copy-without-references',
     of: 'F14',
     what: 'a copy takes no reference to its parts',
     state: ({ store }) => plant(store.parts, 'share', () => () => {}),
   },
   {
+    name: 'folder-moved-below-itself',
     of: 'F15',
     what: 'a folder may be moved below itself',
     state: ({ moves }) => plant(moves, 'checkApart', () => () => {}),

@@ -2,16 +2,17 @@
  * A world whose members run the file store. To the usual faults it adds those of the disks of blobs, and members that come
  * and go. The keeper uses promises, so their reactions run after each event. The seed still determines everything.
  */
+
 import { blobPath } from '@synod/coordination/files/blobs/blob-shelf.ts';
 import { isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import type { FilesCommand } from '@synod/coordination/files/state/files-state.ts';
-import type { ProtocolUnderTest } from '../checkers/protocol-under-test.ts';
-import type { FaultKind } from '../faults/fault.ts';
+import { assertFileInvariants } from '@synod/coordination/files/state/invariants.ts';
 import { require } from '../model/rule-broken.ts';
 import type { SimulatedModule } from '../model/simulated-module.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
-import { World } from '../run/world.ts';
+import { World, type WorldOptions } from '../run/world.ts';
+import type { Settle } from '../run/world-kind.ts';
 import { FileChecker } from './file-checker.ts';
 import { FileClient } from './file-client.ts';
 import type { FileMutant } from './file-mutants.ts';
@@ -19,26 +20,6 @@ import { auditRows } from './row-audit.ts';
 import { SimulatedBlobDisk } from './simulated-blob-disk.ts';
 import { type KeeperSurroundings, SimulatedKeeper } from './simulated-keeper.ts';
 
-export interface FileWorldOptions {
-  readonly seed: number;
-  readonly protocol: ProtocolUnderTest;
-  readonly mutant?: FileMutant | undefined;
-  /** Resolves when all pending reactions of promises have run. */
-  readonly settle: () => Promise<void>;
-}
-
-const FAULTS: readonly FaultKind[] = [
-  'crash',
-  'crashAll',
-  'pause',
-  'slow',
-  'cut',
-  'clog',
-  'network',
-  'clockJump',
-  'slowDisk',
-  'transfer',
-];
 const FAULTS_MS = 15_000;
 /** Until then clients end what they have begun. */
 const WINDING_DOWN_MS = 3_000;
@@ -54,27 +35,26 @@ export class FileWorld implements KeeperSurroundings {
   readonly listed = new Set<string>();
   readonly struck = { crashes: 0, harmedBlobs: 0, wipedDisks: 0, fullDisks: 0, added: 0, removed: 0 };
   isCalm = false;
-  private readonly settle: () => Promise<void>;
+  private readonly settle: Settle;
   private readonly spares: SimulatedKeeper[];
   private failure: unknown;
 
-  constructor({ seed, protocol, mutant, settle }: FileWorldOptions) {
-    this.random = new SeededRandom(seed, 'files');
-    this.mutant = mutant;
+  constructor(options: WorldOptions, settle: Settle) {
+    this.random = new SeededRandom(options.seed, 'files');
+    this.mutant = options.mutant;
     this.settle = settle;
-    const members = this.random.pick([3, 4, 4, 5]);
+    const members = options.members ?? this.random.pick([3, 4, 4, 5]);
     this.world = new World({
-      seed,
-      protocol,
+      ...options,
       members,
       clients: 0,
-      faults: FAULTS,
+      errands: false,
       modules: [this.simulatedModule()],
     });
     this.keepers = this.world.members.map((member) => new SimulatedKeeper(member, this));
     this.spares = [...this.keepers];
     for (let count = this.random.whole(3, members); count > 0; count--) this.addMember();
-    mutant?.state?.(this.checker.head);
+    this.mutant?.state?.(this.checker.head);
   }
 
   readonly watch = (work: Promise<unknown>): void => {
@@ -132,6 +112,7 @@ export class FileWorld implements KeeperSurroundings {
       await this.settle();
       if (this.failure !== undefined) throw this.failure;
     }
+    assertFileInvariants(this.checker.head.store.tables);
     this.releaseRemoved();
     // Here a member without a keeper still votes, but it cannot do the leader's upkeep.
     if (this.keepers.some(({ member, disk }) => disk === undefined && member === this.world.leader()))

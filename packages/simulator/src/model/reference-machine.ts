@@ -64,10 +64,11 @@ export class ReferenceMachine {
     leaseEnded: LeaseEndListener,
     founders: readonly MemberFacts[] = [],
     others: readonly SimulatedModule[] = [],
+    modules: StateModules = withModules(others),
   ) {
     this.leaseEnded = leaseEnded;
     this.others = new Map(others.map((one) => [one.module.name, one.createReference(this)]));
-    this.modules = withModules(others);
+    this.modules = modules;
     this.members = new ReferenceMembers(founders);
   }
 

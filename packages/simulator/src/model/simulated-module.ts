@@ -44,3 +44,12 @@ const FIRST_MODULES: readonly StateModule[] = (MODULES as readonly unknown[] as 
 export function withModules(others: readonly SimulatedModule[]): StateModules {
   return new StateModules([...FIRST_MODULES, ...others.map(({ module }) => module)]);
 }
+
+/** The modules of this release. Each of `others` replaces its namesake, or follows the rest. */
+export function withCurrentModules(others: readonly SimulatedModule[]): StateModules {
+  const modules = [
+    ...(MODULES as readonly unknown[] as readonly StateModule[]),
+    ...others.map(({ module }) => module),
+  ];
+  return new StateModules([...new Map(modules.map((module) => [module.name, module])).values()]);
+}

@@ -1,10 +1,10 @@
 /** Planted bugs in queues, each with the promise whose checker must find it. */
+
 import type { QueueCommand } from '@synod/coordination/queues/queue-commands.ts';
 import type { Queues } from '@synod/coordination/queues/queues.ts';
+import type { Mutant } from '../members/mutant.ts';
 
-export interface QueueMutant {
-  readonly rule: string;
-  readonly what: string;
+export interface QueueMutant extends Mutant {
   /** Changes the state of each member when it is opened. */
   readonly inState?: (queues: Queues) => void;
   /** What the members apply in place of a command. */
@@ -13,19 +13,22 @@ export interface QueueMutant {
 
 export const QUEUE_MUTANTS: readonly QueueMutant[] = [
   {
-    rule: 'U1',
+    name: 'outbox-forgets-a-message',
+    of: 'U1',
     what: 'the outbox forgets a letter that was not adopted yet',
     misread: (command) =>
       command.kind === 'handedOver' ? { ...command, through: command.through + 1 } : command,
   },
   {
-    rule: 'U1',
+    name: 'give-back-deletes',
+    of: 'U1',
     what: 'giving a message back deletes it',
     misread: (command) =>
       command.kind === 'giveBack' ? { ...command, kind: 'settle', demand: 'held' } : command,
   },
   {
-    rule: 'U2',
+    name: 'group-not-held',
+    of: 'U2',
     what: 'a message in flight does not hold its group',
     misread: (command) =>
       command.kind === 'configure'
@@ -33,12 +36,14 @@ export const QUEUE_MUTANTS: readonly QueueMutant[] = [
         : command,
   },
   {
-    rule: 'U3',
+    name: 'invocations-ignored',
+    of: 'U3',
     what: 'invocation ids are ignored',
     misread: (command) => (command.kind === 'send' ? { ...command, invocation: '' } : command),
   },
   {
-    rule: 'U3',
+    name: 'deduplication-ends-early',
+    of: 'U3',
     what: 'deduplication ids end at the next tick',
     inState({ store: { deduplications } }) {
       const passTime = deduplications.passTime.bind(deduplications);
@@ -46,25 +51,29 @@ export const QUEUE_MUTANTS: readonly QueueMutant[] = [
     },
   },
   {
-    rule: 'U3',
+    name: 'dead-letter-adopted-twice',
+    of: 'U3',
     what: 'a letter that is brought twice is adopted twice',
     inState({ store }) {
       store.outbox.adopt = (_, letters) => letters.map(({ letter }) => letter);
     },
   },
   {
-    rule: 'U4',
+    name: 'timeout-from-earlier-tick',
+    of: 'U4',
     what: 'a timeout counts from the tick before its command',
     misread: (command) => (command.kind === 'tick' ? { ...command, seenAgoMs: command.elapsedMs } : command),
   },
   {
-    rule: 'U4',
+    name: 'former-leaders-tick-counts',
+    of: 'U4',
     what: 'the late tick of a former leader counts',
     misread: (command, { store }) =>
       command.kind === 'tick' ? { ...command, follows: store.clock.ticks } : command,
   },
   {
-    rule: 'U4',
+    name: 'repeated-receive-given-back',
+    of: 'U4',
     what: 'a lost connection gives back what the repeated receive got',
     misread: (command) =>
       command.kind === 'giveBack'
@@ -77,12 +86,14 @@ export const QUEUE_MUTANTS: readonly QueueMutant[] = [
         : command,
   },
   {
-    rule: 'U5',
+    name: 'every-receipt-deletes',
+    of: 'U5',
     what: 'every receipt deletes',
     misread: (command) => (command.kind === 'settle' ? { ...command, demand: 'any' } : command),
   },
   {
-    rule: 'U6',
+    name: 'receive-attempts-forgotten',
+    of: 'U6',
     what: 'a restarted member forgets the attempts of receives',
     inState({ store: { attempts } }) {
       const [get, remember] = [attempts.get.bind(attempts), attempts.remember.bind(attempts)];

@@ -6,6 +6,8 @@ import type { TimingModel } from '../world/world-shape.ts';
 export interface SeedReplay {
   /** `raft`, `paxos` or `both`. */
   readonly protocol: string;
+  /** Undefined: the world of keys as the first release ran it, which is the only one that the playground shows. */
+  readonly world?: string | undefined;
   readonly seed: number;
   readonly members: number | undefined;
   readonly timing: TimingModel | undefined;
@@ -30,8 +32,9 @@ export function replayFragment(replay: SeedReplay): string {
   return `#/seed?v=${PLAYGROUND_LINK_VERSION}&${parameters.join('&')}`;
 }
 
-function optionsOf({ protocol, seed, members, timing, faults, mutant, keep }: SeedReplay) {
+function optionsOf({ world, protocol, seed, members, timing, faults, mutant, keep }: SeedReplay) {
   const options = {
+    world,
     protocol,
     seed,
     members,

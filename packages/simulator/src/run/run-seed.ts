@@ -61,10 +61,15 @@ export function runSeed(seed: number, options: RunOptions): SeedReport {
   } catch (error) {
     failure = describeFailure(error);
   }
+  return reportOfWorld(world, { seed, protocol: options.protocol.name, failure });
+}
+
+export function reportOfWorld(
+  world: World,
+  outcome: Pick<SeedReport, 'seed' | 'protocol' | 'failure'>,
+): SeedReport {
   return {
-    seed,
-    protocol: options.protocol.name,
-    failure,
+    ...outcome,
     members: world.shape.members,
     timing: world.shape.timing,
     schedule: world.faults,

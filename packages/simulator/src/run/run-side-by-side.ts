@@ -37,8 +37,15 @@ export function runSideBySide(
   for (const side of optionsOfSides(protocols, options)) {
     const report = runSeed(seed, side);
     reports.push(report);
-    if (report.failure !== undefined) return reportOf(seed, reports, report.failure, 0);
+    if (report.failure !== undefined) break;
   }
+  return compareSides(seed, reports);
+}
+
+/** `reports`: one for each protocol, up to the first that failed. */
+export function compareSides(seed: number, reports: readonly SeedReport[]): SideBySideReport {
+  const failure = reports.at(-1)?.failure;
+  if (failure !== undefined) return reportOf(seed, reports, failure, 0);
   const [first, ...others] = reports;
   let compared = 0;
   for (const other of others) {

@@ -3,7 +3,14 @@
  * world must make progress. The first broken rule ends it.
  */
 import { memberId } from '@synod/consensus';
-import { ALL_AFTER, key, type MemberFacts, rangeQuery } from '@synod/coordination';
+import {
+  ALL_AFTER,
+  type CoordinationMember,
+  key,
+  type MemberFacts,
+  rangeQuery,
+  type StateModules,
+} from '@synod/coordination';
 import { ClientOperations } from '../checkers/client-operations.ts';
 import { LeaseTimes } from '../checkers/lease-times.ts';
 import type { ProtocolChecker, ProtocolUnderTest } from '../checkers/protocol-under-test.ts';
@@ -20,8 +27,8 @@ import type { Mutant } from '../members/mutant.ts';
 import { type MemberOnlooker, SimulatedMember, type Surroundings } from '../members/simulated-member.ts';
 import { CommandLog } from '../model/command-log.ts';
 import { ReferenceMachine } from '../model/reference-machine.ts';
-import { require } from '../model/rule-broken.ts';
-import { type SimulatedModule, withModules } from '../model/simulated-module.ts';
+import { RuleBroken, require } from '../model/rule-broken.ts';
+import { type SimulatedModule, withCurrentModules, withModules } from '../model/simulated-module.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
 import { drawErrand } from '../side-by-side/errand.ts';
 import { ErrandRunner } from '../side-by-side/errand-runner.ts';
@@ -54,6 +61,8 @@ export interface WorldOptions {
   readonly errands?: boolean | undefined;
   /** State modules in addition to the shipped ones. Each gets a client of its own. */
   readonly modules?: readonly SimulatedModule[] | undefined;
+  /** True: members run all modules of this release, and so raise the cluster version. Default: those of the first release. */
+  readonly isCurrent?: boolean | undefined;
   readonly listener?: TraceListener | undefined;
   readonly onlooker?: MemberOnlooker | undefined;
   /** False: a member that is down stays down until the caller starts it. */
@@ -126,15 +135,17 @@ export class World {
       extensionMs: this.shape.electionTimeoutTicks * this.shape.tickMs,
     });
     const listedFounders = this.changesMembersByList() ? this.listedFounders() : [];
+    const stateModules = options.isCurrent === true ? withCurrentModules(modules) : withModules(modules);
     this.reference = new ReferenceMachine(
       (id, expired) => this.leaseTimes.ended(id, expired),
       listedFounders,
       modules,
+      stateModules,
     );
     this.commandLog = new CommandLog((entry) => this.reference.apply(entry));
     this.operations = new ClientOperations(this.commandLog, this.reference);
     this.checker = protocol.createChecker(this.shape);
-    this.surroundings = this.makeSurroundings(listedFounders);
+    this.surroundings = this.makeSurroundings(listedFounders, stateModules);
     for (let place = 0; place < this.shape.members; place++) this.addMember();
     this.administrator = this.makeAdministrator(listedFounders.length > 0);
     this.injector = this.makeInjector();
@@ -197,6 +208,13 @@ export class World {
     return best;
   }
 
+  /** The leader of a world that has healed. @throws RuleBroken if there is none */
+  settledLeader(): CoordinationMember {
+    const life = this.leader()?.life;
+    if (life === undefined) throw new RuleBroken('R21', 'no leader after everything healed');
+    return life;
+  }
+
   /** Starts a new member with an empty disk. It belongs to no membership yet. */
   recruit(): SimulatedMember {
     const member = this.addMember();
@@ -221,7 +239,7 @@ export class World {
     }));
   }
 
-  private makeSurroundings(listedFounders: readonly MemberFacts[]): Surroundings {
+  private makeSurroundings(listedFounders: readonly MemberFacts[], modules: StateModules): Surroundings {
     const { shape, queue, trace, network, checker, commandLog, options } = this;
     return {
       shape,
@@ -236,7 +254,7 @@ export class World {
       listedFounders,
       mutant: options.mutant,
       onlooker: options.onlooker,
-      modules: withModules(options.modules ?? []),
+      modules,
       listChanged: (member) => {
         if (this.administrator instanceof ListAdministrator) this.administrator.listChanged(member);
       },

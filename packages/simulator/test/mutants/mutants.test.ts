@@ -65,7 +65,3 @@ for (const mutant of MUTANTS) {
     assert.fail(`none of ${SEEDS_MAX} seeds shows that ${mutant.what}`);
   });
 }
-
-test('the names of planted bugs are unique', () => {
-  assert.equal(new Set(MUTANTS.map(({ name }) => name)).size, MUTANTS.length);
-});

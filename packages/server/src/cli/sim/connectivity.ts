@@ -27,6 +27,7 @@ const GRAPHS: readonly Graphs[] = [
 
 /** Options that make no sense here, because the scenarios are fixed. */
 const UNSUPPORTED = [
+  'world',
   'seeds',
   'minutes',
   'keep',

@@ -1,5 +1,5 @@
 /** `synod sim --mutants`: for each planted bug, the first seed that finds it and the time that took. */
-import { MUTANTS } from '@synod/simulator';
+import { WORLD_NAMES, WORLDS } from '@synod/simulator';
 import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK } from '../process/exit-codes.ts';
 
 import type { SimOptions, SimPlan } from './options.ts';
@@ -26,16 +26,20 @@ export async function huntMutants(
   return interruption.by === undefined ? EXIT_OK : EXIT_INTERRUPTED;
 }
 
-function* hunts({ protocols }: SimPlan, interruption: Interruption): Generator<SimTask, void> {
+function* hunts(
+  { protocols, worlds = WORLD_NAMES }: SimPlan,
+  interruption: Interruption,
+): Generator<SimTask, void> {
+  const mutants = worlds.flatMap((world) => WORLDS[world].mutants);
   for (const { name: protocol } of protocols)
-    for (const mutant of MUTANTS) {
+    for (const mutant of mutants) {
       if (interruption.by !== undefined) return;
       if (mutant.protocol === undefined || mutant.protocol === protocol)
         yield { kind: 'hunt', mutant: mutant.name, protocol };
     }
 }
 
-function huntLine({ mutant, protocol, of, what, found, simulatedSeconds, realSeconds }: Hunt): string {
+function huntLine({ mutant, world, protocol, of, what, found, simulatedSeconds, realSeconds }: Hunt): string {
   const outcome = found === undefined ? 'NOT FOUND' : `seed ${found.seed} breaks ${found.rule}`;
-  return `${protocol.padEnd(5)} ${mutant.padEnd(34)} ${outcome.padEnd(28)} ${String(simulatedSeconds).padStart(7)} s simulated, ${realSeconds.toFixed(2).padStart(6)} s real   ${of}: ${what}\n`;
+  return `${protocol.padEnd(5)} ${mutant.padEnd(34)} ${outcome.padEnd(28)} ${String(simulatedSeconds).padStart(7)} s simulated, ${realSeconds.toFixed(2).padStart(6)} s real   ${of}: ${what} (${world})\n`;
 }

@@ -3,18 +3,21 @@ import {
   FAULT_KINDS,
   type FaultKind,
   MEASUREMENTS,
-  MUTANTS,
   type Mutant,
   type ProtocolUnderTest,
   paxosUnderTest,
   raftUnderTest,
   type TimingModel,
   WORLD_MEMBERS_MAX,
+  WORLD_NAMES,
+  WORLDS,
+  type WorldName,
 } from '@synod/simulator';
 import { closestWord } from '../../config/closest-word.ts';
 
 /** The options as they stand on the command line. */
 export interface SimOptions {
+  readonly world?: string;
   readonly protocol: string;
   readonly members?: string;
   readonly seed?: string;
@@ -34,6 +37,8 @@ export interface SimOptions {
 }
 
 export interface SimPlan {
+  /** Undefined: the world of keys as the first release ran it, so that its seeds stay the same. */
+  readonly worlds: readonly WorldName[] | undefined;
   /** The value of --protocol, for the command that replays a seed. */
   readonly protocol: string;
   /** Several protocols run side by side. */
@@ -69,6 +74,14 @@ const TIMINGS: ReadonlyMap<string, TimingModel> = new Map([
   ['partial', 'partial'],
   ['asynchronous', 'asynchronous'],
 ]);
+const WORLD_CHOICES: ReadonlyMap<string, readonly WorldName[]> = new Map([
+  ...WORLD_NAMES.map((name): [string, readonly WorldName[]] => [name, [name]]),
+  ['all', WORLD_NAMES],
+]);
+/** Every planted bug by its name, with the world that hunts it. */
+export const PLANTED: ReadonlyMap<string, { readonly mutant: Mutant; readonly world: WorldName }> = new Map(
+  WORLD_NAMES.flatMap((world) => WORLDS[world].mutants.map((mutant) => [mutant.name, { mutant, world }])),
+);
 const JOBS_MAX = 64;
 const SEED_MAX = Number.MAX_SAFE_INTEGER;
 const SEEDS_DEFAULT = 100;
@@ -78,6 +91,8 @@ const SEEDS_TO_HUNT_DEFAULT = 5_000;
 /** The values that an option of `synod sim` accepts; undefined if it accepts any. */
 export function simOptionValues(flag: string): readonly string[] | undefined {
   switch (flag) {
+    case 'world':
+      return [...WORLD_CHOICES.keys()];
     case 'protocol':
       return [...PROTOCOLS.keys()];
     case 'timing':
@@ -85,7 +100,7 @@ export function simOptionValues(flag: string): readonly string[] | undefined {
     case 'faults':
       return ['swarm', 'none', ...FAULT_KINDS];
     case 'mutant':
-      return MUTANTS.map(({ name }) => name);
+      return [...PLANTED.keys()];
     case 'compare':
       return [...MEASUREMENTS.keys()];
     default:
@@ -98,6 +113,7 @@ export function readSimOptions(options: SimOptions): SimPlan {
   const { firstSeed, lastSeed } = seedsOf(options);
   const protocols = oneOf('--protocol', options.protocol, PROTOCOLS);
   const plan: SimPlan = {
+    worlds: worldsOf(options),
     protocol: options.protocol,
     protocols,
     members:
@@ -116,13 +132,14 @@ export function readSimOptions(options: SimOptions): SimPlan {
     json: options.json === true,
   };
   checkTogether(options, plan);
+  checkWorlds(plan);
   return plan;
 }
 
 /** Rejects options that exclude each other. */
 function checkTogether(options: SimOptions, { firstSeed, lastSeed, jobs }: SimPlan): void {
   const { protocol, members, seed, seeds, minutes, keep, timing, mutant, mutants, trace } = options;
-  const worlds = [members, seed, seeds, minutes, keep, timing, mutant, mutants, trace];
+  const worlds = [options.world, members, seed, seeds, minutes, keep, timing, mutant, mutants, trace];
   if (options.compare !== undefined && (protocol !== 'raft' || worlds.some((value) => value !== undefined)))
     throw new SimOptionProblem(
       '--compare measures both protocols in worlds of its own: give only --jobs and --json with it',
@@ -137,6 +154,31 @@ function checkTogether(options: SimOptions, { firstSeed, lastSeed, jobs }: SimPl
     throw new SimOptionProblem('--trace prints one world after the other: it excludes --mutants and --jobs');
 }
 
+/** A planted bug brings its world. Those of the world of keys lie below the state machine, so every world can have them. */
+function worldsOf({ world, mutant }: SimOptions): SimPlan['worlds'] {
+  const worlds = world === undefined ? undefined : oneOf('--world', world, WORLD_CHOICES);
+  const home = mutant === undefined ? 'keys' : oneOf('--mutant', mutant, PLANTED).world;
+  if (home === 'keys') return worlds;
+  if (world !== undefined && world !== home)
+    throw new SimOptionProblem(`--mutant ${mutant} is a bug of the world ${home}: give --world ${home}`);
+  return [home];
+}
+
+/** Rejects options that a chosen world cannot follow. */
+function checkWorlds({ worlds, allMutants, members, faults, keep }: SimPlan): void {
+  if (keep !== undefined && worlds !== undefined && worlds.length > 1)
+    throw new SimOptionProblem('--keep numbers the faults of one schedule: give one world with --world');
+  for (const name of worlds ?? (allMutants ? WORLD_NAMES : [])) {
+    const { membersMin = 1, faults: known } = WORLDS[name];
+    if (members !== undefined && members < membersMin)
+      throw new SimOptionProblem(
+        `the world ${name} needs --members ${membersMin} or more: choose another with --world`,
+      );
+    if (worlds?.length === 1 && faults.length > 0 && !faults.some((fault) => known.includes(fault)))
+      throw new SimOptionProblem(`the world ${name} has none of these --faults. It has: ${known.join(', ')}`);
+  }
+}
+
 function tablesOf(compare: SimOptions['compare']): readonly string[] {
   if (compare === undefined) return [];
   const known = new Map([...MEASUREMENTS.keys()].map((name) => [name, name]));
@@ -145,7 +187,7 @@ function tablesOf(compare: SimOptions['compare']): readonly string[] {
 }
 
 function mutantOf(name: string, protocols: readonly ProtocolUnderTest[]): Mutant {
-  const mutant = oneOf('--mutant', name, new Map(MUTANTS.map((each) => [each.name, each])));
+  const { mutant } = oneOf('--mutant', name, PLANTED);
   const { protocol } = mutant;
   if (protocol !== undefined && !protocols.some((each) => each.name === protocol))
     throw new SimOptionProblem(

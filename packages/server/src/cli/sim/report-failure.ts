@@ -4,18 +4,21 @@ import {
   PLAYGROUND_PORT,
   replayCommand,
   replayFragment,
-  runSideBySide,
   type SeedReplay,
-  type Shrunk,
   type SideBySideReport,
-  shrink,
+  shrinkAsync,
+  type WorldName,
 } from '@synod/simulator';
 import type { SimPlan } from './options.ts';
-import { worldOptions } from './tasks.ts';
+import { runSides } from './tasks.ts';
 
 const SHRINK_RUNS_MAX = 150;
 
-export function reportFailure(failing: SideBySideReport, plan: SimPlan): void {
+export async function reportFailure(
+  failing: SideBySideReport,
+  world: WorldName | undefined,
+  plan: SimPlan,
+): Promise<void> {
   const { failure, seed, reports } = failing;
   const on = reports.at(-1)!.failure === undefined ? reports.map(({ protocol }) => protocol) : [];
   const where = on.length === 0 ? ` on ${reports.at(-1)!.protocol}` : ` between ${on.join(' and ')}`;
@@ -23,16 +26,19 @@ export function reportFailure(failing: SideBySideReport, plan: SimPlan): void {
   process.stdout.write(
     `Seed ${seed} broke ${failure!.rule}${where} after ${(failing.simulatedMs / 1000).toFixed(1)} simulated seconds. Again:\n`,
   );
-  process.stdout.write(waysToReplay({ ...plan, seed }));
-  if (plan.keep === undefined && failing.schedule.length > 0) reportShortest(failing, plan);
+  process.stdout.write(waysToReplay({ ...plan, world, seed }));
+  if (plan.keep === undefined && failing.schedule.length > 0) await reportShortest(failing, world, plan);
 }
 
-function reportShortest(failing: SideBySideReport, plan: SimPlan): void {
+async function reportShortest(
+  failing: SideBySideReport,
+  world: WorldName | undefined,
+  plan: SimPlan,
+): Promise<void> {
   const { seed } = failing;
-  const options = { ...worldOptions(plan), listener: undefined };
-  const shrunk: Shrunk<SideBySideReport> = shrink(
+  const shrunk = await shrinkAsync(
     failing,
-    (keep) => runSideBySide(seed, plan.protocols, { ...options, keep }),
+    (keep) => runSides(world, seed, { ...plan, trace: false, keep }),
     SHRINK_RUNS_MAX,
   );
   const { schedule, failure } = shrunk.report;
@@ -40,10 +46,11 @@ function reportShortest(failing: SideBySideReport, plan: SimPlan): void {
     `\nOf ${failing.schedule.length} faults ${schedule.length} are needed (found in ${shrunk.runs} runs):\n`,
   );
   for (const fault of schedule) process.stdout.write(`  ${describeFault(fault)}\n`);
-  process.stdout.write(`${failure!.message}\n${waysToReplay({ ...plan, seed, keep: shrunk.keep })}`);
+  process.stdout.write(`${failure!.message}\n${waysToReplay({ ...plan, world, seed, keep: shrunk.keep })}`);
 }
 
 function waysToReplay(replay: SeedReplay): string {
+  if (replay.world !== undefined) return `  ${replayCommand(replay)}\n`;
   const link = `http://127.0.0.1:${PLAYGROUND_PORT}/${replayFragment(replay)}`;
   return `  ${replayCommand(replay)}\nTo watch it, start \`npm run playground\` in a clone and open:\n  ${link}\n`;
 }

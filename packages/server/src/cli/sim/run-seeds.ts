@@ -1,5 +1,5 @@
 /** Runs the worlds of `synod sim --seeds` until all have passed, one fails, the time is over, or the user stops it. */
-import type { SeedReport, SideBySideReport } from '@synod/simulator';
+import type { SeedReport, SideBySideReport, WorldName } from '@synod/simulator';
 import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK } from '../process/exit-codes.ts';
 import { ProgressLine } from '../process/progress-line.ts';
 import type { SimOptions, SimPlan } from './options.ts';
@@ -8,8 +8,26 @@ import { type Interruption, runTasks } from './run-tasks.ts';
 import type { SimTask } from './tasks.ts';
 import { TotalsByProtocol } from './totals.ts';
 
-/** @returns the exit code */
+/** Runs one world after the other, each with its own totals and an equal share of the minutes. @returns the exit code */
 export async function runSeeds(
+  plan: SimPlan,
+  options: SimOptions,
+  interruption: Interruption,
+): Promise<number> {
+  const worlds = plan.worlds ?? [undefined];
+  const share = { ...plan, minutes: plan.minutes === undefined ? undefined : plan.minutes / worlds.length };
+  let exitCode: number = EXIT_OK;
+  for (const world of worlds) {
+    if (world !== undefined && !plan.json) process.stdout.write(`world ${world}\n`);
+    const code = await runSeedsOf(world, share, options, interruption);
+    if (exitCode === EXIT_OK) exitCode = code;
+    if (interruption.by !== undefined) break;
+  }
+  return exitCode;
+}
+
+async function runSeedsOf(
+  world: WorldName | undefined,
   plan: SimPlan,
   options: SimOptions,
   interruption: Interruption,
@@ -23,7 +41,7 @@ export async function runSeeds(
     failing !== undefined ||
     interruption.by !== undefined ||
     (plan.minutes !== undefined && performance.now() - startedMs >= plan.minutes * 60_000);
-  await runTasks(seedsOf(plan, isOver), plan, options, interruption, (answer) => {
+  await runTasks(seedsOf(world, plan, isOver), plan, options, interruption, (answer) => {
     if (answer.kind !== 'seed') return;
     const { report } = answer;
     for (const each of report.reports) totals.add(each);
@@ -36,16 +54,20 @@ export async function runSeeds(
   });
   progress.clear();
   if (!plan.json) printTotals(plan, totals, compared, failing, interruption);
-  else writeSummary(totals, compared, failing, interruption);
+  else writeSummary(world, totals, compared, failing, interruption);
   if (failing !== undefined) {
-    if (!plan.json) reportFailure(failing, plan);
+    if (!plan.json) await reportFailure(failing, world, plan);
     return EXIT_FAILED;
   }
   return interruption.by === undefined ? EXIT_OK : EXIT_INTERRUPTED;
 }
 
-function* seedsOf({ firstSeed, lastSeed }: SimPlan, isOver: () => boolean): Generator<SimTask, void> {
-  for (let seed = firstSeed; seed <= lastSeed && !isOver(); seed++) yield { kind: 'seed', seed };
+function* seedsOf(
+  world: WorldName | undefined,
+  { firstSeed, lastSeed }: SimPlan,
+  isOver: () => boolean,
+): Generator<SimTask, void> {
+  for (let seed = firstSeed; seed <= lastSeed && !isOver(); seed++) yield { kind: 'seed', world, seed };
 }
 
 function printTotals(
@@ -85,12 +107,14 @@ function asJson(report: SeedReport, failure: SeedReport['failure']): object {
 }
 
 function writeSummary(
+  world: WorldName | undefined,
   totals: TotalsByProtocol,
   answersCompared: number,
   failing: SideBySideReport | undefined,
   interruption: Interruption,
 ): void {
   const summary = {
+    world,
     protocols: Object.fromEntries(totals.byProtocol),
     answersCompared,
     simulatedSecondsASecond: totals.speed,

@@ -5,20 +5,21 @@
 import { setImmediate } from 'node:timers/promises';
 import {
   MEASUREMENTS,
-  MUTANTS,
-  type Mutant,
   paxosUnderTest,
   type RunOptions,
   raftUnderTest,
   runSeed,
   runSideBySide,
+  runWorld,
+  runWorldSideBySide,
   type SideBySideReport,
   type Table,
+  type WorldName,
 } from '@synod/simulator';
-import type { SimPlan } from './options.ts';
+import { PLANTED, type SimPlan } from './options.ts';
 
 export type SimTask =
-  | { readonly kind: 'seed'; readonly seed: number }
+  | { readonly kind: 'seed'; readonly world: WorldName | undefined; readonly seed: number }
   | { readonly kind: 'hunt'; readonly mutant: string; readonly protocol: string }
   | { readonly kind: 'table'; readonly name: string };
 
@@ -30,6 +31,7 @@ export type SimAnswer =
 /** The result of the hunt for one planted bug. */
 export interface Hunt {
   readonly mutant: string;
+  readonly world: WorldName;
   readonly protocol: string;
   readonly of: string;
   readonly what: string;
@@ -39,7 +41,7 @@ export interface Hunt {
 }
 
 /** The options of every world of a plan. */
-export function worldOptions(plan: SimPlan): Omit<RunOptions, 'protocol'> {
+function worldOptions(plan: SimPlan): Omit<RunOptions, 'protocol'> {
   const { members, timing, faults, keep, mutant } = plan;
   const listener = plan.trace
     ? (atMs: number, text: string): void => {
@@ -49,36 +51,52 @@ export function worldOptions(plan: SimPlan): Omit<RunOptions, 'protocol'> {
   return { members, timing, faults, keep, mutant, listener };
 }
 
+/** A tick that a promise's reaction asks for runs when no reaction is left. */
+const settle = () => new Promise<void>((resolve) => process.nextTick(resolve));
+
+/** Runs one seed on each protocol of the plan. */
+export async function runSides(
+  world: WorldName | undefined,
+  seed: number,
+  plan: SimPlan,
+): Promise<SideBySideReport> {
+  return world === undefined
+    ? runSideBySide(seed, plan.protocols, worldOptions(plan))
+    : runWorldSideBySide({ name: world, settle }, seed, plan.protocols, worldOptions(plan));
+}
+
 /** `isOver` returns true once the answer is no longer needed. */
 export async function runTask(task: SimTask, plan: SimPlan, isOver: () => boolean): Promise<SimAnswer> {
   // Lets the event loop handle signals between two worlds.
   await setImmediate();
-  if (task.kind === 'seed')
-    return { kind: 'seed', report: runSideBySide(task.seed, plan.protocols, worldOptions(plan)) };
+  if (task.kind === 'seed') return { kind: 'seed', report: await runSides(task.world, task.seed, plan) };
   if (task.kind === 'table')
     return { kind: 'table', table: MEASUREMENTS.get(task.name)!([raftUnderTest, paxosUnderTest]) };
-  const mutant = MUTANTS.find(({ name }) => name === task.mutant)!;
-  return { kind: 'hunt', hunt: await huntOne(mutant, task.protocol, plan, isOver) };
+  return { kind: 'hunt', hunt: await huntOne(task.mutant, task.protocol, plan, isOver) };
 }
 
 async function huntOne(
-  mutant: Mutant,
+  mutantName: string,
   protocolName: string,
   plan: SimPlan,
   isOver: () => boolean,
 ): Promise<Hunt> {
   const startedMs = performance.now();
   const protocol = plan.protocols.find(({ name }) => name === protocolName)!;
+  const { mutant, world } = PLANTED.get(mutantName)!;
+  const options = { ...worldOptions(plan), protocol, mutant };
+  const isNamed = plan.worlds !== undefined || world !== 'keys';
   let simulatedMs = 0;
   let found: Hunt['found'];
   for (let seed = plan.firstSeed; seed <= plan.lastSeed && found === undefined && !isOver(); seed++) {
     await setImmediate();
-    const report = runSeed(seed, { ...worldOptions(plan), protocol, mutant });
+    const report = isNamed ? await runWorld({ name: world, settle }, seed, options) : runSeed(seed, options);
     simulatedMs += report.simulatedMs;
     if (report.failure !== undefined) found = { seed, rule: report.failure.rule };
   }
   return {
     mutant: mutant.name,
+    world,
     protocol: protocolName,
     of: mutant.of,
     what: mutant.what,

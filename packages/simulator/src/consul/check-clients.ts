@@ -8,16 +8,19 @@ import {
   catalogueModule,
   decodeCheckRenewalAnswer,
   encodeCheckRenewal,
+  key,
+  NO_FLAGS,
   serviceTopic,
   sessionId,
 } from '@synod/coordination';
+import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
 import { BlockingRead } from '@synod/coordination/recipes/blocking-read.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
-import type { World } from '@synod/simulator';
-import { check, setNode, setService } from '../../../coordination/test/consul/catalogue/catalogue-facts.ts';
-import type { SimulatedMember } from '../../src/members/simulated-member.ts';
-import { require } from '../../src/model/rule-broken.ts';
-import { SeededRandom } from '../../src/random/seeded-random.ts';
+import type { SimulatedMember } from '../members/simulated-member.ts';
+import { require } from '../model/rule-broken.ts';
+import { SeededRandom } from '../random/seeded-random.ts';
+import type { World } from '../run/world.ts';
+import { check, setNode, setService } from './catalogue-facts.ts';
 import { describeChecks, type ReferenceCatalogue } from './reference-catalogue.ts';
 
 const NODE = 'app';
@@ -26,6 +29,9 @@ const TTL_MS = 2_000;
 const DEREGISTER_AFTER_MS = 3_000;
 const STATUSES: readonly CheckStatus[] = ['passing', 'passing', 'warning', 'critical', 'critical'];
 export const TTL_CHECKS = ['ttl-1', 'ttl-2', 'ttl-3', 'ttl-4'];
+/** An instance that is registered from outside, with several checks that nobody runs. */
+const EXTERNAL = 'external';
+const EXTERNAL_CHECKS = ['external-1', 'external-2', 'external-3'];
 
 interface Reader {
   /** Where its read waits. Undefined: it has none. */
@@ -61,7 +67,12 @@ export class CheckClients {
     this.repeat(
       () => 1_000,
       any,
-      (life) => this.createSession(life),
+      (life) => this.createSession(life, random.pick(TTL_CHECKS)),
+    );
+    this.repeat(
+      () => random.below(600),
+      any,
+      (life) => this.useExternal(life),
     );
     for (const member of world.members) {
       this.repeat(
@@ -157,9 +168,33 @@ export class CheckClients {
       submit(life, { module: 'catalogue', kind: 'report', assignment: catalogue.assignment, reports });
   }
 
-  private createSession({ service }: CoordinationMember): void {
+  /** Its checks guard locks, so one deregistration ends several sessions and writes their keys. */
+  private useExternal(life: CoordinationMember): void {
+    if (this.habit !== 'erratic') return;
+    const { random } = this;
+    const id = random.pick(EXTERNAL_CHECKS);
+    const dice = random.below(12);
+    if (dice > 5) {
+      this.createSession(life, id);
+      return;
+    }
+    const facts = check(NODE, id, { serviceId: EXTERNAL, output: `${random.below(9)}` });
+    const steps: CatalogueStep[] =
+      dice === 0
+        ? [{ kind: 'removeService', node: NODE, id: EXTERNAL }]
+        : [
+            setNode(NODE),
+            setService(NODE, 'keeps the node'),
+            setService(NODE, EXTERNAL, { name: SERVICE }),
+            { kind: 'setCheck', check: facts },
+          ];
+    submit(life, { module: 'catalogue', kind: 'change', steps });
+  }
+
+  /** The session then locks a key of its own. */
+  private createSession({ service }: CoordinationMember, guard: string): void {
     const id = sessionId((++this.sessionCount).toString(16).padStart(16, '0').repeat(2));
-    const checks = { node: NODE, nodeChecks: [this.random.pick(TTL_CHECKS)], serviceChecks: [] };
+    const checks = { node: NODE, nodeChecks: [guard], serviceChecks: [] };
     const times = { lockDelayNs: 0, ttl: '', leaseSeconds: 0 };
     const command = {
       module: 'sessions',
@@ -170,7 +205,18 @@ export class CheckClients {
       ...checks,
       ...times,
     } as const;
-    service.submitTo(sessionsModule, command, { complete: () => {} });
+    const operations = [
+      { kind: 'lock', key: key(`lock/${id}`), value: Uint8Array.of(1), flags: NO_FLAGS, session: id },
+    ] as const;
+    const lock = (): void =>
+      void service.submitTo(
+        batchesModule,
+        { module: 'batches', kind: 'run', operations, knownDelays: 0 },
+        { complete: () => {} },
+      );
+    service.submitTo(sessionsModule, command, {
+      complete: ({ kind }) => kind === 'sessionCreated' && lock(),
+    });
   }
 
   /** Begins a read without a time limit, unless one still waits at a member that is up. */

@@ -1,24 +1,25 @@
 /** A world with senders and workers under faults. Afterwards the workers must finish every message that was acknowledged. */
+
 import { latin1Decode } from '@synod/consensus';
 import type { StateModule } from '@synod/coordination';
+import { assertQueueInvariants } from '@synod/coordination/queues/invariants.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
-import type { ProtocolUnderTest } from '../checkers/protocol-under-test.ts';
 import { QueuePromises } from '../checkers/queue-promises.ts';
+import { FAULT_KINDS } from '../faults/fault.ts';
 import { CLOCK_DRIFT_MAX } from '../faults/swarm.ts';
 import { require } from '../model/rule-broken.ts';
-import type { QueueMutant } from '../mutants/queue-mutants.ts';
+import { QUEUE_MUTANTS, type QueueMutant } from '../mutants/queue-mutants.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
+import { World, type WorldOptions } from '../run/world.ts';
+import type { Scenario, WorldKind } from '../run/world-kind.ts';
 import { QUEUE, QueueClients } from '../workload/queue-clients.ts';
-import { World } from './world.ts';
 
 const DRAIN_SECONDS_MAX = 120;
 
-/** @throws RuleBroken */
-export function runQueueWorld(
-  seed: number,
-  protocol: ProtocolUnderTest,
-  mutant?: QueueMutant,
-): QueuePromises {
+export const queuesWorld: WorldKind = { mutants: QUEUE_MUTANTS, faults: FAULT_KINDS, open };
+
+function open(options: WorldOptions): Scenario {
+  const { seed, mutant } = options;
   const promises = new QueuePromises({
     fastestMs: () =>
       world.members.reduce(
@@ -30,8 +31,8 @@ export function runQueueWorld(
   // The promises judge the results, so the reference has nothing to compute.
   const createReference = () => ({ apply: () => ({ kind: 'queueDone' }) });
   const world: World = new World({
-    seed,
-    protocol,
+    ...options,
+    errands: false,
     clients: 0,
     modules: [{ module: watchedModule(promises, mutant), createReference }],
   });
@@ -42,6 +43,11 @@ export function runQueueWorld(
     random: new SeededRandom(seed, 'queue clients'),
     promises,
   });
+  const tally = () => ({ ...promises.tally, operations: promises.tally.done });
+  return { world, run: () => run(world, clients, promises), tally };
+}
+
+function run(world: World, clients: QueueClients, promises: QueuePromises): void {
   clients.start();
   world.queue.after(world.shape.faultsMs, () => {
     clients.phase = 'resting';
@@ -51,11 +57,10 @@ export function runQueueWorld(
   for (let second = 0; second < DRAIN_SECONDS_MAX && promises.open.length > 0; second++) world.advance(1_000);
   require(promises.open.length === 0, 'U1', () =>
     `acknowledged and never finished: ${promises.open.join(', ')}`);
-  return promises;
 }
 
 function watchedModule(promises: QueuePromises, mutant: QueueMutant | undefined): StateModule {
-  const open: typeof queuesModule.open = (host) => {
+  const openWatched: typeof queuesModule.open = (host) => {
     const queues = queuesModule.open(host);
     mutant?.inState?.(queues);
     const apply = queues.apply.bind(queues);
@@ -69,9 +74,10 @@ function watchedModule(promises: QueuePromises, mutant: QueueMutant | undefined)
         result,
         taken.map(({ number }) => latin1Decode(shelf!.content(number)!)),
       );
+      assertQueueInvariants(queues.store);
       return result;
     };
     return queues;
   };
-  return { ...queuesModule, open } as unknown as StateModule;
+  return { ...queuesModule, open: openWatched } as unknown as StateModule;
 }

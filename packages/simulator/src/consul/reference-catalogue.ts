@@ -1,15 +1,20 @@
 /** What the log means for services and checks, written from the rules (docs/use/consul-discovery.md), with the promises about time. */
 import type {
+  BatchCommand,
   CatalogueCheck,
   CatalogueCommand,
   CatalogueStep,
   CheckAtIndex,
   CheckReport,
+  Key,
+  LeaseId,
   SessionCommand,
   SessionId,
 } from '@synod/coordination';
-import type { LockPromisesPorts } from '../../src/checkers/lock-promises.ts';
-import { require } from '../../src/model/rule-broken.ts';
+import type { LockPromisesPorts } from '../checkers/lock-promises.ts';
+import type { ReferenceKeyspace } from '../model/reference-keyspace.ts';
+import { require } from '../model/rule-broken.ts';
+import type { ModuleReference } from '../model/simulated-module.ts';
 
 /** A point in true time, with the jumps of all clocks until then. */
 export interface Moment {
@@ -31,9 +36,16 @@ export const describeChecks = (checks: readonly CatalogueCheck[]): string =>
     .sort()
     .join(', ');
 
-/** Each instance has one check, and both have the same id. */
+/** Every instance has a check, so the checks tell which instances exist. */
 export class ReferenceCatalogue {
-  readonly tally = { expiries: 0, removals: 0, voidReports: 0, endedSessions: 0 };
+  readonly tally = {
+    expiries: 0,
+    removals: 0,
+    voidReports: 0,
+    endedSessions: 0,
+    freedLocks: 0,
+    deregistrations: 0,
+  };
   readonly checks = new Map<string, KnownCheck>();
   /** By the catalogue's index, the checks at that time. The first change has the index 2. */
   readonly history = ['', ''];
@@ -45,6 +57,9 @@ export class ReferenceCatalogue {
   private readonly nodes = new Set<string>();
   /** By check, when the last acknowledged word was sent. */
   private readonly renewed = new Map<string, Moment>();
+  /** By session, the one key that it has locked. */
+  private readonly locks = new Map<SessionId, { readonly key: Key; readonly value: Uint8Array }>();
+  private keyspace: ReferenceKeyspace | undefined;
   private silent = '';
   private assignment = 1;
   private epoch = 0;
@@ -70,10 +85,11 @@ export class ReferenceCatalogue {
     if (!('epoch' in command) || command.epoch >= this.epoch) this.run(command);
     if (this.hasChanged) this.history.push(describeChecks([...this.checks.values()]));
     const index = this.history.length - 1;
-    for (const session of this.sessions.values())
+    for (const [id, session] of this.sessions)
       if (session.endedAt > index && !this.isHealthy(session.check)) {
         session.endedAt = index;
         this.tally.endedSessions++;
+        this.free(id);
       }
     return { kind: 'catalogueChanged', index };
   }
@@ -83,6 +99,37 @@ export class ReferenceCatalogue {
     if (!this.isHealthy(check)) return { kind: 'sessionRefused' };
     this.sessions.set(id, { check, endedAt: Number.POSITIVE_INFINITY });
     return { kind: 'sessionCreated' };
+  }
+
+  /** The reference of batches. Each is the one lock of a session, on a key of its own. */
+  locksIn(keyspace: ReferenceKeyspace): ModuleReference {
+    this.keyspace = keyspace;
+    return {
+      apply: (command) => {
+        const [lock] = (command as BatchCommand).operations;
+        if (lock?.kind === 'lock' && this.sessions.get(lock.session)?.endedAt === Number.POSITIVE_INFINITY) {
+          this.locks.set(lock.session, lock);
+          keyspace.put(lock.key, lock.value, '' as LeaseId);
+        }
+        return { kind: 'batch' };
+      },
+    };
+  }
+
+  /** The end of a session unlocks its key, which counts as a write. */
+  private free(session: SessionId): void {
+    const lock = this.locks.get(session);
+    if (lock === undefined) return;
+    this.keyspace?.put(lock.key, lock.value, '' as LeaseId);
+    this.tally.freedLocks++;
+  }
+
+  private deregister(service: string): void {
+    const checks = [...this.checks.values()].filter(({ serviceId }) => serviceId === service);
+    for (const { id } of checks) this.checks.delete(id);
+    if (checks.length === 0) return;
+    this.hasChanged = true;
+    this.tally.deregistrations++;
   }
 
   private isHealthy(id: string): boolean {
@@ -102,7 +149,9 @@ export class ReferenceCatalogue {
       const known = this.checks.get(step.check.id);
       const { run } = step.check;
       if (known?.run?.home !== run?.home) this.set({ ...step.check, ...known, run });
+      else if (run === undefined && known?.output !== step.check.output) this.set(step.check);
     }
+    if (step.kind === 'removeService') this.deregister(step.id);
     if (step.kind !== 'setNode' || this.nodes.has(step.node.name)) return;
     this.nodes.add(step.node.name);
     this.hasChanged = true;

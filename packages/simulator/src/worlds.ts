@@ -1,0 +1,21 @@
+/** The kinds of worlds, by the names that `synod sim --world` takes. PostgreSQL has none, because it needs the real server. */
+import type { WorldKind } from './run/world-kind.ts';
+import { consulWorld } from './worlds/consul.ts';
+import { filesWorld } from './worlds/files.ts';
+import { keysWorld } from './worlds/keys.ts';
+import { locksWorld } from './worlds/locks.ts';
+import { queuesWorld } from './worlds/queues.ts';
+import { zookeeperWorld } from './worlds/zookeeper.ts';
+
+export const WORLDS = {
+  keys: keysWorld,
+  locks: locksWorld,
+  zookeeper: zookeeperWorld,
+  consul: consulWorld,
+  queues: queuesWorld,
+  files: filesWorld,
+} as const satisfies Record<string, WorldKind>;
+
+export type WorldName = keyof typeof WORLDS;
+
+export const WORLD_NAMES = Object.keys(WORLDS) as readonly WorldName[];

@@ -1,0 +1,11 @@
+/** Health checks, their sessions and blocking reads under faults, and their planted bugs (docs/use/consul-discovery.md). */
+import { testWorld } from '../world-tests.ts';
+
+testWorld({
+  name: 'consul',
+  rules: 'Q1 to Q8',
+  cases: ['expiries', 'removals', 'voidReports', 'endedSessions', 'freedLocks', 'deregistrations'],
+  shortSeeds: [1],
+  longSeeds: 12,
+  knownSeeds: { 'checks-removed-in-memory-order': 3 },
+});

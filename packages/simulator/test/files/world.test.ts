@@ -1,0 +1,16 @@
+/** The file store under faults, and its planted bugs (docs/internals/spec/files.md). */
+import { testWorld } from '../world-tests.ts';
+
+testWorld({
+  name: 'files',
+  rules: 'F1 to F15',
+  cases: [],
+  shortSeeds: [1],
+  longSeeds: 6,
+  knownSeeds: {
+    'copy-counts-for-any-plan': 5,
+    'blob-jobs-side-by-side': 2,
+    'floor-never-rises': 2,
+    'block-checksums-ignored': 2,
+  },
+});

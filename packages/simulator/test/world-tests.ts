@@ -1,0 +1,64 @@
+/** The tests that every named world has: its rules hold on both protocols, and it finds each of its planted bugs. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { paxosUnderTest, raftUnderTest, runWorld, WORLDS, type WorldName } from '@synod/simulator';
+import { byEffort } from './effort.ts';
+
+export interface WorldTests {
+  readonly name: WorldName;
+  readonly rules: string;
+  /** Cases of the tally that must occur, since empty worlds would prove nothing. */
+  readonly cases: readonly string[];
+  /** The short form runs these seeds, and the long form all up to `longSeeds`. */
+  readonly shortSeeds: readonly number[];
+  readonly longSeeds: number;
+  /** Seeds that show a bug at once. If the worlds change, the search just takes longer. */
+  readonly knownSeeds: Readonly<Record<string, number>>;
+  /** Bugs that another rule's checker may find first. */
+  readonly foundByAnyRule?: boolean;
+}
+
+const HUNT_SEEDS_MAX = 200;
+
+/** A tick that a promise's reaction asks for runs when no reaction is left. */
+export const settle = () => new Promise<void>((resolve) => process.nextTick(resolve));
+
+const upTo = (last: number): number[] => Array.from({ length: last }, (_, at) => at + 1);
+
+export function testWorld({
+  name,
+  rules,
+  cases,
+  shortSeeds,
+  longSeeds,
+  knownSeeds,
+  foundByAnyRule,
+}: WorldTests): void {
+  const world = { name, settle };
+  for (const protocol of [raftUnderTest, paxosUnderTest])
+    test(`${rules} hold under faults, on ${protocol.name}`, async () => {
+      const missing = new Set(['operations', ...cases]);
+      for (const seed of byEffort({ short: shortSeeds, long: upTo(longSeeds) })) {
+        const { failure, tally } = await runWorld(world, seed, { protocol });
+        assert.equal(
+          failure,
+          undefined,
+          `npm run sim -- --world ${name} --protocol ${protocol.name} --seed ${seed} fails`,
+        );
+        for (const [what, count] of Object.entries(tally)) if (count > 0) missing.delete(what);
+      }
+      assert.deepEqual([...missing], [], 'the worlds have all cases');
+    });
+
+  for (const mutant of WORLDS[name].mutants)
+    test(`${mutant.of}: the checkers find the planted bug ${mutant.name}`, async (context) => {
+      for (const seed of new Set([knownSeeds[mutant.name] ?? 1, ...upTo(HUNT_SEEDS_MAX)])) {
+        const { failure } = await runWorld(world, seed, { protocol: raftUnderTest, mutant });
+        if (failure === undefined) continue;
+        assert.notEqual(failure.rule, 'exception', failure.stack);
+        if (failure.rule === mutant.of || foundByAnyRule === true)
+          return context.diagnostic(`'${mutant.name}': ${seed},`);
+      }
+      assert.fail(`none of ${HUNT_SEEDS_MAX} seeds shows that ${mutant.what}`);
+    });
+}
