@@ -86,8 +86,10 @@ export function tableDecode(name: string, bytes: Uint8Array): TableMessage {
         else value = tableDecode(resolved!.name, body);
       }
     }
-    if (field.repeated) message[field.name] = [...((message[field.name] as TableValue[]) ?? []), value];
-    else message[field.name] = value;
+    if (field.repeated) {
+      message[field.name] ??= [];
+      (message[field.name] as TableValue[]).push(value);
+    } else message[field.name] = value;
   }
   return message;
 }

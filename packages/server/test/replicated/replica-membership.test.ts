@@ -3,12 +3,16 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { OutcomeUnknownError } from '@synod/sdk/errors.ts';
 import { freePorts } from '../../../lab/interop/cluster/free-ports.ts';
 import { type ReplicatedState, type ReplicationOptions, replicate } from '../../src/replicated/replicate.ts';
 import { type Change, counter, optionsOf } from './counter.ts';
 
 type Counter = ReplicatedState<Change, number, 'value' | 'changes', number>;
+
+/** Without a pause the writer keeps a processor busy for the seconds that changes of members have to wait. */
+const WRITE_PAUSE_MS = 10;
 
 /** Opens members, and closes them at the end of the test. */
 function opener(context: TestContext): (options: ReplicationOptions) => Promise<Counter> {
@@ -45,6 +49,7 @@ class SteadyWriter {
       try {
         await this.members[i % this.members.length]!.submit({ add: 1 });
         this.acknowledged++;
+        await setTimeout(WRITE_PAUSE_MS);
       } catch (error) {
         if (!(error instanceof OutcomeUnknownError)) throw error;
         this.unknown++;
@@ -53,7 +58,7 @@ class SteadyWriter {
 }
 
 async function until(isTrue: () => boolean): Promise<void> {
-  while (!isTrue()) await new Promise((resolve) => setTimeout(resolve, 10));
+  while (!isTrue()) await setTimeout(10);
 }
 
 /** Options of a member that joins the one with `options`. */
