@@ -18,7 +18,7 @@ export const PROGRESS_INTERVAL_MS = 250;
 /** How many different error texts a result keeps. */
 export const ERROR_TEXTS_MAX = 5;
 
-/** The client that `floods.ts` measures sends a request at this interval, whether or not the last one was answered. */
+/** The client that the bench of floods measures sends a request at this interval, whether or not the last one was answered. */
 export const BYSTANDER_INTERVAL_MS = 2;
 export const IDLE_CONNECTIONS = 10_000;
 /** Each sends one byte of an unfinished request at every interval. */

@@ -1,7 +1,7 @@
 /** The steps that workloads are made of. Notes every answer that a client gets. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
-import { SeededRandom } from '../interop/seeded-random.ts';
+import { SeededRandom } from '../harness/seeded-random.ts';
 import { ignoreUnavailable, type Member, RETRY_MS, untilAvailable } from './members.ts';
 import type { Acknowledgement, KeyChanges, Note } from './recording.ts';
 import { tapReplicas } from './taps.ts';

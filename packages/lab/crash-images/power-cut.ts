@@ -2,7 +2,7 @@
  * The images that a power cut at one moment can leave. What was synced stays. Of the rest, each change of a name is
  * kept or lost, and each sector and each file size has any value that it had since its last sync, all independently.
  */
-import type { SeededRandom } from '../interop/seeded-random.ts';
+import type { SeededRandom } from '../harness/seeded-random.ts';
 import { type Image, isNeverSynced } from './image.ts';
 import { Names } from './names.ts';
 import type { DiskHistory, TimedChange } from './recording.ts';

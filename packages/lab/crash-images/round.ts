@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SeededRandom } from '../interop/seeded-random.ts';
+import { SeededRandom } from '../harness/seeded-random.ts';
 import { digestOf, type Image, writeImage } from './image.ts';
 import { Judge } from './judge.ts';
 import { type Member, membersOf } from './members.ts';

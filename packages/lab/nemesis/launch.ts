@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { installNpmClients } from '../../../scripts/interop-programs.ts';
+import { installNpmClients } from '../harness/npm-clients.ts';
 import { detectAbilities, UNSHARE } from './cluster/abilities.ts';
 import { reservePorts } from './cluster/machines.ts';
 import { PLAN_DEFAULTS, type Plan } from './plan.ts';
@@ -18,7 +18,7 @@ export async function launch(
   wanted: Omit<Plan, keyof typeof PLAN_DEFAULTS> & Partial<Plan>,
   onLine: (line: string) => void = () => {},
 ): Promise<Report> {
-  installNpmClients(join(import.meta.dirname, '../../../node_modules/.cache/interop'));
+  installNpmClients('etcd3', 'consul', 'node-zookeeper-client');
   const plan = { ...PLAN_DEFAULTS, ...wanted };
   const abilities = detectAbilities();
   const ports = await reservePorts();

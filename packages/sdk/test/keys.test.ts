@@ -1,9 +1,8 @@
 /** Keys, lists, transactions and history against a real cluster. */
-
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
-import { freePorts } from '../../lab/interop/cluster/free-ports.ts';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import {
   ClosedError,
   connect,

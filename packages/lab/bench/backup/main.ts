@@ -10,9 +10,9 @@ import { rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectGrpc } from '@synod/network/grpc/client.ts';
-import { Cluster } from '../../interop/cluster/cluster.ts';
-import { SYNOD } from '../../interop/synod-command.ts';
-import { ownBytes } from '../server-usage.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import { SYNOD } from '../../harness/paths.ts';
+import { ownBytes } from '../../harness/server-usage.ts';
 import { put, type Taken, Writers } from './writers.ts';
 
 const GIBIBYTE = 1024 ** 3;

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { cpuSeconds, residentBytes } from '../server-usage.ts';
-import { type ConsulMembers, HOST, secondsUntil } from './consul-members.ts';
+import { cpuSeconds, residentBytes } from '../../harness/server-usage.ts';
+import { type ConsulMembers, HOST, secondsUntil } from './members.ts';
 
 const INTERVAL_MS = 10_000;
 

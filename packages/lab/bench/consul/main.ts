@@ -4,7 +4,7 @@
  */
 import { parseArgs } from 'node:util';
 import { measureChecks } from './checks.ts';
-import { ConsulMembers } from './consul-members.ts';
+import { ConsulMembers } from './members.ts';
 import { KEY, measureQueries, SERVICE } from './queries.ts';
 
 const { values, positionals } = parseArgs({

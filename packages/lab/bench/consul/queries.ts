@@ -1,8 +1,8 @@
 /** Many blocking queries at one member, each on its own connection, which one write wakes. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { cpuSeconds, ownBytes } from '../server-usage.ts';
-import { type ConsulMembers, HOST, secondsUntil } from './consul-members.ts';
+import { cpuSeconds, ownBytes } from '../../harness/server-usage.ts';
+import { type ConsulMembers, HOST, secondsUntil } from './members.ts';
 
 export interface WatchedSubject {
   readonly readPath: string;

@@ -1,8 +1,8 @@
 /** `node packages/lab/bench/postgres/fault-run.ts [MINUTES]`: transfers under a fault every ten seconds, then all checks. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Bank } from '../../interop/postgres/bank.ts';
+import { PostgresCluster } from '../../interop/postgres/cluster.ts';
 import { FAULTS } from '../../interop/postgres/faults.ts';
-import { PostgresCluster } from '../../interop/postgres/postgres-cluster.ts';
 
 const FAULT_INTERVAL_MS = 10_000;
 

@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually, execute, PostgresCluster, valueAt } from '../../interop/postgres/postgres-cluster.ts';
+import { eventually, execute, PostgresCluster, valueAt } from '../../interop/postgres/cluster.ts';
 import { withNativePair } from './native-pair.ts';
 
 const [seconds = 4, rounds = 3, kills = 9] = process.argv.slice(2).map(Number);

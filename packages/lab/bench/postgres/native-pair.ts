@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import { findPrograms } from '../../../server/src/capabilities/postgres/server/programs.ts';
-import { freePorts } from '../../interop/cluster/free-ports.ts';
 import {
   eventually,
   execute,
@@ -13,7 +13,7 @@ import {
   POSTGRES_BIN,
   urlOf,
   valueAt,
-} from '../../interop/postgres/postgres-cluster.ts';
+} from '../../interop/postgres/cluster.ts';
 
 export async function withNativePair(work: (url: string) => Promise<void>): Promise<void> {
   const { directory: bin, account } = await findPrograms({

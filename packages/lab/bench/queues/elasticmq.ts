@@ -1,8 +1,7 @@
 /** ElasticMQ with its defaults: one process, and everything in memory. Maven downloads it. */
-
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import { QueueClient, until } from '../../../server/test/capabilities/queues/queue-client.ts';
-import { freePorts } from '../../interop/cluster/free-ports.ts';
-import { JavaProgram } from '../../interop/zookeeper/java-programs.ts';
+import { JavaProgram } from '../../harness/java-programs.ts';
 import type { MeasuredServer } from './load.ts';
 
 export async function startElasticMq(): Promise<MeasuredServer & AsyncDisposable> {

@@ -1,7 +1,7 @@
 /** What HTTP, JSON and signatures cost, and what a client of the keys notices of them. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '@synod/sdk';
-import type { QueueCluster } from '../../interop/sqs/queue-cluster.ts';
+import type { QueueCluster } from '../../interop/queues/cluster.ts';
 import { median, QueueLoad, type Rate, runLoops } from './load.ts';
 import { PutProbe } from './put-probe.ts';
 

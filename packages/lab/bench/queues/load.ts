@@ -7,7 +7,7 @@ import {
   type QueueClient,
 } from '../../../server/test/capabilities/queues/queue-client.ts';
 import { signed, type TestKey } from '../../../server/test/capabilities/queues/signing.ts';
-import { cpuSeconds } from '../server-usage.ts';
+import { cpuSeconds } from '../../harness/server-usage.ts';
 
 export interface MeasuredServer {
   /** The loops are spread over these. */

@@ -4,9 +4,9 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { killLeaderUnderLoad } from '../../interop/sqs/leader-kill.ts';
-import { QueueCluster } from '../../interop/sqs/queue-cluster.ts';
-import { cpuSeconds, ownBytes, residentBytes } from '../server-usage.ts';
+import { cpuSeconds, ownBytes, residentBytes } from '../../harness/server-usage.ts';
+import { QueueCluster } from '../../interop/queues/cluster.ts';
+import { killLeaderUnderLoad } from '../../interop/queues/leader-kill.ts';
 import { startElasticMq } from './elasticmq.ts';
 import { measureFront } from './front.ts';
 import { alternate, QueueLoad } from './load.ts';

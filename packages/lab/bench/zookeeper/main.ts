@@ -6,9 +6,9 @@ import { cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
 import { askWord } from '../../../server/test/capabilities/zookeeper/frame-client.ts';
+import { ZOOKEEPER_RELEASE } from '../../harness/java-programs.ts';
+import { cpuSeconds, ownBytes, residentBytes } from '../../harness/server-usage.ts';
 import { type Ensemble, startSynod, startZooKeeper } from '../../interop/zookeeper/ensembles.ts';
-import { ZOOKEEPER_RELEASE } from '../../interop/zookeeper/java-programs.ts';
-import { cpuSeconds, ownBytes, residentBytes } from '../server-usage.ts';
 import { ClosedLoop, fill, OPERATIONS, ZNODES_IN_USE } from './load.ts';
 
 const CLIENT_COUNTS = [1, 100, 1_000];

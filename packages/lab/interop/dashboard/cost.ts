@@ -1,7 +1,7 @@
 /** Measures the processor time of a member with 100,000 keys while each view is open: `node cost.ts [SECONDS]`. Linux only. */
 import { globSync, readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { launchChromium } from '../browser/chromium.ts';
+import { launchChromium } from '../../harness/chromium.ts';
 import { SHOWN_VIEWS, ShownCluster } from './shown-cluster.ts';
 
 const seconds = Number(process.argv[2] ?? 30);

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { launchChromium } from '../browser/chromium.ts';
+import { launchChromium } from '../../harness/chromium.ts';
 import { SHOWN_VIEWS, ShownCluster } from './shown-cluster.ts';
 
 const SIZES = { wide: { width: 1360, height: 940 }, narrow: { width: 390, height: 800 } };

@@ -2,19 +2,18 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { type EventEmitter, once } from 'node:events';
-import { createRequire } from 'node:module';
 import { promisify } from 'node:util';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import { connect, op, type Synod } from '@synod/sdk';
 import { run } from '../../../server/test/cli/client/recorded-terminal.ts';
-import { Cluster, type ClusterOptions } from '../cluster/cluster.ts';
-import { freePorts } from '../cluster/free-ports.ts';
-import { PostgresCluster } from '../postgres/postgres-cluster.ts';
+import { Cluster, type ClusterOptions } from '../../harness/cluster.ts';
+import { requireClient } from '../../harness/npm-clients.ts';
+import { PostgresCluster } from '../postgres/cluster.ts';
 
 const PROTOCOLS = ['dashboard', 'consul', 'zookeeper', 'webdav'] as const;
 type Served = (typeof PROTOCOLS)[number];
 
 /** `npm run test:interop` installs the client there. */
-const requireClient = createRequire(new URL('../../../../node_modules/.cache/interop/x.js', import.meta.url));
 
 export class ShownCluster {
   readonly cluster: Cluster;

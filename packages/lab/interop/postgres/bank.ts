@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inTime } from '../../../server/src/capabilities/postgres/waiting/changes.ts';
 import type { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';
-import { connect, eventually, type PostgresCluster, valueAt } from './postgres-cluster.ts';
+import { connect, eventually, type PostgresCluster, valueAt } from './cluster.ts';
 
 const ACCOUNTS = 200;
 const BALANCE = 1_000;

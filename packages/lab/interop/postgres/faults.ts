@@ -1,13 +1,7 @@
 /** Faults for a cluster that serves PostgreSQL. Each is over when it resolves, except that killed members are still down. */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  eventually,
-  isAlive,
-  type PostgresCluster,
-  type PostgresMember,
-  valueAt,
-} from './postgres-cluster.ts';
+import { eventually, isAlive, type PostgresCluster, type PostgresMember, valueAt } from './cluster.ts';
 
 type Fault = (cluster: PostgresCluster, primary: PostgresMember) => Promise<unknown>;
 

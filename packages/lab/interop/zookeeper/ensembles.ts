@@ -3,10 +3,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import { ZooKeeperClient } from '../../../server/src/cli/zookeeper/zookeeper-client.ts';
-import { Cluster } from '../cluster/cluster.ts';
-import { freePorts } from '../cluster/free-ports.ts';
-import { JavaProgram } from './java-programs.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import { JavaProgram } from '../../harness/java-programs.ts';
 
 export interface Ensemble {
   /** For clients, at 127.0.0.1. */

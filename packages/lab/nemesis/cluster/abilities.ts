@@ -1,7 +1,7 @@
 /** Finds out what this machine lets a run do, by trying each thing. */
 import { globSync } from 'node:fs';
-import { installDebianPackages, isOnPath, succeeds } from '../../../../scripts/interop-programs.ts';
-import { EARLIER_RELEASES } from '../../interop/cluster/earlier-release.ts';
+import { EARLIER_RELEASES } from '../../harness/earlier-release.ts';
+import { installDebianPackages, isOnPath, succeeds } from '../../harness/install.ts';
 
 export const UNSHARE: readonly string[] = [
   'unshare',

@@ -1,7 +1,7 @@
 /** The members of a run, and what an operator does with them. Every step tolerates network faults at the same time. */
 import { rmSync } from 'node:fs';
 import { RPC } from '@synod/client/rpc.ts';
-import { earlierRelease } from '../../interop/cluster/earlier-release.ts';
+import { earlierRelease } from '../../harness/earlier-release.ts';
 import { RELEASED_COMMIT } from './abilities.ts';
 import { FrameProxy } from './frame-proxy.ts';
 import type { Machine } from './machines.ts';

@@ -1,11 +1,7 @@
 /** One process of a member, from start to exit. An exit or a logged error fails the run unless a fault has announced it. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import {
-  type ExitedMember,
-  type MemberOptions,
-  MemberProcess,
-} from '../../interop/cluster/member-process.ts';
+import { type ExitedMember, type MemberOptions, MemberProcess } from '../../harness/member-process.ts';
 import type { ClockReading } from './preload.ts';
 import type { Watchdog } from './watchdog.ts';
 

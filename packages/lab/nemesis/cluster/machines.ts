@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '../../interop/cluster/free-ports.ts';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import type { MemberAddresses } from '../workload/workload.ts';
 import type { Ability } from './abilities.ts';
 

@@ -4,7 +4,8 @@ import { parseEndpoint } from '@synod/client/endpoint.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import type { PartialMessage } from '@synod/client/protobuf/message-type.ts';
 import type { Rpc } from '@synod/client/rpc.ts';
-import { type Target, targetNamed } from '../../interop/cluster/target.ts';
+import { ROOT } from '../../harness/paths.ts';
+import { type Target, targetNamed } from '../../harness/target.ts';
 import { Life } from './life.ts';
 import type { Address, Machine } from './machines.ts';
 import type { Watchdog } from './watchdog.ts';
@@ -28,7 +29,7 @@ export interface Origin {
 export const THIS_RELEASE = targetNamed('synod');
 export const urlOf = ({ host, port }: Address): string => `http://${host}:${port}`;
 
-const COMPILE_CACHE = join(import.meta.dirname, '../../node_modules/.cache/synod');
+const COMPILE_CACHE = join(ROOT, 'node_modules/.cache/synod');
 const CALL_TIMEOUT_MS = 3_000;
 /** Numbers the log files of a run. */
 let starts = 0;

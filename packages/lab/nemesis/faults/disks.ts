@@ -5,7 +5,7 @@ import { statfsSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RPC } from '@synod/client/rpc.ts';
-import { succeeds } from '../../../../scripts/interop-programs.ts';
+import { succeeds } from '../../harness/install.ts';
 import { SMALL_DISK_BYTES } from '../cluster/machines.ts';
 import type { Member } from '../cluster/member.ts';
 import type { Fault } from './fault.ts';

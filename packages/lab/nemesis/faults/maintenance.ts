@@ -3,11 +3,11 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RPC } from '@synod/client/rpc.ts';
+import { SYNOD_JS } from '../../harness/paths.ts';
 import { THIS_RELEASE } from '../cluster/member.ts';
 import { Problem } from '../cluster/watchdog.ts';
 import type { Fault } from './fault.ts';
 
-const SYNOD = join(import.meta.dirname, '../../../server/src/synod.js');
 const BACKUP_TIMEOUT_MS = 10_000;
 
 export const MAINTENANCE_FAULTS: readonly Fault[] = [
@@ -58,7 +58,7 @@ export const MAINTENANCE_FAULTS: readonly Fault[] = [
 ];
 
 function snapshotCommand(words: readonly string[], timeout = 0): Promise<unknown> {
-  return promisify(execFile)(process.execPath, [SYNOD, 'snapshot', ...words], {
+  return promisify(execFile)(process.execPath, [SYNOD_JS, 'snapshot', ...words], {
     timeout,
     killSignal: 'SIGKILL',
   });

@@ -1,5 +1,5 @@
 /** One client of the cluster. It keeps a connection, and records each call with its answer in the history. */
-import { SeededRandom } from '../../interop/seeded-random.ts';
+import { SeededRandom } from '../../harness/seeded-random.ts';
 import type { Library } from '../verdict/attendance.ts';
 import type { Stage } from './stage.ts';
 import type { MemberAddresses } from './workload.ts';

@@ -1,5 +1,5 @@
 /** Consul's blocking reads must hear of a deletion (L5). One that does not runs into its timeout, and the activity never works. */
-import type { Pair } from '../../interop/consul-client.ts';
+import type { Pair } from '../../interop/consul/npm-client.ts';
 import type { Actor } from './actor.ts';
 import type { ConsulClient } from './drivers.ts';
 

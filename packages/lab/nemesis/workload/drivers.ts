@@ -1,15 +1,13 @@
 /** Opens the four client libraries, set up so that none sends a write twice. Types cover what the workload uses. */
 import type { EventEmitter } from 'node:events';
-import { createRequire } from 'node:module';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { promisify } from 'node:util';
 import { connect, type Synod } from '@synod/sdk';
-import type { Consul } from '../../interop/consul-client.ts';
-import type { Etcd3, KeyValue, WithHeader } from '../../interop/etcd3-client.ts';
+import { requireClient } from '../../harness/npm-clients.ts';
+import type { Consul } from '../../interop/consul/npm-client.ts';
+import type { Etcd3, KeyValue, WithHeader } from '../../interop/keys/etcd3/client.ts';
 import { CALL_TIMEOUT_MS, type Driver } from './actor.ts';
-
-const load = createRequire(new URL('../../../../node_modules/.cache/interop/', import.meta.url));
 
 export const SDK: Driver<Synod> = {
   library: 'sdk',
@@ -38,7 +36,7 @@ const NO_RETRY = { execute: async (attempt: () => unknown) => attempt() };
 export const ETCD3: Driver<Etcd3Client> = {
   library: 'etcd3',
   open: (members) =>
-    new (load('etcd3').Etcd3)({
+    new (requireClient('etcd3').Etcd3)({
       hosts: members.map(({ etcd }) => etcd),
       faultHandling: { global: NO_RETRY, host: () => NO_RETRY },
       grpcOptions: {
@@ -60,7 +58,7 @@ export type ConsulClient = Consul & { destroy(): void };
 export const CONSUL: Driver<ConsulClient> = {
   library: 'consul',
   open: ([member]) =>
-    new (load('consul'))({ baseUrl: `http://${member!.consul}/v1`, timeout: CALL_TIMEOUT_MS }),
+    new (requireClient('consul'))({ baseUrl: `http://${member!.consul}/v1`, timeout: CALL_TIMEOUT_MS }),
   close: (client) => client.destroy(),
 };
 
@@ -117,7 +115,7 @@ export class ZooKeeperSession {
   private readonly client: NodeZooKeeper;
 
   constructor(hosts: readonly string[]) {
-    this.client = load('node-zookeeper-client').createClient(hosts.join(), {
+    this.client = requireClient('node-zookeeper-client').createClient(hosts.join(), {
       sessionTimeout: SESSION_TIMEOUT_MS,
       retries: 0,
     });

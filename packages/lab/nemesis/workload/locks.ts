@@ -3,7 +3,7 @@
  * fence may succeed (C21, L1). That holds whatever the clocks do.
  */
 import { type Lock, op, type Synod } from '@synod/sdk';
-import type { Pair } from '../../interop/consul-client.ts';
+import type { Pair } from '../../interop/consul/npm-client.ts';
 import { LifetimeRule } from '../verdict/lifetime-rule.ts';
 import type { RisingRule } from '../verdict/rising-rule.ts';
 import { type Actor, ignoreUnanswered } from './actor.ts';

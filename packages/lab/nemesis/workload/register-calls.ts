@@ -1,7 +1,7 @@
 /** Read, write, compare-and-set and delete of one key, in the words of each client library. */
 import { op, type Synod, when } from '@synod/sdk';
-import type { Pair } from '../../interop/consul-client.ts';
-import type { KeyValue } from '../../interop/etcd3-client.ts';
+import type { Pair } from '../../interop/consul/npm-client.ts';
+import type { KeyValue } from '../../interop/keys/etcd3/client.ts';
 import type { ConsulClient, Etcd3Client, ZooKeeperSession } from './drivers.ts';
 
 export interface Found {

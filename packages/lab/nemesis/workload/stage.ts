@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SeededRandom } from '../../interop/seeded-random.ts';
+import { SeededRandom } from '../../harness/seeded-random.ts';
 import { Attendance } from '../verdict/attendance.ts';
 import { ChangeLog } from '../verdict/change-log.ts';
 import { Findings } from '../verdict/findings.ts';

@@ -1,6 +1,6 @@
 /** Transactions move amounts between accounts. Every list of the accounts must balance, even a stale one. */
 import { op, type Synod, when } from '@synod/sdk';
-import type { Pair } from '../../interop/consul-client.ts';
+import type { Pair } from '../../interop/consul/npm-client.ts';
 import { judgeBalances } from '../verdict/atomic-rule.ts';
 import type { Actor } from './actor.ts';
 import { type ConsulClient, consulTransaction } from './drivers.ts';

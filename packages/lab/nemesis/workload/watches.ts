@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Synod } from '@synod/sdk';
-import type { KeyValue, WithHeader } from '../../interop/etcd3-client.ts';
+import type { KeyValue, WithHeader } from '../../interop/keys/etcd3/client.ts';
 import type { KeyChange } from '../verdict/change-log.ts';
 import { type WatchedKeys, WatchRule } from '../verdict/watch-rule.ts';
 import { type Actor, ignoreUnanswered, Unanswered } from './actor.ts';

@@ -1,8 +1,8 @@
 /** How the comparison with etcd reads its load generator, and what it makes of the figures. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { barPicture, Figures, markdownTable } from '../../bench/etcd-tools/figures.ts';
-import { readSummary } from '../../bench/etcd-tools/load-generator.ts';
+import { barPicture, Figures, markdownTable } from '../../bench/keys/etcd-tools/figures.ts';
+import { readSummary } from '../../bench/keys/etcd-tools/load-generator.ts';
 
 const summary = (perSecond: string): string =>
   `Summary:\n  Total:\t2 secs.\n  Requests/sec:\t${perSecond}\n\n  99% in 0.004 secs.\n  99.9% in 0.5 secs.\n`;

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { DiskTracker } from '../../crash-images/disk-tracker.ts';
 import { END, PowerCut } from '../../crash-images/power-cut.ts';
 import { readCalls } from '../../crash-images/strace.ts';
-import { SeededRandom } from '../../interop/seeded-random.ts';
+import { SeededRandom } from '../../harness/seeded-random.ts';
 
 const CREATED = ['1 openat(AT_FDCWD, "/d/f", O_RDWR|O_CREAT, 0600) = 3'];
 const NAMED = [...CREATED, '1 openat(AT_FDCWD, "/d", O_RDONLY) = 4', '1 fsync(4) = 0 (DELAYED)'];

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { target } from '../../interop/cluster/target.ts';
+import { target } from '../../harness/target.ts';
 import { Life } from '../../nemesis/cluster/life.ts';
 import { Watchdog } from '../../nemesis/cluster/watchdog.ts';
 

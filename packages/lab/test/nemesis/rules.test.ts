@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Call, checkHistory, type HistoryOperation, type Return } from '@synod/simulator';
-import { SeededRandom } from '../../interop/seeded-random.ts';
+import { SeededRandom } from '../../harness/seeded-random.ts';
 import {
   BATCH_KEYS,
   judgeBalances,

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../../lab/interop/cluster/free-ports.ts';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 
 export const MAIN_FILE = fileURLToPath(new URL('../../src/synod.js', import.meta.url));
 

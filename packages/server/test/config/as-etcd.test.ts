@@ -1,4 +1,4 @@
-/** Synod accepts the configurations that etcd 3.7 accepts. `interop/configuration.test.ts` compares both; here are the details. */
+/** Synod accepts the configurations that etcd 3.7 accepts. The interop suite `configuration` compares both; here are the details. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';

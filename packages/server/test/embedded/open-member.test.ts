@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import { connect, InvalidError } from '@synod/sdk';
-import { freePorts } from '../../../lab/interop/cluster/free-ports.ts';
 import { type EmbeddedMember, type MemberOptions, openMember } from '../../src/embedded/open-member.ts';
 
 function directory(context: TestContext): string {

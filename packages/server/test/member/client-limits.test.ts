@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { tableEncode } from '@synod/client/test/wire/table-codec.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
-import { call, greeting } from '../../../lab/bench/flood-frames.ts';
+import { call, greeting } from './flood-frames.ts';
 import { type ClusterOptions, TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

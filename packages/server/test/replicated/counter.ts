@@ -1,7 +1,7 @@
 /** A replicated counter for tests, and options for its members. */
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { freePorts } from '../../../lab/interop/cluster/free-ports.ts';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import type { ReplicationOptions } from '../../src/replicated/replicate.ts';
 import { scratchDirectory } from '../cli/synod-process.ts';
 

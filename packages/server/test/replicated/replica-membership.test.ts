@@ -4,8 +4,8 @@ import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import { OutcomeUnknownError } from '@synod/sdk/errors.ts';
-import { freePorts } from '../../../lab/interop/cluster/free-ports.ts';
 import { type ReplicatedState, type ReplicationOptions, replicate } from '../../src/replicated/replicate.ts';
 import { type Change, counter, optionsOf } from './counter.ts';
 

@@ -1,9 +1,9 @@
 /** Options of `replicate()` that do not fit together, the data directory or the machine are refused with the reason. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
-import { freePorts } from '../../../lab/interop/cluster/free-ports.ts';
 import { type ReplicationOptions, replicate } from '../../src/replicated/replicate.ts';
 import { counter, optionsOf } from './counter.ts';
 

@@ -1,0 +1,41 @@
+/** MinIO on one temporary directory, without its console and without calls to its makers. */
+import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { freePorts } from '@synod/network/test/free-ports.ts';
+import { DoorClient } from '../../../server/test/capabilities/files/door-client.ts';
+import { until } from '../../../server/test/capabilities/files/served-doors.ts';
+import type { MeasuredServer } from './transfers.ts';
+
+export async function withMinio(
+  program: string,
+  measure: (server: MeasuredServer) => Promise<void>,
+): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-minio-'));
+  const key = { id: 'benchmark', secret: randomUUID() };
+  const client = new DoorClient((await freePorts(1))[0]!).signingWith(key);
+  const env = {
+    PATH: process.env['PATH'],
+    HOME: directory,
+    MINIO_ROOT_USER: key.id,
+    MINIO_ROOT_PASSWORD: key.secret,
+    MINIO_UPDATE: 'off',
+    MINIO_BROWSER: 'off',
+    MINIO_CALLHOME_ENABLE: 'off',
+  };
+  const server = spawn(program, ['server', '--quiet', '--address', client.host, join(directory, 'data')], {
+    env,
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  try {
+    await once(server, 'spawn');
+    await until('MinIO serves', () => client.ok('GET /').then(Boolean, () => false));
+    await measure({ client, processIds: [server.pid!] });
+  } finally {
+    if (server.pid !== undefined && server.kill('SIGKILL')) await once(server, 'exit');
+    rmSync(directory, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,70 @@
+/** Runs etcd's `benchmark` against a cluster, and reads its summary. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import type { Cluster } from '../../../harness/cluster.ts';
+import { cpuSeconds, endedChildrenCpuSeconds } from '../../../harness/server-usage.ts';
+
+/** Each of these connections has a socket to every member, and uses them in turn. */
+const CONNECTIONS_MAX = 100;
+const LOAD_TIMEOUT_MS = 600_000;
+
+export interface GeneratedLoad {
+  readonly clients: number;
+  /** The command of `benchmark` and its flags, separated by spaces. */
+  readonly command: string;
+}
+
+export interface LoadSummary {
+  /** Requests that were answered, or events that were delivered. */
+  readonly count: number;
+  readonly perSecond: number;
+  readonly p99Ms: number;
+}
+
+export interface LoadFigures extends LoadSummary {
+  /** Processor time for one request, of all members together and of the generator. */
+  readonly serverMicroseconds: number;
+  readonly generatorMicroseconds: number;
+}
+
+export const processIdsOf = ({ members }: Cluster): number[] => members.map(({ processId }) => processId);
+
+export async function generateLoad(
+  cluster: Cluster,
+  { clients, command }: GeneratedLoad,
+): Promise<LoadFigures> {
+  const flags = [
+    `--endpoints=${cluster.endpoints}`,
+    `--conns=${Math.min(clients, CONNECTIONS_MAX)}`,
+    `--clients=${clients}`,
+    '--precise',
+  ];
+  const serversBefore = cpuSeconds(processIdsOf(cluster));
+  const generatorBefore = endedChildrenCpuSeconds();
+  const { stdout } = await promisify(execFile)('benchmark', [...flags, ...command.split(' ')], {
+    timeout: LOAD_TIMEOUT_MS,
+    maxBuffer: Number.POSITIVE_INFINITY,
+  });
+  const summary = readSummary(stdout);
+  return {
+    ...summary,
+    serverMicroseconds: ((cpuSeconds(processIdsOf(cluster)) - serversBefore) * 1e6) / summary.count,
+    generatorMicroseconds: ((endedChildrenCpuSeconds() - generatorBefore) * 1e6) / summary.count,
+  };
+}
+
+/** Reads the last summary, because `watch` first prints one about creating the watchers. @throws Error if a request failed */
+export function readSummary(output: string): LoadSummary {
+  const errorsAt = output.indexOf('Error distribution:');
+  if (errorsAt >= 0) throw new Error(`requests of the load generator failed. ${output.slice(errorsAt)}`);
+  const summary = output.slice(output.lastIndexOf('Summary:'));
+  const numberAfter = (label: string): number =>
+    Number(new RegExp(`\\s${label}\\s+(\\S+)`).exec(summary)?.[1]);
+  const perSecond = numberAfter('Requests/sec:');
+  if (!(perSecond > 0)) throw new Error(`the load generator printed no summary:\n${output}`);
+  return {
+    count: Math.round(perSecond * numberAfter('Total:')),
+    perSecond,
+    p99Ms: numberAfter('99% in') * 1000,
+  };
+}

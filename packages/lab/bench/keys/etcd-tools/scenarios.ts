@@ -1,0 +1,157 @@
+/** What the comparison measures. Each scenario gets new clusters, one for each target. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Cluster } from '../../../harness/cluster.ts';
+import { cpuSeconds, ownBytes, residentBytes } from '../../../harness/server-usage.ts';
+import { etcdctl } from '../../../interop/keys/etcdctl/etcdctl.ts';
+import { Writer } from '../../../interop/keys/writer.ts';
+import type { FigureKind } from './figures.ts';
+import { type GeneratedLoad, generateLoad, processIdsOf } from './load-generator.ts';
+
+export type RecordFigure = (kind: FigureKind, value: number) => void;
+export type ClusterStep = (cluster: Cluster, record: RecordFigure) => Promise<unknown>;
+
+/** Ways to run a step on the clusters of all targets. */
+export interface ComparedClusters {
+  /** On one cluster after the other. */
+  once(step: ClusterStep): Promise<void>;
+  /** The same, for each round. */
+  inRounds(step: ClusterStep): Promise<void>;
+  /** On all clusters at the same time. */
+  together(step: ClusterStep): Promise<void>;
+}
+
+export const SCENARIOS: Readonly<Record<string, (clusters: ComparedClusters) => Promise<void>>> = {
+  idle,
+  requests,
+  values,
+  'keys-100000': (clusters) => manyKeys(clusters, 100_000),
+  'keys-1000000': (clusters) => manyKeys(clusters, 1_000_000),
+};
+
+const MIB = 1024 * 1024;
+/** Both servers still collect the garbage of their start for some seconds. */
+const SETTLE_MS = 15_000;
+const IDLE_SECONDS = 20;
+
+const puts = (clients: number, total: number, valueBytes = 256): GeneratedLoad => ({
+  clients,
+  command: `put --total=${total} --val-size=${valueBytes} --key-space-size=100000`,
+});
+
+async function idle(clusters: ComparedClusters): Promise<void> {
+  await sleep(SETTLE_MS);
+  await clusters.together(async (cluster, record) => {
+    const before = cpuSeconds(processIdsOf(cluster));
+    await sleep(IDLE_SECONDS * 1000);
+    const usedMs = (cpuSeconds(processIdsOf(cluster)) - before) * 1000;
+    record({ title: 'idle cluster: CPU', unit: 'ms/s', isInPicture: true }, usedMs / IDLE_SECONDS);
+  });
+  await clusters.once(memory('idle'));
+}
+
+async function requests(clusters: ComparedClusters): Promise<void> {
+  // Also the warm-up.
+  await clusters.once(async (cluster, record) => {
+    await generateLoad(cluster, puts(1000, 180_000));
+    await memory('after 180,000 puts')(cluster, record);
+    await etcdctl(cluster.members, ['put', 'read', 'v'.repeat(256)]);
+  });
+  const watchers =
+    '--streams=20 --watch-per-stream=200 --watched-key-total=4 --key-space-size=4 --sequential-keys';
+  const loads: Readonly<Record<string, GeneratedLoad>> = {
+    'puts, 1,000 clients': puts(1000, 50_000),
+    'puts, 100 clients': puts(100, 20_000),
+    'puts, 1 client': puts(1, 2000),
+    'linearizable reads, 1,000 clients': {
+      clients: 1000,
+      command: 'range read --total=50000 --consistency=l',
+    },
+    'serializable reads, 1,000 clients': {
+      clients: 1000,
+      command: 'range read --total=50000 --consistency=s',
+    },
+    'transactions of four puts, 100 clients': {
+      clients: 100,
+      command: 'txn-put --total=15000 --txn-ops=4 --val-size=256 --key-space-size=100000',
+    },
+    'lease renewals, 100 clients': { clients: 100, command: 'lease-keepalive --total=20000' },
+    'events for 4,000 watchers': { clients: 100, command: `watch ${watchers} --put-total=1000` },
+  };
+  for (const [title, load] of Object.entries(loads))
+    await clusters.inRounds(async (cluster, record) => {
+      const figures = await generateLoad(cluster, load);
+      record({ title, unit: '/s', isInPicture: true }, figures.perSecond);
+      record({ title: `${title}: CPU`, unit: 'µs', isInPicture: true }, figures.serverMicroseconds);
+      record({ title: `${title}: generator's CPU`, unit: 'µs' }, figures.generatorMicroseconds);
+    });
+  await clusters.inRounds(async (cluster, record) => {
+    // The first put of each client waits for its connection. These must be fewer than 1 % of all.
+    const { clients, command } = puts(100, 15_000);
+    const figures = await generateLoad(cluster, { clients, command: `${command} --rate=1000` });
+    record({ title: '1,000 puts a second: CPU', unit: 'µs', isInPicture: true }, figures.serverMicroseconds);
+    record({ title: '1,000 puts a second: p99', unit: 'ms', isInPicture: true }, figures.p99Ms);
+  });
+}
+
+async function values(clusters: ComparedClusters): Promise<void> {
+  const loads = {
+    '16 B, 100 clients': puts(100, 15_000, 16),
+    '4 KiB, 100 clients': puts(100, 5000, 4096),
+    '64 KiB, 10 clients': puts(10, 800, 65_536),
+    '1 MiB, 10 clients': puts(10, 60, MIB),
+  };
+  for (const [name, load] of Object.entries(loads)) await clusters.inRounds(rate(`puts of ${name}`, load));
+}
+
+async function manyKeys(clusters: ComparedClusters, count: number): Promise<void> {
+  const keys = `${count.toLocaleString('en-US')} keys`;
+  const fill = `txn-put --total=${count / 100} --txn-ops=100 --val-size=256 --key-space-size=${count}`;
+  await clusters.once(async (cluster, record) => {
+    await generateLoad(cluster, { clients: 10, command: fill });
+    await memory(`with ${keys}`)(cluster, record);
+  });
+  await clusters.inRounds(rate(`puts with ${keys}, 1,000 clients`, puts(1000, 20_000)));
+  await clusters.inRounds(async (cluster, record) => {
+    record({ title: `hand-over with ${keys}`, unit: 'ms' }, await pauseOfWritesMs(cluster, 'stop'));
+    await cluster.stopAll();
+    const startedMs = performance.now();
+    await cluster.startAll();
+    record({ title: `restart with ${keys}`, unit: 'ms' }, performance.now() - startedMs);
+    record({ title: `fail-over with ${keys}`, unit: 'ms' }, await pauseOfWritesMs(cluster, 'kill'));
+    await cluster.members.find(({ isRunning }) => !isRunning)!.start();
+  });
+}
+
+function rate(title: string, load: GeneratedLoad): ClusterStep {
+  return async (cluster, record) =>
+    record({ title, unit: '/s' }, (await generateLoad(cluster, load)).perSecond);
+}
+
+function memory(when: string): ClusterStep {
+  return async (cluster, record) => {
+    const ids = processIdsOf(cluster);
+    const title = `memory of a member ${when}`;
+    record({ title, unit: 'MiB', isInPicture: true }, residentBytes(ids) / ids.length / MIB);
+    const own = ids.reduce((sum, id) => sum + ownBytes(id), 0);
+    record({ title: `${title}, without mapped files`, unit: 'MiB' }, own / ids.length / MIB);
+  };
+}
+
+/** Ends the leader while clients write at the followers. Returns the longest wait for a new put to be acknowledged. */
+async function pauseOfWritesMs(cluster: Cluster, how: 'stop' | 'kill'): Promise<number> {
+  const leader = await cluster.leader();
+  const followers = cluster.members.filter((member) => member !== leader);
+  // With a short timeout, a put that was lost with the leader does not hide the moment when writes work again.
+  const writer = new Writer(followers, { prefix: 'pause/', inFlight: 2, timeoutMs: 100 });
+  let lastMs = await writer.nextAcknowledged();
+  let longestMs = 0;
+  const ended = leader[how]();
+  for (let wasRunning = true; wasRunning; ) {
+    wasRunning = leader.isRunning;
+    const nowMs = await writer.nextAcknowledged();
+    longestMs = Math.max(longestMs, nowMs - lastMs);
+    lastMs = nowMs;
+  }
+  await Promise.all([ended, writer.stop()]);
+  return longestMs;
+}

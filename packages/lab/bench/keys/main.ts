@@ -1,0 +1,96 @@
+/**
+ * `npm run bench`: measures three-member clusters of real processes under closed-loop clients. Targets alternate
+ * within each round, so that other load on the machine affects all of them. Only one is loaded at a time.
+ */
+import { writeFileSync } from 'node:fs';
+import { cpus } from 'node:os';
+import { EtcdComparison } from './etcd-tools/compare.ts';
+import { barPicture, markdownTable } from './etcd-tools/figures.ts';
+import { MeasuredCluster } from './measured-cluster.ts';
+import { type BenchOptions, readBenchOptions } from './options.ts';
+import { ProgressLine } from './progress-line.ts';
+import { type Round, summarise } from './results.ts';
+import { formatTable } from './results-table.ts';
+
+/** The assumed time to start a cluster, for the progress line. */
+const START_SECONDS = 4;
+const INTERRUPTED_EXIT_CODE = 130;
+
+const options = readBenchOptions(process.argv.slice(2));
+const clusters: MeasuredCluster[] = [];
+const comparison = new EtcdComparison();
+
+for (const signal of ['SIGINT', 'SIGTERM'] as const)
+  process.once(signal, () => {
+    process.stderr.write('\nStopped; cleaning up …\n');
+    void endAll().finally(() => process.exit(INTERRUPTED_EXIT_CODE));
+  });
+
+try {
+  if (options.etcdTools === undefined) {
+    const lines = summarise(await run(options));
+    print(lines, `${machine()}, values of ${options.valueBytes} bytes\n\n${formatTable(lines)}`);
+  } else {
+    const { scenarios, picture } = options.etcdTools;
+    const figures = await comparison.run({ ...options, scenarios });
+    print(figures, `${machine()}\n\n${markdownTable(figures)}`);
+    writeFileSync(picture, barPicture(figures));
+    process.stderr.write(`\nThe picture is in ${picture}.\n`);
+  }
+} catch (error) {
+  process.stderr.write(`\n${error instanceof Error ? error.message : String(error)}\n`);
+  process.exitCode = 1;
+} finally {
+  await endAll();
+}
+
+function print(lines: readonly object[], text: string): void {
+  process.stdout.write(
+    options.json ? `${JSON.stringify({ machine: machine(), options, lines }, null, 2)}\n` : text,
+  );
+}
+
+async function run(options: BenchOptions): Promise<Round[]> {
+  const { targets, operations, clientCounts } = options;
+  const measurements = targets.length * operations.length * clientCounts.length * options.rounds;
+  const progress = new ProgressLine(
+    targets.length * START_SECONDS + measurements * (options.seconds + options.warmUpSeconds),
+  );
+  try {
+    for (const name of targets) {
+      progress.say(`starting ${name}`);
+      clusters.push(await MeasuredCluster.start(name, options));
+    }
+    const rounds: Round[] = [];
+    for (const operation of operations) {
+      for (const clients of clientCounts) {
+        for (let round = 1; round <= options.rounds; round++) {
+          for (const cluster of clusters) {
+            progress.say(
+              `${operation}, ${clients} clients, round ${round} of ${options.rounds}, ${cluster.name}`,
+            );
+            const measurement = await cluster.measure({
+              operation,
+              clients,
+              warmUpMs: options.warmUpSeconds * 1000,
+              durationMs: options.seconds * 1000,
+            });
+            rounds.push({ target: cluster.name, measurement });
+          }
+        }
+      }
+    }
+    return rounds;
+  } finally {
+    progress.end();
+  }
+}
+
+async function endAll(): Promise<void> {
+  await Promise.all([comparison, ...clusters.splice(0)].map((running) => running.end()));
+}
+
+function machine(): string {
+  const processors = cpus();
+  return `${processors.length} × ${processors[0]?.model.trim() ?? 'unknown processor'}, Node ${process.version}`;
+}

@@ -1,0 +1,37 @@
+/** Debian's Chromium for tests of pages. It reaches only this machine. */
+import { existsSync } from 'node:fs';
+import { type Browser, chromium, type Page } from 'playwright-core';
+import { installDebianPackages } from './install.ts';
+
+const DEBIAN_CHROMIUM = '/usr/bin/chromium';
+
+const LOOPBACK_ONLY = [
+  '--disable-background-networking',
+  '--disable-component-update',
+  '--disable-domain-reliability',
+  '--disable-sync',
+  '--no-pings',
+  '--no-proxy-server',
+  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost',
+];
+
+/** Installs the browser if it is missing. `SYNOD_CHROMIUM` names another program. */
+export function launchChromium(): Promise<Browser> {
+  const chosen = process.env['SYNOD_CHROMIUM'];
+  if (chosen === undefined) installDebianPackages([[existsSync(DEBIAN_CHROMIUM), 'chromium']]);
+  return chromium.launch({ executablePath: chosen ?? DEBIAN_CHROMIUM, args: LOOPBACK_ONLY });
+}
+
+/** A list that grows by the page's uncaught errors, violations of its content security policy, and requests to other machines. */
+export function collectProblems(page: Page): string[] {
+  const problems: string[] = [];
+  page.on('pageerror', (error) => problems.push(error.stack ?? error.message));
+  page.on('console', (message) => {
+    if (/Content.Security.Policy|Trusted(HTML|Script)/i.test(message.text())) problems.push(message.text());
+  });
+  page.on('request', (request) => {
+    const { hostname } = new URL(request.url());
+    if (!['', '127.0.0.1', 'localhost'].includes(hostname)) problems.push(`request to ${request.url()}`);
+  });
+  return problems;
+}

@@ -1,0 +1,172 @@
+/**
+ * A cluster of real processes on free ports, with its own temporary directory. `destroy` removes the directory unless
+ * `SYNOD_INTEROP_KEEP=1`, which keeps the logs of a failure.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { freePorts } from '@synod/network/test/free-ports.ts';
+import { type MemberAddress, MemberProcess } from './member-process.ts';
+import { type Target, target as targetOfThisRun } from './target.ts';
+
+export interface ClusterOptions {
+  readonly target?: Target;
+  readonly memberCount?: number;
+  readonly extraFlags?: readonly string[];
+  /** Flags of single members, by their place from 0. */
+  readonly flagsOf?: (place: number) => readonly string[];
+  /** The cluster's directory is created here. Default: the system's temporary directory. */
+  readonly parentDirectory?: string;
+  /** Name of a member → data directory in another place, for instance on a small disk. */
+  readonly dataDirectories?: Readonly<Record<string, string>>;
+}
+
+export interface EndpointStatus {
+  readonly endpoint: string;
+  readonly memberId: string;
+  readonly leaderId: string;
+  readonly revision: number;
+}
+
+const LEADER_TIMEOUT_MS = 20_000;
+const STATUS_TIMEOUT_MS = 5_000;
+
+export class Cluster {
+  readonly directory: string;
+  /** `recruit` adds members. A test that removes a member from the cluster must remove it here too. */
+  readonly members: MemberProcess[];
+
+  private constructor(directory: string, members: MemberProcess[]) {
+    this.directory = directory;
+    this.members = members;
+  }
+
+  /** Prepares a cluster without starting its processes. */
+  static async prepare(options: ClusterOptions = {}): Promise<Cluster> {
+    const target = options.target ?? targetOfThisRun;
+    const directory = mkdtempSync(join(options.parentDirectory ?? tmpdir(), `${target.name}-interop-`));
+    const count = options.memberCount ?? 3;
+    const ports = await freePorts(2 * count);
+    const addresses: MemberAddress[] = Array.from({ length: count }, (_, at) => ({
+      name: `m${at + 1}`,
+      clientPort: ports[2 * at]!,
+      peerPort: ports[2 * at + 1]!,
+    }));
+    const members = addresses.map(
+      (address, at) =>
+        new MemberProcess({
+          ...address,
+          target,
+          dataDir: options.dataDirectories?.[address.name] ?? join(directory, address.name),
+          logFile: join(directory, `${address.name}.log`),
+          initialMembers: addresses,
+          clusterToken: `interop-${directory.slice(-6)}`,
+          extraFlags: [...(options.extraFlags ?? []), ...(options.flagsOf?.(at) ?? [])],
+          commandPrefix: [],
+        }),
+    );
+    return new Cluster(directory, members);
+  }
+
+  static async start(options: ClusterOptions = {}): Promise<Cluster> {
+    const cluster = await Cluster.prepare(options);
+    try {
+      await cluster.startAll();
+    } catch (error) {
+      await cluster.destroy();
+      throw error;
+    }
+    return cluster;
+  }
+
+  /** Prepares a new member with an empty data directory. Neither adds it to the cluster nor starts it. */
+  async recruit(name: string): Promise<MemberProcess> {
+    const [clientPort, peerPort] = await freePorts(2);
+    const address: MemberAddress = { name, clientPort: clientPort!, peerPort: peerPort! };
+    const recruit = new MemberProcess({
+      ...this.members[0]!.options,
+      ...address,
+      dataDir: join(this.directory, name),
+      logFile: join(this.directory, `${name}.log`),
+      initialMembers: [...this.members.map(({ options }) => options), address],
+      joins: true,
+    });
+    this.members.push(recruit);
+    return recruit;
+  }
+
+  /** All client endpoints, separated by commas, as etcdctl expects them. */
+  get endpoints(): string {
+    return this.members.map((member) => member.endpoint).join(',');
+  }
+
+  async startAll(timeoutMs?: number): Promise<void> {
+    for (const member of this.members) member.spawn();
+    await Promise.all(this.members.map((member) => member.untilServing(timeoutMs)));
+  }
+
+  async stopAll(): Promise<void> {
+    await Promise.all(this.members.map((member) => member.stop()));
+  }
+
+  /** `kill -9` of every member at once. */
+  async killAll(): Promise<void> {
+    await Promise.all(this.members.map((member) => member.kill()));
+  }
+
+  /** Kills all processes and removes the cluster's directory. */
+  async destroy(): Promise<void> {
+    await this.killAll();
+    if (process.env['SYNOD_INTEROP_KEEP'] === '1') process.stderr.write(`Kept: ${this.directory}\n`);
+    else rmSync(this.directory, { recursive: true, force: true });
+  }
+
+  /** The status of each running member that answers. */
+  async status(): Promise<EndpointStatus[]> {
+    const alive = this.members.filter((member) => member.isRunning);
+    const statuses = await Promise.all(alive.map((member) => statusOf(member).catch(() => undefined)));
+    return statuses.filter((status) => status !== undefined);
+  }
+
+  /** Waits until all running members agree on a leader, and returns it. */
+  async leader(): Promise<MemberProcess> {
+    const deadline = performance.now() + LEADER_TIMEOUT_MS;
+    for (;;) {
+      const statuses = await this.status();
+      const leaderIds = new Set(statuses.map((status) => status.leaderId));
+      const alive = this.members.filter((member) => member.isRunning);
+      const leading = statuses.find((status) => status.memberId === status.leaderId);
+      const member = this.members.find(({ endpoint }) => endpoint === leading?.endpoint);
+      if (leaderIds.size === 1 && statuses.length === alive.length && member) return member;
+      if (performance.now() > deadline)
+        throw new Error(`no agreement on a leader: ${JSON.stringify(statuses)}`);
+      await sleep(50);
+    }
+  }
+
+  /** Waits until all members have this cluster version of Synod. */
+  async untilVersion(version: number): Promise<void> {
+    for (const { clientUrl } of this.members)
+      while (
+        !(await (await fetch(`${clientUrl}/metrics`)).text()).includes(`\nsynod_cluster_version ${version}\n`)
+      )
+        await sleep(100);
+  }
+
+  async follower(): Promise<MemberProcess> {
+    const leader = await this.leader();
+    return this.members.find((member) => member !== leader && member.isRunning)!;
+  }
+}
+
+/** Asks the JSON gateway, so that a cluster needs no client program. The gateway leaves out fields that are 0. */
+async function statusOf({ clientUrl, endpoint }: MemberProcess): Promise<EndpointStatus> {
+  const request = { method: 'POST', body: '{}', signal: AbortSignal.timeout(STATUS_TIMEOUT_MS) };
+  const response = await fetch(`${clientUrl}/v3/maintenance/status`, request);
+  const { header, leader = '0' } = (await response.json()) as {
+    readonly header: { readonly member_id: string; readonly revision?: string };
+    readonly leader?: string;
+  };
+  return { endpoint, memberId: header.member_id, leaderId: leader, revision: Number(header.revision ?? 0) };
+}

@@ -1,0 +1,8 @@
+/** What the suites of the dashboard need, and when they run. */
+import { installNpmClients } from '../../harness/npm-clients.ts';
+import type { SuiteFolder } from '../suite-list.ts';
+
+export const SUITES: SuiteFolder = {
+  install: () => installNpmClients('node-zookeeper-client'),
+  suites: { dashboard: { isSample: true } },
+};

@@ -1,6 +1,0 @@
-//go:build programs
-
-// Package etcd pins the etcd 3.6 that the client library is tested with. scripts/interop.ts builds it.
-package etcd
-
-import _ "go.etcd.io/etcd/server/v3"

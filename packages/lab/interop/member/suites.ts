@@ -1,0 +1,25 @@
+/** What the suites of the member need, and when they run. */
+import { existsSync } from 'node:fs';
+import { buildEtcdPrograms } from '../../harness/etcd-releases.ts';
+import { installDebianPackages, isOnPath } from '../../harness/install.ts';
+import { installNpmClients } from '../../harness/npm-clients.ts';
+import type { SuiteFolder } from '../suite-list.ts';
+
+export const SUITES: SuiteFolder = {
+  install: () => buildEtcdPrograms('etcd', 'etcdctl'),
+  suites: {
+    'bad-disk': { isSample: true },
+    revocations: { isConfirmedOnEtcd: true },
+    snapshot: { isSample: true },
+    systemd: {
+      isConfirmedOnEtcd: true,
+      install: () =>
+        installDebianPackages([
+          [isOnPath('systemd-notify'), 'systemd'],
+          [existsSync('/usr/bin/python3'), 'python3'],
+        ]),
+    },
+    tls: { isSample: true, isConfirmedOnEtcd: true, install: () => installNpmClients('etcd3') },
+    upgrade: { isSample: true },
+  },
+};

@@ -1,0 +1,85 @@
+/** Notification of systemd, and a terminal with stopped output. Python creates both, because Node cannot. */
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { freePorts } from '@synod/network/test/free-ports.ts';
+import { MemberProcess } from '../../harness/member-process.ts';
+import { target } from '../../harness/target.ts';
+
+const PYTHON = '/usr/bin/python3';
+const script = (name: string): string => fileURLToPath(new URL(`./${name}.py`, import.meta.url));
+
+async function member(context: TestContext, commandPrefix: readonly string[]): Promise<MemberProcess> {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-systemd-'));
+  context.after(() => rmSync(directory, { recursive: true, force: true }));
+  const [clientPort, peerPort] = await freePorts(2);
+  const address = { name: 'm1', clientPort: clientPort!, peerPort: peerPort! };
+  const process = new MemberProcess({
+    ...address,
+    target,
+    dataDir: join(directory, 'm1'),
+    logFile: join(directory, 'm1.log'),
+    initialMembers: [address],
+    clusterToken: 'systemd',
+    commandPrefix,
+    extraFlags: ['--log-level=debug'],
+  });
+  context.after(() => process.kill());
+  return process;
+}
+
+/** What comes at a socket that is called so, line by line. */
+async function notified(context: TestContext, name: string): Promise<() => Promise<string>> {
+  const receiver = spawn(PYTHON, [script('notified'), name], { stdio: ['ignore', 'pipe', 'inherit'] });
+  context.after(() => receiver.kill());
+  const lines = createInterface({ input: receiver.stdout })[Symbol.asyncIterator]();
+  const next = async (): Promise<string> => String((await lines.next()).value);
+  assert.equal(await next(), 'bound');
+  return next;
+}
+
+for (const kind of ['a path', 'an abstract name'])
+  test(`systemd receives READY=1 once a member serves, through ${kind}`, async (context) => {
+    const directory = mkdtempSync(join(tmpdir(), 'synod-notify-'));
+    context.after(() => rmSync(directory, { recursive: true, force: true }));
+    const name = kind === 'a path' ? join(directory, 'notify') : `@${directory}`;
+    const next = await notified(context, name);
+    const served = await member(context, ['env', `NOTIFY_SOCKET=${name}`]);
+    served.spawn();
+    assert.equal(await next(), 'READY=1');
+    assert.ok(await served.isHealthy());
+    // Only Synod sends the following messages.
+    if (target.name === 'etcd') return;
+    assert.equal(await next(), 'BARRIER=1');
+    await served.stop();
+    assert.equal(await next(), 'STOPPING=1');
+  });
+
+test('a terminal with stopped output does not block a member', async (context) => {
+  if (target.name === 'etcd') {
+    context.diagnostic('etcd waits until the terminal goes on');
+    return;
+  }
+  const served = await member(context, [PYTHON, script('stopped-terminal')]);
+  served.spawn();
+  while (!(await served.isHealthy())) {
+    assert.ok(served.isRunning, served.logTail());
+    await sleep(20);
+  }
+});
+
+test('a terminal gets JSON if --log-format asks for it, and text otherwise', () => {
+  // The member logs that it cannot create this directory, and ends.
+  const command = [target.command, ...target.leadingArguments, '--data-dir=/dev/null/data'];
+  const onTerminal = ['-c', 'import pty, sys; pty.spawn(sys.argv[1:])', ...command];
+  const logWith = (...flags: string[]): string =>
+    spawnSync(PYTHON, [...onTerminal, ...flags], { encoding: 'utf8' }).stdout;
+  assert.match(logWith('--log-format=json'), /^\{"level":"\w+","ts":/m);
+  if (target.name !== 'etcd') assert.match(logWith(), /ERROR.*could not start/);
+});

@@ -1,0 +1,20 @@
+/** What the suites of the queues need, and when they run. */
+import { installWithPip } from '../../harness/install.ts';
+import { installNpmClients } from '../../harness/npm-clients.ts';
+import { pythonPackages } from '../../harness/paths.ts';
+import type { SuiteFolder } from '../suite-list.ts';
+
+export const SUITES: SuiteFolder = {
+  prefix: 'sqs-',
+  suites: {
+    clients: {
+      isSample: true,
+      install() {
+        installNpmClients('@aws-sdk/client-sqs', 'aws-sdk', 'sqs-consumer', 'sqs-producer', 'etcd3');
+        installWithPip(pythonPackages('queues'), ['celery[sqs]==5.7.0', 'kombu==5.7.0', 'boto3==1.45.8']);
+      },
+    },
+    failover: { isSample: true },
+    java: { isLong: true },
+  },
+};

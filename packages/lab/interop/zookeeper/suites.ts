@@ -1,0 +1,19 @@
+/** What the suites of ZooKeeper need, and when they run. */
+import { installWithPip } from '../../harness/install.ts';
+import { installNpmClients } from '../../harness/npm-clients.ts';
+import { pythonPackages } from '../../harness/paths.ts';
+import type { SuiteFolder } from '../suite-list.ts';
+
+/** kazoo's package has its own tests. */
+const installKazoo = (): void =>
+  installWithPip(pythonPackages('zookeeper'), ['kazoo==2.11.0', 'pytest==9.2.0']);
+
+export const SUITES: SuiteFolder = {
+  prefix: 'zookeeper-',
+  suites: {
+    java: { isLong: true },
+    kazoo: { isSample: true, install: installKazoo },
+    node: { isSample: true, install: () => installNpmClients('node-zookeeper-client') },
+    wire: { isSample: true, install: installKazoo },
+  },
+};
