@@ -1,4 +1,5 @@
 /** MKCOL, DELETE, COPY and MOVE. */
+
 import type { FileWritten, MoveFiles } from '@synod/coordination/files/model/file-changes.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import {
@@ -7,6 +8,7 @@ import {
   type FileAttributes,
   type FilePlace,
 } from '@synod/coordination/files/model/file-values.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import { preconditionFailed } from '../exchange/preconditions.ts';
 import { type DavCall, depthOf, requireBucketUnlocked, requireWritable } from './dav-call.ts';
 import { DavError } from './dav-error.ts';
@@ -111,7 +113,10 @@ async function removeResource({ files, manner, targetOf }: DavCall, resource: Da
   if (removal.key === '') return await files.change('deleteBucket', { bucket });
   if (resource.kind === 'folder')
     return await files.change('removeFolder', { bucket, key: removal.key, ...manner });
-  const { outcome } = (await files.change('remove', { bucket, files: [removal], ...manner }))[0]!;
+  const { outcome } = present(
+    (await files.change('remove', { bucket, files: [removal], ...manner }))[0],
+    'each removal has an outcome',
+  );
   if (outcome !== 'removed')
     throw new FileRefusal(outcome === 'absent' ? 'noSuchKey' : outcome, hrefOf(resource));
 }

@@ -2,6 +2,7 @@
  * The state machine of PostgreSQL's group: a base copy and all accepted WAL since. PostgreSQL's own directory is not
  * part of the state. A member can build it from here at any time, without another member.
  */
+
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import {
@@ -19,8 +20,10 @@ import { ArchiveFiles, placeOfWalFile } from './archive-files.ts';
 import { type ArchiveContent, ArchiveImageReader, newBaseName, wholeImage } from './archive-image.ts';
 import {
   type BaseCopy,
+  databaseOf,
   decodeEntry,
   EMPTY_STATE,
+  lastTimeline,
   stateAfter,
   type WalEntry,
   type WalLogState,
@@ -96,8 +99,8 @@ export class WalArchive implements StateMachine {
     else if (command.kind === 'seed') this.files.write(content.baseName, command.offset, bytes);
     else if (command.kind === 'found') content = { ...content, base: command.base, firstLsn: command.lsn };
     else if (command.kind === 'wal' || command.kind === 'timeline') {
-      const { founding, timelines } = state.database!;
-      this.files.writeWal({ founding, timeline: timelines.at(-1)!.id, lsn: command.lsn }, bytes);
+      const { founding, timelines } = databaseOf(state);
+      this.files.writeWal({ founding, timeline: lastTimeline({ timelines }).id, lsn: command.lsn }, bytes);
     }
     this.content = content;
   }

@@ -1,5 +1,8 @@
 /** The entries of PostgreSQL's group, and the rules by which all members accept or ignore them (docs/internals/spec/postgres.md). */
+
 import { ByteReader, ByteWriter, MalformedBytes, type MemberId, unreachable } from '@synod/consensus';
+import { present } from '@synod/coordination/state/present.ts';
+import { assertStep } from './invariants.ts';
 import { SEGMENT_BYTES, type WalTimeline } from './positions.ts';
 
 export interface WalLogState {
@@ -77,8 +80,23 @@ export function foundedDatabase({ database, endLsn }: WalLogState): DatabaseFact
   return database !== undefined && endLsn >= database.foundedLsn ? database : undefined;
 }
 
+/** For work that begins only when there is a database. */
+export function databaseOf({ database }: Pick<WalLogState, 'database'>): DatabaseFacts {
+  return present(database, 'the log has a database');
+}
+
+export function lastTimeline({ timelines }: Pick<DatabaseFacts, 'timelines'>): WalTimeline {
+  return present(timelines.at(-1), 'a database has a timeline');
+}
+
 /** Undefined: the entry is late, early or a repetition, and has no effect. */
-export function stateAfter(state: WalLogState, { reign, command, bytes }: WalEntry): WalLogState | undefined {
+export function stateAfter(state: WalLogState, entry: WalEntry): WalLogState | undefined {
+  const after = applied(state, entry);
+  if (after !== undefined) assertStep(state, after);
+  return after;
+}
+
+function applied(state: WalLogState, { reign, command, bytes }: WalEntry): WalLogState | undefined {
   if (reign !== state.reign + (command.kind === 'takeover' ? 1 : 0)) return undefined;
   const { database, phase, endLsn, seedBytes } = state;
   switch (command.kind) {
@@ -93,7 +111,7 @@ export function stateAfter(state: WalLogState, { reign, command, bytes }: WalEnt
     case 'timeline': {
       const { id, lsn, capacities } = command;
       if (database === undefined || phase !== 'claimed') return undefined;
-      const last = database.timelines.at(-1)!;
+      const last = lastTimeline(database);
       // After a record that ends its segment, PostgreSQL goes on in the next one without reading the padding.
       const leavesGap = lsn > endLsn && lsn !== Math.ceil(endLsn / SEGMENT_BYTES) * SEGMENT_BYTES;
       if (id <= last.id || lsn <= last.startLsn || leavesGap) return undefined;

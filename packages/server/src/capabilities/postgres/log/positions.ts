@@ -1,4 +1,5 @@
 /** Positions in PostgreSQL's write-ahead log (WAL). An LSN counts bytes, so a number holds 8 PiB of them exactly. */
+import { present } from '@synod/coordination/state/present.ts';
 
 export const SEGMENT_BYTES = 16 * 1024 * 1024;
 const HALF = 2 ** 32;
@@ -48,7 +49,10 @@ export function historyFile(
 ): { filename: string; content: string } {
   const lines = timelines
     .filter(({ id }) => id < timeline)
-    .map(({ id }, at) => `${id}\t${lsnText(timelines[at + 1]!.startLsn)}\tpromotion\n`);
+    .map(
+      ({ id }, at) =>
+        `${id}\t${lsnText(present(timelines[at + 1], 'a timeline in the history has a successor').startLsn)}\tpromotion\n`,
+    );
   return { filename: `${eightDigits(timeline)}.history`, content: lines.join('') };
 }
 

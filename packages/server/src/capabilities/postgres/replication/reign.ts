@@ -1,5 +1,7 @@
 /** One member's right to append to the log, from its takeover to the next one. */
+
 import type { MemberId, ReplicaApi } from '@synod/consensus';
+import { present } from '@synod/coordination/state/present.ts';
 import { encodeEntry, type WalCommand, type WalLogState } from '../log/log-state.ts';
 import { PROPOSE_AGAIN_MS, PROPOSED_BYTES_MAX, QUESTION_MS, WATCH_MS } from '../settings/limits.ts';
 import { Changes } from '../waiting/changes.ts';
@@ -111,7 +113,8 @@ export class Reign {
     const { state } = this.ports.archive;
     const hasRisen = state.phase !== 'claimed' && state.endLsn > this.acceptedLsn;
     if (hasRisen) this.acceptedLsn = state.endLsn;
-    while (this.pending[0]?.isAccepted(state)) this.pendingBytes -= this.pending.shift()!.bytes;
+    while (this.pending[0]?.isAccepted(state))
+      this.pendingBytes -= present(this.pending.shift(), 'an accepted entry was pending').bytes;
     if (hasRisen) for (const listener of this.onAccepted) listener();
   };
 

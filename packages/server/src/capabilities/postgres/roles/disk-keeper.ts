@@ -1,6 +1,8 @@
 /** Watches the free space, and takes new base copies so that the archive can drop old WAL. */
+
 import { rm, statfs } from 'node:fs/promises';
 import { newBaseName } from '../log/archive-image.ts';
+import { databaseOf, lastTimeline } from '../log/log-state.ts';
 import { takeBaseCopy } from '../server/base-copy.ts';
 import type { ServerProcess } from '../server/server-process.ts';
 import { REBASE_RETRY_MS, REBASE_TIMELINES, REBASE_WAL_BYTES } from '../settings/limits.ts';
@@ -42,7 +44,7 @@ export class DiskKeeper {
     const { state, base } = this.parts.archive.content;
     if (this.copying !== undefined || base === undefined || performance.now() < this.retryAtMs) return;
     const walBytes = state.endLsn - Math.max(base.endLsn, this.copied.lsn);
-    const timelines = state.database!.timelines.at(-1)!.id - Math.max(base.timeline, this.copied.timeline);
+    const timelines = lastTimeline(databaseOf(state)).id - Math.max(base.timeline, this.copied.timeline);
     const isDue = walBytes > Math.max(REBASE_WAL_BYTES, base.bytes) || timelines > REBASE_TIMELINES;
     // A copy that fills the disk would stop the member.
     if (!isDue || this.freeBytes < base.bytes + walBytes) return;

@@ -1,10 +1,12 @@
 /** Puts the first base copy into the log: of a new database, or of one that `synod postgres restore` has prepared. */
+
 import { randomBytes } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFile } from '@synod/network/files/durable-files.ts';
 import type { DatabaseFacts } from '../log/log-state.ts';
+import { lastTimeline } from '../log/log-state.ts';
 import { segmentStart } from '../log/positions.ts';
 import type { Reign } from '../replication/reign.ts';
 import { CREATE_SLOT, DROP_SLOTS, runTap } from '../replication/tap.ts';
@@ -137,7 +139,7 @@ async function copyIntoLog(
   void runTap({
     server,
     reign,
-    timeline: database.timelines.at(-1)!,
+    timeline: lastTimeline(database),
     fromLsn,
     broke: ({ message }) => parts.log.warn(`cannot read PostgreSQL's first WAL: ${message}`),
   });

@@ -1,7 +1,9 @@
 /** A member's PostgreSQL while it replays the log, and its promotion. */
+
 import { symlink, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
+import { databaseOf, lastTimeline } from '../log/log-state.ts';
 import { lsnText, type WalTimeline } from '../log/positions.ts';
 import { isUnfinishedRecord } from '../log/wal-tail.ts';
 import type { StandbyFeed } from '../replication/feed.ts';
@@ -45,7 +47,7 @@ export class Standby {
         wal_init_zero: 'off',
         primary_conninfo: `host=${quoted(directory.inside)} port=5432 user=${MEMBER_NAME}`,
       },
-      capacitiesMin: archive.state.database!.capacities,
+      capacitiesMin: databaseOf(archive.state).capacities,
       printed: printTo(log),
     });
     void this.server.ended.then(changes.notify);
@@ -56,7 +58,7 @@ export class Standby {
     this.parts.stopped.throwIfAborted();
     if (this.feed.failure !== undefined) throw this.feed.failure;
     this.server.checkRunning();
-    for (const [name, value] of Object.entries(this.parts.archive.state.database!.capacities))
+    for (const [name, value] of Object.entries(databaseOf(this.parts.archive.state).capacities))
       if (value > this.server.capacities[name]!)
         throw new Error(`the primary has raised ${name} to ${value}`);
   };
@@ -119,7 +121,7 @@ export class Standby {
       );
     }, BEYOND_MAX_CONNECTIONS);
     const { timelines } = await identify(this.server);
-    const timeline = timelines.at(-1)!;
+    const timeline = lastTimeline({ timelines });
     const read = (lsn: number): Buffer => archive.files.readWal(database!, lsn, lsn + 4).bytes;
     if (
       timelines.at(-2)?.id !== database!.timelines.at(-1)!.id ||

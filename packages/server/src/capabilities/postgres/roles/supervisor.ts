@@ -2,9 +2,10 @@
  * Leads a member's PostgreSQL through its roles. Every run of the server begins as a standby. Files that a primary has
  * used are rebuilt from the archive, unless the log has all of its WAL up to a clean stop.
  */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
-import { type DatabaseFacts, foundedDatabase } from '../log/log-state.ts';
+import { type DatabaseFacts, foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { StandbyFeed } from '../replication/feed.ts';
 import { catchUp, Reign } from '../replication/reign.ts';
 import { unpackBaseCopy } from '../server/base-copy.ts';
@@ -63,7 +64,7 @@ export class Supervisor {
   /** How long a client that connects now may wait for a server. */
   get patienceMs(): number {
     const { database } = this.parts.archive.state;
-    const hasServed = database !== undefined && database.timelines.at(-1)!.startLsn >= database.foundedLsn;
+    const hasServed = database !== undefined && lastTimeline(database).startLsn >= database.foundedLsn;
     return hasServed ? PRIMARY_WAIT_MS : FIRST_PRIMARY_WAIT_MS;
   }
 

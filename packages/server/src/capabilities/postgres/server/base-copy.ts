@@ -1,4 +1,5 @@
 /** Takes a copy of a running server's files, as a compressed tar file, and makes a data directory from one. */
+
 import { createReadStream, createWriteStream } from 'node:fs';
 import { chmod, open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { constants, createGunzip, createGzip } from 'node:zlib';
 import type { ArchiveFiles } from '../log/archive-files.ts';
 import type { ArchiveContent } from '../log/archive-image.ts';
 import type { BaseCopy } from '../log/log-state.ts';
+import { databaseOf } from '../log/log-state.ts';
 import { historyFile, parseHistory, parseLsn, type WalTimeline } from '../log/positions.ts';
 import { PIECE_BYTES } from '../settings/limits.ts';
 import { MessageStream } from '../wire/message-stream.ts';
@@ -92,7 +94,7 @@ export async function unpackBaseCopy(
     source.destroy();
     tar.stream.destroy();
   }
-  const { timelines } = state.database!;
+  const { timelines } = databaseOf(state);
   for (const { id } of timelines.filter(({ id }) => id > 1 && id >= base!.timeline)) {
     const { filename, content } = historyFile(timelines, id);
     directory.writeFile(`data/pg_wal/${filename}`, content);

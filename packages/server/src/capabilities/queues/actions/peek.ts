@@ -1,5 +1,7 @@
 /** PeekMessages, Synod's own action: shows messages in every state without receiving them. */
+
 import type { MessageState } from '@synod/coordination/queues/message-state.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import type { ReceivedMessage } from '../broker/receivers.ts';
 import { MESSAGES_A_RECEIVE, PEEK_BYTES_MAX, RESULTS_A_LIST } from '../model/limits.ts';
 import type { DefinedQueue } from '../model/queue-definition.ts';
@@ -43,7 +45,7 @@ export function peek(
     for (const state of shelf.list(group === fromGroup ? fromNumber : 0, count + 1)) {
       const place = `${String(group).padStart(2, '0')}-${String(state.number).padStart(14, '0')}`;
       if (messages.length >= count || bytes >= PEEK_BYTES_MAX) return { messages, next: place };
-      const content = shelf.content(state.number)!;
+      const content = present(shelf.content(state.number), 'a stored message has its content');
       bytes += content.length;
       messages.push({ place, output: peekedOutput(member, queue, { group, taken: state, content }) });
     }

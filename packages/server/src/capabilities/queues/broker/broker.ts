@@ -1,4 +1,5 @@
 /** The queues of a cluster at one member: finds them in the directory, changes their definitions, and opens their groups. */
+
 import type { StateModule } from '@synod/coordination';
 import { QUEUES_MAX } from '@synod/coordination/queues/limits.ts';
 import type { MessageStatus } from '@synod/coordination/queues/message-state.ts';
@@ -11,6 +12,7 @@ import {
 import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import type { ProtocolHost } from '../../../host/protocol.ts';
 import { decodeContent } from '../model/message-content.ts';
 import { type DefinedQueue, definedQueue, type QueueDefinition } from '../model/queue-definition.ts';
@@ -151,7 +153,10 @@ export class QueueBroker {
   /** How long ago the oldest message was sent. 0 without messages. */
   oldestAgeMs(queue: DefinedQueue): number {
     const ages = this.partsOf(queue).map(({ oldest, shelf }) =>
-      oldest === undefined ? 0 : Date.now() - decodeContent(shelf.content(oldest.number)!).sentMs,
+      oldest === undefined
+        ? 0
+        : Date.now() -
+          decodeContent(present(shelf.content(oldest.number), 'a stored message has its content')).sentMs,
     );
     return Math.max(0, ...ages);
   }

@@ -2,6 +2,7 @@
  * Work for queues that no client waits for. Every member opens the groups that the directory names. The leader of a group
  * makes it follow the directory, and brings its letters to other groups. Each step may be repeated, also by two members at once.
  */
+import { present } from '@synod/coordination/state/present.ts';
 import type { Log } from '../../../log/log.ts';
 import { activeTask } from '../model/queue-definition.ts';
 import { SqsError } from '../model/sqs-error.ts';
@@ -82,7 +83,11 @@ export class QueueUpkeep {
         if (queue !== undefined) await to.configure(queue);
       }
       await to.submit({ kind: 'adopt', fromGroup: from.number, letters });
-      await from.submit({ kind: 'handedOver', toGroup, through: letters.at(-1)!.sequence });
+      await from.submit({
+        kind: 'handedOver',
+        toGroup,
+        through: present(letters.at(-1), 'a hand-over has a message').sequence,
+      });
     }
   }
 

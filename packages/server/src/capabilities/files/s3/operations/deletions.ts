@@ -1,7 +1,9 @@
 /** Deletes objects and versions. The deletions of one request are one log entry. */
+
 import type { FileRemoval, FileRemoved } from '@synod/coordination/files/model/file-changes.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { REMOVALS_MAX } from '@synod/coordination/files/model/limits.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import { etagsOf } from '../../exchange/preconditions.ts';
 import type { XmlElement } from '../../exchange/xml-element.ts';
 import { refuseXml } from '../../exchange/xml-reader.ts';
@@ -11,7 +13,10 @@ import { bodyOf, documentOf, type S3Call, writeCondition } from './s3-call.ts';
 
 export async function deleteObject({ files, place, request, exchange }: S3Call): Promise<void> {
   const removal = { key: place.key, versionId: request.versionId, ...writeCondition(request) };
-  const removed = (await files.change('remove', { bucket: place.bucket, files: [removal] }))[0]!;
+  const removed = present(
+    (await files.change('remove', { bucket: place.bucket, files: [removal] }))[0],
+    'each removal has an outcome',
+  );
   const refusal = refusalOf(removed);
   if (refusal !== undefined) throw refusal;
   exchange.send(204, {
@@ -39,7 +44,7 @@ export async function deleteObjects(call: S3Call): Promise<void> {
     }));
   const outcomes = await call.files.change('remove', { bucket, files: permitted });
   for (const [at, removed] of outcomes.entries()) {
-    const name = nameOf(permitted[at]!);
+    const name = nameOf(present(permitted[at], 'each outcome belongs to a removal'));
     const refusal = refusalOf(removed);
     if (refusal !== undefined)
       errors.push({ ...name, Code: s3ErrorOf(refusal).code, Message: refusal.message });
