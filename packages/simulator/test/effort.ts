@@ -12,3 +12,8 @@ export function byEffort<Value>({ short, long }: { readonly short: Value; readon
 export function searchLong(): void {
   isLong = true;
 }
+
+/** All items in the long form; in the short form, one of every `stride`. */
+export function sample<Item>(items: readonly Item[], stride: number): readonly Item[] {
+  return isLong ? items : items.filter((_, at) => at % stride === 0);
+}

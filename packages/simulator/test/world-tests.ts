@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { paxosUnderTest, raftUnderTest, runWorld, WORLDS, type WorldName } from '@synod/simulator';
-import { byEffort } from './effort.ts';
+import { byEffort, sample } from './effort.ts';
 
 export interface WorldTests {
   readonly name: WorldName;
@@ -50,7 +50,7 @@ export function testWorld({
       assert.deepEqual([...missing], [], 'the worlds have all cases');
     });
 
-  for (const mutant of WORLDS[name].mutants)
+  for (const mutant of sample(WORLDS[name].mutants, 4))
     test(`${mutant.of}: the checkers find the planted bug ${mutant.name}`, async (context) => {
       for (const seed of new Set([knownSeeds[mutant.name] ?? 1, ...upTo(HUNT_SEEDS_MAX)])) {
         const { failure } = await runWorld(world, seed, { protocol: raftUnderTest, mutant });

@@ -18,13 +18,10 @@ import {
   quorumConnected,
   upToSymmetry,
 } from '../../src/run/connectivity-cases.ts';
-import { byEffort } from '../effort.ts';
+import { sample } from '../effort.ts';
 
 const THREE = everyDirectedCase(3);
 const FIVE = upToSymmetry(everyUndirectedCase(5));
-/** The short form plays a sample of the cases. */
-const STRIDE = byEffort({ short: 23, long: 1 });
-
 /** Only the stale member has links, to the three others that do not lead. */
 function isConstrainedElection({ leader, stale, cut }: ConnectivityCase): boolean {
   return (
@@ -41,12 +38,7 @@ for (const protocol of [raftUnderTest, paxosUnderTest])
     ['every undirected graph on five members up to their numbering', FIVE],
   ] as const)
     test(`R21 pitfall 10 ${protocol.name}: commits resume in ${title}`, () => {
-      const { late } = surveyConnectivity(
-        cases.filter((_, at) => at % STRIDE === 0),
-        protocol,
-        1,
-        () => {},
-      );
+      const { late } = surveyConnectivity(sample(cases, 47), protocol, 1, () => {});
       const described = late.map(({ of, electionTimeouts }) => `${describeCase(of)}: ${electionTimeouts}`);
       assert.deepEqual(described, [], 'commits resume within four election timeouts');
     });

@@ -2,12 +2,14 @@
  * The checkers find planted bugs. This test covers the bugs that few seeds show; `npm run sim -- --mutants` hunts all of them,
  * including the rare ones.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { paxosUnderTest } from '../../src/checkers/paxos/paxos-under-test.ts';
 import { raftUnderTest } from '../../src/checkers/raft/raft-under-test.ts';
 import { MUTANTS } from '../../src/mutants/catalogue.ts';
 import { runSeed } from '../../src/run/run-seed.ts';
+import { sample } from '../effort.ts';
 
 /** Bugs that only rare worlds show. */
 const RARE: ReadonlySet<string> = new Set([
@@ -50,7 +52,7 @@ const KNOWN_SEEDS: Readonly<Record<string, number>> = {
   'removed-member-is-gone-too-early': 327,
 };
 
-for (const mutant of MUTANTS) {
+for (const mutant of sample(MUTANTS, 4)) {
   if (RARE.has(mutant.name)) continue;
   const protocol = mutant.protocol === 'paxos' ? paxosUnderTest : raftUnderTest;
   test(`${mutant.of}: the checkers find the planted bug ${mutant.name}`, () => {

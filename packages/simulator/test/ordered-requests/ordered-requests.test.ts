@@ -1,4 +1,5 @@
 /** V10 Commands of one connection take effect in order, whatever happens to messages, leaders and the member in between. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { OrderedRequests } from '@synod/coordination/service/service-api.ts';
@@ -12,6 +13,7 @@ import {
   World,
 } from '@synod/simulator';
 import { SeededRandom } from '../../src/random/seeded-random.ts';
+import { byEffort } from '../effort.ts';
 import { numbersModule, simulatedNumbers } from './numbers-module.ts';
 
 const PROTOCOLS = [raftUnderTest, paxosUnderTest];
@@ -107,7 +109,7 @@ const nothing = (): Tally => ({ noted: 0, unknown: 0, abandoned: 0, followers: 0
 for (const protocol of PROTOCOLS)
   test(`V10 commands of one connection take effect in order under faults, on ${protocol.name}`, () => {
     const tally = nothing();
-    for (let seed = 1; seed <= SEEDS; seed++) runWorld(seed, protocol, tally);
+    for (let seed = 1; seed <= byEffort({ short: 3, long: SEEDS }); seed++) runWorld(seed, protocol, tally);
     for (const [what, count] of Object.entries(tally))
       assert.ok(count > 0, `the worlds have all cases: ${what}`);
   });

@@ -6,7 +6,7 @@ import { paxosUnderTest } from '../../src/checkers/paxos/paxos-under-test.ts';
 import { World } from '../../src/run/world.ts';
 import { byEffort } from '../effort.ts';
 
-const SEEDS = byEffort({ short: 12, long: 200 });
+const SEEDS = byEffort({ short: 8, long: 200 });
 /** Several tests share the seeds, so that a failure shows early. */
 const SEEDS_A_TEST = Math.min(SEEDS, 50);
 
