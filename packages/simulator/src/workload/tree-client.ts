@@ -139,6 +139,8 @@ export class TreeClient {
       }
       if (!isNew) this.moves++;
       this.disconnect();
+      // T5 holds within a session. The connection that has just ended may have seen more, in an earlier one.
+      if (isNew) this.zxid = 0;
       current = this.open(member, life, session, connected);
       this.connection = current;
     };
