@@ -1,4 +1,4 @@
-/** What holds for the queues of a group between two commands. The simulator checks it after each; a member does not, since it reads every message. */
+/** What holds for the queues of a group between two commands. The simulator checks it; a member does not, since it reads every message. */
 import { assert } from '@synod/consensus';
 import type { MessageState } from './message-state.ts';
 import type { QueuePart } from './queue-part.ts';

@@ -15,6 +15,8 @@ import type { Scenario, WorldKind } from '../run/world-kind.ts';
 import { QUEUE, QueueClients } from '../workload/queue-clients.ts';
 
 const DRAIN_SECONDS_MAX = 120;
+/** An audit reads every message and writes the open pages. After each entry it would be slow, and hide bugs of those pages. */
+const ENTRIES_AN_AUDIT = 16;
 
 export const queuesWorld: WorldKind = { mutants: QUEUE_MUTANTS, faults: FAULT_KINDS, open };
 
@@ -74,7 +76,7 @@ function watchedModule(promises: QueuePromises, mutant: QueueMutant | undefined)
         result,
         taken.map(({ number }) => latin1Decode(shelf!.content(number)!)),
       );
-      assertQueueInvariants(queues.store);
+      if (entry.index % ENTRIES_AN_AUDIT === 0) assertQueueInvariants(queues.store);
       return result;
     };
     return queues;
