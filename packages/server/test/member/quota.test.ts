@@ -6,6 +6,8 @@ import { PROTOCOLS, TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 const MEBIBYTE = 1024 * 1024;
+/** On a busy machine, three members in one process need longer for a put of one MiB than the usual timeouts allow. */
+const ELECTION_TIMEOUT_MS = 3_000;
 const NO_SPACE = /database space exceeded/;
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
 
@@ -41,7 +43,11 @@ for (const protocol of PROTOCOLS) {
     `${protocol}: at the quota all members refuse writes, until space has been freed`,
     LIMIT,
     async (t) => {
-      const cluster = await TestCluster.started(t, { protocol, storeBytesMax: 8 * MEBIBYTE });
+      const cluster = await TestCluster.started(t, {
+        protocol,
+        storeBytesMax: 8 * MEBIBYTE,
+        electionTimeoutMs: ELECTION_TIMEOUT_MS,
+      });
       const { leader, followers } = await cluster.roles(cluster.members[0]!);
       const [follower, other] = [followers[0]!, followers[1]!];
       const taken = await fill(follower);
