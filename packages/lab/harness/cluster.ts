@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '@synod/network/test/free-ports.ts';
+import { until } from '@synod/network/test/until.ts';
 import { type MemberAddress, MemberProcess } from './member-process.ts';
 import { type Target, target as targetOfThisRun } from './target.ts';
 
@@ -148,10 +149,14 @@ export class Cluster {
   /** Waits until all members have this cluster version of Synod. */
   async untilVersion(version: number): Promise<void> {
     for (const { clientUrl } of this.members)
-      while (
-        !(await (await fetch(`${clientUrl}/metrics`)).text()).includes(`\nsynod_cluster_version ${version}\n`)
-      )
-        await sleep(100);
+      await until(
+        `cluster version ${version}`,
+        async () =>
+          (await (await fetch(`${clientUrl}/metrics`)).text()).includes(
+            `\nsynod_cluster_version ${version}\n`,
+          ),
+        { everyMs: 100 },
+      );
   }
 
   async follower(): Promise<MemberProcess> {

@@ -6,13 +6,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync, readFileSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '@synod/network/test/until.ts';
 import type { Target } from './target.ts';
 
 /** Synod and etcd both write this line to stderr when they start to serve clients. */
 const READY_LINE = 'ready to serve client requests';
 const READY_TIMEOUT_MS = 120_000;
 const STOP_TIMEOUT_MS = 15_000;
-const POLL_INTERVAL_MS = 25;
 const LOG_TAIL_LINES = 25;
 
 /** Processes to kill if the test process ends early. */
@@ -132,13 +132,27 @@ export class MemberProcess {
   }
 
   async untilServing(timeoutMs: number = READY_TIMEOUT_MS): Promise<void> {
-    const deadline = performance.now() + timeoutMs;
-    while (!(this.log().includes(READY_LINE) && (await this.isHealthy()))) {
-      if (!this.isRunning) throw new Error(`${this.name} ended before it served:\n${this.logTail()}`);
-      if (performance.now() > deadline)
-        throw new Error(`${this.name} did not serve within ${timeoutMs} ms:\n${this.logTail()}`);
-      await sleep(POLL_INTERVAL_MS);
-    }
+    await this.until('it serves', () => this.log().includes(READY_LINE) && this.isHealthy(), timeoutMs);
+  }
+
+  async untilLogged(words: string | RegExp = READY_LINE): Promise<void> {
+    await this.until(`it logs ${words}`, () => this.log().search(words) >= 0);
+  }
+
+  /** Fails with the end of the log if the member ends first, or the time is over. */
+  async until(
+    what: string,
+    isSo: () => boolean | Promise<boolean>,
+    withinMs = READY_TIMEOUT_MS,
+  ): Promise<void> {
+    const whileRunning = async (): Promise<boolean> => {
+      if (await isSo()) return true;
+      if (!this.isRunning) throw new Error(`ended before ${what}`);
+      return false;
+    };
+    await until(what, whileRunning, { withinMs }).catch((error: Error) => {
+      throw new Error(`${this.name}: ${error.message}\n${this.logTail()}`);
+    });
   }
 
   async isHealthy(): Promise<boolean> {

@@ -55,7 +55,7 @@ test('close() ends everything at any time: no call hangs, and no listener is lef
     await sleep(vary(200));
     wire.isDeaf = vary(3) === 0;
     await sleep(vary(200));
-    if (vary(2) === 0) wire.cut();
+    if (vary(2) === 0) wire.disconnect();
     await sleep(vary(200));
     await synod.close();
     await Promise.all(ends);

@@ -47,7 +47,7 @@ test('watches and caches notice that the cluster has lost its latest revisions',
   const watch = client.watch({ prefix: 'c/' });
   await watch.begun;
   wire.leadTo(restored.endpoints);
-  wire.cut();
+  wire.disconnect();
   await assert.rejects(Array.fromAsync(watch), { code: 'COMPACTED' });
   const follows = new Promise<void>((resolve) => cache.onChange(() => resolve()));
   await follows;

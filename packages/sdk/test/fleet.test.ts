@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { StubServer } from '@synod/client/test/stub-server.ts';
+import { untilReading } from '@synod/network/test/until.ts';
 import { InvalidError } from '../src/index.ts';
 import { connected, emptied } from './cluster.ts';
 import { FleetClock } from './fleet-clock.ts';
@@ -135,17 +136,6 @@ test('services: found while they are registered', async (context) => {
   await none;
 });
 
-async function until<Found>(
-  read: () => Promise<Found>,
-  isReached: (found: Found) => boolean,
-): Promise<Found> {
-  for (;;) {
-    const found = await read();
-    if (isReached(found)) return found;
-    await sleep(10);
-  }
-}
-
 test('schedule: each run happens only once in a fleet of three', async (context) => {
   const { synod, place } = await emptied(context);
   const fleet = [synod, await connected(context, place), await connected(context, place)];
@@ -157,7 +147,7 @@ test('schedule: each run happens only once in a fleet of three', async (context)
   );
   for (let minute = 1; minute <= 20; minute++) {
     clock.pass(60_000);
-    await until(
+    await untilReading(
       () => schedules[0]!.runs(),
       (runs) => runs.filter(({ state }) => state === 'done').length >= minute,
     );
@@ -181,7 +171,7 @@ test('schedule: missed runs are recorded, and the option `missed` decides which 
     clock.pass(5 * 60_000);
     clock.pass(20_000);
     const schedule = await synod.schedule('* * * * *', job, { ...options, graceMs: 10_000 });
-    const runs = await until(
+    const runs = await untilReading(
       () => schedule.runs(),
       (found) => found.length === 5 && found.every(({ state }) => state !== 'running'),
     );
@@ -204,7 +194,7 @@ test('schedule: a daily job runs once on the days when daylight saving time begi
     const options = { name, clock, timeZone: 'Europe/Berlin', missed: 'all' } as const;
     await using schedule = await synod.schedule('30 2 * * *', () => undefined, options);
     clock.pass(3 * 24 * 3_600_000);
-    const runs = await until(
+    const runs = await untilReading(
       () => schedule.runs(),
       (found) => found.length >= 3,
     );
@@ -249,7 +239,7 @@ test('schedule: after a year without any process, only the runs that are kept ar
   await (await synod.schedule('* * * * *', job, options)).stop();
   clock.pass(365 * 24 * 3_600_000);
   await using schedule = await synod.schedule('* * * * *', job, options);
-  await until(
+  await untilReading(
     () => schedule.runs(),
     (runs) => runs[0]?.state === 'done',
   );
@@ -273,7 +263,7 @@ test('schedule: runs a job once if the answer to its claim was lost', async (con
       if (method.endsWith('/Txn') && isGranted && !wire.isDeaf && done.length === 0) {
         wire.isDeaf = true;
         setTimeout(() => {
-          wire.cut();
+          wire.disconnect();
           wire.isDeaf = false;
         }, 50);
       }
@@ -284,12 +274,12 @@ test('schedule: runs a job once if the answer to its claim was lost', async (con
   calls.start.subscribe(cut.start as never);
   context.after(() => calls.start.unsubscribe(cut.start as never));
   clock.pass(60_000);
-  const runs = await until(
+  const runs = await untilReading(
     () => schedule.runs().catch(() => []),
     (found) => found[0]?.state === 'done',
   );
   assert.deepEqual([done, runs.length], [[1], 1]);
-  await until(
+  await untilReading(
     () => synod.count({ prefix: 'schedules/cut/running/' }),
     (left) => left === 0,
   );

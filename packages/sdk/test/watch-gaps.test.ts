@@ -12,15 +12,15 @@ const CHANGES_WHILE_CUT = 100;
 test('watch: misses and repeats nothing when connections break at any point of catching up', async (context) => {
   const found = await place(context);
   const writer = await connected(context, found);
-  const relay = await CuttingRelay.to(found.endpoints.split(',')[0]!);
-  context.after(() => relay.stop());
-  const watching = await connected(context, { endpoints: relay.endpoint });
+  const relay = await new CuttingRelay().leadTo(found.endpoints).listen();
+  context.after(() => relay.close());
+  const watching = await connected(context, { endpoints: relay.url });
   const watch = watching.watch({ prefix: 'gaps/' });
   await watch.begun;
 
   const written: string[] = [];
   for (const bytes of CUTS_AFTER_BYTES) {
-    relay.close();
+    relay.block();
     for (let i = 0; i < CHANGES_WHILE_CUT; i += 2) {
       const keys = [written.length, written.length + 1].map((number) => `gaps/${number}`);
       await writer.transaction({ do: [op.put(keys[0]!, 'x'.repeat(100)), op.put(keys[1]!, '')] });

@@ -1,53 +1,24 @@
 /** Relays TCP connections between a client and a member. A test can drop the member's answers, and close the connections. */
-import assert from 'node:assert/strict';
 import { tracingChannel } from 'node:diagnostics_channel';
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
+import { Relay, type RelayedLink } from '@synod/network/test/relay.ts';
 import type { CallEvent } from '../src/index.ts';
 
 const TIME_TO_ARRIVE_MS = 50;
 
-export class Wire {
+export class Wire extends Relay {
   /** While true, the member's answers are dropped. */
   isDeaf = false;
-  endpoints = '';
-  /** The member that new connections lead to. */
-  private target = new URL('http://127.0.0.1');
-  private readonly pairs = new Set<readonly [Socket, Socket]>();
 
   /** To the first of these endpoints. */
   static async to(context: TestContext, endpoints: string): Promise<Wire> {
-    const wire = new Wire();
-    wire.leadTo(endpoints);
-    const server = createServer((near) => {
-      const far = connect(Number(wire.target.port), wire.target.hostname);
-      const pair = [near, far] as const;
-      wire.pairs.add(pair);
-      near.on('data', (bytes) => far.write(bytes));
-      far.on('data', (bytes) => wire.isDeaf || near.write(bytes));
-      for (const socket of pair)
-        socket
-          .on('error', () => undefined)
-          .on('close', () => {
-            wire.pairs.delete(pair);
-            for (const end of pair) end.destroy();
-          });
-    });
-    server.listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    wire.endpoints = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    context.after(() => {
-      server.close();
-      wire.cut();
-    });
+    const wire = await new Wire().leadTo(endpoints).listen();
+    context.after(() => wire.close());
     return wire;
   }
 
-  /** New connections go to the first of these endpoints. */
-  leadTo(endpoints: string): void {
-    this.target = new URL(endpoints.split(',')[0]!);
-    assert.ok(this.target.port, 'An endpoint of a test names its port.');
+  get endpoints(): string {
+    return this.url;
   }
 
   /** The next call of this method reaches the member, but the connection is lost before the answer arrives. */
@@ -58,15 +29,14 @@ export class Wire {
       calls.start.unsubscribe(start);
       this.isDeaf = true;
       setTimeout(() => {
-        this.cut();
+        this.disconnect();
         this.isDeaf = false;
       }, TIME_TO_ARRIVE_MS);
     };
     calls.start.subscribe(start);
   }
 
-  /** Closes all connections. New ones can be opened. */
-  cut(): void {
-    for (const [near] of this.pairs) near.destroy();
+  protected override passAnswers({ near, far }: RelayedLink): void {
+    far.on('data', (bytes) => this.isDeaf || near.write(bytes));
   }
 }

@@ -1,8 +1,8 @@
 /** Three members that serve Consul's API, and what the benchmark asks of them. */
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { setTimeout as delay } from 'node:timers/promises';
 import { freePorts } from '@synod/network/test/free-ports.ts';
+import { until } from '@synod/network/test/until.ts';
 import { Cluster } from '../../harness/cluster.ts';
 
 export const HOST = '127.0.0.1';
@@ -61,9 +61,6 @@ export class ConsulMembers {
 /** Looks once a second. @returns the seconds that it took */
 export async function secondsUntil(what: string, isSo: () => Promise<boolean>): Promise<number> {
   const startedMs = performance.now();
-  while (!(await isSo())) {
-    if (performance.now() - startedMs > WAIT_MAX_MS) throw new Error(`not within ${WAIT_MAX_MS} ms: ${what}`);
-    await delay(1_000);
-  }
+  await until(what, isSo, { withinMs: WAIT_MAX_MS, everyMs: 1_000 });
   return (performance.now() - startedMs) / 1000;
 }

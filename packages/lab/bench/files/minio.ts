@@ -6,8 +6,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
+import { until } from '@synod/network/test/until.ts';
 import { DoorClient } from '../../../server/test/capabilities/files/door-client.ts';
-import { until } from '../../../server/test/capabilities/files/served-doors.ts';
 import type { MeasuredServer } from './transfers.ts';
 
 export async function withMinio(

@@ -1,6 +1,7 @@
 /** ElasticMQ with its defaults: one process, and everything in memory. Maven downloads it. */
 import { freePorts } from '@synod/network/test/free-ports.ts';
-import { QueueClient, until } from '../../../server/test/capabilities/queues/queue-client.ts';
+import { until } from '@synod/network/test/until.ts';
+import { QueueClient } from '../../../server/test/capabilities/queues/queue-client.ts';
 import { JavaProgram } from '../../harness/java-programs.ts';
 import type { MeasuredServer } from './load.ts';
 

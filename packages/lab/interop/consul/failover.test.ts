@@ -1,7 +1,7 @@
 /** A lock taken through Consul's API is seen by an etcd client's transaction, and both go on when leaders are killed. */
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { persistently } from '@synod/network/test/until.ts';
 import { etcdctl } from '../keys/etcdctl/etcdctl.ts';
 import { consulCluster, describeConsul } from './cluster.ts';
 import { type Consul, connectConsul, type Pair } from './npm-client.ts';
@@ -17,16 +17,9 @@ describeConsul('locks of both protocols', () => {
   });
 
   /** Asks one member after the other until one answers, as applications do. */
-  async function persistently<Result>(ask: (consul: Consul) => Promise<Result>): Promise<Result> {
-    const deadline = performance.now() + LIMIT_MS;
-    for (let turn = 0; ; turn++) {
-      try {
-        return await ask(clients[turn % clients.length]!);
-      } catch (error) {
-        if (performance.now() > deadline) throw error;
-        await sleep(50);
-      }
-    }
+  function askInTurn<Result>(ask: (consul: Consul) => Promise<Result>): Promise<Result> {
+    let turn = 0;
+    return persistently(() => ask(clients[turn++ % clients.length]!), { withinMs: LIMIT_MS, everyMs: 50 });
   }
 
   /** Whether an etcd client may write, which it does only if the lock's key has not changed since this revision. */
@@ -43,21 +36,21 @@ describeConsul('locks of both protocols', () => {
   test('a lock excludes clients of both protocols, over killed leaders', async () => {
     // Without the check of a member's node, which would end them if that member restarts slowly.
     const session = { ttl: '300s', lockdelay: '0s', checks: [] };
-    const holder = await persistently((consul) => consul.session.create(session));
-    const rival = await persistently((consul) => consul.session.create(session));
-    await persistently((consul) => consul.kv.set('leader', 'nobody'));
-    const free = (await persistently((consul) => consul.kv.get('leader'))) as Pair;
+    const holder = await askInTurn((consul) => consul.session.create(session));
+    const rival = await askInTurn((consul) => consul.session.create(session));
+    await askInTurn((consul) => consul.kv.set('leader', 'nobody'));
+    const free = (await askInTurn((consul) => consul.kv.get('leader'))) as Pair;
     const take = (session: string, value: string) => (consul: Consul) =>
       consul.kv.set({ key: 'leader', value, acquire: session });
-    assert.equal(await persistently(take(holder.ID, 'Consul client')), true);
-    const taken = (await persistently((consul) => consul.kv.get('leader'))) as Pair;
+    assert.equal(await askInTurn(take(holder.ID, 'Consul client')), true);
+    const taken = (await askInTurn((consul) => consul.kv.get('leader'))) as Pair;
     for (let kill = 0; kill < KILLS; kill++) {
       const leader = await cluster().leader();
       await leader.kill();
-      const held = (await persistently((consul) => consul.kv.get('leader'))) as Pair;
+      const held = (await askInTurn((consul) => consul.kv.get('leader'))) as Pair;
       assert.deepEqual([held.Session, held.Value], [holder.ID, 'Consul client']);
-      assert.notEqual(await persistently(take(rival.ID, 'rival')), true);
-      await persistently((consul) => consul.session.renew(holder.ID));
+      assert.notEqual(await askInTurn(take(rival.ID, 'rival')), true);
+      await askInTurn((consul) => consul.session.renew(holder.ID));
       assert.equal(
         await etcdWritesAt(free.ModifyIndex),
         false,
@@ -66,8 +59,8 @@ describeConsul('locks of both protocols', () => {
       assert.equal(await etcdWritesAt(taken.ModifyIndex), true, 'and that it is still held');
       await leader.start();
     }
-    await persistently((consul) => consul.session.destroy(holder.ID));
+    await askInTurn((consul) => consul.session.destroy(holder.ID));
     assert.equal(await etcdWritesAt(taken.ModifyIndex), false, 'the etcd client sees that the lock is lost');
-    assert.equal(await persistently(take(rival.ID, 'rival')), true, 'the next one gets the lock');
+    assert.equal(await askInTurn(take(rival.ID, 'rival')), true, 'the next one gets the lock');
   });
 });

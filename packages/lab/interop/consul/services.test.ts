@@ -8,10 +8,10 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePorts } from '@synod/network/test/free-ports.ts';
+import { until } from '@synod/network/test/until.ts';
 import { CACHE, pythonPackages } from '../../harness/paths.ts';
 import { consulCluster, describeConsul } from './cluster.ts';
 import { connectConsul } from './npm-client.ts';
@@ -32,12 +32,9 @@ const INTERVAL_MS = 1_000;
 
 const [dnsPort] = await freePorts(1);
 
-async function until(what: string, isSo: () => Promise<boolean>, withinMs = 60_000): Promise<number> {
+async function msUntil(what: string, isSo: () => Promise<boolean>, withinMs = 60_000): Promise<number> {
   const startedMs = performance.now();
-  while (!(await isSo())) {
-    assert.ok(performance.now() - startedMs < withinMs, `${what} within ${withinMs} ms`);
-    await delay(50);
-  }
+  await until(what, isSo, { withinMs, everyMs: 50 });
   return performance.now() - startedMs;
 }
 
@@ -111,11 +108,11 @@ describeConsul('services and their health', () => {
       });
     const healthy = async (): Promise<number> =>
       (await health.service({ service: 'web', passing: true })).length;
-    await until('all are healthy', async () => (await healthy()) === 3);
+    await msUntil('all are healthy', async () => (await healthy()) === 3);
     await closePage(servers[0]!);
-    const died = await until('one dies', async () => (await healthy()) === 2);
+    const died = await msUntil('one dies', async () => (await healthy()) === 2);
     servers[0] = await openPage(ports[0]!);
-    const back = await until('it comes back', async () => (await healthy()) === 3);
+    const back = await msUntil('it comes back', async () => (await healthy()) === 3);
     t.diagnostic(`died after ${died.toFixed(0)} ms, came back after ${back.toFixed(0)} ms`);
     assert.ok(Math.max(died, back) < INTERVAL_MS + 2_000, `${died} ms and ${back} ms`);
   });
@@ -136,7 +133,7 @@ describeConsul('services and their health', () => {
       const { stdout } = await promisify(execFile)('dig', args);
       return stdout.trim().split('\n').sort();
     };
-    await until(
+    await msUntil(
       'the member with DNS knows them',
       async () => (await dig('db.service.consul', 'SRV')).length === 2,
     );

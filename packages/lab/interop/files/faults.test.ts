@@ -6,8 +6,8 @@ import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { until } from '@synod/network/test/until.ts';
 import type { Answer } from '../../../server/test/capabilities/files/door-client.ts';
-import { until } from '../../../server/test/capabilities/files/served-doors.ts';
 import type { Cluster } from '../../harness/cluster.ts';
 import type { MemberProcess } from '../../harness/member-process.ts';
 import { isOnce } from '../../harness/target.ts';
@@ -118,7 +118,7 @@ async function expectStatus(member: MemberProcess, line: string, status: number)
   if (status === 200 && line.startsWith('GET')) assert.ok(answer.bytes.equals(CONTENT), line);
 }
 
-function untilHealthSays(member: MemberProcess, without: string, text: RegExp): Promise<void> {
+function untilHealthSays(member: MemberProcess, without: string, text: RegExp): Promise<true> {
   return until(`health says ${text}`, async () =>
     text.test((await synodAt(member, `files health --without=${without}`)).stdout),
   );

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { hash, randomBytes, randomInt } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
+import { until } from '@synod/network/test/until.ts';
 import type { Answer, DoorClient } from '../../../server/test/capabilities/files/door-client.ts';
-import { until } from '../../../server/test/capabilities/files/served-doors.ts';
 
 const USERS = 8;
 /** Inline, one block, and several blocks. */

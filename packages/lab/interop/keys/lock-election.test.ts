@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
 import { Cluster } from '../../harness/cluster.ts';
 import { sharedCluster } from '../../harness/shared-cluster.ts';
 import { targetNamed } from '../../harness/target.ts';
@@ -126,17 +127,16 @@ describe('answers like etcd', () => {
 });
 
 async function untilKeys(pair: LockPair, name: string, count: number): Promise<void> {
-  const deadline = performance.now() + 10_000;
   const message = encodeFields([
     [1, `${name}/`],
     [2, `${name}0`],
   ]);
   for (const channel of [pair.ours, pair.theirs]) {
-    for (;;) {
+    const hasKeys = async (): Promise<boolean> => {
       const { message: bytes } = await channel.unary('/etcdserverpb.KV/Range', message);
       const { kvs } = plainAnswer('/etcdserverpb.KV/Range', bytes!) as { kvs?: readonly unknown[] };
-      if ((kvs ?? []).length === count) break;
-      if (performance.now() > deadline) throw new Error(`there are not ${count} keys within 10 s`);
-    }
+      return (kvs ?? []).length === count;
+    };
+    await until(`there are ${count} keys`, hasKeys, { withinMs: 10_000 });
   }
 }

@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { MemberProcess } from '../../harness/member-process.ts';
@@ -53,13 +52,6 @@ function member(
   return process;
 }
 
-async function logged(process: MemberProcess, words: string | RegExp): Promise<void> {
-  while (process.log().search(words) < 0) {
-    assert.ok(process.isRunning, process.logTail());
-    await sleep(20);
-  }
-}
-
 test('clients, with an expired list', async (t) => {
   const folder = new CertificateFolder(t);
   const authority = new TestAuthority();
@@ -81,7 +73,7 @@ test('clients, with an expired list', async (t) => {
       ...['--client-cert-auth', `--client-crl-file=${folder.write('crl', authority.revocations(LONG_PAST))}`],
     ],
   );
-  await logged(served, READY_LINE);
+  await served.untilLogged(READY_LINE);
   const put = (name: string, issued: typeof own) => {
     const files = folder.issued(name, issued!);
     const shown = [`--cacert=${authorities}`, `--cert=${files.certificateFile}`, `--key=${files.keyFile}`];
@@ -89,7 +81,7 @@ test('clients, with an expired list', async (t) => {
   };
   assert.equal((await put('good', good)).stdout, 'OK\n');
   assert.notEqual((await put('revoked', revoked)).code, 0);
-  if (target.name !== 'etcd') await logged(served, OUT_OF_DATE);
+  if (target.name !== 'etcd') await served.untilLogged(OUT_OF_DATE);
 });
 
 test('members, with an expired list', async (t) => {
@@ -110,8 +102,8 @@ test('members, with an expired list', async (t) => {
       ...[`--peer-trusted-ca-file=${authorities}`, '--peer-client-cert-auth', `--peer-crl-file=${list}`],
     ]);
   });
-  for (const served of members.slice(0, 2)) await logged(served, READY_LINE);
-  await logged(members[0]!, /revoked/);
+  for (const served of members.slice(0, 2)) await served.untilLogged(READY_LINE);
+  await members[0]!.untilLogged(/revoked/);
   assert.equal((await etcdctlAnyExit({ endpoint: members[0]!.endpoint }, ['put', 'k', 'v'])).stdout, 'OK\n');
-  if (target.name !== 'etcd') for (const served of members.slice(0, 2)) await logged(served, OUT_OF_DATE);
+  if (target.name !== 'etcd') for (const served of members.slice(0, 2)) await served.untilLogged(OUT_OF_DATE);
 });

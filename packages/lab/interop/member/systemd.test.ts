@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { MemberProcess } from '../../harness/member-process.ts';
@@ -68,10 +67,7 @@ test('a terminal with stopped output does not block a member', async (context) =
   }
   const served = await member(context, [PYTHON, script('stopped-terminal')]);
   served.spawn();
-  while (!(await served.isHealthy())) {
-    assert.ok(served.isRunning, served.logTail());
-    await sleep(20);
-  }
+  await served.until('it is healthy', () => served.isHealthy());
 });
 
 test('a terminal gets JSON if --log-format asks for it, and text otherwise', () => {

@@ -6,7 +6,6 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import type { CertificatePaths } from '@synod/network/tls/tls-config.ts';
@@ -14,8 +13,6 @@ import { MemberProcess } from '../../harness/member-process.ts';
 import { target } from '../../harness/target.ts';
 import { connectSecurely, type KeyValue } from '../keys/etcd3/client.ts';
 import { etcdctlAnyExit } from '../keys/etcdctl/etcdctl.ts';
-
-const READY_LINE = 'ready to serve client requests';
 
 /** Prepares a single member with this certificate, without starting it. `flagsAt` gets the address for clients as host and port. */
 async function prepareMember(
@@ -60,10 +57,7 @@ test('etcdctl, curl and npm’s etcd3 with a valid certificate, none, and one of
   ]);
   const url = `https://${member.endpoint}`;
   member.spawn();
-  while (!member.log().includes(READY_LINE)) {
-    assert.ok(member.isRunning, member.logTail());
-    await sleep(20);
-  }
+  await member.untilLogged();
   const as = ({ certificateFile, keyFile }: typeof own): string[] => [
     `--cacert=${authorities}`,
     `--cert=${certificateFile}`,

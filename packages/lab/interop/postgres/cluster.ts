@@ -2,9 +2,9 @@
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { freePorts } from '@synod/network/test/free-ports.ts';
+import { eventually as withPatience } from '@synod/network/test/until.ts';
 import type { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';
 import { connectTo, databaseUrl } from '../../../server/src/cli/postgres/database-url.ts';
 import { installBundle } from '../../../server/src/cli/postgres/prepare-dev.ts';
@@ -30,24 +30,9 @@ export async function synodPostgres(...words: readonly string[]): Promise<string
   return (await execute(process.execPath, [SYNOD_JS, 'postgres', ...words])).stdout;
 }
 
-/** Tries until the result is truthy. An error counts as "not yet". */
-export async function eventually<Result>(
-  what: string,
-  attempt: () => Result | Promise<Result>,
-): Promise<NonNullable<Result>> {
-  const deadline = performance.now() + PATIENCE_MS;
-  let cause: unknown;
-  while (performance.now() < deadline) {
-    try {
-      const result = await attempt();
-      if (result) return result;
-    } catch (error) {
-      cause = error;
-    }
-    await sleep(50);
-  }
-  throw new Error(`never happened: ${what}`, { cause });
-}
+/** PostgreSQL's recoveries need more than the default time. */
+export const eventually: typeof withPatience = (what, attempt) =>
+  withPatience(what, attempt, { withinMs: PATIENCE_MS, everyMs: 50 });
 
 export function connect(url: string, parameters?: Readonly<Record<string, string>>): Promise<SqlConnection> {
   return connectTo(databaseUrl({ url }), parameters);

@@ -1,55 +1,60 @@
 /** Relays in front of the members' peer ports, which can silence all connections from and to one member. */
-import { once } from 'node:events';
-import { connect, createServer, type Server, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
+import { Relay } from '@synod/network/test/relay.ts';
 
 export class CuttableNetwork {
-  private readonly servers: Server[] = [];
-  /** With the first bytes of their connection, which have the ids of both members. */
-  private readonly sockets = new Map<Socket, Buffer>();
-  private cutOff: Buffer | undefined;
+  private readonly relays: SilencingRelay[] = [];
 
   async relay({ from, to }: { readonly from: number; readonly to: number }): Promise<void> {
-    const server = createServer({ noDelay: true }, (socket) => {
-      socket.on('error', () => {}).once('data', (hello: Buffer) => this.forward(socket, hello, to));
-    });
-    this.servers.push(server);
-    await once(server.listen(from, '127.0.0.1'), 'listening');
+    this.relays.push(await new SilencingRelay().leadTo(`127.0.0.1:${to}`).listen(from));
   }
 
   cut(memberId: string): void {
-    this.cutOff = Buffer.from(memberId, 'hex');
-    for (const [socket, hello] of this.sockets) if (this.isCut(hello)) socket.unpipe();
+    for (const relay of this.relays) relay.silence(Buffer.from(memberId, 'hex'));
   }
 
   heal(): void {
-    for (const [socket, hello] of this.sockets) if (this.isCut(hello)) socket.destroy();
-    this.cutOff = undefined;
+    for (const relay of this.relays) relay.heal();
   }
 
   close(): void {
-    for (const server of this.servers) server.close();
-    for (const socket of this.sockets.keys()) socket.destroy();
+    for (const relay of this.relays) relay.close();
+  }
+}
+
+class SilencingRelay extends Relay {
+  /** Each socket with the first bytes of its connection, which have the ids of both members. */
+  private readonly hellos = new Map<Socket, Buffer>();
+  private silenced: Buffer | undefined;
+
+  silence(memberId: Buffer): void {
+    this.silenced = memberId;
+    for (const socket of this.hellos.keys()) if (this.isSilenced(socket)) socket.unpipe();
   }
 
-  private isCut(hello: Buffer): boolean {
-    return this.cutOff !== undefined && hello.includes(this.cutOff);
+  heal(): void {
+    for (const socket of this.hellos.keys()) if (this.isSilenced(socket)) socket.destroy();
+    this.silenced = undefined;
   }
 
-  private forward(near: Socket, hello: Buffer, port: number): void {
-    this.sockets.set(near, hello);
-    if (this.isCut(hello)) return;
-    const far = connect({ host: '127.0.0.1', port, noDelay: true }).on('error', () => {});
-    this.sockets.set(far, hello);
-    far.write(hello);
-    for (const [one, other] of [
-      [near, far],
-      [far, near],
-    ] as const) {
-      one.pipe(other);
-      one.on('close', () => {
-        this.sockets.delete(one);
-        if (!this.isCut(hello)) other.destroySoon();
-      });
-    }
+  protected override accept(near: Socket): undefined {
+    near.once('data', (hello: Buffer) => {
+      this.remember(near, hello);
+      const link = this.isSilenced(near) ? undefined : super.accept(near);
+      if (link !== undefined) this.remember(link.far, hello).write(hello);
+    });
+  }
+
+  protected override passClose(other: Socket): void {
+    if (!this.isSilenced(other)) super.passClose(other);
+  }
+
+  private remember(socket: Socket, hello: Buffer): Socket {
+    this.hellos.set(socket, hello);
+    return socket.on('close', () => this.hellos.delete(socket));
+  }
+
+  private isSilenced(socket: Socket): boolean {
+    return this.silenced !== undefined && this.hellos.get(socket)?.includes(this.silenced) === true;
   }
 }

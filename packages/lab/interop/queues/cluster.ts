@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
-import { QueueClient, until } from '../../../server/test/capabilities/queues/queue-client.ts';
+import { until, untilReading } from '@synod/network/test/until.ts';
+import { QueueClient } from '../../../server/test/capabilities/queues/queue-client.ts';
 import type { TestKey } from '../../../server/test/capabilities/queues/signing.ts';
 import { run } from '../../../server/test/cli/client/recorded-terminal.ts';
 import { Cluster } from '../../harness/cluster.ts';
@@ -74,12 +75,11 @@ export class QueueCluster {
 
   /** The place of the member that leads the first group of queues. */
   async leader(): Promise<number> {
-    let place = -1;
-    await until(async () => {
-      place = (await this.metric('synod_group_is_leader{group="queues-1"}')).indexOf(1);
-      return place >= 0;
-    });
-    return place;
+    const leading = await untilReading(
+      () => this.metric('synod_group_is_leader{group="queues-1"}'),
+      (values) => values.includes(1),
+    );
+    return leading.indexOf(1);
   }
 
   private async synod(line: string): Promise<string> {

@@ -1,8 +1,9 @@
 /** Queues while processes are killed. The benchmark measures how long that interrupts them. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
 import { connect } from '@synod/sdk';
-import { entries, until } from '../../../server/test/capabilities/queues/queue-client.ts';
+import { entries } from '../../../server/test/capabilities/queues/queue-client.ts';
 import { target } from '../../harness/target.ts';
 import { QueueCluster } from './cluster.ts';
 import { killLeaderUnderLoad } from './leader-kill.ts';

@@ -2,12 +2,8 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import {
-  invocation,
-  type Output,
-  Refused,
-  until,
-} from '../../../server/test/capabilities/queues/queue-client.ts';
+import { until } from '@synod/network/test/until.ts';
+import { invocation, type Output, Refused } from '../../../server/test/capabilities/queues/queue-client.ts';
 import type { QueueCluster } from './cluster.ts';
 
 const SENDERS = 16;

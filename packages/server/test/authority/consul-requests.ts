@@ -2,12 +2,12 @@
 import { mock } from 'node:test';
 import { catalogueModule } from '@synod/coordination';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
+import { until } from '@synod/network/test/until.ts';
 import { askOverUdp, headerOf, queryBytes } from '../../../network/test/dns/raw-query.ts';
 import { ANONYMOUS } from '../../src/capabilities/consul/acl/token-users.ts';
 import type { ConsulRoute } from '../../src/capabilities/consul/calls/route.ts';
 import { RouteTable } from '../../src/capabilities/consul/http/route-table.ts';
 import { stateOf } from '../../src/capabilities/queues/broker/service-calls.ts';
-import { until } from '../capabilities/files/served-doors.ts';
 import { namesInSource, type Surface, withoutRemark } from './authority-table.ts';
 import { type GuardedMember, SECRET } from './guarded-member.ts';
 import { type HttpParts, type Reply, type Sender, succeeded } from './secure-requests.ts';

@@ -1,9 +1,9 @@
 /** The table's requests for files: S3, WebDAV, and the calls behind `synod files` and `synod access-key`. */
 import { hash } from 'node:crypto';
 import { FileService } from '@synod/coordination/files/file-service.ts';
+import { until } from '@synod/network/test/until.ts';
 import { OPERATIONS } from '../../src/capabilities/files/s3/operations/operation-list.ts';
 import { amzTime, EXCLUSIVE_LOCK, signedHeaders } from '../capabilities/files/door-client.ts';
-import { until } from '../capabilities/files/served-doors.ts';
 import { namesInSource, type Surface, withoutRemark } from './authority-table.ts';
 import { type GuardedMember, SECRET } from './guarded-member.ts';
 import { type HttpParts, type Reply, type Sender, succeeded } from './secure-requests.ts';

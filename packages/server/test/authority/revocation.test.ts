@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
 import { DoorClient, presigned } from '../capabilities/files/door-client.ts';
-import { until } from '../capabilities/files/served-doors.ts';
 import { reveals } from './authority-table.ts';
 import { putConsul, sendConsul } from './consul-requests.ts';
 import { openEtcd, STREAM_ENDS, seedKeys, sendEtcd } from './etcd-requests.ts';
@@ -36,7 +36,7 @@ async function opened(user: Sender, call: string, body: object, end = STREAM_END
   return { reply, repeat: () => stream.end(frame) };
 }
 
-function untilMetric(line: string): Promise<void> {
+function untilMetric(line: string): Promise<true> {
   return until(line, async () => (await member.host.metricsPage.metrics()).includes(`${line}\n`));
 }
 

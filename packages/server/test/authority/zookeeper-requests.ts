@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { treeModule } from '@synod/coordination/tree/tree-module.ts';
 import { PERMISSION } from '@synod/coordination/tree/znode.ts';
+import { until } from '@synod/network/test/until.ts';
 import { stateOf } from '../../src/capabilities/queues/broker/service-calls.ts';
 import { WORDS } from '../../src/capabilities/zookeeper/operators/four-letter-words.ts';
 import type { Format } from '../../src/capabilities/zookeeper/records/jute.ts';
 import { OPCODE } from '../../src/capabilities/zookeeper/records/opcodes.ts';
 import { REQUESTS } from '../../src/capabilities/zookeeper/records/records.ts';
 import { SUPER } from '../../src/capabilities/zookeeper/rights/authentication.ts';
-import { until } from '../capabilities/files/served-doors.ts';
 import { FrameClient, multiOf } from '../capabilities/zookeeper/frame-client.ts';
 import type { Surface } from './authority-table.ts';
 import { digestOf, type GuardedMember, SECRET } from './guarded-member.ts';

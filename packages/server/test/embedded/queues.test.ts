@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
+import { until } from '@synod/network/test/until.ts';
 import { InvalidError, LeaseLostError, op, type QueueOptions } from '@synod/sdk';
 import { openMember } from '../../src/embedded/open-member.ts';
-import { until } from '../capabilities/queues/queue-client.ts';
 
 const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-queues-'));
 const member = await openMember({ dataDirectory, timeoutMs: 30_000, settings: { 'queue-groups': 1 } });

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
+import { Relay } from '@synod/network/test/relay.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { foundedClusterId, founderId } from '../../src/config/initial-cluster.ts';
 import type { MemberConfig } from '../../src/config/member-config.ts';
@@ -15,7 +16,6 @@ import { SynodProcess } from '../cli/synod-process.ts';
 import { accepted } from '../config/read.ts';
 import { AuthClient } from './auth-client.ts';
 import { EtcdClient } from './etcd-client.ts';
-import { PeerRelay } from './peer-relay.ts';
 import {
   type ClusterOptions,
   logInto,
@@ -34,11 +34,11 @@ class Founder {
   readonly config: MemberConfig;
   readonly lines = new RecordedEvents<string>();
   readonly url: string;
-  private readonly relay: PeerRelay;
+  private readonly relay: Relay;
   private stopping = new AbortController();
   private running: Promise<RunningMember> | undefined;
 
-  private constructor(relay: PeerRelay, config: MemberConfig) {
+  private constructor(relay: Relay, config: MemberConfig) {
     this.relay = relay;
     this.url = relay.url;
     this.config = config;
@@ -50,7 +50,7 @@ class Founder {
     endpoints: string,
     flags: readonly string[] = [],
   ): Promise<Founder> {
-    const relay = new PeerRelay();
+    const relay = new Relay();
     await relay.listen();
     const directory = mkdtempSync(join(tmpdir(), 'synod-discovery-'));
     const config = accepted([
@@ -190,7 +190,7 @@ test(
   LIMIT,
   async (t) => {
     const { cluster, member } = await service(t, '2');
-    const relay = new PeerRelay();
+    const relay = new Relay();
     await relay.listen();
     t.after(() => relay.close());
     relay.targetPort = member.running!.clientPorts[0]!;

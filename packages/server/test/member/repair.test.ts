@@ -5,6 +5,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { describe, type TestContext, test } from 'node:test';
 import { replacementId } from '@synod/coordination';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
+import { persistently } from '@synod/network/test/until.ts';
 import { readIdentityFile } from '../../src/member/identity-file.ts';
 import { AuthClient } from './auth-client.ts';
 import { editFile, flipText, keepCopy, pathIn, segmentOf } from './damaged-files.ts';
@@ -26,20 +27,10 @@ async function started(t: TestContext, options: ClusterOptions) {
 
 /** Tries again if the leader changes. */
 async function put(member: TestMember, key: string, value: string): Promise<void> {
-  await eventually(() => member.client.put(key, value));
+  await persistently(() => member.client.put(key, value));
 }
 
-const get = (member: TestMember, key: string) => eventually(() => member.client.get(key));
-
-async function eventually<Result>(call: () => Promise<Result>, attempts = 100): Promise<Result> {
-  try {
-    return await call();
-  } catch (error) {
-    if (attempts === 1) throw error;
-    await new Promise((resolve) => setTimeout(resolve, 100));
-    return eventually(call, attempts - 1);
-  }
-}
+const get = (member: TestMember, key: string) => persistently(() => member.client.get(key));
 
 const zeroLastFrame = (member: TestMember) =>
   editFile(segmentOf(member), (bytes) => bytes.fill(0, bytes.lastIndexOf('SYNJ')));

@@ -7,6 +7,7 @@ import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { NO_CORRUPTION_CHECKS } from '@synod/coordination';
 import { ANY_WEB_ACCESS } from '@synod/network/http1/web-access.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
+import { Relay } from '@synod/network/test/relay.ts';
 import { foundedClusterId, founderId } from '../../src/config/initial-cluster.ts';
 import type { MemberConfig } from '../../src/config/member-config.ts';
 import type { Log } from '../../src/log/log.ts';
@@ -14,7 +15,6 @@ import type { MemberTuning, RunningMember } from '../../src/member/running-membe
 import { startMember } from '../../src/member/start-member.ts';
 import { EtcdClient } from './etcd-client.ts';
 import type { ProcessWord } from './member-process.ts';
-import { PeerRelay } from './peer-relay.ts';
 
 /** Small journal files, because a busy disk needs most of a second for one of the usual size; and short waits for refusals. */
 export const TEST_TUNING = {
@@ -71,7 +71,7 @@ export interface ClusterOptions {
 
 export class TestMember {
   readonly config: MemberConfig;
-  readonly relay: PeerRelay;
+  readonly relay: Relay;
   /** The messages of its log, over all restarts. */
   readonly lines = new RecordedEvents<string>();
   /** Both are undefined while it is stopped. */
@@ -80,7 +80,7 @@ export class TestMember {
   private connected: EtcdClient | undefined;
   private clientPort: number | undefined;
 
-  constructor(config: MemberConfig, relay: PeerRelay) {
+  constructor(config: MemberConfig, relay: Relay) {
     this.config = config;
     this.relay = relay;
   }
@@ -129,7 +129,7 @@ export class TestCluster {
   /** Creates a cluster without starting it. Everything is removed when the test ends. */
   static async create(ending: Ending, options: ClusterOptions = {}): Promise<TestCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'synod-member-'));
-    const relays = Array.from({ length: options.size ?? 3 }, () => new PeerRelay());
+    const relays = Array.from({ length: options.size ?? 3 }, () => new Relay());
     for (const relay of relays) await relay.listen();
     const founders = relays.map((relay, i) => {
       const secureUrl = relay.url.replace('http:', 'https:');
@@ -223,7 +223,7 @@ export class TestCluster {
 
   /** Adds a new member to the cluster by asking `asked`, without starting it. */
   async add(asked: TestMember, isLearner = false): Promise<TestMember> {
-    const relay = new PeerRelay();
+    const relay = new Relay();
     await relay.listen();
     const request = { peerURLs: [relay.url], isLearner };
     const { member } = await asked.client.call('Cluster', 'MemberAdd', request).catch((error: unknown) => {

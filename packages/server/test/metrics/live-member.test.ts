@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { tableEncode } from '@synod/client/test/wire/table-codec.ts';
+import { untilReading } from '@synod/network/test/until.ts';
 import { PROTOCOLS, TestCluster, type TestMember } from '../member/test-cluster.ts';
 import { samplesIn } from './metric-world.ts';
 
@@ -27,13 +28,11 @@ async function risen(member: TestMember, job: () => Promise<unknown>): Promise<R
 }
 
 /** Scrapes until a condition holds, for work in the background. */
-async function until(member: TestMember, holds: (read: Reading) => boolean): Promise<Reading> {
-  for (;;) {
+function untilMetrics(member: TestMember, holds: (read: Reading) => boolean): Promise<Reading> {
+  return untilReading(async (): Promise<Reading> => {
     const samples = await samplesOf(member);
-    const read: Reading = (name) => samples.get(name) ?? 0;
-    if (holds(read)) return read;
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+    return (name) => samples.get(name) ?? 0;
+  }, holds);
 }
 
 function assertRisen(rose: Reading, expected: Readonly<Record<string, number>>): void {
@@ -148,7 +147,7 @@ test('leases, watches, hashes, compactions, defragmentation and probes', { timeo
   const { header } = await client.call('KV', 'Compact', { revision: 7n });
   assert.ok(header !== undefined);
   const total = 'etcd_debugging_mvcc_db_compaction_total_duration_milliseconds_count';
-  const swept = await until(member, (read) => read(total) > 0);
+  const swept = await untilMetrics(member, (read) => read(total) > 0);
   assert.equal(swept(total), 1);
   assert.equal(
     swept('etcd_debugging_mvcc_db_compaction_keys_total'),
@@ -179,12 +178,12 @@ test('an expired lease counts once, and a restart counts nothing again', { timeo
   const member = cluster.members[0]!;
   await member.client.call('Lease', 'LeaseGrant', { ID: 7n, TTL: 1n });
   for (const value of ['1', '2', '3']) await member.client.put('k', value);
-  const expired = await until(member, (read) => read('etcd_debugging_server_lease_expired_total') > 0);
+  const expired = await untilMetrics(member, (read) => read('etcd_debugging_server_lease_expired_total') > 0);
   assert.equal(expired('etcd_debugging_server_lease_expired_total'), 1);
   assert.equal(expired('etcd_debugging_lease_revoked_total'), 1);
   await member.client.call('KV', 'Compact', { revision: 4n });
   const compactions = 'etcd_debugging_mvcc_db_compaction_total_duration_milliseconds_count';
-  await until(member, (read) => read(compactions) === 1);
+  await untilMetrics(member, (read) => read(compactions) === 1);
   await cluster.stop(member);
   const running = await cluster.start(member);
   await running.ready;
@@ -211,9 +210,9 @@ for (const protocol of PROTOCOLS)
     const name = `etcd_network_disconnected_peers_total${pair}`;
     const before = (await samplesOf(leader)).get(name) ?? 0;
     // From then on, messages to a lost peer do not even reach the transport.
-    await until(leader, (read) => read('synod_cluster_version') > 1);
+    await untilMetrics(leader, (read) => read('synod_cluster_version') > 1);
     await cluster.stop(lost);
-    const without = await until(leader, (read) => read(name) > before);
+    const without = await untilMetrics(leader, (read) => read(name) > before);
     assert.equal(without(name), before + 1);
     // More than the 5,000 entries that are kept for members that lag a little.
     let next = 0;
@@ -221,7 +220,7 @@ for (const protocol of PROTOCOLS)
       while (next < 5_500) await leader.client.put(`key/${next++ % 100}`, 'v');
     };
     await Promise.all(Array.from({ length: 200 }, putAll));
-    const dropped = await until(
+    const dropped = await untilMetrics(
       leader,
       (read) => read(`etcd_network_peer_sent_failures_total{To="${lost.config.memberId}"}`) > 0,
     );
@@ -233,7 +232,7 @@ for (const protocol of PROTOCOLS)
     const from = (id: string): string => `{From="${id}"}`;
     const hasSent = (read: Reading, id: string): boolean =>
       read(`etcd_network_snapshot_receive_success${from(id)}`) > 0;
-    const received = await until(lost, (read) =>
+    const received = await untilMetrics(lost, (read) =>
       senders.some(({ config }) => hasSent(read, config.memberId)),
     );
     const sender = senders.find(({ config }) => hasSent(received, config.memberId))!;
@@ -242,7 +241,7 @@ for (const protocol of PROTOCOLS)
     assert.equal(received('etcd_snap_db_save_total_duration_seconds_count'), 1);
     assert.equal(received('etcd_snap_db_fsync_duration_seconds_count'), 1);
     const to = `{To="${lost.config.memberId}"}`;
-    const sent = await until(sender, (read) => read(`etcd_network_snapshot_send_success${to}`) > 0);
+    const sent = await untilMetrics(sender, (read) => read(`etcd_network_snapshot_send_success${to}`) > 0);
     assert.equal(sent(`etcd_network_snapshot_send_total_duration_seconds_count${to}`), 1);
     assert.equal(sent('etcd_debugging_snap_save_total_duration_seconds_count'), 1);
     assert.equal(sent('etcd_debugging_snap_save_marshalling_duration_seconds_count'), 1);

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '@synod/network/test/free-ports.ts';
+import { until } from '@synod/network/test/until.ts';
 import { OutcomeUnknownError } from '@synod/sdk/errors.ts';
 import { type ReplicatedState, type ReplicationOptions, replicate } from '../../src/replicated/replicate.ts';
 import { type Change, counter, optionsOf } from './counter.ts';
@@ -55,10 +56,6 @@ class SteadyWriter {
         this.unknown++;
       }
   }
-}
-
-async function until(isTrue: () => boolean): Promise<void> {
-  while (!isTrue()) await setTimeout(10);
 }
 
 /** Options of a member that joins the one with `options`. */

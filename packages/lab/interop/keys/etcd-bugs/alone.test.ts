@@ -4,11 +4,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RPC } from '@synod/client/rpc.ts';
+import { until } from '@synod/network/test/until.ts';
 import { clientAt } from '../../../../server/test/member/client-at.ts';
 import { sharedCluster } from '../../../harness/shared-cluster.ts';
 import { target } from '../../../harness/target.ts';
 import { HeldCall, NEEDS_STRACE } from './held-call.ts';
-import { currentRevision, journalFiles, put, putAll, remove, succeeds, times, until } from './requests.ts';
+import { currentRevision, journalFiles, put, putAll, remove, succeeds, times } from './requests.ts';
 import { isProgress, revisionsIn, WatchLog } from './watch-log.ts';
 
 const cluster = sharedCluster({ memberCount: 1 });

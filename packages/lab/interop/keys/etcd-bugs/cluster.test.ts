@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { freePorts } from '@synod/network/test/free-ports.ts';
+import { until } from '@synod/network/test/until.ts';
 import { clientAt } from '../../../../server/test/member/client-at.ts';
 import { Cluster } from '../../../harness/cluster.ts';
 import type { MemberProcess } from '../../../harness/member-process.ts';
@@ -14,7 +15,7 @@ import { expectNothingLost } from '../nothing-lost.ts';
 import { Writer } from '../writer.ts';
 import { HeldCall, NEEDS_STRACE } from './held-call.ts';
 import { BEHIND_RELAY, PeerNetwork } from './peer-network.ts';
-import { currentRevision, journalFiles, put, succeeds, times, until } from './requests.ts';
+import { currentRevision, journalFiles, put, succeeds, times } from './requests.ts';
 import { isProgress, WatchLog } from './watch-log.ts';
 
 /** Both servers keep 5,000 entries for a member that lags. */

@@ -1,8 +1,8 @@
 /** Holds a running member at a system call, with strace. This takes the place of etcd's failpoints. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import type { TestContext } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
 import type { MemberProcess } from '../../../harness/member-process.ts';
-import { until } from './requests.ts';
 
 const probe = spawnSync('sh', ['-c', 'sleep 5 & p=$!; strace -p $p 2>&1 | { head -1; kill $p; }'], {
   encoding: 'utf8',
@@ -52,7 +52,7 @@ export class HeldCall {
   }
 
   /** Waits until the member has begun this many of the calls. */
-  reached(count = 1): Promise<void> {
+  reached(count = 1): Promise<true> {
     return until('the member makes the call', () => (this.output.match(/\] \w+\(/g) ?? []).length >= count);
   }
 

@@ -1,67 +1,68 @@
 /** Relays all connections between members, and can cut one member off while its clients still reach it. Linux only. */
-import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { connect, createServer, type Server, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
+import { Relay, type RelayedLink } from '@synod/network/test/relay.ts';
 import type { MemberProcess } from '../../../harness/member-process.ts';
 
 /** Members listen here, so their ports cannot collide with those of the relays. */
 export const BEHIND_RELAY = '127.0.0.2';
 
-interface Link {
-  readonly caller: Socket;
-  readonly onward: Socket;
-  readonly callee: MemberProcess;
-}
-
 export class PeerNetwork {
-  private readonly servers: Server[] = [];
-  private readonly links = new Set<Link>();
-  private isolated: MemberProcess | undefined;
+  private readonly relays: MemberRelay[] = [];
 
   /** Listens at the address that the member advertises. The member itself listens on `port`. */
   async relay(callee: MemberProcess, port: number): Promise<void> {
-    const server = createServer({ noDelay: true }, (caller) => {
-      if (this.isCut({ caller, callee })) return void caller.destroy();
-      const onward = connect({ host: BEHIND_RELAY, port, noDelay: true });
-      const link = { caller, onward, callee };
-      this.links.add(link);
-      caller.pipe(onward).pipe(caller);
-      for (const socket of [caller, onward])
-        socket
-          .on('error', () => {})
-          .on('close', () => {
-            this.links.delete(link);
-            caller.destroy();
-            onward.destroy();
-          });
-    });
-    this.servers.push(server);
-    await once(server.listen(callee.options.peerPort, '127.0.0.1'), 'listening');
+    const relay = new MemberRelay(callee).leadTo(`${BEHIND_RELAY}:${port}`);
+    this.relays.push(await relay.listen(callee.options.peerPort));
   }
 
   isolate(member: MemberProcess): void {
-    this.isolated = member;
-    for (const link of this.links) if (this.isCut(link)) link.caller.destroy();
+    for (const { near } of this.cutOff(member)) near.destroy();
   }
 
   /** As `isolate`, but open connections deliver everything when the network heals. */
   delay(member: MemberProcess): void {
-    this.isolated = member;
-    for (const link of this.links)
-      if (this.isCut(link)) for (const socket of [link.caller, link.onward]) socket.cork();
+    for (const { near, far } of this.cutOff(member)) for (const socket of [near, far]) socket.cork();
   }
 
   heal(): void {
-    for (const link of this.links) for (const socket of [link.caller, link.onward]) socket.uncork();
-    this.isolated = undefined;
+    for (const relay of this.relays) {
+      relay.isolated = undefined;
+      for (const { near, far } of relay.links) for (const socket of [near, far]) socket.uncork();
+    }
   }
 
   close(): void {
-    for (const server of this.servers) server.close();
+    for (const relay of this.relays) relay.close();
   }
 
-  private isCut({ caller, callee }: Omit<Link, 'onward'>): boolean {
-    return this.isolated !== undefined && (callee === this.isolated || comesFrom(caller, this.isolated));
+  /** Refuses the member's new connections, and returns its open ones. */
+  private cutOff(member: MemberProcess): RelayedLink[] {
+    for (const relay of this.relays) relay.isolated = member;
+    return this.relays.flatMap((relay) => [...relay.links].filter(({ near }) => relay.isCut(near)));
+  }
+}
+
+class MemberRelay extends Relay {
+  isolated: MemberProcess | undefined;
+  private readonly callee: MemberProcess;
+
+  constructor(callee: MemberProcess) {
+    super();
+    this.callee = callee;
+  }
+
+  isCut(caller: Socket): boolean {
+    return this.isolated !== undefined && (this.callee === this.isolated || comesFrom(caller, this.isolated));
+  }
+
+  protected override accept(near: Socket): RelayedLink | undefined {
+    return this.isCut(near) ? void near.destroy() : super.accept(near);
+  }
+
+  /** An orderly end would deliver what `delay` holds back. */
+  protected override passClose(other: Socket): void {
+    other.destroy();
   }
 }
 

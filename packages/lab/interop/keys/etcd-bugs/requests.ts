@@ -1,21 +1,9 @@
 /** The requests and waits that the scenarios of etcd's bugs have in common. */
-import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import type { MemberProcess } from '../../../harness/member-process.ts';
-
-const TIMEOUT_MS = 60_000;
-
-export async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + TIMEOUT_MS;
-  while (!(await isSo())) {
-    assert.ok(performance.now() < deadline, `timed out waiting until ${what}`);
-    await sleep(10);
-  }
-}
 
 /** @returns the revision */
 export async function put(client: EtcdClient, key: string, value = ''): Promise<number> {

@@ -2,8 +2,8 @@
 import type { EtcdClient, EtcdStream } from '@synod/client/etcd-client.ts';
 import type { Message } from '@synod/client/etcd-messages.ts';
 import { RPC } from '@synod/client/rpc.ts';
+import { until } from '@synod/network/test/until.ts';
 import { prefixEnd } from '../grpc/key-value.ts';
-import { until } from './requests.ts';
 
 type Response = Message<'etcdserverpb.WatchResponse'>;
 type Stream = EtcdStream<Message<'etcdserverpb.WatchRequest'>>;

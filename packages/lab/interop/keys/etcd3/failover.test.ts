@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { persistently } from '@synod/network/test/until.ts';
 import { sharedCluster } from '../../../harness/shared-cluster.ts';
 import { connect, type Etcd3, type KeyValue } from './client.ts';
 
@@ -17,18 +18,8 @@ const cluster = sharedCluster(
   },
 );
 
-/** Retries until the call succeeds, as applications do during an election. */
-async function persistently<Result>(work: () => Promise<Result>): Promise<Result> {
-  const deadline = performance.now() + 20_000;
-  for (;;) {
-    try {
-      return await work();
-    } catch (error) {
-      if (performance.now() > deadline) throw error;
-      await sleep(100);
-    }
-  }
-}
+const duringElection = <Result>(call: () => Promise<Result>): Promise<Result> =>
+  persistently(call, { withinMs: 20_000, everyMs: 100 });
 
 describe('locks', () => {
   test('exclude other clients, and pass to the next one', async () => {
@@ -93,8 +84,8 @@ describe('when a member is killed', () => {
     await client.put('failover').value('before');
     for (const member of cluster().members) {
       await member.kill();
-      await persistently(() => client.put('failover').value(`without ${member.name}`).exec());
-      assert.equal(await persistently(() => client.get('failover').string()), `without ${member.name}`);
+      await duringElection(() => client.put('failover').value(`without ${member.name}`).exec());
+      assert.equal(await duringElection(() => client.get('failover').string()), `without ${member.name}`);
       await member.start();
     }
   });
@@ -113,7 +104,7 @@ describe('when a member is killed', () => {
     const write = async (times: number): Promise<void> => {
       for (let at = 0; at < times; at++) {
         count++;
-        await persistently(() => client.put(`resume/${count}`).value(count).exec());
+        await duringElection(() => client.put(`resume/${count}`).value(count).exec());
       }
     };
     await write(20);
@@ -123,7 +114,7 @@ describe('when a member is killed', () => {
       await member.start();
     }
     count++;
-    await persistently(() => client.put('resume/last').value(count).exec());
+    await duringElection(() => client.put('resume/last').value(count).exec());
     await done;
     // A put that was retried may have taken effect twice; a value is then seen twice, but order and completeness hold.
     assert.deepEqual(
@@ -145,9 +136,9 @@ describe('when a member is killed', () => {
     const leader = await cluster().leader();
     await leader.kill();
     for (let renewed = 0; renewed < 3; renewed++) await once(lease, 'keepaliveSucceeded');
-    assert.equal(await persistently(() => client.get('kept').string()), '1');
+    assert.equal(await duringElection(() => client.get('kept').string()), '1');
     assert.equal(lost, false);
     await leader.start();
-    await persistently(() => lease.revoke());
+    await duringElection(() => lease.revoke());
   });
 });

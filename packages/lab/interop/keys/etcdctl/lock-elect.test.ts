@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '@synod/network/test/until.ts';
 import { sharedCluster } from '../../../harness/shared-cluster.ts';
 import { etcdctl, etcdctlAnyExit, RunningEtcdctl } from './etcdctl.ts';
 
@@ -20,7 +21,7 @@ describe('lock', () => {
     const holder = start('lock', 'excl');
     assert.match(await holder.untilStdout((text) => text.endsWith('\n\n')), /^excl\/[0-9a-f]+\n\n$/);
     const waiter = start('lock', 'excl');
-    await until(async () => (await keysUnder('excl/')).length === 2);
+    await until(async () => (await keysUnder('excl/')).length === 2, { withinMs: 10_000 });
     await sleep(EXCLUSION_PROBE_MS);
     assert.equal(waiter.stdout, '');
     await holder.interrupt();
@@ -72,7 +73,7 @@ describe('elect', () => {
     const listener = start('elect', '--listen', 'vote');
     await listener.untilStdout((text) => text.includes('alpha\n'));
     const second = start('elect', 'vote', 'beta');
-    await until(async () => (await keysUnder('vote/')).length === 2);
+    await until(async () => (await keysUnder('vote/')).length === 2, { withinMs: 10_000 });
     await sleep(EXCLUSION_PROBE_MS);
     assert.equal(second.stdout, '');
     await first.interrupt();
@@ -96,11 +97,3 @@ describe('elect', () => {
     await candidate.interrupt();
   });
 });
-
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 10_000;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error('what was awaited did not come about within 10 s');
-    await sleep(50);
-  }
-}

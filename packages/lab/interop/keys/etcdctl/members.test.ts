@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '@synod/network/test/until.ts';
 import { Cluster } from '../../../harness/cluster.ts';
 import type { MemberProcess } from '../../../harness/member-process.ts';
 import { target } from '../../../harness/target.ts';
@@ -64,11 +65,8 @@ function leave(cluster: Cluster, member: MemberProcess): void {
 }
 
 async function untilVoting(asked: MemberProcess, name: string): Promise<void> {
-  for (;;) {
-    const { stdout } = await etcdctl(asked, ['member', 'list']);
-    if (new RegExp(`, started, ${name},.*, false$`, 'm').test(stdout)) return;
-    await sleep(50);
-  }
+  const voting = new RegExp(`, started, ${name},.*, false$`, 'm');
+  await until(`${name} votes`, async () => voting.test((await etcdctl(asked, ['member', 'list'])).stdout));
 }
 
 test(

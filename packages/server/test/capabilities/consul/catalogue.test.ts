@@ -1,6 +1,7 @@
 /** Consul's agent, catalogue and health endpoints, with the answers that clients depend on. */
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, test } from 'node:test';
+import { untilReading } from '@synod/network/test/until.ts';
 import { type ConsulClient, clientOf, consulCluster, type Reply } from './consul-client.ts';
 
 const LIMIT = { timeout: 120_000 };
@@ -11,7 +12,10 @@ const ending: (() => unknown)[] = [];
 before(async () => {
   const cluster = await consulCluster({ after: (job) => void ending.push(job) });
   consul = clientOf(cluster.members[0]!);
-  await until('/v1/health/node/m1', (checks) => checks.length === 1);
+  await untilReading(
+    () => rows('/v1/health/node/m1'),
+    (checks) => checks.length === 1,
+  );
 });
 after(async () => {
   for (const job of ending) await job();
@@ -27,15 +31,6 @@ type Row = Readonly<Record<string, unknown>>;
 
 async function rows(path: string): Promise<Row[]> {
   return (await consul.json(path)) as Row[];
-}
-
-/** Asks again until the answer is as expected, since nothing says when a change has arrived. */
-async function until(path: string, isExpected: (found: Row[]) => boolean): Promise<Row[]> {
-  for (;;) {
-    const found = await rows(path);
-    if (isExpected(found)) return found;
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
 }
 
 function put(path: string, body?: unknown): Promise<Reply> {
@@ -349,10 +344,16 @@ test('the agent describes itself as the other endpoints do', LIMIT, async () => 
 
 test('the member puts itself back when somebody removes it', LIMIT, async () => {
   await put('/v1/catalog/deregister', { Node: 'm1' });
-  await until('/v1/health/service/consul?passing', (found) => found.length === 1);
+  await untilReading(
+    () => rows('/v1/health/service/consul?passing'),
+    (found) => found.length === 1,
+  );
 });
 
 test('the member puts back its own check, which new sessions need', LIMIT, async () => {
   await put('/v1/catalog/deregister', { Node: 'm1', CheckID: 'serfHealth' });
-  await until('/v1/health/node/m1', (checks) => checks.length === 1);
+  await untilReading(
+    () => rows('/v1/health/node/m1'),
+    (checks) => checks.length === 1,
+  );
 });

@@ -13,8 +13,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
 import { run } from '../../cli/client/recorded-terminal.ts';
-import { serveDoors, until } from './served-doors.ts';
+import { serveDoors } from './served-doors.ts';
 
 const { endpoint, s3 } = await serveDoors({ after });
 const directory = mkdtempSync(join(tmpdir(), 'synod-files-'));

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { after, test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
 import { answerOf, encodePath, type Fields, type Step } from './door-client.ts';
-import { serveDoors, synod, until, untilOutcome } from './served-doors.ts';
+import { serveDoors, synod, untilOutcome } from './served-doors.ts';
 
 const { s3, dav, endpoint } = await serveDoors({ after });
 const etagOf = (bytes: string | Buffer): string => `"${hash('md5', bytes)}"`;

@@ -1,14 +1,13 @@
 /** Members in this process that serve both doors. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { until } from '@synod/network/test/until.ts';
 import type { DoorConfig } from '../../../src/capabilities/files/doors/door-config.ts';
 import { type Ending, TestCluster } from '../../member/test-cluster.ts';
 import { type Credentials, DoorClient } from './door-client.ts';
 
 const ANY_PORT = ['http://127.0.0.1:0'];
-const WAIT_MS_MAX = 60_000;
 const SETTINGS: DoorConfig = {
   urls: ANY_PORT,
   s3Urls: ANY_PORT,
@@ -37,15 +36,7 @@ export async function serveDoors(ending: Ending, settings: Partial<DoorConfig> =
   return { s3, dav: new DoorClient(protocolPorts['webdav']![0]!), endpoint: `127.0.0.1:${clientPorts[0]}` };
 }
 
-export async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-  const endMs = performance.now() + WAIT_MS_MAX;
-  while (!(await isSo())) {
-    if (performance.now() > endMs) throw new Error(`this did not happen: ${what}`);
-    await delay(50);
-  }
-}
-
-export function untilOutcome(client: DoorClient, line: string, outcome: string): Promise<void> {
+export function untilOutcome(client: DoorClient, line: string, outcome: string): Promise<true> {
   return until(`${line} gives ${outcome}`, async () => (await client.send(line)).outcome === outcome);
 }
 

@@ -1,8 +1,9 @@
 /** Queues in a cluster whose members stop and start. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
 import { TestCluster } from '../../member/test-cluster.ts';
-import { invocation, type Refused, TestQueue, until } from './queue-client.ts';
+import { invocation, type Refused, TestQueue } from './queue-client.ts';
 import { ANY_PORT, clientAt, queueMember } from './queue-member.ts';
 
 test('Q27 groups, counts and ids hold at every member and over a restart; without a majority the answer is 503', async (context) => {

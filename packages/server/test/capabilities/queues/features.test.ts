@@ -3,12 +3,13 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { after, test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
 import { connect, op, when } from '@synod/sdk';
 import { openSecret, sealSecret } from '../../../src/access-keys/secret-seal.ts';
 import { ACTIONS } from '../../../src/capabilities/queues/actions/action-list.ts';
 import { Signers } from '../../../src/capabilities/queues/http/signers.ts';
 import { accepted, refused } from '../../config/read.ts';
-import { attribute, entries, type TestQueue, type Texts, until } from './queue-client.ts';
+import { attribute, entries, type TestQueue, type Texts } from './queue-client.ts';
 import { queueMember } from './queue-member.ts';
 import { signed, type TestKey } from './signing.ts';
 

@@ -1,7 +1,6 @@
 /** A plain client of the JSON form, without retries. */
 import assert from 'node:assert/strict';
 import { Agent, type IncomingHttpHeaders, type RequestOptions, request } from 'node:http';
-import { setTimeout as delay } from 'node:timers/promises';
 
 export type Texts = Record<string, string>;
 
@@ -187,12 +186,4 @@ export function attribute(name: string, StringValue: string, DataType = 'String'
 
 export function invocation(id: string): RequestOptions {
   return { headers: { 'amz-sdk-invocation-id': id } };
-}
-
-export async function until(isSo: () => unknown): Promise<void> {
-  const endMs = performance.now() + 60_000;
-  while (!(await isSo())) {
-    assert.ok(performance.now() < endMs, `never true: ${isSo}`);
-    await delay(10);
-  }
 }

@@ -1,12 +1,13 @@
 /** A single member with a port for SQS clients, whose queue time a test can advance. */
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import { until } from '@synod/network/test/until.ts';
 import { etcd } from '../../../src/capabilities/keys/etcd.ts';
 import { stateOf, submit } from '../../../src/capabilities/queues/broker/service-calls.ts';
 import { sqs } from '../../../src/capabilities/queues/sqs.ts';
 import { run } from '../../cli/client/recorded-terminal.ts';
 import { type ClusterOptions, type Ending, TestCluster, type TestMember } from '../../member/test-cluster.ts';
-import { QueueClient, type TestQueue, until } from './queue-client.ts';
+import { QueueClient, type TestQueue } from './queue-client.ts';
 
 export const ANY_PORT = { listenUrls: ['http://127.0.0.1:0'] };
 

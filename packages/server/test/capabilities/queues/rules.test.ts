@@ -1,9 +1,9 @@
 /** The rules of docs/internals/spec/queues.md, over HTTP. Q27 needs a cluster: see cluster.test.ts. */
-
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
 import { QueueGroup } from '../../../src/capabilities/queues/broker/queue-group.ts';
-import { attribute, entries, invocation, until } from './queue-client.ts';
+import { attribute, entries, invocation } from './queue-client.ts';
 import { queueMember } from './queue-member.ts';
 
 const { client, pass, untilWaiting, services } = await queueMember({ after });
