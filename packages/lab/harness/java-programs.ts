@@ -34,7 +34,7 @@ export class JavaProgram {
   output = '';
 
   constructor(library: JavaLibrary, words: readonly string[]) {
-    const java = ['java', '-cp', join(jarsOf(library), '*'), ...words];
+    const java = ['java', '-cp', join(installJavaLibrary(library), '*'), ...words];
     this.child = spawn('sh', ['-c', 'exec "$@" 2>&1', 'sh', ...java]);
     this.child.stdout.setEncoding('utf8').on('data', (text: string) => {
       this.output += text;
@@ -64,8 +64,8 @@ export class JavaProgram {
   }
 }
 
-/** The folder with the library and all that it needs. It has no backend for logs, so programs write only their results. */
-function jarsOf(library: JavaLibrary): string {
+/** Returns the folder with the library and all that it needs. It has no backend for logs, so programs write only their results. */
+export function installJavaLibrary(library: JavaLibrary): string {
   const artifacts = ARTIFACTS[library];
   const directory = join(CACHE, 'java', artifacts[0].replaceAll(':', '-'));
   const jars = join(directory, 'jars');

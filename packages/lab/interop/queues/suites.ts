@@ -1,5 +1,7 @@
 /** What the suites of the queues need, and when they run. */
+
 import { installWithPip } from '../../harness/install.ts';
+import { installJavaLibrary } from '../../harness/java-programs.ts';
 import { installNpmClients } from '../../harness/npm-clients.ts';
 import { pythonPackages } from '../../harness/paths.ts';
 import type { SuiteFolder } from '../suite-list.ts';
@@ -15,6 +17,6 @@ export const SUITES: SuiteFolder = {
       },
     },
     failover: { isSample: true },
-    java: { isLong: true },
+    java: { isLong: true, install: () => installJavaLibrary('awsSdk') },
   },
 };

@@ -1,5 +1,7 @@
 /** What the suites of ZooKeeper need, and when they run. */
+
 import { installWithPip } from '../../harness/install.ts';
+import { installJavaLibrary } from '../../harness/java-programs.ts';
 import { installNpmClients } from '../../harness/npm-clients.ts';
 import { pythonPackages } from '../../harness/paths.ts';
 import type { SuiteFolder } from '../suite-list.ts';
@@ -11,7 +13,10 @@ const installKazoo = (): void =>
 export const SUITES: SuiteFolder = {
   prefix: 'zookeeper-',
   suites: {
-    java: { isLong: true },
+    java: {
+      isLong: true,
+      install: () => (['zookeeper', 'curator', 'kafka'] as const).forEach(installJavaLibrary),
+    },
     kazoo: { isSample: true, install: installKazoo },
     node: { isSample: true, install: () => installNpmClients('node-zookeeper-client') },
     wire: { isSample: true, install: installKazoo },
