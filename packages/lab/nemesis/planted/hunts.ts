@@ -1,4 +1,4 @@
-/** The faults that suit each planted bug. docs/internals/spec/nemesis.md has the results, and the bugs that are beyond the nemesis. */
+/** The faults that suit each planted bug. docs/internals/spec/nemesis.md lists the bugs that are beyond the nemesis. */
 import type { Plan } from '../plan.ts';
 import { mutantsNamed } from './mutants.ts';
 

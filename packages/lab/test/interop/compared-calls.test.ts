@@ -7,8 +7,8 @@ import { WIRE_RPCS } from '@synod/client/test/wire/wire-tables.ts';
 import { ROOT } from '../../harness/paths.ts';
 import { allSuites } from '../../interop/suite-list.ts';
 
-const DOCUMENT = join(ROOT, 'docs/use/keys.md');
-const HEADING = '### Which call is compared where';
+const DOCUMENT = join(ROOT, 'docs/internals/etcd-comparison.md');
+const HEADING = '## Which call is compared where';
 const SERVER_TESTS = ['capabilities/keys', 'member'].map((folder) =>
   join(ROOT, 'packages/server/test', folder),
 );

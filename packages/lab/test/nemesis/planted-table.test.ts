@@ -1,4 +1,4 @@
-/** docs/internals/spec/nemesis.md accounts for every planted bug of the simulator, and `--plant` agrees with it. */
+/** docs/internals/spec/nemesis.md gives a reason for every planted bug of the simulator that `--plant` does not take. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -10,19 +10,19 @@ import { HUNT_BY_BUG, huntFor } from '../../nemesis/planted/hunts.ts';
 import { NAMED_MUTANTS } from '../../nemesis/planted/mutants.ts';
 
 const page = readFileSync(new URL('../../../../docs/internals/spec/nemesis.md', import.meta.url), 'utf8');
-const [hunted = '', beyond = ''] = page.slice(page.indexOf('### Found')).split('### Beyond the nemesis');
+const beyond = page.slice(page.indexOf('### Beyond the nemesis'));
+const hunted = [...HUNT_BY_BUG.keys()];
 const namesIn = (text: string): string[] =>
   [...text.matchAll(/`([a-z][a-z0-9-]+)`/g)].map((match) => match[1]!).sort();
 
-test('every planted bug is in the tables once', () => {
-  assert.deepEqual(namesIn(hunted + beyond), NAMED_MUTANTS.map(({ name }) => name).sort());
+test('every planted bug has faults to hunt it with, or a reason in the table', () => {
+  assert.deepEqual([...hunted, ...namesIn(beyond)].sort(), NAMED_MUTANTS.map(({ name }) => name).sort());
   assert.ok(beyond.includes(`the ${FILE_MUTANTS.length} bugs of the file store`));
   assert.ok(beyond.includes(`the ${QUEUE_MUTANTS.length} bugs of queues`));
 });
 
 test('--plant knows faults for every bug that is not beyond the nemesis', () => {
-  assert.deepEqual([...HUNT_BY_BUG.keys()].sort(), namesIn(hunted));
-  for (const name of ['nothing', ...namesIn(hunted)]) faultsNamed(huntFor(name).faults!);
+  for (const name of ['nothing', ...hunted]) faultsNamed(huntFor(name).faults!);
   for (const name of namesIn(beyond)) assert.throws(() => huntFor(name), /is beyond the nemesis/);
   assert.throws(() => huntFor('misspelt'), /no planted bug/);
 });

@@ -82,7 +82,7 @@ export class HostedGroup {
     return this.closing.signal;
   }
 
-  /** Opens the replica. Group 0 records the journal's life first, so that an older copy is refused from then on (G2). */
+  /** Opens the replica. Group 0 records the journal's life first, so that an older copy is refused from then on (GR2). */
   async open(
     { name, observe, ...options }: Omit<GroupLogOptions, 'hear'>,
     transport: Transport,

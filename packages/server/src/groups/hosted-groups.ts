@@ -101,7 +101,7 @@ export class HostedGroups implements Groups {
     for (const { driver } of this.groups.values()) driver?.peerUnreachable(peer);
   }
 
-  /** Whether a group may still need a removed member for its quorum (G3). */
+  /** Whether a group may still need a removed member for its quorum (GR3). */
   needs(member: string): boolean {
     const sinceMs = this.leavingSinceMs.get(member) ?? performance.now();
     this.leavingSinceMs.set(member, sinceMs);

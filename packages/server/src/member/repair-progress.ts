@@ -33,7 +33,7 @@ export class RepairProgress {
     if (!this.metrics.isInProgress || !this.isServing) return;
     const { directory } = member.machine;
     const { replaces } = this.identity;
-    // The old id retires when no group needs it any more (G3).
+    // The old id retires when no group needs it any more (GR3).
     if (replaces !== undefined && directory.standing(replaces) !== 'gone') return;
     const id = toMemberId(this.identity.memberId);
     const isLearner = directory.member(id)?.isLearner === true;

@@ -82,7 +82,7 @@ for (const protocol of PROTOCOLS)
       },
     );
 
-    test('G1, G3: a group follows the cluster from one member to another', LIMIT, async (t) => {
+    test('GR1, GR3: a group follows the cluster from one member to another', LIMIT, async (t) => {
       const { cluster, open, votersAt } = await started(t, {
         protocol,
         size: 1,
@@ -151,7 +151,7 @@ for (const protocol of PROTOCOLS)
   });
 
 test(
-  'G2: a member whose journal of a group is an old copy or missing does not take part',
+  'GR2: a member whose journal of a group is an old copy or missing does not take part',
   LIMIT,
   async (t) => {
     const { cluster, open } = await started(t, { size: 1 });
