@@ -8,6 +8,9 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { SHIPPED_MODULES, TABLE } from '@synod/coordination';
+import { CAPABILITY_MODULES } from '@synod/coordination/machine/registry.ts';
+import { CAPABILITIES } from '@synod/server/capabilities/list.ts';
+import { WORLDS } from '@synod/simulator';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 
@@ -106,9 +109,14 @@ const MEMBER = 'coordination/src/member';
 const WALLS: readonly Wall[] = [
   {
     folder: 'server/src/capabilities',
-    mustNotImport: [MEMBER, ...inServer('storage', 'transport', 'member', 'cli', 'config')],
-    because: 'a protocol turns bytes into commands and results into bytes',
+    mustNotImport: [MEMBER, ...inServer('storage', 'transport', 'member', 'config')],
+    because: 'a capability has of the member only what the host gives it',
   },
+  ...['host', 'contract', 'flags'].map((folder) => ({
+    folder: `server/src/${folder}`,
+    mustNotImport: inServer('capabilities', 'storage', 'transport', 'member', 'config'),
+    because: 'what capabilities share depends neither on them nor on the member that runs them',
+  })),
   {
     folder: 'client/src',
     mustNotImport: [SERVICE, MEMBER, 'network/src/http1'],
@@ -232,48 +240,69 @@ test('protocols import only service-api.ts from the service', () => {
   expectNone(offences, 'use service-api.ts, and add what it lacks');
 });
 
-/** Places outside a wire protocol's own folder that may contain its name, and why. */
-const NAMES_PROTOCOLS: Readonly<Record<string, string>> = {
-  'server/src/member/protocol-list.ts': 'the list of protocols',
-  'server/src/config/': "flags, variables and files have etcd's names",
-  'server/src/cli/': "commands have etcdctl's names",
-  'server/src/testing/client-port.ts': "serves clients of etcd's API in memory",
-  'server/src/discovery/registry.ts': "the keys of etcd's discovery protocol",
-  'network/src/dns/dns.ts': "the names of etcd's SRV records",
-  'server/src/dashboard/': 'shows what the other protocols store',
-  'dashboard/src/': 'shows what the other protocols store',
-  'simulator/src/worlds': 'a world has the name of its capability',
-  'simulator/src/consul/': "the parts of Consul's world",
-  'client/src/': "the client of etcd's API",
-  'sdk/src/': "works with every server of etcd's API",
-  'coordination/src/tree/': "the tree's built-in znodes have ZooKeeper's names",
-  'simulator/src/model/reference-tree.ts': "the tree's built-in znodes have ZooKeeper's names",
-  'playground/src/pages/compare-page.tsx': "names the command that measures with etcd's load generator",
-  'playground/src/stories/': 'one story is about a bug of etcd',
-  'simulator/src/compare/': 'compares with the real etcd',
+/** What gives a capability away in code. Its name counts too, unless that is also a plain word. */
+const WORDS_OF: Readonly<Record<string, RegExp>> = {
+  keys: /etcd/i,
+  zookeeper: /zookeeper|znode/i,
+  consul: /consul/i,
+  queues: /sqs|'queues?[' ]/i,
+  files: /webdav|-s3-|filestore|config\.files|\('files'|'files \w+':/i,
+};
+
+/** Places in the server, outside the capabilities' folders, that may name etcd, and why. */
+const NAMES_ETCD: Readonly<Record<string, string>> = {
+  'config/': "the member's flags, variables and files have etcd's names",
+  'cli/': "the member's commands have etcdctl's names",
+  'testing/client-port.ts': "serves clients of etcd's API in memory",
+  'discovery/registry.ts': "the keys of etcd's discovery protocol",
 };
 
 /** Names of metrics, which dashboards use, and the client's class and files. */
 const NAMES_FOR_OTHERS = /'etcd_\w+'|\bEtcdClient\w*|@synod\/client\/[\w/.-]+/g;
 
-test('only the folder of a wire protocol contains its name', () => {
-  const protocols = globSync('packages/server/src/capabilities/*/', { cwd: root })
-    .map((folder) => basename(folder))
-    .map((name) => ({ keys: 'etcd', queues: 'sqs', files: 'file-store' })[name] ?? name);
-  assert.ok(protocols.includes('etcd'));
+const CAPABILITY_NAMES = CAPABILITIES.map(({ name }) => name);
+
+test('no central file names a capability', () => {
   const offences: string[] = [];
   for (const { path, text } of shipped) {
-    if (Object.keys(NAMES_PROTOCOLS).some((place) => path.startsWith(`packages/${place}`))) continue;
+    const [, place] = /^packages\/(?:server|consensus)\/src\/(.*)/.exec(path) ?? [];
+    if (place === undefined || place === 'capabilities/list.ts') continue;
     // Comments may compare with other servers.
     const code = text
       .replace(/\/\*[\s\S]*?\*\//g, '')
       .replace(/(^|\s)\/\/.*$/gm, '')
       .replace(NAMES_FOR_OTHERS, '');
-    for (const name of protocols)
-      if (!path.startsWith('packages/server/src/capabilities/') && new RegExp(name, 'i').test(code))
+    for (const name of CAPABILITY_NAMES) {
+      if (place.startsWith(`capabilities/${name}/`)) continue;
+      if (name === 'keys' && Object.keys(NAMES_ETCD).some((allowed) => place.startsWith(allowed))) continue;
+      const isNamed =
+        !place.startsWith('capabilities/') && (WORDS_OF[name] ?? new RegExp(name, 'i')).test(code);
+      if (isNamed || new RegExp(`'(\\.\\./)+(capabilities/)?${name}/`).test(code))
         offences.push(`${path} names ${name}`);
+    }
   }
-  expectNone(offences, 'move it to the protocol, or give it a neutral name');
+  expectNone(offences, "move it to the capability's folder, and let contract/capability.ts offer it");
+});
+
+test('a capability has one name: for its folder, state, world, view, tests and page', () => {
+  const folders = globSync('packages/server/src/capabilities/*/', { cwd: root }).map((path) =>
+    basename(path),
+  );
+  const names = CAPABILITY_NAMES.toSorted();
+  assert.deepEqual(folders.sort(), names, 'capabilities/list.ts');
+  assert.deepEqual(Object.keys(CAPABILITY_MODULES).sort(), names, 'CAPABILITY_MODULES');
+  // Locks are a recipe on keys. PostgreSQL needs the real server, which cannot be simulated.
+  const worlds = Object.keys(WORLDS).filter((name) => name !== 'locks');
+  assert.deepEqual([...worlds, 'postgres'].sort(), names, 'WORLDS');
+  const missing = names
+    .flatMap((name) => [
+      `packages/dashboard/src/views/${name}.tsx`,
+      `packages/server/test/capabilities/${name}`,
+      `packages/lab/interop/${name}`,
+      `docs/use/${name}.md`,
+    ])
+    .filter((path) => !existsSync(join(root, path)));
+  expectNone(missing, 'add it, or rename it');
 });
 
 test('in the consensus engine, shared folders import neither Raft nor Paxos', () => {

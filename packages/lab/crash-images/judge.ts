@@ -5,7 +5,7 @@ import { type Entry, unreachable } from '@synod/consensus';
 import { decodeHardState as decodePaxosState } from '@synod/consensus/paxos/state.ts';
 import { decodeHardState as decodeRaftState } from '@synod/consensus/raft/state.ts';
 import { type CoordinationMachine, key, MemoryBackend, rangeQuery } from '@synod/coordination';
-import type { MemberConfig } from '../../server/src/config/member-config.ts';
+import type { MemberConfig } from '../../server/src/host/member-config.ts';
 import { type Member, untilAvailable } from './members.ts';
 import { type Acknowledgement, type ClusterHistory, entryText } from './recording.ts';
 import { machineOn, type Recovered } from './recover.ts';

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ProtocolName } from '@synod/consensus';
-import type { MemberConfig } from '../../server/src/config/member-config.ts';
+import type { MemberConfig } from '../../server/src/host/member-config.ts';
 import type { Log } from '../../server/src/log/log.ts';
 import type { RunningMember } from '../../server/src/member/running-member.ts';
 import { startMember } from '../../server/src/member/start-member.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describeJournalError, type Entry, recoverJournal } from '@synod/consensus';
 import { type Backend, ConnectedOutputs, type CoordinationMachine, createMachine } from '@synod/coordination';
-import type { MemberConfig } from '../../server/src/config/member-config.ts';
+import type { MemberConfig } from '../../server/src/host/member-config.ts';
 import { openMemberReplica } from '../../server/src/member/open-member-replica.ts';
 import { settleIdentity } from '../../server/src/member/settle-identity.ts';
 import { openStorage } from '../../server/src/member/storage.ts';

@@ -6,8 +6,8 @@
 import './compile-cache.js';
 
 const [command, ...rest] = process.argv.slice(2);
-/** Commands that are not client commands, and flags that ask for help or the version. */
-const NOT_CLIENT = /^(dev|sim|check|rebuild|import-znodes|help|version|-h|--help|-v|-V|--?version)$/;
+/** The member's commands that are not client commands, and flags that ask for help or the version. */
+const NOT_CLIENT = /^(dev|sim|check|rebuild|help|version|-h|--help|-v|-V|--?version)$/;
 
 if (command === 'start') {
   const { start } = await import('./cli/start.ts');

@@ -4,6 +4,7 @@ import type { ViewProps } from '../page/live-overview.ts';
 import type { IconName } from '../parts/icon.tsx';
 import { Accounts } from '../views/accounts.tsx';
 import { Backups } from '../views/backups.tsx';
+import { Services } from '../views/consul.tsx';
 import { Files } from '../views/files.tsx';
 import { Groups } from '../views/groups.tsx';
 import { Keys } from '../views/keys.tsx';
@@ -12,9 +13,8 @@ import { Locks } from '../views/locks.tsx';
 import { Overview } from '../views/overview.tsx';
 import { Postgres } from '../views/postgres.tsx';
 import { Queues } from '../views/queues.tsx';
-import { Services } from '../views/services.tsx';
 import { Watch } from '../views/watch.tsx';
-import { Znodes } from '../views/znodes.tsx';
+import { Znodes } from '../views/zookeeper.tsx';
 
 export interface ListedView {
   readonly section: string;

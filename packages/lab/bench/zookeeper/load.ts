@@ -5,6 +5,10 @@
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { OPEN_ACL } from '@synod/coordination/tree/znode.ts';
+import {
+  FIRST_REQUEST,
+  ZooKeeperClient,
+} from '../../../server/src/capabilities/zookeeper/commands/zookeeper-client.ts';
 import { FrameSplitter } from '../../../server/src/capabilities/zookeeper/connection/frame-splitter.ts';
 import { type Format, framed } from '../../../server/src/capabilities/zookeeper/records/jute.ts';
 import { OPCODE } from '../../../server/src/capabilities/zookeeper/records/opcodes.ts';
@@ -13,7 +17,6 @@ import {
   REQUEST_HEADER,
   REQUESTS,
 } from '../../../server/src/capabilities/zookeeper/records/records.ts';
-import { FIRST_REQUEST, ZooKeeperClient } from '../../../server/src/cli/zookeeper/zookeeper-client.ts';
 
 const data = Buffer.alloc(100, 'x');
 const ZNODES_A_PARENT = 1_000;

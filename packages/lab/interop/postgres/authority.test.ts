@@ -1,6 +1,7 @@
 /** PostgreSQL's addresses and the calls of `synod postgres` answer every caller as docs/internals/spec/authority.md says. */
 import { describe } from 'node:test';
 import { connect } from 'node:tls';
+import { installBundle } from '../../../server/src/capabilities/postgres/commands/prepare-dev.ts';
 import {
   OPERATOR_PARAMETER,
   OPERATOR_VERSION,
@@ -8,7 +9,6 @@ import {
 import { OPENING, SqlFailure } from '../../../server/src/capabilities/postgres/wire/messages.ts';
 import { passwordSecret } from '../../../server/src/capabilities/postgres/wire/scram.ts';
 import { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';
-import { installBundle } from '../../../server/src/cli/postgres/prepare-dev.ts';
 import {
   checkTable,
   namesInSource,

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '@synod/network/test/free-ports.ts';
-import { ZooKeeperClient } from '../../../server/src/cli/zookeeper/zookeeper-client.ts';
+import { ZooKeeperClient } from '../../../server/src/capabilities/zookeeper/commands/zookeeper-client.ts';
 import { Cluster } from '../../harness/cluster.ts';
 import { JavaProgram } from '../../harness/java-programs.ts';
 

@@ -1,7 +1,7 @@
 /** The calls behind `synod access-key add`, `list` and `delete`. All need the root role. */
+
 import { randomBytes } from 'node:crypto';
 import {
-  type AccessKey,
   type AccessKeyCommand,
   type AccessKeyResult,
   accessKeysModule,
@@ -9,7 +9,7 @@ import {
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { type OwnCall, OwnCallError } from '../host/own-calls.ts';
-import { submitPatiently } from '../host/patient-submission.ts';
+import { read, submit } from '../host/service-calls.ts';
 import { sealSecret } from './secret-seal.ts';
 
 /** An id has 20 characters and a secret 40, as those of AWS, which some tools check. */
@@ -36,7 +36,7 @@ export async function answerAccessKeyCall(
     case 'list':
       return await list(service);
     case 'delete':
-      await submit(service, { module: 'accessKeys', kind: 'deleteAccessKey', id: textOf(call, 'id') }, call);
+      await change(service, { module: 'accessKeys', kind: 'deleteAccessKey', id: textOf(call, 'id') }, call);
       return {};
     default:
       throw new OwnCallError(STATUS.unimplemented, 'the actions for access keys are add, list and delete');
@@ -59,14 +59,12 @@ async function add(
   };
   const secret = randomBytes(SECRET_BYTES).toString('hex');
   const key = { ...owner, sealedSecret: sealSecret(passphrase, owner, secret), createdMs: Date.now() };
-  await submit(service, { module: 'accessKeys', kind: 'addAccessKey', key }, call);
+  await change(service, { module: 'accessKeys', kind: 'addAccessKey', key }, call);
   return { ...owner, secret };
 }
 
 async function list(service: CoordinationService): Promise<object> {
-  const keys = await new Promise<AccessKey[] | ServiceFailure>((complete) =>
-    service.ask(accessKeysModule, true, ({ byId }) => [...byId.values()], { complete }),
-  );
+  const keys = await read(service, accessKeysModule, true, ({ byId }) => [...byId.values()]);
   if (!Array.isArray(keys)) throw unanswered(keys);
   keys.sort((one, other) => one.createdMs - other.createdMs);
   return {
@@ -74,12 +72,12 @@ async function list(service: CoordinationService): Promise<object> {
   };
 }
 
-async function submit(
+async function change(
   service: CoordinationService,
   command: AccessKeyCommand,
   { caller }: OwnCall,
 ): Promise<void> {
-  const result = await submitPatiently(service, accessKeysModule, command, caller);
+  const result = await submit(service, accessKeysModule, command, caller);
   if (result.kind === 'serviceFailure') throw unanswered(result);
   if (result.kind === 'failure')
     throw new OwnCallError(

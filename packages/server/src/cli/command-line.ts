@@ -2,47 +2,45 @@
  * All commands of `synod` except client commands and `start`. `start` parses its own flags, because commander does not support
  * the way etcd writes them.
  */
+
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
-import { CLIENT_COMMANDS } from './command-list.ts';
-import type { ImportConsulOptions } from './consul/import-consul.ts';
-import type { ServicesOptions } from './consul/services.ts';
+import { CAPABILITIES } from '../capabilities/list.ts';
+import { allCommands } from './command-list.ts';
+import type { CommandTable } from './command-table.ts';
 import type { DevOptions } from './dev/dev-options.ts';
-import { DEV_CHOICES } from './dev/dev-protocols.ts';
-import { addPostgres } from './postgres/postgres-commands.ts';
+import { DEV_CHOICES, devPortLines } from './dev/dev-ports.ts';
 import { EXIT_OK, EXIT_USAGE } from './process/exit-codes.ts';
 import { definitions, HELP_COLUMNS } from './process/help-layout.ts';
 import type { RebuildOptions } from './rebuild.ts';
 import type { SimOptions } from './sim/options.ts';
 import { startHelp } from './start-help.ts';
-import type { ImportOptions } from './zookeeper/import-znodes.ts';
 
 const MEMBERS_MAX = 9;
 const PORT_MAX = 65_535;
 const CLIENT_NAME_COLUMNS = 26;
 
 /** The commands with their flags. Also describes them to shell completion. */
-export function commandLineProgram(): Command {
+export async function commandLineProgram(): Promise<Command> {
   const program: Command = new Command('synod')
-    .description('A coordination server that works with etcd’s clients.')
+    .description(
+      `A consensus engine with Raft and Multi-Paxos, and on it: ${CAPABILITIES.map(({ name }) => name).join(', ')}.`,
+    )
     .exitOverride()
     .configureOutput({ getOutHelpWidth: helpColumns, getErrHelpWidth: helpColumns })
     .showHelpAfterError("See 'synod --help'.")
-    .addHelpText('after', HELP_END);
+    .addHelpText('after', helpEnd(await allCommands()));
   addStart(program);
   addDev(program);
   addSim(program);
   addCheck(program);
   addRebuild(program);
-  addPostgres(program);
-  addImportZnodes(program);
-  addImportConsul(program);
-  addServices(program);
+  for (const { tools } of CAPABILITIES) (await tools?.load())?.(program);
   addVersion(program);
   return program;
 }
 
 export async function runCommandLine(argv: readonly string[]): Promise<void> {
-  const program: Command = commandLineProgram();
+  const program: Command = await commandLineProgram();
   const [first, ...rest] = argv.slice(2);
   try {
     if (first === undefined) program.help();
@@ -61,10 +59,10 @@ function helpColumns(): number {
   return Math.min(HELP_COLUMNS, process.stdout.columns ?? HELP_COLUMNS);
 }
 
-const HELP_END = `
+const helpEnd = ({ clientCommands }: CommandTable): string => `
 Client commands (see synod COMMAND --help), with etcdctl's names, options and exit codes:
 ${definitions(
-  Object.entries(CLIENT_COMMANDS).map(([name, { summary }]) => [`  ${name}`, summary]),
+  Object.entries(clientCommands).map(([name, { summary }]) => [`  ${name}`, summary]),
   CLIENT_NAME_COLUMNS,
 )}
 
@@ -81,16 +79,13 @@ Exit codes: 0 success, 1 failure (the last line says why), 2 invalid command lin
 
 const DEV_HELP_END = `
 Member i, counted from 0, listens on BASE + 10 i for clients and on BASE + 10 i + 1 for peers.
-Its other ports are at + 2 for ZooKeeper, + 3 for Consul, + 5 for the dashboard, + 6 for PostgreSQL,
-+ 7 for SQS, + 8 for S3 and + 9 for WebDAV.
+Its dashboard is at + 5. With --with it also has:
+${devPortLines()}
 
 Examples:
   synod dev                                            clients on 2379, 2389, 2399, data in .synod
   synod dev --base-port 3379 --data-dir /tmp/cluster   a second cluster beside the first
-  synod dev --with consul                              for Consul's clients too, on 2382 …
-  synod dev --with postgres                            replicated PostgreSQL too, on 2385 …
-  synod dev --with queues,files                        SQS, S3 and WebDAV too, from 2386
-  synod dev --with zookeeper                           for ZooKeeper clients too, on 2381 …
+  synod dev --with NAME,NAME                           with these capabilities too
   synod dev --no-restart                               then try: kill -9 $(cat .synod/m1/synod.pid)
 `;
 
@@ -103,25 +98,6 @@ Examples:
   synod rebuild --data-dir /var/lib/synod          stop the member first, and start it afterwards
   synod rebuild --data-dir /var/lib/synod --yes    without confirmation
   synod rebuild --data-dir data --from-journal     for a cluster with only one member
-`;
-
-const IMPORT_ZNODES_HELP_END = `
-The command reads as a client, so the source may be in use. It copies paths, data, access lists and
-quotas, and prints what it left. docs/use/zookeeper.md has the steps of a migration.
-
-Examples:
-  synod import-znodes zk1.example:2181 127.0.0.1:2181
-  synod import-znodes zk1.example 127.0.0.1 --source-auth super:secret --overwrite
-`;
-
-const IMPORT_CONSUL_HELP_END = `
-The command reads as a client, so the source may be in use. It copies keys, values and flags, and
-prints what it left. Without --prefix it also copies external nodes (those without an agent).
-docs/use/consul.md has the steps of a migration.
-
-Examples:
-  synod import-consul consul1.example:8500 127.0.0.1:8500
-  synod import-consul https://consul1.example:8501 127.0.0.1:8500 --prefix service/ --overwrite
 `;
 
 const VERSION_HELP_END = `
@@ -160,81 +136,11 @@ function addRebuild(program: Command): void {
     .requiredOption('--data-dir <directory>', 'data directory of the member')
     .option('--yes', 'do not ask for confirmation')
     .option('--from-journal', 'rebuild the data from the member’s own journal, if it is complete')
-    .option('--group <name>', 'rebuild the store of this group instead, such as one of queues')
+    .option('--group <name>', 'rebuild the store of this group instead')
     .addHelpText('after', REBUILD_HELP_END)
     .action(async (options: RebuildOptions) => {
       const { rebuild } = await import('./rebuild.ts');
       process.exitCode = await rebuild(options);
-    });
-}
-
-function addImportZnodes(program: Command): void {
-  program
-    .command('import-znodes')
-    .description('copy the znodes of a running ZooKeeper ensemble into a cluster')
-    .showHelpAfterError("See 'synod import-znodes --help'.")
-    .argument('<source>', 'HOST:PORT of a server of the ensemble')
-    .argument('<target>', 'HOST:PORT at which a member serves ZooKeeper clients')
-    .option('--source-auth <user:password>', 'digest identity at the source')
-    .option('--target-auth <user:password>', 'digest identity at the target')
-    .option('--overwrite', 'replace the data and access lists of znodes that the target has')
-    .addHelpText('after', IMPORT_ZNODES_HELP_END)
-    .action(async (source: string, target: string, options: ImportOptions) => {
-      const { importZnodes } = await import('./zookeeper/import-znodes.ts');
-      process.exitCode = await importZnodes(source, target, options);
-    });
-}
-
-function addImportConsul(program: Command): void {
-  program
-    .command('import-consul')
-    .description('copy the keys and services of a running Consul into a cluster')
-    .showHelpAfterError("See 'synod import-consul --help'.")
-    .argument('<source>', 'HOST:PORT or URL of a Consul agent')
-    .argument('<target>', 'HOST:PORT or URL at which a member serves Consul’s clients')
-    .option('--prefix <text>', 'only keys that begin like this', '')
-    .addOption(
-      new Option('--catalog <nodes>', 'nodes to copy with their services').choices([
-        'external',
-        'all',
-        'none',
-      ]),
-    )
-    .option('--source-token <token>', 'token for the source')
-    .option('--target-token <token>', 'token for the target, such as USER:PASSWORD')
-    .option('--overwrite', 'replace keys, nodes and services that the target has')
-    .addHelpText('after', IMPORT_CONSUL_HELP_END)
-    .action(async (source: string, target: string, options: ImportConsulOptions) => {
-      const { importConsul } = await import('./consul/import-consul.ts');
-      process.exitCode = await importConsul(source, target, options);
-    });
-}
-
-function addServices(program: Command): void {
-  const command = (name: string, description: string): Command =>
-    program
-      .command(name)
-      .description(description)
-      .showHelpAfterError(`See 'synod ${name} --help'.`)
-      .option(
-        '--address <place>',
-        'HOST:PORT or URL at which a member serves Consul’s clients',
-        '127.0.0.1:8500',
-      )
-      .option('--token <token>', 'who asks, such as USER:PASSWORD');
-  command('services', 'list the services of the catalogue, or the instances of one')
-    .argument('[name]', 'a service')
-    .addHelpText('after', '\nExamples:\n  synod services\n  synod services web --address 127.0.0.1:2382')
-    .action(async (name: string | undefined, options: ServicesOptions) => {
-      const { listServices } = await import('./consul/services.ts');
-      process.exitCode = await listServices(name, options);
-    });
-  command('check-health', 'say what is wrong with a service; fails if no instance is healthy')
-    .argument('<name>', 'a service')
-    .addHelpText('after', '\nExamples:\n  synod check-health web && ./deploy.sh')
-    .action(async (name: string, options: ServicesOptions) => {
-      const { checkHealth } = await import('./consul/services.ts');
-      process.exitCode = await checkHealth(name, options);
     });
 }
 
@@ -247,7 +153,7 @@ function addDevChoices(list: string, earlier: readonly string[] = []): string[] 
 }
 
 function addDev(program: Command): void {
-  program
+  const command = program
     .command('dev')
     .description('run a cluster on this machine, one process per member')
     .showHelpAfterError("See 'synod dev --help'.")
@@ -258,11 +164,10 @@ function addDev(program: Command): void {
       new Option('--consensus <protocol>', 'consensus protocol').choices(['raft', 'paxos']).default('raft'),
     )
     .addOption(
-      new Option('--with <protocols...>', 'also serve clients of these')
+      new Option('--with <capabilities...>', 'also serve these')
         .choices(DEV_CHOICES)
         .argParser(addDevChoices),
     )
-    .option('--postgres-bin <directory>', 'PostgreSQL’s programs (default: installed from npm)')
     .option('--no-dashboard', 'do not serve the dashboard')
     .option('--no-restart', 'do not restart members that die')
     .option('--verbose', 'show the complete logs, not only warnings')
@@ -273,6 +178,8 @@ function addDev(program: Command): void {
       const { dev } = await import('./dev/dev.ts');
       await dev(options);
     });
+  for (const [usage, help] of CAPABILITIES.flatMap(({ dev }) => dev.options ?? []))
+    command.option(usage, help);
 }
 
 function addCheck(program: Command): void {

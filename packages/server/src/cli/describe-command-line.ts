@@ -4,7 +4,7 @@ import { FLAGS, type StartFlag } from '../config/flags.ts';
 import type { Flags } from './client/flags.ts';
 import { GLOBAL_FLAGS } from './client/global-flags.ts';
 import { commandLineProgram } from './command-line.ts';
-import { CLIENT_COMMANDS } from './command-list.ts';
+import { allCommands } from './command-list.ts';
 import {
   type CommandLineDescription,
   completionsOfFlag,
@@ -15,12 +15,12 @@ import { simOptionValues } from './sim/options.ts';
 
 export async function describeCommandLine(): Promise<CommandLineDescription> {
   const clients = await Promise.all(
-    Object.entries(CLIENT_COMMANDS).map(async ([name, { summary, load }]) => {
+    Object.entries((await allCommands()).clientCommands).map(async ([name, { summary, load }]) => {
       const { flags, places = ['text'] } = await load();
       return { name, summary, flags: clientFlags(flags), places };
     }),
   );
-  const others = otherCommands();
+  const others = await otherCommands();
   const help = {
     name: 'help',
     summary: 'show the help of a command',
@@ -43,8 +43,8 @@ function clientFlags(flags: Flags): readonly DescribedFlag[] {
   }));
 }
 
-function otherCommands(): readonly DescribedCommand[] {
-  return commandLineProgram().commands.map((command) => {
+async function otherCommands(): Promise<DescribedCommand[]> {
+  return (await commandLineProgram()).commands.map((command) => {
     const name = command.name();
     return {
       name,

@@ -15,7 +15,7 @@ import {
   type RecoveredState,
   recoverJournal,
 } from '@synod/consensus';
-import { groupDirectory, isGroupName } from '../storage/group-directory.ts';
+import { groupDirectory, isGroupName } from '../groups/group-directory.ts';
 import { journalDirectoryOf } from '../storage/journal-place.ts';
 import { STATE_FILE } from '../storage/lmdb-backend.ts';
 import { NodeDisk } from '../storage/node-disk.ts';

@@ -1,14 +1,16 @@
 /** Runs a client command such as `synod get`. Loads only this command and one output format, so that it starts fast. */
+
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { type Dns, SYSTEM_DNS } from '@synod/network/dns/dns.ts';
-import type { ClientCommand, CommandContext } from './client/client-command.ts';
+import type { ClientCommand, CommandContext, ListedCommand } from './client/client-command.ts';
 import { clientOptions } from './client/client-options.ts';
 import { CommandFailure, callFailureText } from './client/command-failure.ts';
 import { booleanFlag, FlagProblem, flagValues, readFlags, wordsBesideFlags } from './client/flags.ts';
 import { GLOBAL_FLAGS, type GlobalValues, OUTPUT_FORMATS, readEnvironment } from './client/global-flags.ts';
 import type { Results, Writer } from './client/writers/results.ts';
-import { CLIENT_COMMANDS, COMMAND_GROUPS, clientWord, OTHER_COMMANDS, secondWord } from './command-list.ts';
+import { allCommands, MEMBER_COMMANDS } from './command-list.ts';
+import { type CommandTable, wholeWord } from './command-table.ts';
 import {
   EXIT_BAD_CONNECTION,
   EXIT_BAD_FEATURE,
@@ -23,9 +25,9 @@ export async function runClientProcess(argv: readonly string[]): Promise<void> {
   const line = argv.slice(2);
   const [first] = wordsBesideFlags(line, GLOBAL_FLAGS);
   const word = first === undefined ? undefined : line[first]!;
-  if (word === undefined || clientWord(word) === undefined) {
-    const isOther = word !== undefined && (OTHER_COMMANDS as readonly string[]).includes(word);
-    if (word !== undefined && !isOther) return await refuseWord(word);
+  const table = await commandsFor(line);
+  if (word === undefined || table.clientWord(word) === undefined) {
+    if (word !== undefined && !table.others.includes(word)) return await refuseWord(word, table);
     const { runCommandLine } = await import('./command-line.ts');
     // Scripts written for etcdctl put global flags before any command. The other commands do not take them, so drop them.
     return await runCommandLine([...argv.slice(0, 2), ...line.slice(first ?? 0)]);
@@ -37,10 +39,14 @@ export async function runClientProcess(argv: readonly string[]): Promise<void> {
   process.exit(terminal.isUnread ? EXIT_FAILED : exitCode);
 }
 
-async function refuseWord(word: string): Promise<never> {
+async function commandsFor(line: readonly string[]): Promise<CommandTable> {
+  const [first = 0] = wordsBesideFlags(line, GLOBAL_FLAGS);
+  return MEMBER_COMMANDS.firstWords.has(line[first] ?? '') ? MEMBER_COMMANDS : await allCommands();
+}
+
+async function refuseWord(word: string, { firstWords }: CommandTable): Promise<never> {
   const { closestWord } = await import('../config/closest-word.ts');
-  const words = [...Object.keys(CLIENT_COMMANDS), ...OTHER_COMMANDS].map((name) => name.split(' ')[0]!);
-  const close = closestWord(word, [...new Set(words)]);
+  const close = closestWord(word, [...firstWords]);
   const hint = close === undefined ? '' : `(Did you mean ${close}?)\n`;
   process.stderr.write(`error: unknown command '${word}'\n${hint}See 'synod --help'.\n`);
   process.exit(EXIT_USAGE);
@@ -55,18 +61,19 @@ export async function runClientCommand(
   terminal: Terminal,
   dns: Dns = SYSTEM_DNS,
 ): Promise<number> {
-  const found = findCommand(line);
+  const table = await commandsFor(line);
+  const found = findCommand(line, table);
   switch (found.kind) {
     case 'unknown':
       terminal.error(`Error: ${found.text}\n`);
       return EXIT_FAILED;
     case 'group': {
       const { groupHelp } = await import('./client/help.ts');
-      terminal.out(Buffer.from(groupHelp(found.name, CLIENT_COMMANDS)));
+      terminal.out(Buffer.from(groupHelp(found.name, table.clientCommands)));
       return EXIT_OK;
     }
     case 'command':
-      return await run(found, environment, terminal, dns);
+      return await run(found, table.clientCommands[found.name]!, environment, terminal, dns);
   }
 }
 
@@ -76,16 +83,17 @@ type Found =
   | { readonly kind: 'unknown'; readonly text: string };
 
 /** Finds the command's name, which global flags and their values may precede. */
-function findCommand(line: readonly string[]): Found {
+function findCommand(line: readonly string[], table: CommandTable): Found {
   const [first, second] = wordsBesideFlags(line, GLOBAL_FLAGS);
   if (first === undefined) return { kind: 'unknown', text: "no command is given. See 'synod --help'." };
-  const word = clientWord(line[first]!);
+  const word = table.clientWord(line[first]!);
   if (word === undefined)
     return { kind: 'unknown', text: `unknown command ${JSON.stringify(line[first])}. See 'synod --help'.` };
   const without = (...places: number[]): string[] => line.filter((_, at) => !places.includes(at));
-  if (!COMMAND_GROUPS.has(word)) return { kind: 'command', name: word, rest: without(first) };
+  const secondWords = table.secondWords(word);
+  if (secondWords.size === 0) return { kind: 'command', name: word, rest: without(first) };
   if (second === undefined) return { kind: 'group', name: word };
-  const found = secondWord(word, line[second]!);
+  const found = wholeWord(line[second]!, secondWords);
   if (found !== undefined) return { kind: 'command', name: `${word} ${found}`, rest: without(first, second) };
   const given = JSON.stringify(`${word} ${line[second]!}`);
   return { kind: 'unknown', text: `unknown command ${given}. See 'synod ${word}'.` };
@@ -93,11 +101,11 @@ function findCommand(line: readonly string[]): Found {
 
 async function run(
   { name, rest }: Found & { readonly kind: 'command' },
+  listed: ListedCommand,
   environment: Readonly<Record<string, string | undefined>>,
   terminal: Terminal,
   dns: Dns,
 ): Promise<number> {
-  const listed = CLIENT_COMMANDS[name]!;
   const command = await listed.load();
   let client: EtcdClient | undefined;
   try {

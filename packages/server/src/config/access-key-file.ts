@@ -1,8 +1,10 @@
 /** Reads `--access-key-file`: one passphrase a line, however the editor saved it. */
+
 import { resolve } from 'node:path';
 import { textOfFile } from '@synod/network/files/file-text.ts';
+import { invalid } from '../flags/flag-values.ts';
 import type { ConfigSources } from './config-sources.ts';
-import { invalid, type Values } from './flag-values.ts';
+import type { Values } from './values.ts';
 
 /** The key is derived without stretching, so a passphrase must be too long to guess. */
 const PASSPHRASE_LENGTH_MIN = 32;

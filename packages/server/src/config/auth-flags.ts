@@ -1,10 +1,11 @@
 /** The flags for tokens and passwords of users. */
+
+import { refuse } from '../flags/config-problem.ts';
+import { countOf } from '../flags/flag-values.ts';
+import type { AuthConfig } from '../host/member-config.ts';
 import { tokenOptionsOf } from '../tokens/web-token-options.ts';
-import { refuse } from './config-problem.ts';
-import type { Values } from './flag-values.ts';
-import { countOf } from './flag-values.ts';
 import { FLAGS } from './flags.ts';
-import type { AuthConfig } from './member-config.ts';
+import type { Values } from './values.ts';
 
 /** bcrypt's limits. The lowest cost is insecure; the highest takes days. */
 const BCRYPT_COST_MIN = 4;

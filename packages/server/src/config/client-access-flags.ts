@@ -1,10 +1,11 @@
 /** What clients may do before anybody asks who they are: web pages that may call, and limits on connections and requests. */
+
 import type { WebAccess } from '@synod/network/http1/web-access.ts';
-import { refuse } from './config-problem.ts';
-import { countOf, listOf, urlsOf } from './flag-values.ts';
+import { refuse } from '../flags/config-problem.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
+import { countOf, listOf, urlsOf } from '../flags/flag-values.ts';
+import type { MemberConfig } from '../host/member-config.ts';
 import type { WorkingFlagName } from './flags.ts';
-import type { GivenValue } from './given-flags.ts';
-import type { MemberConfig } from './member-config.ts';
 
 /** `--cors` and `--host-whitelist`. As in etcd, an empty list, `*` as the only origin, and `*` among the hosts allow all. */
 export function webAccess(flagValue: (name: WorkingFlagName) => GivenValue): WebAccess {

@@ -1,7 +1,9 @@
 /** Combines the sources of a configuration. A file replaces all others; a flag overrides the environment. */
-import { refuse } from './config-problem.ts';
+
+import { refuse } from '../flags/config-problem.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
 import { flagsOfFile } from './file-flags.ts';
-import { flagsOfArguments, flagsOfEnvironment, type GivenFlags, type GivenValue } from './given-flags.ts';
+import { flagsOfArguments, flagsOfEnvironment, type GivenFlags } from './given-flags.ts';
 
 export interface ConfigSources {
   /** The arguments after `synod start`. */

@@ -1,8 +1,10 @@
 /** The settings of the dashboard. */
-import type { DashboardAction, DashboardSettings } from '../dashboard/calls/dashboard-config.ts';
-import { refuse } from './config-problem.ts';
-import { listOf, type Values } from './flag-values.ts';
-import type { GivenValue } from './given-flags.ts';
+
+import { refuse } from '../flags/config-problem.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
+import { listOf } from '../flags/flag-values.ts';
+import type { DashboardAction, DashboardSettings } from '../host/member-config.ts';
+import type { Values } from './values.ts';
 
 export function dashboardSettings(values: Values, listenUrls: readonly string[]): DashboardSettings {
   return {

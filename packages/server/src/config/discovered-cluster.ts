@@ -2,16 +2,18 @@
  * Asks DNS what a configuration needs from it, before the rest is read: the founding members for `--discovery-srv`, in the form of
  * `--initial-cluster`, and whether a host name in one flag is the address in another.
  */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Dns, type FoundService, findServices, urlOf } from '@synod/network/dns/dns.ts';
 import { hostOf, isSecureUrl, portOf, socketPathOf } from '@synod/network/sockets/socket-url.ts';
-import { ConfigFailure, refuse } from './config-problem.ts';
+import { ConfigFailure, refuse } from '../flags/config-problem.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
+import { urlsOf } from '../flags/flag-values.ts';
 import { type ConfigSources, givenConfig } from './config-sources.ts';
-import { urlsOf, Values } from './flag-values.ts';
 import { initialCluster, refuseSeveralSources } from './founding.ts';
-import type { GivenValue } from './given-flags.ts';
 import { peerUrlsByName } from './initial-cluster.ts';
 import { type ConfigResult, dataDirectoryOf, readConfig } from './read-config.ts';
+import { Values } from './values.ts';
 
 export interface LookupPaces {
   /** How long to retry a name without an address. A container can start before its name is in DNS. */

@@ -1,31 +1,12 @@
 /** The flags of the discovery service, which tells a member without data who else founds its cluster. */
+
 import { resolve } from 'node:path';
 import { type Endpoint, parseEndpoint } from '@synod/client/endpoint.ts';
-import type { CertificatePaths } from '@synod/network/tls/tls-config.ts';
-import { refuse } from './config-problem.ts';
-import { booleanOf, durationMsOf, listOf } from './flag-values.ts';
+import { refuse } from '../flags/config-problem.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
+import { booleanOf, durationMsOf, listOf } from '../flags/flag-values.ts';
+import type { DiscoveryConfig } from '../host/member-config.ts';
 import type { WorkingFlagName } from './flags.ts';
-import type { GivenValue } from './given-flags.ts';
-
-export interface DiscoveryConfig {
-  /** Never empty. The IDs of the cluster and its members depend on it. */
-  readonly token: string;
-  /** At least one. */
-  readonly endpoints: readonly Endpoint[];
-  readonly dialTimeoutMs: number;
-  readonly requestTimeoutMs: number;
-  readonly keepaliveTimeMs: number;
-  readonly keepaliveTimeoutMs: number;
-  readonly user: { readonly name: string; readonly password: string } | undefined;
-  readonly tls: {
-    readonly authoritiesFile?: string;
-    /** The client certificate for the service. */
-    readonly certificate?: CertificatePaths;
-    readonly isVerified: boolean;
-    /** True if endpoints without a scheme use TLS. */
-    readonly isSecureByDefault: boolean;
-  };
-}
 
 /** Undefined without a discovery service. @throws ConfigFailure */
 export function discoveryService(

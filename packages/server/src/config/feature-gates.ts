@@ -2,9 +2,10 @@
  * etcd's `--feature-gates`: experiments that are turned on by name, as in `InitialCorruptCheck=true,CompactHashCheck=true`.
  * Accepts every gate of etcd, but most concern parts that Synod does not have.
  */
-import { refuse } from './config-problem.ts';
-import { booleanOf } from './flag-values.ts';
-import type { GivenValue } from './given-flags.ts';
+
+import { refuse } from '../flags/config-problem.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
+import { booleanOf } from '../flags/flag-values.ts';
 
 /** The gates with an effect in Synod. As in etcd, all are off by default. */
 export interface FeatureGates {

@@ -2,13 +2,15 @@
  * Reads a configuration file into the text of each flag. As in etcd, the file is YAML 1.1 or JSON, and upper and lower case in keys
  * are the same. Values can also be written as on the command line: `5s` instead of nanoseconds, `"1000"` instead of `1000`.
  */
+
 import { createRequire } from 'node:module';
 import { firstForeignLine, textOfFile } from '@synod/network/files/file-text.ts';
+import { refuse } from '../flags/config-problem.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
 import { parseWholeNumber } from '../go-values/whole-numbers.ts';
-import { refuse } from './config-problem.ts';
 import { closestKey, flagInGroup, IGNORED, isGroup } from './file-groups.ts';
 import { FLAGS, type FlagName, flagNamed, isBoolean, type StartFlag } from './flags.ts';
-import { closestFlag, type GivenFlags, type GivenValue } from './given-flags.ts';
+import { closestFlag, type GivenFlags } from './given-flags.ts';
 
 /** Scalars stay text, since their meaning depends on the flag. */
 type Content = string | null | readonly Content[] | { readonly [key: string]: Content };

@@ -2,12 +2,12 @@
  * Finds the founding members from the flags `initial-…` and `discovery-…`. Only a member without data needs them. As in etcd,
  * errors in these flags do not matter to a member with data.
  */
-import { ConfigFailure, refuse } from './config-problem.ts';
-import type { DiscoveryConfig } from './discovery-service.ts';
-import type { Values } from './flag-values.ts';
-import type { GivenValue } from './given-flags.ts';
+
+import { ConfigFailure, refuse } from '../flags/config-problem.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
+import type { DiscoveryConfig, MemberConfig } from '../host/member-config.ts';
 import { foundedCluster } from './initial-cluster.ts';
-import type { MemberConfig } from './member-config.ts';
+import type { Values } from './values.ts';
 
 export type Founding = Pick<MemberConfig, 'memberId' | 'clusterId' | 'founders' | 'advertisePeerUrls'>;
 

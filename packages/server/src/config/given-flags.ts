@@ -2,17 +2,11 @@
  * Reads flags from the command line, as Go's flag package does, and from `ETCD_*` variables. Values stay text. `file-flags.ts`
  * reads configuration files.
  */
-import { closestWord } from './closest-word.ts';
-import { refuse } from './config-problem.ts';
-import { FLAGS, type FlagName, flagNamed, isBoolean, type StartFlag } from './flags.ts';
 
-/** The text of a value, and the flag, variable or key that it came from, for error messages. */
-export interface GivenValue {
-  readonly text: string;
-  readonly origin: string;
-  /** The user wrote a name that the flag had in an earlier version of etcd. */
-  readonly hasOlderName?: boolean;
-}
+import { refuse } from '../flags/config-problem.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
+import { closestWord } from './closest-word.ts';
+import { FLAGS, type FlagName, flagNamed, isBoolean, type StartFlag } from './flags.ts';
 
 export type GivenFlags = ReadonlyMap<FlagName, GivenValue>;
 

@@ -1,10 +1,11 @@
 /** Reads `--initial-cluster`: the founding members, and the IDs that etcd derives from their addresses. */
+
 import { createHash } from 'node:crypto';
-import { refuse } from './config-problem.ts';
-import { invalid } from './flag-values.ts';
-import type { GivenValue } from './given-flags.ts';
-import type { Founder } from './member-config.ts';
-import { readUrl } from './urls.ts';
+import { refuse } from '../flags/config-problem.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
+import { invalid } from '../flags/flag-values.ts';
+import { readUrl } from '../flags/urls.ts';
+import type { Founder } from '../host/member-config.ts';
 
 export interface FoundedCluster {
   readonly clusterId: string;

@@ -1,8 +1,9 @@
 /** The flags for the log. */
+
+import { refuse } from '../flags/config-problem.ts';
+import { choiceOf, listOf } from '../flags/flag-values.ts';
 import type { LogConfig } from '../log/open-log.ts';
-import { refuse } from './config-problem.ts';
-import type { Values } from './flag-values.ts';
-import { choiceOf, listOf } from './flag-values.ts';
+import type { Values } from './values.ts';
 
 const JOURNAL = 'systemd/journal';
 

@@ -1,15 +1,12 @@
 /** The addresses that a member listens on and advertises. */
 
 import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
-import { refuse } from './config-problem.ts';
-import { consulSettings } from './consul-flags.ts';
+import { refuse } from '../flags/config-problem.ts';
+import { listenUrlsOf, optionalUrlsOf, urlsOf } from '../flags/flag-values.ts';
+import type { MemberConfig } from '../host/member-config.ts';
 import { dashboardSettings } from './dashboard-flags.ts';
-import { dnsSettings } from './dns-flags.ts';
-import { fileUrls } from './file-store-flags.ts';
-import { listenUrlsOf, urlsOf, type Values } from './flag-values.ts';
-import { FLAGS, type WorkingFlagName } from './flags.ts';
-import type { MemberConfig } from './member-config.ts';
-import { sqsSettings } from './sqs-flags.ts';
+import { FLAGS } from './flags.ts';
+import type { Values } from './values.ts';
 
 type MemberUrls = Pick<
   MemberConfig,
@@ -19,11 +16,7 @@ type MemberUrls = Pick<
   | 'listenClientHttpUrls'
   | 'listenMetricsUrls'
   | 'advertiseClientUrls'
-  | 'postgres'
-  | 'consul'
   | 'dashboard'
-  | 'dns'
-  | 'sqs'
   | 'listenExtraUrls'
 >;
 
@@ -31,52 +24,34 @@ interface UrlSources {
   /** With a configuration file, as in etcd, `advertise-client-urls` may be missing beside `listen-client-urls`. */
   readonly isFromFile: boolean;
   readonly defaultHost: () => string | undefined;
-  readonly postgres: MemberConfig['postgres'];
-  readonly zookeeper: MemberConfig['zookeeper'];
+  readonly capabilityUrls: readonly string[];
 }
 
 /** `advertisePeerUrls` are as the flag says; the founding of the cluster may replace them. */
 export function memberUrls(
   values: Values,
-  { isFromFile, defaultHost, postgres, zookeeper }: UrlSources,
+  { isFromFile, defaultHost, capabilityUrls }: UrlSources,
 ): MemberUrls {
-  const listedUrls = (name: WorkingFlagName): string[] =>
-    values.of(name).text === '' ? [] : listenUrlsOf(values.of(name));
   const listenPeerUrls = listenUrlsOf(values.of('listen-peer-urls'));
   const listenClientUrls = listenUrlsOf(values.of('listen-client-urls'));
   if (!isFromFile && values.isGiven('listen-client-urls') && !values.isGiven('advertise-client-urls'))
     refuse(
       '--advertise-client-urls is required when --listen-client-urls is set: clients must know where to find this member',
     );
-  const httpUrls = listedUrls('listen-client-http-urls');
+  const httpUrls = optionalUrlsOf(values.of('listen-client-http-urls'));
   const both = httpUrls.find((url) =>
     listenClientUrls.some((other) => withoutScheme(other) === withoutScheme(url)),
   );
   if (both !== undefined)
     refuse(`cannot bind both --listen-client-urls and --listen-client-http-urls on the same url ${both}`);
-  const dashboardUrls = listedUrls('listen-dashboard-urls');
-  const consulUrls = listedUrls('listen-consul-urls');
-  const sqs = sqsSettings(values, listedUrls('listen-sqs-urls'));
-  const dns = dnsSettings(values);
+  const dashboardUrls = optionalUrlsOf(values.of('listen-dashboard-urls'));
   return {
-    ...(dns === undefined ? {} : { dns }),
-    ...(consulUrls.length === 0 ? {} : { consul: consulSettings(values, consulUrls) }),
-    sqs,
-    ...(postgres === undefined ? {} : { postgres }),
-    listenExtraUrls: [
-      ...(postgres?.listenUrls ?? []),
-      ...(postgres?.listenReadUrls ?? []),
-      ...dashboardUrls,
-      ...sqs.listenUrls,
-      ...fileUrls(values).urls,
-      ...consulUrls,
-      ...(zookeeper?.listenUrls ?? []),
-    ],
+    listenExtraUrls: [...capabilityUrls, ...dashboardUrls],
     ...(dashboardUrls.length === 0 ? {} : { dashboard: dashboardSettings(values, dashboardUrls) }),
     listenPeerUrls,
     listenClientUrls,
     listenClientHttpUrls: httpUrls,
-    listenMetricsUrls: listedUrls('listen-metrics-urls'),
+    listenMetricsUrls: optionalUrlsOf(values.of('listen-metrics-urls')),
     advertiseClientUrls: advertisedUrls('advertise-client-urls', values, listenClientUrls, defaultHost),
     advertisePeerUrls: advertisedUrls('initial-advertise-peer-urls', values, listenPeerUrls, defaultHost),
   };

@@ -2,24 +2,25 @@
 
 import { join, resolve } from 'node:path';
 import { isSecureUrl } from '@synod/network/sockets/socket-url.ts';
+import { CAPABILITIES } from '../capabilities/list.ts';
+import type { ConfigureContext } from '../contract/capability.ts';
+import { ConfigFailure, type ConfigProblem, refuse } from '../flags/config-problem.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
+import { booleanOf, countOf, durationMsOf, wholeNumberOf } from '../flags/flag-values.ts';
+import type { MemberConfig } from '../host/member-config.ts';
 import { accessKeyPassphrases } from './access-key-file.ts';
 import { authConfig } from './auth-flags.ts';
 import { clientLimits, webAccess } from './client-access-flags.ts';
-import { ConfigFailure, type ConfigProblem, refuse } from './config-problem.ts';
 import { type ConfigSources, type GivenConfig, givenConfig } from './config-sources.ts';
 import { discoveryService } from './discovery-service.ts';
 import { featureGatesOf } from './feature-gates.ts';
-import { withFileSettings } from './file-store-flags.ts';
-import { booleanOf, countOf, durationMsOf, Values, wholeNumberOf } from './flag-values.ts';
 import { FLAGS, type StartFlag, type WorkingFlagName } from './flags.ts';
 import { type Founding, foundingOf } from './founding.ts';
-import type { GivenFlags, GivenValue } from './given-flags.ts';
+import type { GivenFlags } from './given-flags.ts';
 import { logConfig } from './log-flags.ts';
-import type { MemberConfig } from './member-config.ts';
 import { memberUrls } from './member-urls.ts';
-import { postgresSettings } from './postgres-flags.ts';
 import { type TlsConfigs, tlsConfigs } from './tls-flags.ts';
-import { zookeeperConfig } from './zookeeper-flags.ts';
+import { Values } from './values.ts';
 
 export type { ConfigSources } from './config-sources.ts';
 
@@ -35,8 +36,7 @@ export function readConfig(sources: ConfigSources): ConfigResult {
   try {
     const given = givenConfig(sources, warn);
     for (const warning of warningsOf(given.flags)) warn(warning);
-    const config = withFileSettings(new Values(given.flags), memberConfig(given, sources, warn));
-    return { ok: true, config, warnings };
+    return { ok: true, config: memberConfig(given, sources, warn), warnings };
   } catch (error) {
     if (error instanceof ConfigFailure) return { ok: false, problem: error };
     throw error;
@@ -95,14 +95,10 @@ function memberConfig(
   const heartbeatMs = countOf(values.of('heartbeat-interval'), 1);
   const defaultHost = sources.defaultHost ?? (() => undefined);
   const electionTimeout = electionTimeoutMs(values, heartbeatMs);
-  const zookeeper = zookeeperConfig(values, {
-    readFile: sources.readFile,
-    workingDirectory,
-    electionTimeoutMs: electionTimeout,
-    warn,
-  });
-  const postgres = postgresSettings(values, sources);
-  const urls = memberUrls(values, { isFromFile, defaultHost, postgres, zookeeper: zookeeper.zookeeper });
+  const requestBytesMax = countOf(values.of('max-request-bytes'), 1);
+  const context = { ...sources, electionTimeoutMs: electionTimeout, requestBytesMax, warn };
+  const { capabilityUrls, ...capabilities } = configureCapabilities(values, context);
+  const urls = memberUrls(values, { isFromFile, defaultHost, capabilityUrls });
   const discovery = discoveryService(flagValue, workingDirectory);
   const founding = foundingOf(values, {
     name,
@@ -121,7 +117,7 @@ function memberConfig(
     dataDirectory,
     ...journalDirectory(values.of('wal-dir').text, { workingDirectory, dataDirectory }),
     ...urls,
-    ...zookeeper,
+    ...capabilities,
     ...tls,
     ...founding,
     initialClusterState: values.choice('initial-cluster-state', ['new', 'existing']),
@@ -139,7 +135,7 @@ function memberConfig(
     storeBytesMax: storeBytesMax(values, warn),
     autoCompaction: autoCompaction(values),
     corruptionChecks: corruptionChecks(values, warn),
-    requestBytesMax: countOf(values.of('max-request-bytes'), 1),
+    requestBytesMax,
     transactionOperationsMax: countOf(values.of('max-txn-ops'), 0),
     concurrentStreamsMax: orDefault('max-concurrent-streams', values, CONCURRENT_STREAMS_LARGEST),
     ...clientLimits(flagValue),
@@ -155,6 +151,16 @@ function memberConfig(
       requestMs: durationMsOf(values.of('warning-unary-request-duration')),
     },
     log: logConfig(values, warn),
+  };
+}
+
+function configureCapabilities(values: Values, context: ConfigureContext) {
+  const all = CAPABILITIES.map(({ name, configure }) => ({ name, ...configure(values, context) }));
+  const on = all.filter(({ settings }) => settings !== undefined);
+  return {
+    capabilities: Object.fromEntries(on.map(({ name, settings }) => [name, settings])),
+    paces: Object.assign({}, ...all.map(({ paces }) => paces)),
+    capabilityUrls: all.flatMap(({ urls }) => urls),
   };
 }
 

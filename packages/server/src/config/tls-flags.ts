@@ -1,12 +1,13 @@
 /** Reads the TLS flags for client ports and peer ports. Error messages are etcd's. */
+
 import { join, resolve } from 'node:path';
 import { hostOf, isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import { opensslCiphers } from '@synod/network/tls/cipher-suites.ts';
 import type { AllowedNames, TlsConfig, TlsVersion } from '@synod/network/tls/tls-config.ts';
-import { refuse } from './config-problem.ts';
-import { booleanOf, countOf, listOf } from './flag-values.ts';
+import { refuse } from '../flags/config-problem.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
+import { booleanOf, countOf, listOf } from '../flags/flag-values.ts';
 import { FLAGS, type WorkingFlagName } from './flags.ts';
-import type { GivenValue } from './given-flags.ts';
 
 export interface TlsSources {
   readonly flagValue: (name: WorkingFlagName) => GivenValue;

@@ -4,7 +4,7 @@ import type { AuthKnown } from '@synod/coordination/service/service-api.ts';
 import { API_PATH } from '@synod/dashboard/api/calls.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { requestTarget } from '../host/http/request-target.ts';
-import { callTable, type DashboardParts, LEADERLESS_CALLS, type PageCallTable } from './call-table.ts';
+import { callTable, type DashboardParts, LEADERLESS_CALLS } from './call-table.ts';
 import { CallFields } from './calls/call-fields.ts';
 import { JSON_BYTES_PER_BYTE, REQUEST_BYTES_MAX } from './calls/limits.ts';
 import { PageCall } from './calls/page-call.ts';
@@ -18,20 +18,20 @@ import { watchLive } from './views/live-watch.ts';
 export class DashboardFront {
   private readonly parts: DashboardParts;
   private readonly isServing: () => boolean;
-  private readonly calls: PageCallTable;
+  private readonly calls: ReturnType<typeof callTable>;
   private readonly signIns: SignIns;
   private readonly hostNames: readonly string[];
   private readonly arriving = { bytes: 0 };
   private readonly files = new PageFiles();
 
   constructor(parts: Omit<DashboardParts, 'backups'>, isServing: () => boolean) {
-    const { dashboard, advertiseClientUrls, clientTls } = parts.config;
+    const { advertiseClientUrls, clientTls } = parts.host.config;
     this.parts = { ...parts, backups: new BackupDownloads(parts.host) };
     this.isServing = isServing;
     this.calls = callTable(this.parts);
     this.signIns = new SignIns(parts.host, clientTls?.commonNameIsUser === true);
     this.hostNames = [
-      ...dashboard.hosts,
+      ...parts.settings.hosts,
       ...advertiseClientUrls.flatMap((url) => URL.parse(url)?.hostname || []),
     ];
   }
@@ -62,10 +62,11 @@ export class DashboardFront {
       return sendJson(response, {});
     }
     if (name === 'watch') return watchLive(await this.admit(name, request), response);
-    if (!Object.hasOwn(this.calls, name))
+    const answer = this.calls.get(name);
+    if (answer === undefined)
       throw new PageRefusal(404, 'This member does not know the call. Reload the page.');
     const call = await this.admit(name, request);
-    sendJson(response, await this.calls[name as keyof PageCallTable](call), call.workMs);
+    sendJson(response, await answer(call), call.workMs);
   }
 
   private async signIn(request: IncomingMessage): Promise<string> {
@@ -78,8 +79,7 @@ export class DashboardFront {
   }
 
   private async admit(name: string, request: IncomingMessage): Promise<PageCall> {
-    const { host, config } = this.parts;
-    const { service } = host;
+    const { service, config } = this.parts.host;
     // Strangers get no memory for a long request, and no quorum round.
     let visitor = await this.signIns.visitorOf(request);
     const valueBytesMax = name === 'putKey' ? JSON_BYTES_PER_BYTE * config.requestBytesMax : 0;

@@ -1,9 +1,11 @@
 /** The dashboard as a member serves it. Until a browser asks, it only records the member's load. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { sendText } from '@synod/network/http1/text-answers.ts';
-import { HttpListener } from '../host/http/http-listener.ts';
-import type { Protocol, ProtocolHost, ProtocolPlugin } from '../host/protocol.ts';
-import type { DashboardConfig, DashboardSettings } from './calls/dashboard-config.ts';
+import { CAPABILITIES } from '../capabilities/list.ts';
+import type { DashboardPart } from '../contract/capability.ts';
+import type { Host, Protocol } from '../host/host.ts';
+import type { DashboardSettings } from '../host/member-config.ts';
 import type { DashboardFront } from './dashboard-front.ts';
 import { LoadHistory } from './history/load-history.ts';
 import { RevisionClock } from './history/revision-clock.ts';
@@ -11,48 +13,34 @@ import { MemberReports } from './views/member-reports.ts';
 
 const TICK_MS = 1_000;
 
-export function dashboard(settings: DashboardSettings): ProtocolPlugin<Omit<DashboardConfig, 'dashboard'>> {
-  return { create: (host, config) => new Dashboard(host, { ...config, dashboard: settings }) };
+export function dashboard(settings: DashboardSettings): (host: Host) => Protocol {
+  return (host) => new Dashboard(host, settings);
 }
 
 class Dashboard implements Protocol {
-  private readonly host: ProtocolHost;
-  private readonly config: DashboardConfig;
+  private readonly host: Host;
+  private readonly settings: DashboardSettings;
   private readonly clock = new RevisionClock();
   private readonly history: LoadHistory;
   private readonly reports: MemberReports;
   private front: Promise<DashboardFront> | undefined;
-  private listener: HttpListener | undefined;
+  private parts: Promise<DashboardPart[]> | undefined;
   /** Defined once the member serves. */
   private timer: NodeJS.Timeout | undefined;
 
-  constructor(host: ProtocolHost, config: DashboardConfig) {
+  constructor(host: Host, settings: DashboardSettings) {
     this.host = host;
-    this.config = config;
+    this.settings = settings;
     this.history = new LoadHistory(host.metrics);
-    this.reports = new MemberReports(host, config, this.history);
+    this.reports = new MemberReports(host, this.history, () => this.capabilityParts());
   }
 
-  get urls(): readonly string[] {
-    return this.config.dashboard.listenUrls;
-  }
-
-  get ports(): Readonly<Record<string, readonly number[]>> {
-    return { dashboard: this.listener?.ports ?? [] };
-  }
-
-  async listen(): Promise<void> {
-    const { log, connections } = this.host;
-    this.listener = await HttpListener.open({
-      urls: this.urls,
-      tls: this.config.clientTls,
-      handler: (request, response) => void this.handle(request, response),
-      connections,
-      onTrouble: (error) =>
-        log.warn('a connection to the dashboard could not be taken', { error: error.message }),
-      onRefused: (address, reason) =>
-        log.warn(`rejected connection on the dashboard's endpoint: ${reason}`, { 'remote-addr': address }),
-    });
+  listen(): Promise<void> {
+    return this.host.listeners.http(
+      'dashboard',
+      this.settings.listenUrls,
+      (request, response) => void this.handle(request, response),
+    );
   }
 
   serve(): void {
@@ -60,13 +48,16 @@ class Dashboard implements Protocol {
     this.clock.note(this.host.service.revision);
   }
 
-  async shutDown(): Promise<void> {
-    this.listener?.shutDown();
-  }
-
   stop(): void {
     clearInterval(this.timer);
-    this.listener?.close();
+  }
+
+  private capabilityParts(): Promise<DashboardPart[]> {
+    const { host } = this;
+    this.parts ??= Promise.all(
+      CAPABILITIES.map(({ name, dashboard }) => dashboard?.(host, host.config.capabilities[name]) ?? {}),
+    );
+    return this.parts;
   }
 
   private tick(): void {
@@ -80,11 +71,14 @@ class Dashboard implements Protocol {
   }
 
   private async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { host, config, clock, reports } = this;
+    const { host, settings, clock, reports } = this;
     try {
-      this.front ??= import('./dashboard-front.ts').then(
-        ({ DashboardFront }) =>
-          new DashboardFront({ host, config, clock, reports }, () => this.timer !== undefined),
+      this.front ??= Promise.all([import('./dashboard-front.ts'), this.capabilityParts()]).then(
+        ([{ DashboardFront }, capabilities]) =>
+          new DashboardFront(
+            { host, settings, capabilities, clock, reports },
+            () => this.timer !== undefined,
+          ),
       );
       await (await this.front).handle(request, response);
     } catch (error) {

@@ -10,7 +10,7 @@ import {
 } from '@synod/consensus';
 import { type GroupRecord, groupsModule, replacementIn } from '@synod/coordination';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
-import { groupDirectory, isGroupName } from '../storage/group-directory.ts';
+import { groupDirectory, isGroupName } from './group-directory.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type {
   GroupLog,

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
-import type { MemberConfig } from '../config/member-config.ts';
+import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import { askCluster } from '../transport/ask-cluster.ts';
 import type { ClusterFacts, ListedMember } from '../transport/cluster-question.ts';

@@ -28,8 +28,8 @@ import {
   memberId as toMemberId,
 } from '@synod/consensus';
 import { type CoordinationMachine, isNamedCorrupt } from '@synod/coordination';
-import type { MemberConfig } from '../config/member-config.ts';
 import type { GroupReplicaRequest } from '../groups/group-surroundings.ts';
+import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import { findLostEnd } from '../storage/journal-end.ts';
 import { CLOCK } from './clock.ts';

@@ -1,7 +1,7 @@
 /** Runs a member. When that finds damage, stops it, repairs it, and starts it again (docs/internals/spec/repair.md). */
 import type { Duplex } from 'node:stream';
 import { AssertionFailure } from '@synod/consensus';
-import type { MemberConfig } from '../config/member-config.ts';
+import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import type { ListedMember } from '../transport/cluster-question.ts';
 import { Damage } from './damage.ts';
@@ -71,6 +71,10 @@ export class RepairingMember implements RunningMember {
 
   get protocolPorts(): Readonly<Record<string, readonly number[]>> {
     return this.life.protocolPorts;
+  }
+
+  get capabilities(): RunningMember['capabilities'] {
+    return this.life.capabilities;
   }
 
   get memberNames(): readonly string[] {

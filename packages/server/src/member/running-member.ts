@@ -1,7 +1,8 @@
 /** A running member as the code that started it sees it. */
+
 import type { Duplex } from 'node:stream';
-import type { MemberConfig } from '../config/member-config.ts';
-import type { ProtocolPlugin } from '../host/protocol.ts';
+import type { RunningCapability } from '../contract/capability.ts';
+import type { Host } from '../host/host.ts';
 import type { ConnectionRefusal } from '../log/refusal-log.ts';
 import type { DiscoveryPaces } from './discover-founders.ts';
 import type { JoinPaces } from './join-cluster.ts';
@@ -16,6 +17,8 @@ export interface RunningMember {
   readonly metricsPorts: readonly number[];
   /** The ports of all wire protocols, by what they serve. */
   readonly protocolPorts: Readonly<Record<string, readonly number[]>>;
+  /** The capabilities that are on, by name. Empty while the member waits for another's state. */
+  readonly capabilities: ReadonlyMap<string, RunningCapability>;
   /** The names of the cluster's members as this one knows them; empty for a member that has never started. */
   readonly memberNames: readonly string[];
   /** Connects Synod's own client to this member, without a socket. Only once it is ready. */
@@ -43,6 +46,6 @@ export interface MemberTuning {
   readonly otherNames?: readonly string[];
   /** Called whenever a peer refuses this member. */
   readonly onRefused?: (peer: string, refusal: ConnectionRefusal) => void;
-  /** The wire protocols to serve; the usual ones if undefined. */
-  readonly protocols?: readonly ProtocolPlugin<MemberConfig>[];
+  /** Gets the host before any capability does. */
+  readonly onHost?: (host: Host) => void;
 }

@@ -1,4 +1,4 @@
-/** A member from its first tick to its last answer: its service, its wire protocols, and its time. */
+/** A member from its first tick to its last answer: its service, its capabilities, and its time. */
 
 import { type Duplex, duplexPair } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -11,16 +11,15 @@ import {
   MEMBER_CALLER,
   SHIPPED_PACES,
 } from '@synod/coordination';
-import { ConnectionBudget } from '@synod/network/sockets/connection-budget.ts';
-import type { MemberConfig } from '../config/member-config.ts';
-import { readPeerUrls } from '../config/urls.ts';
+import type { RunningCapability } from '../contract/capability.ts';
 import type { HostedGroups } from '../groups/hosted-groups.ts';
+import type { Host, Protocol } from '../host/host.ts';
 import { HttpRoutes } from '../host/http/http-routes.ts';
+import { Listeners } from '../host/listeners.ts';
+import type { MemberConfig } from '../host/member-config.ts';
 import { OwnCalls } from '../host/own-calls.ts';
-import type { Protocol, ProtocolHost, ProtocolPlugin } from '../host/protocol.ts';
-import { REFUSAL_LOG_INTERVAL_MS } from '../log/limits.ts';
+import { follower } from '../host/service-calls.ts';
 import type { Log } from '../log/log.ts';
-import { RefusalLog } from '../log/refusal-log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import { PasswordHasher } from '../passwords/password-hasher.ts';
 import { SimpleTokenKind } from '../tokens/simple-token-kind.ts';
@@ -38,16 +37,17 @@ import {
   SHUTDOWN_TIMEOUT_MS,
   STOP_POLL_MS,
 } from './limits.ts';
+import type { LoadedProtocols } from './load-protocols.ts';
 import type { PeerBook } from './peer-book.ts';
 import { remindOfRevocations } from './revocation-reminder.ts';
 import type { MemberTuning } from './running-member.ts';
 import { StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
-import { listening } from './take-places.ts';
+import { cannotListen } from './take-places.ts';
 
 export interface ServingMemberParts {
   readonly config: MemberConfig;
-  readonly protocols: readonly ProtocolPlugin<MemberConfig>[];
+  readonly protocols: LoadedProtocols;
   readonly identity: MemberIdentity;
   readonly tuning: MemberTuning;
   readonly peers: PeerBook;
@@ -70,10 +70,14 @@ export interface ServingMemberParts {
 export class ServingMember {
   readonly member: CoordinationMember;
   readonly groups: HostedGroups;
+  readonly listeners: Listeners;
+  readonly capabilities: ReadonlyMap<string, RunningCapability>;
   private readonly parts: ServingMemberParts;
   private readonly id: MemberId;
   private readonly passwords: PasswordHasher;
   private readonly protocols: readonly Protocol[];
+  private readonly serving = Promise.withResolvers<void>();
+  private readonly stopped = new AbortController();
   private timer: NodeJS.Timeout | undefined;
   private endReminders: () => void = () => {};
 
@@ -101,10 +105,7 @@ export class ServingMember {
       autoCompaction: config.autoCompaction,
       corruptionChecks: config.corruptionChecks,
       simpleTokenTtlMs: config.auth.simpleTokenTtlMs,
-      paces: {
-        ...SHIPPED_PACES,
-        znodeReapIntervalMs: config.znodeReapIntervalMs ?? SHIPPED_PACES.znodeReapIntervalMs,
-      },
+      paces: { ...SHIPPED_PACES, ...config.paces },
       membersChanged: () => transport.setPeers(peers.addresses()),
       observe: memberObserver(parts.log, peers, {
         onFatal: parts.failed,
@@ -115,11 +116,20 @@ export class ServingMember {
     this.member = new CoordinationMember({ ...settings, isNeededElsewhere: (id) => this.groups.needs(id) });
     this.groups = hostGroups(parts, this.member, settings);
     this.passwords = new PasswordHasher({ cost: config.auth.bcryptCost });
-    const host = this.protocolHost();
-    this.protocols = parts.protocols.map(({ create }) => create(host, config));
+    this.listeners = new Listeners({
+      log: parts.log,
+      tls: config.clientTls,
+      limits: config,
+      explain: (urls, error) => cannotListen('clients', urls, error),
+    });
+    const host = this.host();
+    parts.tuning.onHost?.(host);
+    const { capabilities, dashboard } = parts.protocols;
+    this.capabilities = new Map(capabilities.map(([name, open]) => [name, open(host)]));
+    this.protocols = [...this.capabilities.values(), ...(dashboard ? [dashboard(host)] : [])];
   }
 
-  private protocolHost(): ProtocolHost {
+  private host(): Host {
     const { config, log, metrics, webTokenKeys } = this.parts;
     const { service, simpleTokens } = this.member;
     const calls = new OwnCalls();
@@ -128,7 +138,13 @@ export class ServingMember {
       return await answerAccessKeyCall(service, config.accessKeyPassphrases, call);
     });
     return {
+      config,
       service,
+      follow: follower(service, this.stopped.signal),
+      serving: this.serving.promise,
+      listeners: this.listeners,
+      reaches: (member) =>
+        member === this.id || this.parts.transport.connectedPeers.includes(toMemberId(member)),
       groups: this.groups,
       streams: this.parts.transport.streams,
       log,
@@ -136,32 +152,15 @@ export class ServingMember {
       metricsPage: metrics.page,
       routes: new HttpRoutes(),
       calls,
-      connections: new ConnectionBudget(config, this.logRefusedConnections()),
       passwords: this.passwords,
       tokens:
         webTokenKeys === undefined
           ? new SimpleTokenKind(simpleTokens, service)
           : new WebTokenKind({ keys: webTokenKeys, nowMs: Date.now, accounts: this.parts.machine.auth }),
-      readPeerUrls,
       failed: this.parts.failed,
       rangeAnswered: (query, milliseconds, succeeded) =>
         metrics.requests.rangeAnswered(query, milliseconds, succeeded),
     };
-  }
-
-  private logRefusedConnections(): (remoteAddress: string, reason: string) => void {
-    const refusals = new RefusalLog({
-      intervalMs: REFUSAL_LOG_INTERVAL_MS,
-      nowMs: () => performance.now(),
-      write: (address, reason) =>
-        this.parts.log.warn(`closed a connection of a client: ${reason}`, { 'remote-addr': address }),
-    });
-    return (address, reason) => refusals.report(address, { kind: 'tooManyConnections', reason });
-  }
-
-  /** The ports of all protocols, by what they serve. */
-  get ports(): Readonly<Record<string, readonly number[]>> {
-    return Object.assign({}, ...this.protocols.map(({ ports }) => ports));
   }
 
   /** A client's end of a connection that no socket is needed for. */
@@ -179,7 +178,7 @@ export class ServingMember {
       await protocol.prepare?.().catch((cause: Error) => {
         throw new StartFailure(cause.message, { cause });
       });
-    for (const protocol of this.protocols) await listening('clients', protocol.urls, protocol.listen());
+    for (const protocol of this.protocols) await protocol.listen();
   }
 
   /** Starts the ticks, and compares this member's data with the others'. Resolves to false if it must not serve. */
@@ -216,7 +215,8 @@ export class ServingMember {
   publish(done: () => void): void {
     const { name, advertisePeerUrls: peerUrls, advertiseClientUrls: clientUrls } = this.parts.config;
     this.member.publish({ name, peerUrls, clientUrls }, () => {
-      for (const protocol of this.protocols) protocol.serve();
+      this.serving.resolve();
+      for (const protocol of this.protocols) protocol.serve?.();
       done();
     });
   }
@@ -257,7 +257,8 @@ export class ServingMember {
   async stop(): Promise<void> {
     await Promise.all(this.protocols.map((protocol) => protocol.handOver?.()));
     await Promise.all([this.parts.replica, ...this.groups.replicas].map((replica) => this.handOver(replica)));
-    const clientsGone = Promise.all(this.protocols.map((protocol) => protocol.shutDown()));
+    this.listeners.shutDown();
+    const clientsGone = Promise.all(this.protocols.map((protocol) => protocol.shutDown?.()));
     await within(DRAIN_TIMEOUT_MS, () => this.member.service.pendingCount === 0);
     // Watches never end by themselves.
     await Promise.race([clientsGone, delay(SHUTDOWN_TIMEOUT_MS)]);
@@ -271,6 +272,8 @@ export class ServingMember {
   async abandon(): Promise<void> {
     clearInterval(this.timer);
     this.endReminders();
+    this.stopped.abort();
+    this.listeners.close();
     await Promise.all(this.protocols.map((protocol) => protocol.stop()));
     await this.groups.close();
     await this.passwords.stop();

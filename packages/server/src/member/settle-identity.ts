@@ -1,6 +1,6 @@
 /** Decides the identity of a starting member: from its data directory, by founding a cluster, or by joining one. */
 import { JOURNAL_DIRECTORY } from '@synod/consensus';
-import type { MemberConfig } from '../config/member-config.ts';
+import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import type { DiscoveryOptions, discoverFounders } from './discover-founders.ts';
 import { type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';

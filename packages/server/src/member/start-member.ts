@@ -1,4 +1,5 @@
 /** Assembles a member from its parts and runs it. What one part needs of another is passed in here, as a port or a callback. */
+
 import type { Duplex } from 'node:stream';
 import {
   assert,
@@ -18,8 +19,7 @@ import {
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
 import type { FeatureGates } from '../config/feature-gates.ts';
-import type { MemberConfig } from '../config/member-config.ts';
-import type { ProtocolPlugin } from '../host/protocol.ts';
+import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import { SlowRequests } from '../log/slow-requests.ts';
 import { MemberMetrics } from '../metrics/member-metrics.ts';
@@ -33,10 +33,10 @@ import { Damage, markOutdated, refuseOutdated } from './damage.ts';
 import { replicaObserver, reportSnapshot, transportObserver } from './events.ts';
 import { grantRepair } from './grant-repair.ts';
 import type { MemberIdentity } from './identity-file.ts';
+import { type LoadedProtocols, loadProtocols } from './load-protocols.ts';
 import { OldCopyCheck, REPORTS_GROUP } from './old-copy-check.ts';
 import { type OpenedReplica, openMemberReplica } from './open-member-replica.ts';
 import { PeerBook } from './peer-book.ts';
-import { wireProtocols } from './protocol-list.ts';
 import { RepairProgress } from './repair-progress.ts';
 import { type MemberLife, type RepairHistory, RepairingMember } from './repairing-member.ts';
 import type { MemberTuning, RunningMember } from './running-member.ts';
@@ -69,12 +69,8 @@ async function startLife(
   tuning: MemberTuning,
   history: RepairHistory,
 ): Promise<MemberLife> {
-  const protocols = tuning.protocols ?? (await wireProtocols(config));
-  // Before anything is written there.
-  for (const { refuseDirectory } of protocols) {
-    const refusal = refuseDirectory?.(config.dataDirectory);
-    if (refusal !== undefined) throw new ConfigurationFault(refusal);
-  }
+  // Before anything is written to the data directory.
+  const protocols = await loadProtocols(config);
   let metrics: MemberMetrics | undefined;
   const storage = openStorage(
     config,
@@ -136,7 +132,7 @@ function makeCertificates({ clientTls, peerTls }: MemberConfig, log: Log): void 
 
 interface MemberParts {
   readonly config: MemberConfig;
-  readonly protocols: readonly ProtocolPlugin<MemberConfig>[];
+  readonly protocols: LoadedProtocols;
   readonly identity: MemberIdentity;
   readonly log: Log;
   readonly metrics: MemberMetrics;
@@ -147,7 +143,7 @@ interface MemberParts {
 
 class Member implements MemberLife {
   private readonly config: MemberConfig;
-  private readonly protocols: readonly ProtocolPlugin<MemberConfig>[];
+  private readonly protocols: LoadedProtocols;
   readonly identity: MemberIdentity;
   private readonly log: Log;
   private readonly metrics: MemberMetrics;
@@ -305,7 +301,11 @@ class Member implements MemberLife {
   }
 
   get protocolPorts(): Readonly<Record<string, readonly number[]>> {
-    return this.serving?.ports ?? {};
+    return this.serving?.listeners.ports ?? {};
+  }
+
+  get capabilities(): RunningMember['capabilities'] {
+    return this.serving?.capabilities ?? new Map();
   }
 
   get memberNames(): readonly string[] {

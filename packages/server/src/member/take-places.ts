@@ -7,7 +7,7 @@ import { openPort } from '@synod/network/sockets/open-port.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
-import type { MemberConfig } from '../config/member-config.ts';
+import type { MemberConfig } from '../host/member-config.ts';
 import { StartFailure } from './start-failure.ts';
 import { type TakenDirectories, takeDirectories } from './taken-directories.ts';
 
@@ -65,20 +65,20 @@ export async function listening(
   urls: readonly string[],
   attempt: Promise<void>,
 ): Promise<void> {
-  try {
-    await attempt;
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    if (error instanceof CertificateFailure) throw error;
-    const where = urls.join(', ');
-    if (code === 'EADDRINUSE')
-      throw new StartFailure(
-        `the address for ${whom} is taken (${where}). Stop what listens there, or choose another.`,
-      );
-    if (code === 'EADDRNOTAVAIL')
-      throw new StartFailure(
-        `cannot listen for ${whom} on ${where}: this machine has no such address. Give one that it has.`,
-      );
-    throw new StartFailure(`cannot listen for ${whom} on ${where}: ${message}`);
-  }
+  await attempt.catch((error) => cannotListen(whom, urls, error));
+}
+
+export function cannotListen(whom: string, urls: readonly string[], error: unknown): never {
+  const { code, message } = error as NodeJS.ErrnoException;
+  if (error instanceof CertificateFailure) throw error;
+  const where = urls.join(', ');
+  if (code === 'EADDRINUSE')
+    throw new StartFailure(
+      `the address for ${whom} is taken (${where}). Stop what listens there, or choose another.`,
+    );
+  if (code === 'EADDRNOTAVAIL')
+    throw new StartFailure(
+      `cannot listen for ${whom} on ${where}: this machine has no such address. Give one that it has.`,
+    );
+  throw new StartFailure(`cannot listen for ${whom} on ${where}: ${message}`);
 }

@@ -8,3 +8,6 @@ export const PASSWORD_WORKERS_MAX = 4;
 
 /** bcrypt ignores everything after this many bytes, so longer passwords are refused when they are set. */
 export const PASSWORD_BYTES_MAX = 72;
+
+/** Right passwords that a member remembers. Past it, the oldest one is compared again. */
+export const VERIFIED_PASSWORDS_MAX = 10_000;

@@ -2,9 +2,10 @@
  * Hashes and verifies passwords in worker threads. Either takes tens of milliseconds of processor time, during which
  * the main loop could send no heartbeat. Threads start when they are first needed.
  */
+import { createHmac, randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import { PASSWORD_WORKERS_MAX, PASSWORDS_WAITING_MAX } from './limits.ts';
+import { PASSWORD_WORKERS_MAX, PASSWORDS_WAITING_MAX, VERIFIED_PASSWORDS_MAX } from './limits.ts';
 
 /** A worker's task. It answers with the hash, or with whether the password matches. */
 export type PasswordTask =
@@ -37,6 +38,9 @@ export class PasswordHasher {
   private readonly busy = new Map<Worker, WaitingTask>();
   /** Oldest first. */
   private readonly waiting: WaitingTask[] = [];
+  /** Digests of hashes with the passwords that matched them, oldest first. */
+  private readonly verified = new Set<string>();
+  private readonly digestKey = randomBytes(32);
   private stopped = false;
 
   constructor(options: PasswordHasherOptions) {
@@ -53,13 +57,22 @@ export class PasswordHasher {
   }
 
   /**
-   * Whether the password matches. Without a hash the answer is no, after the same time: the response time must not
-   * reveal which users exist.
+   * Whether the password matches; undefined: too many wait to be compared. Without a hash the answer is no, after the same time:
+   * the response time must not reveal which users exist. A right password is remembered, because some clients send theirs with
+   * every request. A new password has a new hash, so the old one stops working at once.
    */
-  matches(password: string, hash: string | undefined, done: Done<boolean>): void {
-    this.put({ kind: 'compare', password, hash: hash ?? hashOfNobody(this.cost) }, (answer) =>
-      done(typeof answer === 'boolean' ? answer && hash !== undefined : undefined),
+  async verify(password: string, hash: string | undefined): Promise<boolean | undefined> {
+    const digest = createHmac('sha256', this.digestKey).update(`${hash}:${password}`).digest('base64');
+    if (this.verified.has(digest)) return true;
+    const answer = await new Promise<TaskAnswer | undefined>((done) =>
+      this.put({ kind: 'compare', password, hash: hash ?? hashOfNobody(this.cost) }, done),
     );
+    if (answer === undefined) return undefined;
+    if (answer !== true || hash === undefined) return false;
+    this.verified.add(digest);
+    const [oldest = ''] = this.verified;
+    if (this.verified.size > VERIFIED_PASSWORDS_MAX) this.verified.delete(oldest);
+    return true;
   }
 
   /** Ends the workers. Waiting tasks get `undefined`. */

@@ -1,6 +1,6 @@
 /** The table's requests for the dashboard, which shows the data of the other protocols. */
 
-import { callTable, type DashboardParts } from '../../src/dashboard/call-table.ts';
+import { callNames } from '../dashboard/call-names.ts';
 import { namesInSource, type Surface, withoutRemark } from './authority-table.ts';
 import { putConsul } from './consul-requests.ts';
 import { seedKeys } from './etcd-requests.ts';
@@ -15,12 +15,10 @@ export async function dashboardSurface(member: GuardedMember): Promise<Surface> 
   const plainQueue = await seedQueue(member);
   const path = await (await ZnodeClient.signedIn(member, member.root)).seed(`/${member.newName()}`);
   await putConsul(member, 'agent/service/register', { Name: `app${SECRET}` });
+  const calls = await callNames(member.host);
   let [name, revision] = ['', 0];
   return {
-    served: () => [
-      ...Object.keys(callTable({ host: member.host, config: member.config } as unknown as DashboardParts)),
-      ...namesInSource('dashboard/dashboard-front.ts', /name === '(\w+)'/g),
-    ],
+    served: () => [...calls, ...namesInSource('dashboard/dashboard-front.ts', /name === '(\w+)'/g)],
     state: () => member.host.service.revision,
     async prepare() {
       ({ name, revision } = await seedKeys(member));

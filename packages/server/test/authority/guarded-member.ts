@@ -12,11 +12,10 @@ import { SimpleTokens } from '@synod/coordination/service/simple-tokens.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { jsonToProtobuf } from '../../src/capabilities/keys/gateway/json-to-protobuf.ts';
-import type { MemberConfig } from '../../src/config/member-config.ts';
 import { readConfig } from '../../src/config/read-config.ts';
 import { SignIns } from '../../src/dashboard/http/sign-ins.ts';
-import type { ProtocolHost } from '../../src/host/protocol.ts';
-import { wireProtocols } from '../../src/member/protocol-list.ts';
+import type { Host } from '../../src/host/host.ts';
+import type { MemberConfig } from '../../src/host/member-config.ts';
 import type { RunningMember } from '../../src/member/running-member.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import type { Credentials } from '../capabilities/files/door-client.ts';
@@ -63,7 +62,7 @@ async function anHourAgo(signIn: () => Promise<Sender>): Promise<Sender> {
 export class GuardedMember {
   config!: MemberConfig;
   running!: RunningMember;
-  host!: ProtocolHost;
+  host!: Host;
   /** The further replicated logs, by name. */
   readonly groups = new Map<string, CoordinationService>();
   /** By `client` or `peer`, and the kind of certificate. */
@@ -220,20 +219,17 @@ export class GuardedMember {
     });
     assert.ok(result.ok, JSON.stringify(result));
     // The long election timeout keeps a stalled member the leader. It must not delay the expiry of a session.
-    this.config = {
-      ...result.config,
-      zookeeper: { ...result.config.zookeeper!, minSessionTimeoutMs: 1_000 },
-    };
-    const [first, ...others] = await wireProtocols(this.config);
-    const create = (host: ProtocolHost, config: MemberConfig) => first!.create(this.observe(host), config);
+    const { capabilities } = result.config;
+    const zookeeper = { ...(capabilities['zookeeper'] as object), minSessionTimeoutMs: 1_000 };
+    this.config = { ...result.config, capabilities: { ...capabilities, zookeeper } };
     this.running = await startMember(this.config, logInto(new RecordedEvents()), {
       ...TEST_TUNING,
-      protocols: [{ create }, ...others],
+      onHost: (host) => this.observe(host),
     });
     await this.running.ready;
   }
 
-  private observe(host: ProtocolHost): ProtocolHost {
+  private observe(host: Host): void {
     this.host = host;
     const open = host.groups.openState.bind(host.groups);
     host.groups.openState = async (asked) => {
@@ -241,7 +237,6 @@ export class GuardedMember {
       if (group !== undefined) this.groups.set(asked.name, group.service);
       return group;
     };
-    return host;
   }
 
   /** Makes an authority with a client for each kind of certificate. Returns the member's flags. */

@@ -1,4 +1,5 @@
 /** The table's requests for ZooKeeper's protocol, its four-letter words and its admin server. */
+
 import assert from 'node:assert/strict';
 import { treeModule } from '@synod/coordination/tree/tree-module.ts';
 import { PERMISSION } from '@synod/coordination/tree/znode.ts';
@@ -9,6 +10,7 @@ import type { Format } from '../../src/capabilities/zookeeper/records/jute.ts';
 import { OPCODE } from '../../src/capabilities/zookeeper/records/opcodes.ts';
 import { REQUESTS } from '../../src/capabilities/zookeeper/records/records.ts';
 import { SUPER } from '../../src/capabilities/zookeeper/rights/authentication.ts';
+import type { ZooKeeperSettings } from '../../src/capabilities/zookeeper/settings/settings.ts';
 import { FrameClient, multiOf } from '../capabilities/zookeeper/frame-client.ts';
 import type { Surface } from './authority-table.ts';
 import { digestOf, type GuardedMember, SECRET } from './guarded-member.ts';
@@ -119,7 +121,7 @@ export async function zookeeperSurface(member: GuardedMember): Promise<Surface> 
 }
 
 export async function wordSurface(member: GuardedMember): Promise<Surface> {
-  const settings = member.config.zookeeper!;
+  const settings = member.config.capabilities['zookeeper'] as ZooKeeperSettings;
   const { allowedWords } = settings;
   const root = await ZnodeClient.signedIn(member, member.root);
   await root.call('create', '', { path: `/${SECRET}`, flags: 1 });

@@ -36,14 +36,20 @@ test('member i listens on BASE + 10 i for clients and on the next port for peers
 test('further protocols have the ports behind those for peers', () => {
   const specs = memberSpecs({ ...OPTIONS, with: ['consul', 'zookeeper'] });
   const configs = specs.map((spec) => accepted(startFlags(spec, specs, { consensus: 'raft' })));
-  assert.deepEqual(
-    configs.map(({ consul }) => consul?.listenUrls),
-    [['http://127.0.0.1:2382'], ['http://127.0.0.1:2392'], ['http://127.0.0.1:2402']],
-  );
-  assert.deepEqual(
-    configs.map(({ zookeeper }) => zookeeper?.listenUrls),
-    [['http://127.0.0.1:2381'], ['http://127.0.0.1:2391'], ['http://127.0.0.1:2401']],
-  );
+  for (const [at, { capabilities }] of configs.entries())
+    assert.partialDeepStrictEqual(capabilities, {
+      zookeeper: { listenUrls: [`http://127.0.0.1:${2381 + 10 * at}`] },
+      consul: {
+        http: { listenUrls: [`http://127.0.0.1:${2382 + 10 * at}`] },
+        dns: { listenAddresses: [{ host: '127.0.0.1', port: 2383 + 10 * at }] },
+      },
+    });
+});
+
+test('--with also takes the name of one protocol of files', () => {
+  const portsWith = (choice: string) =>
+    memberSpecs({ ...OPTIONS, with: [choice] })[0]!.otherUrls.map(({ port }) => port.name);
+  assert.deepEqual(['files', 's3', 'webdav'].map(portsWith), [['s3', 'webdav'], ['s3'], ['webdav']]);
 });
 
 test('synod start reads the members’ flags as one cluster', () => {

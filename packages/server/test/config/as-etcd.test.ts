@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import type { MemberConfig } from '../../src/config/member-config.ts';
+import type { MemberConfig } from '../../src/host/member-config.ts';
 import { accepted, type Given, refused, warnings } from './read.ts';
 
 /** The contents of etcd's sample files, by version. */

@@ -1,7 +1,7 @@
 /** One member with a dashboard, and calls as its page makes them. */
 import assert from 'node:assert/strict';
 import type { DashboardCallName, PageAnswer, PageRequest } from '@synod/dashboard/api/calls.ts';
-import type { DashboardSettings } from '../../src/dashboard/calls/dashboard-config.ts';
+import type { DashboardSettings } from '../../src/host/member-config.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { type Ending, TestCluster, type TestMember } from '../member/test-cluster.ts';
 

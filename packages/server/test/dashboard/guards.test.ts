@@ -1,19 +1,18 @@
 /** What the dashboard refuses: other sites, bad requests, and whatever a user's roles do not permit. */
+
 import assert from 'node:assert/strict';
 import { type IncomingMessage, request } from 'node:http';
 import { after, before, describe, test } from 'node:test';
-import { etcd } from '../../src/capabilities/keys/etcd.ts';
-import { callTable, type DashboardParts } from '../../src/dashboard/call-table.ts';
 import {
   SIGN_IN_IDLE_MS,
   SIGN_IN_LIFE_MS,
   WRONG_PASSWORD_PAUSE_MS,
   WRONG_PASSWORDS_MAX,
 } from '../../src/dashboard/calls/limits.ts';
-import { dashboard } from '../../src/dashboard/dashboard.ts';
 import { SignIns } from '../../src/dashboard/http/sign-ins.ts';
-import type { ProtocolHost } from '../../src/host/protocol.ts';
+import type { Host } from '../../src/host/host.ts';
 import { TestCluster } from '../member/test-cluster.ts';
+import { callNames } from './call-names.ts';
 import { DashboardClient, SETTINGS } from './dashboard-client.ts';
 
 test('only the dashboard’s own page may call it, and only under a known name', async (t) => {
@@ -75,19 +74,21 @@ test('bad requests are refused', async (t) => {
 
 describe('with authentication', () => {
   const endings: (() => unknown)[] = [];
-  let host: ProtocolHost;
+  let host: Host;
   let stranger: DashboardClient;
   let ann: DashboardClient;
   let ownLease: string;
 
   before(async () => {
-    const create: ReturnType<typeof dashboard>['create'] = (given, config) => {
-      host = given;
-      return dashboard(SETTINGS).create(given, config);
-    };
     const cluster = await TestCluster.started(
       { after: (job) => endings.push(job) },
-      { size: 1, wireProtocols: [etcd, { create }] },
+      {
+        size: 1,
+        dashboard: SETTINGS,
+        onHost: (given) => {
+          host = given;
+        },
+      },
     );
     stranger = new DashboardClient(cluster.members[0]!);
     await stranger.synod(
@@ -112,7 +113,7 @@ describe('with authentication', () => {
   after(() => Promise.all(endings.map((job) => job())));
 
   test('every call needs a sign-in', async () => {
-    const names = Object.keys(callTable({ host: {}, config: { dashboard: SETTINGS } } as DashboardParts));
+    const names = await callNames(host);
     for (const page of [stranger, new DashboardClient(stranger.member, 'invented')])
       for (const name of [...names, 'watch']) assert.equal(await page.status(name), 401, name);
   });

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import { parse, parseAllDocuments } from 'yaml';
 import { FLAGS, flagNamed } from '../../src/config/flags.ts';
-import type { MemberConfig } from '../../src/config/member-config.ts';
 import { readConfig } from '../../src/config/read-config.ts';
+import type { MemberConfig } from '../../src/host/member-config.ts';
 
 const root = new URL('../../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, root), 'utf8');

@@ -8,35 +8,25 @@ import { describe, type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
 import { counterModule } from '../../../simulator/test/toy-module/counter-module.ts';
-import { etcd } from '../../src/capabilities/keys/etcd.ts';
 import { rebuild } from '../../src/cli/rebuild.ts';
 import type { GroupState } from '../../src/groups/groups-api.ts';
-import type { Protocol, ProtocolHost } from '../../src/host/protocol.ts';
+import type { Host } from '../../src/host/host.ts';
 import { segmentOf } from '../member/damaged-files.ts';
 import { type ClusterOptions, PROTOCOLS, TestCluster, type TestMember } from '../member/test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
-const IDLE: Protocol = {
-  urls: [],
-  ports: {},
-  listen: async () => {},
-  serve() {},
-  shutDown: async () => {},
-  stop() {},
-};
 
 async function started(t: TestContext, options: ClusterOptions) {
-  const hosts = new Map<string, ProtocolHost>();
+  const hosts = new Map<string, Host>();
   const counter = { name: 'counter', modules: [{ ...counterModule, since: 3 }] };
   let opened: Promise<GroupState | undefined>[] | undefined;
   /** From now on starting members open the group by themselves. */
   const opensAtStart = () => (opened = [] as NonNullable<typeof opened>);
-  const create = (host: ProtocolHost): Protocol => {
+  const onHost = (host: Host): void => {
     hosts.set(host.service.memberId, host);
     opened?.push(host.groups.openState(counter));
-    return IDLE;
   };
-  const cluster = await TestCluster.started(t, { ...options, wireProtocols: [etcd, { create }] });
+  const cluster = await TestCluster.started(t, { ...options, onHost });
   const hostOf = (member: TestMember) => hosts.get(member.config.memberId)!;
   const open = async (member: TestMember) => (await hostOf(member).groups.openState(counter))!;
   const votersAt = (member: TestMember) => hostOf(member).groups.list()[0]!.status!.membership.voters;

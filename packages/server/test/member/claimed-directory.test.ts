@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { foundedClusterId, founderId } from '../../src/config/initial-cluster.ts';
-import type { MemberConfig } from '../../src/config/member-config.ts';
+import type { MemberConfig } from '../../src/host/member-config.ts';
 import { StartFailure } from '../../src/member/start-failure.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import { EtcdClient } from './etcd-client.ts';

@@ -8,7 +8,7 @@ import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { Relay } from '@synod/network/test/relay.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { foundedClusterId, founderId } from '../../src/config/initial-cluster.ts';
-import type { MemberConfig } from '../../src/config/member-config.ts';
+import type { MemberConfig } from '../../src/host/member-config.ts';
 import type { RunningMember } from '../../src/member/running-member.ts';
 import { StartFailure } from '../../src/member/start-failure.ts';
 import { startMember } from '../../src/member/start-member.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
-import type { MemberConfig } from '../../src/config/member-config.ts';
+import type { MemberConfig } from '../../src/host/member-config.ts';
 import { PROTOCOLS, TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

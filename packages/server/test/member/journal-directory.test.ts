@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, unlinkSync } fr
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
-import type { MemberConfig } from '../../src/config/member-config.ts';
+import type { MemberConfig } from '../../src/host/member-config.ts';
 import { StartFailure } from '../../src/member/start-failure.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import { OWNER_FILE, PLACE_FILE } from '../../src/storage/journal-place.ts';

@@ -1,5 +1,5 @@
 /** Runs a member in its own process, for tests that kill or freeze it. It gets the configuration, and reports its log and ports. */
-import type { MemberConfig } from '../../src/config/member-config.ts';
+import type { MemberConfig } from '../../src/host/member-config.ts';
 import type { LogFacts } from '../../src/log/log.ts';
 import { startMember } from '../../src/member/start-member.ts';
 

@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { rebuild } from '../../src/cli/rebuild.ts';
-import type { MemberConfig } from '../../src/config/member-config.ts';
+import type { MemberConfig } from '../../src/host/member-config.ts';
 import { StartFailure } from '../../src/member/start-failure.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import { logInto, TEST_TUNING, TestCluster } from './test-cluster.ts';

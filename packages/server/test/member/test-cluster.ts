@@ -1,4 +1,5 @@
 /** Test clusters with temporary directories and free ports, whose members run in this process or in their own. */
+
 import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,8 +9,13 @@ import { NO_CORRUPTION_CHECKS } from '@synod/coordination';
 import { ANY_WEB_ACCESS } from '@synod/network/http1/web-access.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { Relay } from '@synod/network/test/relay.ts';
+import type { ConsulHttpSettings } from '../../src/capabilities/consul/consul.ts';
+import type { DnsConfig } from '../../src/capabilities/consul/dns/consul-dns.ts';
+import type { FileSettings } from '../../src/capabilities/files/doors/door-config.ts';
+import type { SqsSettings } from '../../src/capabilities/queues/model/settings.ts';
+import type { ZooKeeperSettings } from '../../src/capabilities/zookeeper/settings/settings.ts';
 import { foundedClusterId, founderId } from '../../src/config/initial-cluster.ts';
-import type { MemberConfig } from '../../src/config/member-config.ts';
+import type { MemberConfig } from '../../src/host/member-config.ts';
 import type { Log } from '../../src/log/log.ts';
 import type { MemberTuning, RunningMember } from '../../src/member/running-member.ts';
 import { startMember } from '../../src/member/start-member.ts';
@@ -47,11 +53,14 @@ export interface ClusterOptions {
   readonly storeBytesMax?: number;
   readonly httpUrls?: readonly string[];
   readonly metricsUrls?: readonly string[];
-  readonly consul?: MemberConfig['consul'] & {};
-  readonly sqs?: Partial<MemberConfig['sqs']>;
+  readonly consul?: ConsulHttpSettings;
+  readonly sqs?: Partial<SqsSettings>;
   readonly dashboard?: MemberConfig['dashboard'] & {};
-  readonly dns?: MemberConfig['dns'] & {};
-  readonly files?: MemberConfig['files'] & {};
+  readonly dns?: DnsConfig;
+  readonly files?: FileSettings;
+  readonly zookeeper?: ZooKeeperSettings;
+  /** The settings of further capabilities, by name. */
+  readonly capabilities?: MemberConfig['capabilities'];
   readonly autoRepair?: boolean;
   readonly strictReconfiguration?: boolean;
   readonly connectionsMax?: number;
@@ -62,7 +71,7 @@ export interface ClusterOptions {
   readonly slowRequests?: MemberConfig['slowRequests'];
   readonly tokens?: MemberConfig['auth']['tokens'];
   /** For members in this process. */
-  readonly wireProtocols?: MemberTuning['protocols'];
+  readonly onHost?: MemberTuning['onHost'];
   /** For the ports for clients and for peers. */
   readonly tls?: MemberConfig['clientTls'] & {};
   /** The TLS of each member, if members differ. */
@@ -162,8 +171,8 @@ export class TestCluster {
 
   /** Starts a member in this process. It serves clients when its `ready` resolves. */
   async start(member: TestMember, paces = TEST_TUNING): Promise<RunningMember> {
-    const { wireProtocols: protocols } = this.options;
-    const tuning = protocols === undefined ? paces : { ...paces, protocols };
+    const { onHost } = this.options;
+    const tuning = onHost === undefined ? paces : { ...paces, onHost };
     const log = logInto(member.lines);
     const running = await startMember(member.config, log, tuning);
     member.running = running;
@@ -317,18 +326,22 @@ function configOf(
     listenClientUrls: [listenUrl(tls.clientTls !== undefined)],
     listenClientHttpUrls: options.httpUrls ?? [],
     listenMetricsUrls: options.metricsUrls ?? [],
-    ...(options.files === undefined ? {} : { files: options.files }),
-    ...(options.consul === undefined ? {} : { consul: options.consul }),
     ...(options.dashboard === undefined ? {} : { dashboard: options.dashboard }),
-    ...(options.dns === undefined ? {} : { dns: options.dns }),
-    sqs: {
-      listenUrls: [],
-      region: 'us-east-1',
-      account: '000000000000',
-      groups: 2,
-      allowsUnsigned: false,
-      hasCooldowns: false,
-      ...options.sqs,
+    capabilities: {
+      keys: {},
+      zookeeper: options.zookeeper,
+      files: options.files,
+      consul: (options.consul ?? options.dns) && { http: options.consul, dns: options.dns },
+      ...options.capabilities,
+      queues: {
+        listenUrls: [],
+        region: 'us-east-1',
+        account: '000000000000',
+        groups: 2,
+        allowsUnsigned: false,
+        hasCooldowns: false,
+        ...options.sqs,
+      },
     },
     accessKeyPassphrases: ['a passphrase that only the tests use'],
     ...tls,

@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { RPC } from '@synod/client/rpc.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
-import type { MemberConfig } from '../../src/config/member-config.ts';
+import type { MemberConfig } from '../../src/host/member-config.ts';
 import type { RunningMember } from '../../src/member/running-member.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import { SynodProcess } from '../cli/synod-process.ts';

@@ -17,7 +17,7 @@ const matches = (
   hasher: PasswordHasher,
   password: string,
   of: string | undefined,
-): Promise<boolean | undefined> => new Promise((resolve) => hasher.matches(password, of, resolve));
+): Promise<boolean | undefined> => hasher.verify(password, of);
 
 test('only the password matches its hash', LIMIT, async (t) => {
   const hasher = hasherOf(t);

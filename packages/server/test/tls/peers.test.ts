@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { connect } from 'node:tls';
 import { RPC } from '@synod/client/rpc.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
-import type { MemberConfig } from '../../src/config/member-config.ts';
+import type { MemberConfig } from '../../src/host/member-config.ts';
 import { accepted } from '../config/read.ts';
 import { clientAt } from '../member/client-at.ts';
 import { PROTOCOLS, TestCluster, type TestMember } from '../member/test-cluster.ts';

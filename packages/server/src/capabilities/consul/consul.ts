@@ -1,14 +1,15 @@
-/** Consul's HTTP API as a member serves it, on addresses of its own. */
-import type { WebAccess } from '@synod/network/http1/web-access.ts';
-import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
-import { HttpListener } from '../../host/http/http-listener.ts';
-import type { Protocol, ProtocolHost, ProtocolPlugin } from '../../host/protocol.ts';
+/** Consul's HTTP API and DNS as a member serves them, on addresses of their own. */
+import { CAPABILITY_MODULES } from '@synod/coordination/machine/registry.ts';
+import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
+import { type HealthFinding, logFindings } from '../../host/health.ts';
+import type { Host } from '../../host/host.ts';
 import { aclRoutes } from './acl/acl-routes.ts';
 import type { ConsulMember } from './calls/consul-member.ts';
 import { Agent } from './catalogue/agent.ts';
 import { nodeAddress, nodeIdOf } from './catalogue/agent-node.ts';
 import { OutputPace } from './checks/check-output.ts';
 import { TargetRules } from './checks/target-rules.ts';
+import { ConsulDns, type DnsConfig } from './dns/consul-dns.ts';
 import { CallerFinder } from './http/callers.ts';
 import { ConsulFront } from './http/front.ts';
 import { LeaderContact } from './http/leader-contact.ts';
@@ -18,16 +19,13 @@ import { type Kv, openKv } from './kv/kv-routes.ts';
 import { operatorRoutes } from './operator-endpoints.ts';
 import { CONSUL_ROUTES } from './route-list.ts';
 
-export interface ConsulConfig {
-  readonly name: string;
-  readonly advertisePeerUrls: readonly string[];
-  readonly clientTls?: TlsConfig;
-  readonly webAccess: WebAccess;
-  /** Undefined: the member does not serve Consul's clients. */
-  readonly consul?: ConsulSettings;
+/** A member may serve either without the other. */
+export interface ConsulSettings {
+  readonly http: ConsulHttpSettings | undefined;
+  readonly dns: DnsConfig | undefined;
 }
 
-export interface ConsulSettings {
+export interface ConsulHttpSettings {
   readonly listenUrls: readonly string[];
   readonly datacenter: string;
   /** All of Consul's keys are below this prefix. */
@@ -40,43 +38,53 @@ export interface ConsulSettings {
   readonly hasNodesForClients: boolean;
 }
 
-export const consul: ProtocolPlugin<ConsulConfig> = { create: (host, config) => new Consul(host, config) };
-
-class Consul implements Protocol {
-  private readonly host: ProtocolHost;
-  private readonly config: ConsulConfig;
-  private readonly serving = Promise.withResolvers<void>();
-  private listener: HttpListener | undefined;
+export class Consul implements RunningCapability {
+  private readonly host: Host;
+  private readonly settings: ConsulSettings;
   private readonly kv: Kv | undefined;
   private contact: LeaderContact | undefined;
   private agent: Agent | undefined;
 
-  constructor(host: ProtocolHost, config: ConsulConfig) {
+  constructor(host: Host, settings: ConsulSettings) {
     this.host = host;
-    this.config = config;
+    this.settings = settings;
     // Already here, so that it hears of the lock-delays in what the member applies again.
-    if (config.consul !== undefined) this.kv = openKv(host.service, config.consul.kvPrefix);
-  }
-
-  get urls(): readonly string[] {
-    return this.config.consul?.listenUrls ?? [];
-  }
-
-  get ports(): Readonly<Record<string, readonly number[]>> {
-    return { consul: this.listener?.ports ?? [] };
+    this.kv = settings.http && openKv(host, settings.http.kvPrefix);
   }
 
   async listen(): Promise<void> {
-    const { host, config } = this;
-    const { consul: settings } = config;
-    const { kv } = this;
-    if (settings === undefined || kv === undefined) return;
-    const { service, log } = host;
+    const { http, dns } = this.settings;
+    if (http !== undefined && this.kv !== undefined) await this.listenForHttp(http, this.kv);
+    if (dns !== undefined) await new ConsulDns(this.host, dns).listen();
+  }
+
+  serve(): void {
+    this.agent?.start();
+  }
+
+  health(without: readonly string[]): Promise<HealthFinding[]> {
+    return logFindings(this.host, without);
+  }
+
+  backup(): BackupNeeds {
+    return { modules: CAPABILITY_MODULES.consul.map(({ name }) => name), groups: [], directories: [] };
+  }
+
+  stop(): void {
+    this.agent?.stop();
+    this.kv?.stop();
+    this.contact?.stop();
+  }
+
+  private async listenForHttp(settings: ConsulHttpSettings, kv: Kv): Promise<void> {
+    const { host } = this;
+    const { service, follow, log, config } = host;
     this.contact = new LeaderContact(service);
     const metrics = new ConsulMetrics(host.metrics, () => front.blockingCount);
-    addStateGauges(host.metrics, service);
+    addStateGauges(host);
     const member: ConsulMember = {
       service,
+      follow,
       log,
       datacenter: settings.datacenter,
       nodeName: config.name,
@@ -101,34 +109,9 @@ class Consul implements Protocol {
       callers: new CallerFinder({ ...host, commonNameIsUser: config.clientTls?.commonNameIsUser === true }),
       contact: this.contact,
       webAccess: config.webAccess,
-      serving: this.serving.promise,
+      serving: host.serving,
       ended: (route, milliseconds) => metrics.requestEnded(route, milliseconds),
     });
-    this.listener = await HttpListener.open({
-      urls: settings.listenUrls,
-      tls: config.clientTls,
-      handler: front.handle,
-      connections: host.connections,
-      onTrouble: (error) =>
-        log.warn("a Consul client's connection could not be taken", { error: error.message }),
-      onRefused: (address, reason) =>
-        log.warn(`rejected connection on Consul's endpoint: ${reason}`, { 'remote-addr': address }),
-    });
-  }
-
-  serve(): void {
-    this.serving.resolve();
-    this.agent?.start();
-  }
-
-  async shutDown(): Promise<void> {
-    this.listener?.shutDown();
-  }
-
-  stop(): void {
-    this.listener?.close();
-    this.agent?.stop();
-    this.kv?.stop();
-    this.contact?.stop();
+    await host.listeners.http('consul', settings.listenUrls, front.handle);
   }
 }

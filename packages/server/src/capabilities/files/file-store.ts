@@ -1,4 +1,5 @@
 /** The file store in a member (docs/use/files.md): opens its group, and starts the thread that has its doors and blobs. */
+
 import { getCompileCacheDir } from 'node:module';
 import { dirname, extname } from 'node:path';
 import { MessageChannel, Worker } from 'node:worker_threads';
@@ -8,29 +9,26 @@ import { FileService } from '@synod/coordination/files/file-service.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
 import type { GroupState } from '../../groups/groups-api.ts';
+import { failure, type HealthFinding, logFindings, warning } from '../../host/health.ts';
+import type { Host } from '../../host/host.ts';
 import { type OwnCall, OwnCallError, StaleCaller } from '../../host/own-calls.ts';
-import type { Protocol, ProtocolHost, ProtocolPlugin } from '../../host/protocol.ts';
 import { BlobStreams } from './core/blob-streams.ts';
 import type { FileThreadCalls, KeeperReport, MemberThreadCalls } from './core/core-calls.ts';
+import type { FilesHealth } from './core/health-report.ts';
 import { addStoreMetrics } from './core/store-metrics.ts';
 import { ThreadCalls } from './core/thread-calls.ts';
 import { doorCalls } from './doors/door-calls.ts';
-import type { DoorConfig } from './doors/door-config.ts';
+import type { FileSettings } from './doors/door-config.ts';
 import type { FileThreadData } from './file-worker.ts';
-
-export const fileStore: ProtocolPlugin<{ readonly files?: DoorConfig | undefined }> = {
-  create: (host, { files }) => new FileStoreServer(host, files!),
-};
 
 const GROUP = 'files';
 /** Beside the group's directory, so that it can be another disk. */
 const BLOBS = 'files-blobs';
 
-class FileStoreServer implements Protocol {
-  readonly urls: readonly string[];
-  ports: Protocol['ports'] = {};
-  private readonly host: ProtocolHost;
+export class FileStoreServer implements RunningCapability {
+  private readonly host: Host;
   private readonly threadData: FileThreadData;
   private readonly calls: ThreadCalls<FileThreadCalls>;
   private worker: Worker | undefined;
@@ -41,9 +39,15 @@ class FileStoreServer implements Protocol {
   private state: FileService | undefined;
   private report: KeeperReport | undefined;
 
-  constructor(host: ProtocolHost, config: DoorConfig) {
+  constructor(host: Host, settings: FileSettings) {
     this.host = host;
-    this.urls = config.urls;
+    const { clientTls, connectionsMax, connectionsPerAddressMax, accessKeyPassphrases } = host.config;
+    const config = {
+      ...settings,
+      tls: clientTls,
+      connections: { connectionsMax, connectionsPerAddressMax },
+      passphrases: accessKeyPassphrases,
+    };
     const core = new MessageChannel();
     const doors = new MessageChannel();
     this.threadData = { config, corePort: core.port2, doorPort: doors.port2 };
@@ -66,7 +70,16 @@ class FileStoreServer implements Protocol {
       transferList: [workerData.corePort, workerData.doorPort],
     });
     this.worker.on('error', this.broken.reject);
-    this.ports = await Promise.race([this.calls.remote.listen(), this.broken.promise]);
+    const { s3Urls, webdavUrls } = workerData.config;
+    for (const [name, urls] of [
+      ['s3', s3Urls],
+      ['webdav', webdavUrls],
+    ] as const)
+      await this.host.listeners.add(name, urls, async () => ({
+        ports: await Promise.race([this.calls.remote.listen(name), this.broken.promise]),
+        // The sockets end with the thread.
+        close() {},
+      }));
   }
 
   serve(): void {
@@ -74,6 +87,23 @@ class FileStoreServer implements Protocol {
       const reason = error instanceof FileRefusal ? error.message : error.stack;
       this.host.failed(`the file store, with its blobs in groups/${BLOBS}, cannot go on: ${reason}`);
     });
+  }
+
+  async health(without: readonly string[]): Promise<HealthFinding[]> {
+    const findings = await logFindings(this.host, without, [GROUP]);
+    // Without its group the thread would not answer.
+    if (this.state === undefined) return findings;
+    const { problems, warnings } = (await this.calls.remote.administer('health', { without })) as FilesHealth;
+    const remedy = 'See `synod files health` for the disks and the copies.';
+    return [
+      ...findings,
+      ...problems.map((problem) => failure(problem, remedy)),
+      ...warnings.map((problem) => warning(problem, remedy)),
+    ];
+  }
+
+  backup(): BackupNeeds {
+    return { modules: [], groups: [GROUP], directories: [BLOBS] };
   }
 
   async shutDown(): Promise<void> {

@@ -2,7 +2,6 @@
 import { flushCompileCache } from 'node:module';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import type { Log, LogFacts } from '../../log/log.ts';
-import type { OpenDoors } from './api/door-api.ts';
 import { adminActions, administer } from './core/admin-actions.ts';
 import type { FileThreadCalls, MemberThreadCalls } from './core/core-calls.ts';
 import { ThreadCalls } from './core/thread-calls.ts';
@@ -18,19 +17,17 @@ export interface FileThreadData {
 }
 
 const { config, corePort, doorPort } = workerData as FileThreadData;
-let doors: OpenDoors | undefined;
 
 const served: FileThreadCalls = {
-  async listen() {
-    const member = new ThreadCalls<DoorCalls>(doorPort, {}).remote;
-    doors = await openDoors({ files: keeper.files, member, log, isLeader: calls.remote.isLeader }, config);
+  async listen(name) {
+    const ports = await doors.listen(name);
     flushCompileCache();
-    return doors.ports;
+    return ports;
   },
   keep: ({ member, directory }) => keeper.keep(member, { directory, reserveBytes: config.reserveBytes }),
   serve: (request) => keeper.serve(request),
   administer: (action, input) => administer(actions, action, input),
-  shutDown: async () => await doors?.shutDown(),
+  shutDown: () => doors.shutDown(),
 };
 
 const calls = new ThreadCalls<MemberThreadCalls>(corePort, served);
@@ -39,3 +36,5 @@ const logAt = (level: keyof Log) => (message: string, facts?: LogFacts) =>
 const log: Log = { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') };
 const keeper = new ThreadKeeper(calls, log);
 const actions = adminActions(keeper, calls.remote.members);
+const member = new ThreadCalls<DoorCalls>(doorPort, {}).remote;
+const doors = openDoors({ files: keeper.files, member, log, isLeader: calls.remote.isLeader }, config);

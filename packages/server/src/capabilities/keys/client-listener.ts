@@ -51,6 +51,8 @@ export interface ClientListenerConfig {
   };
 }
 
+type Refusals = Pick<RefusalLog, 'report'>;
+
 export interface ClientListenerOptions {
   readonly config: ClientListenerConfig;
   /** Undefined: no limit. */
@@ -60,18 +62,21 @@ export interface ClientListenerOptions {
   readonly observer: GrpcObserver;
   /** A connection could not be accepted for lack of file descriptors. The listener goes on. */
   readonly onTrouble: (error: Error) => void;
-  /** A connection was refused or its handshake failed. Rate-limited for the log. */
-  readonly onRefused: (remoteAddress: string, reason: string) => void;
+  /** Gets the connections that were refused, or whose handshake failed. */
+  readonly refusals: Refusals;
   /** A client floods its connection, which is read more slowly now. Rate-limited for the log. */
   readonly onFlood: (remoteAddress: string) => void;
 }
 
 /** Rejects if an address cannot be opened. */
 export async function listenForClients(options: ClientListenerOptions): Promise<ClientListener> {
-  const { config, connections } = options;
+  const { config, connections, refusals } = options;
   const http1 = new Http1Connections(options.http1);
-  const refusals = refusalLog(options.onRefused);
-  const floods = refusalLog(options.onFlood);
+  const floods = new RefusalLog({
+    intervalMs: REFUSAL_LOG_INTERVAL_MS,
+    nowMs: () => performance.now(),
+    write: options.onFlood,
+  });
   const listener = createGrpcServer({
     methods: options.methods,
     observer: {
@@ -123,17 +128,13 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
   };
 }
 
-function refusalLog(write: (source: string, reason: string) => void): RefusalLog {
-  return new RefusalLog({ intervalMs: REFUSAL_LOG_INTERVAL_MS, nowMs: () => performance.now(), write });
-}
-
 function hasOwnHttpPorts({ listenClientHttpUrls }: ClientListenerConfig): boolean {
   return listenClientHttpUrls.length > 0;
 }
 
 function secureServer(
   listener: Http2Listener,
-  refusals: RefusalLog,
+  refusals: Refusals,
   config: ClientListenerConfig,
   admit: Admission | undefined,
 ): SecureServer {
@@ -154,7 +155,7 @@ function remoteAddressOf(socket: Duplex): string {
 }
 
 /** Reports TLS on a plaintext port, which is a misconfigured client. Other bytes that are not HTTP are mostly port scans. */
-function reportForeign(refusals: RefusalLog, socket: Duplex, bytes: Uint8Array): void {
+function reportForeign(refusals: Refusals, socket: Duplex, bytes: Uint8Array): void {
   if (!isTlsStart(bytes)) return;
   refusals.report(remoteAddressOf(socket), {
     kind: 'tls',

@@ -3,10 +3,11 @@
 import { join } from 'node:path';
 import { memberId } from '@synod/consensus';
 import { sendText } from '@synod/network/http1/text-answers.ts';
-import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
+import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
 import type { GroupLog } from '../../groups/groups-api.ts';
+import { failure, type HealthFinding, logFindings, membersOf, warning } from '../../host/health.ts';
+import type { Host } from '../../host/host.ts';
 import type { RouteHandler } from '../../host/http/http-routes.ts';
-import type { Protocol, ProtocolHost, ProtocolPlugin } from '../../host/protocol.ts';
 import { WalArchive } from './log/archive.ts';
 import { foundedDatabase } from './log/log-state.ts';
 import { addPostgresMetrics } from './postgres-metrics.ts';
@@ -31,19 +32,8 @@ import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';
 import { OPENING, readStartup } from './wire/messages.ts';
 
-export interface PostgresConfig {
-  readonly postgres?: PostgresSettings;
-  /** For secure addresses. */
-  readonly clientTls?: TlsConfig;
-}
-
-/** Only for a member that has settings for it. */
-export const postgres: ProtocolPlugin<PostgresConfig> = {
-  create: (host, config) => new Postgres(host, config.postgres!, config.clientTls),
-};
-
-class Postgres implements Protocol {
-  private readonly host: ProtocolHost;
+export class Postgres implements RunningCapability {
+  private readonly host: Host;
   private readonly settings: PostgresSettings;
   private readonly listeners: readonly [toPrimary: SqlPorts, toOwnCopy: SqlPorts];
   private readonly changes = new Changes();
@@ -60,14 +50,13 @@ class Postgres implements Protocol {
     | undefined;
   private isLeaving = false;
 
-  constructor(host: ProtocolHost, settings: PostgresSettings, tls: TlsConfig | undefined) {
+  constructor(host: Host, settings: PostgresSettings) {
     this.host = host;
     this.settings = settings;
     const portsFor = (urls: readonly string[], isForReads: boolean): SqlPorts =>
       new SqlPorts({
         host,
         urls,
-        tls,
         serve: (client, opening) => this.serveClient(client, opening, isForReads),
       });
     this.listeners = [portsFor(settings.listenUrls, false), portsFor(settings.listenReadUrls, true)];
@@ -80,14 +69,6 @@ class Postgres implements Protocol {
       // HAProxy checks with OPTIONS by default.
       host.routes.add({ path, handler }, { method: 'OPTIONS', path, handler });
     }
-  }
-
-  get urls(): readonly string[] {
-    return [...this.settings.listenUrls, ...this.settings.listenReadUrls];
-  }
-
-  get ports(): Readonly<Record<string, readonly number[]>> {
-    return { postgres: this.listeners[0].ports, postgresRead: this.listeners[1].ports };
   }
 
   async prepare(): Promise<void> {
@@ -118,16 +99,32 @@ class Postgres implements Protocol {
   }
 
   async listen(): Promise<void> {
-    for (const listener of this.listeners) await listener.listen();
+    const [toPrimary, toOwnCopy] = this.listeners;
+    await toPrimary.listen('postgres');
+    await toOwnCopy.listen('postgresRead');
   }
 
   serve(): void {
     void this.openGroup();
   }
 
-  /** Undefined until the group is open. */
-  async status(): Promise<PostgresStatus | undefined> {
-    return this.running?.desk.status();
+  async health(without: readonly string[]): Promise<HealthFinding[]> {
+    const findings = await logFindings(this.host, without, [GROUP_NAME]);
+    if (this.running === undefined) return findings;
+    const off = (await membersOf(this.host.service)).filter(({ id }) => without.includes(id));
+    const status = await this.running.desk.status();
+    return [
+      ...findings,
+      ...databaseFindings(
+        status,
+        off.map(({ name }) => name),
+      ),
+    ];
+  }
+
+  /** The group's state is the archive, from which every member builds its server's files. */
+  backup(): BackupNeeds {
+    return { modules: [], groups: [GROUP_NAME], directories: [] };
   }
 
   async handOver(): Promise<void> {
@@ -226,4 +223,20 @@ class Postgres implements Protocol {
     stream.once('close', () => this.sessions.delete(session));
     if (this.isLeaving) session.endWhenIdle();
   }
+}
+
+/** @param without names of members */
+function databaseFindings({ primary, members }: PostgresStatus, without: readonly string[]): HealthFinding[] {
+  const remedy = "See `synod postgres status`, and the members' logs.";
+  const left = members.filter(({ name }) => !without.includes(name));
+  const findings = left.flatMap(({ name, role, problem }) => {
+    if (problem !== undefined) return warning(`PostgreSQL at ${name}: ${problem}`, remedy);
+    return role === 'primary' || role === 'standby'
+      ? []
+      : warning(`PostgreSQL at ${name} is ${role}`, remedy);
+  });
+  if (primary === undefined) return [failure('no primary of PostgreSQL serves', remedy), ...findings];
+  if (without.includes(primary) && !left.some(({ role }) => role === 'standby'))
+    return [failure(`no standby is ready to take over from ${primary}`, remedy), ...findings];
+  return findings;
 }

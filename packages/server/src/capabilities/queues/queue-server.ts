@@ -3,9 +3,8 @@ import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-mo
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
-import { HttpListener } from '../../host/http/http-listener.ts';
+import type { Host } from '../../host/host.ts';
 import { type OwnCall, OwnCallError, WaitingClient } from '../../host/own-calls.ts';
-import type { ProtocolHost } from '../../host/protocol.ts';
 import { Counts, Distributions, doubling } from '../../metrics/distribution.ts';
 import type { ActionCall, QueueMember } from './actions/action-call.ts';
 import { ACTIONS } from './actions/action-list.ts';
@@ -16,7 +15,7 @@ import { QueueUpkeep } from './broker/upkeep.ts';
 import { type ServedQueues, SqsFront, type SqsFrontParts } from './http/front.ts';
 import { Signers } from './http/signers.ts';
 import { RequestParameters } from './model/parameters.ts';
-import type { SqsConfig } from './model/settings.ts';
+import type { SqsSettings } from './model/settings.ts';
 import { SqsError, type SqsErrorName, shown } from './model/sqs-error.ts';
 import { commitWithReceipts, KEY_PREFIX, namesQueueKey, queueCaller, rangeOfQueue } from './queue-keys.ts';
 import { addQueueMetrics } from './queue-metrics.ts';
@@ -32,9 +31,8 @@ const CALL_STATUS: Partial<Record<SqsErrorName, StatusCode>> = {
 };
 
 export class QueueServer implements SqsFrontParts {
-  listener: HttpListener | undefined;
-  private readonly host: ProtocolHost;
-  private readonly config: SqsConfig;
+  private readonly host: Host;
+  private readonly settings: SqsSettings;
   private readonly starting: Promise<ServedQueues>;
   private readonly seconds = new Distributions(doubling(0.001, 16), (action) => ({ action }));
   private readonly errors = new Counts((error) => ({ error }));
@@ -43,9 +41,9 @@ export class QueueServer implements SqsFrontParts {
   private isStopping = false;
 
   /** @param serving resolves when the member serves */
-  constructor(host: ProtocolHost, config: SqsConfig, serving: Promise<unknown>) {
+  constructor(host: Host, settings: SqsSettings, serving: Promise<unknown>) {
     this.host = host;
-    this.config = config;
+    this.settings = settings;
     this.starting = serving.then(() => this.start());
     this.starting.catch((error) => this.failed(error));
     host.metrics.histograms(
@@ -65,18 +63,13 @@ export class QueueServer implements SqsFrontParts {
   }
 
   async listen(): Promise<void> {
-    const { log, connections } = this.host;
-    const front = new SqsFront(this, this.config.webAccess);
-    this.listener = await HttpListener.open({
-      urls: this.config.sqs.listenUrls,
-      tls: this.config.clientTls,
-      handler: (request, response) => void front.handle(request, response),
-      connections,
-      onTrouble: (error) =>
-        log.warn("an SQS client's connection could not be taken", { error: error.message }),
-      onRefused: (address, reason) =>
-        log.warn(`rejected connection on the SQS endpoint: ${reason}`, { 'remote-addr': address }),
-    });
+    const { listeners, config } = this.host;
+    const front = new SqsFront(this, config.webAccess);
+    await listeners.http(
+      'sqs',
+      this.settings.listenUrls,
+      (request, response) => void front.handle(request, response),
+    );
   }
 
   served(): ServedQueues | Promise<ServedQueues> {
@@ -124,7 +117,6 @@ export class QueueServer implements SqsFrontParts {
   /** Takes no new requests, and answers the receives that wait. */
   shutDown(): void {
     this.isStopping = true;
-    this.listener?.shutDown();
     this.upkeep?.stop();
     this.started?.member.receivers.stop();
   }
@@ -138,10 +130,16 @@ export class QueueServer implements SqsFrontParts {
     ]);
     if (this.isStopping) throw unavailable('stopped');
     const broker = new QueueBroker(this.host, directory);
-    const member = { broker, receivers: new Receivers(broker), auth, settings: this.config.sqs, log };
+    const member = { broker, receivers: new Receivers(broker), auth, settings: this.settings, log };
     this.upkeep = new QueueUpkeep(broker, log);
     addQueueMetrics(metrics, member);
-    this.started = { member, signers: new Signers(service, keys, this.config) };
+    this.started = {
+      member,
+      signers: new Signers(service, keys, {
+        sqs: this.settings,
+        accessKeyPassphrases: this.host.config.accessKeyPassphrases,
+      }),
+    };
     return this.started;
   }
 

@@ -1,19 +1,18 @@
-/** ZooKeeper's client protocol as a member serves it. Without an address for it, the member has none of it. */
+/** ZooKeeper's client protocol as a member serves it. */
+
 import type { Socket } from 'node:net';
-import { assert } from '@synod/consensus';
+import { CAPABILITY_MODULES } from '@synod/coordination/machine/registry.ts';
 import type { LeaderListener } from '@synod/coordination/service/service-api.ts';
 import type { TreeChange } from '@synod/coordination/tree/tree-commands.ts';
+import { treeModule } from '@synod/coordination/tree/tree-module.ts';
 import { TurnFlusher } from '@synod/network/http2/connection-output.ts';
 import { sourceOf } from '@synod/network/sockets/connection-budget.ts';
-import { addressOf, isSecureUrl } from '@synod/network/sockets/socket-url.ts';
-import { ListeningPorts } from '@synod/network/tls/listening-ports.ts';
-import { createSecureServer } from '@synod/network/tls/secure-server.ts';
-import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
-import { HttpListener } from '../../host/http/http-listener.ts';
+import { isSecureUrl } from '@synod/network/sockets/socket-url.ts';
+import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
+import { type HealthFinding, logFindings } from '../../host/health.ts';
+import type { Host } from '../../host/host.ts';
 import { HttpRoutes } from '../../host/http/http-routes.ts';
-import type { Protocol, ProtocolHost, ProtocolPlugin } from '../../host/protocol.ts';
-import { REFUSAL_LOG_INTERVAL_MS } from '../../log/limits.ts';
-import { RefusalLog } from '../../log/refusal-log.ts';
+import type { RefusalLog } from '../../log/refusal-log.ts';
 import { ClientConnection, type ClientConnectionHost } from './connection/client-connection.ts';
 import { adminRoutes } from './operators/admin-server.ts';
 import { answerWord } from './operators/four-letter-words.ts';
@@ -27,51 +26,27 @@ import { AnswerTimes, FrameTraffic } from './statistics/traffic.ts';
 import { tellWatchers } from './watches/watch-events.ts';
 import { WatchTable } from './watches/watch-table.ts';
 
-export interface ZooKeeperConfig {
-  /** Undefined: this protocol is off. */
-  readonly zookeeper?: ZooKeeperSettings;
-  /** For secure addresses. */
-  readonly clientTls?: TlsConfig;
-}
-
-export const zookeeper: ProtocolPlugin<ZooKeeperConfig> = {
-  create: (host, { zookeeper: settings, clientTls }) =>
-    settings === undefined ? NOT_SERVED : new ZooKeeper(host, settings, clientTls),
-};
-
-const NOT_SERVED: Protocol = {
-  urls: [],
-  ports: {},
-  listen: async () => {},
-  serve: () => {},
-  shutDown: async () => {},
-  stop: () => {},
-};
-
-class ZooKeeper implements Protocol, LeaderListener {
-  private readonly host: ProtocolHost;
+export class ZooKeeper implements RunningCapability, LeaderListener {
+  private readonly host: Host;
   private readonly settings: ZooKeeperSettings;
-  private readonly tls: TlsConfig | undefined;
   private readonly tree: TreeAccess;
   private readonly watches = new WatchTable<Requester>();
   private readonly connections = new Set<ClientConnection>();
+  private readonly sockets = new Set<Socket>();
   /** Connections by client address. */
   private readonly bySource = new Map<string, number>();
   private readonly facts: ServerFacts;
   private readonly connectionHost: ClientConnectionHost;
   private readonly refusals: RefusalLog;
-  private readonly listening: ListeningPorts;
-  private admin: HttpListener | undefined;
   private authFailures = 0;
   private isServing = false;
   private leadsSinceMs: number | undefined;
   /** When the member last lost its leader, by the monotonic clock. */
   private leaderLostMs = 0;
 
-  constructor(host: ProtocolHost, settings: ZooKeeperSettings, tls: TlsConfig | undefined) {
+  constructor(host: Host, settings: ZooKeeperSettings) {
     this.host = host;
     this.settings = settings;
-    this.tls = tls;
     const { watches, connections } = this;
     const traffic = new FrameTraffic();
     const answerTimes = new AnswerTimes();
@@ -87,12 +62,7 @@ class ZooKeeper implements Protocol, LeaderListener {
       leadsSinceMs: () => this.leadsSinceMs,
       ports: () => this.portsByKind,
     });
-    this.refusals = new RefusalLog({
-      intervalMs: REFUSAL_LOG_INTERVAL_MS,
-      nowMs: () => performance.now(),
-      write: (address, reason) =>
-        host.log.warn(`closed a connection of a ZooKeeper client: ${reason}`, { 'remote-addr': address }),
-    });
+    this.refusals = host.listeners.refusals('zookeeper');
     this.connectionHost = {
       tree: this.tree,
       watches,
@@ -107,71 +77,36 @@ class ZooKeeper implements Protocol, LeaderListener {
       leaderlessMs: () => (host.service.hasLeader ? undefined : performance.now() - this.leaderLostMs),
       refusals: this.refusals,
     };
-    this.listening = this.listeningPorts();
     addServerMetrics(host.metrics, this.facts, answerTimes);
     host.service.addLeaderListener(this);
   }
 
-  private listeningPorts(): ListeningPorts {
-    const { host, tls } = this;
-    const admit = (socket: Socket): boolean => host.connections.admit(socket) && this.admits(socket);
-    return new ListeningPorts({
-      admit,
-      onPlain: (socket) => this.accept(socket),
-      secure: (admitSecure) => {
-        assert(tls !== undefined, 'the configuration has a certificate if an address is secure');
-        return createSecureServer({
-          config: tls,
-          protocols: [],
-          admit: admitSecure,
-          onSocket: (socket) => this.accept(socket),
-          onRefused: (address, failure) => this.refusals.report(address, failure),
-        });
-      },
-      onTrouble: (error) =>
-        host.log.warn("a ZooKeeper client's connection could not be taken", { error: error.message }),
-    });
-  }
-
-  get urls(): readonly string[] {
-    const { listenUrls, admin } = this.settings;
-    return [...listenUrls, ...(admin === undefined ? [] : [admin.url])];
-  }
-
-  get ports(): Readonly<Record<string, readonly number[]>> {
-    return { zookeeper: this.listening.ports, zookeeperAdmin: this.admin?.ports ?? [] };
-  }
-
   async listen(): Promise<void> {
     const { host, settings } = this;
-    await this.listening.open(settings.listenUrls.map(addressOf));
+    await host.listeners.tcp('zookeeper', settings.listenUrls, {
+      admits: (socket) => this.admits(socket),
+      accept: (socket) => this.accept(socket),
+    });
     const { admin } = settings;
     if (admin === undefined) return;
     const routes = new HttpRoutes();
     routes.add(...adminRoutes(this.facts, settings, admin.path));
-    this.admin = await HttpListener.open({
-      urls: [admin.url],
-      tls: this.tls,
-      handler: routes.handler(),
-      connections: host.connections,
-      onTrouble: (error) =>
-        host.log.warn('a connection of the admin server could not be taken', { error: error.message }),
-      onRefused: (address, reason) => this.refusals.report(address, { kind: 'admin', reason }),
-    });
+    await host.listeners.http('zookeeperAdmin', [admin.url], routes.handler());
   }
 
   serve(): void {
-    this.tree.read(
-      false,
-      (tree) => {
-        tree.listen((change) => this.changed(change));
-      },
-      (failure) => {
-        this.isServing = failure === undefined;
-        if (failure !== undefined)
-          this.host.log.error('cannot serve ZooKeeper clients', { error: failure.code });
-      },
-    );
+    this.host.follow(treeModule, (tree) => {
+      tree.listen((change) => this.changed(change));
+      this.isServing = true;
+    });
+  }
+
+  health(without: readonly string[]): Promise<HealthFinding[]> {
+    return logFindings(this.host, without);
+  }
+
+  backup(): BackupNeeds {
+    return { modules: CAPABILITY_MODULES.zookeeper.map(({ name }) => name), groups: [], directories: [] };
   }
 
   /** Clients that may only read look for a member with a leader, which this one is again. */
@@ -184,17 +119,15 @@ class ZooKeeper implements Protocol, LeaderListener {
 
   async shutDown(): Promise<void> {
     this.isServing = false;
+    const closed = [...this.sockets].map((socket) => new Promise((resolve) => socket.once('close', resolve)));
     for (const connection of this.connections) connection.endWhenAnswered();
-    this.admin?.shutDown();
-    await this.listening.close();
+    await Promise.all(closed);
   }
 
   stop(): void {
     this.isServing = false;
     this.host.service.removeLeaderListener(this);
-    void this.listening.close();
     for (const connection of this.connections) connection.destroy();
-    this.admin?.close();
   }
 
   private changed(change: TreeChange): void {
@@ -239,12 +172,16 @@ class ZooKeeper implements Protocol, LeaderListener {
     }
     const connection = new ClientConnection(socket, this.connectionHost);
     this.connections.add(connection);
-    socket.once('close', () => this.connections.delete(connection));
+    this.sockets.add(socket);
+    socket.once('close', () => {
+      this.connections.delete(connection);
+      this.sockets.delete(socket);
+    });
   }
 
   private get portsByKind(): { readonly plain: number; readonly secure: number } {
     const { listenUrls: urls } = this.settings;
-    const { ports } = this.listening;
+    const ports = this.host.listeners.ports['zookeeper'] ?? [];
     const portOfKind = (isSecure: boolean): number =>
       ports[urls.findIndex((url) => isSecureUrl(url) === isSecure)] ?? 0;
     return { plain: portOfKind(false), secure: portOfKind(true) };

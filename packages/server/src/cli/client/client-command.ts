@@ -46,3 +46,25 @@ export function clientCommand<const Given extends Flags>(command: ClientCommand<
   // Safe: the caller reads the values that it passes to `run` by this same table of flags.
   return command as unknown as ClientCommand;
 }
+
+/** By name, which may have two words. */
+export type ListedCommands = Readonly<Record<string, ListedCommand>>;
+
+export interface ListedCommand {
+  /** Its line in the help. */
+  readonly summary: string;
+  load(): Promise<ClientCommand>;
+}
+
+/** Lists the commands of one file, which is loaded only when one of them runs. */
+export function commandsOf<Export extends string>(
+  load: () => Promise<Record<NoInfer<Export>, ClientCommand>>,
+  commands: Readonly<Record<string, readonly [exported: Export, summary: string]>>,
+): ListedCommands {
+  return Object.fromEntries(
+    Object.entries(commands).map(([name, [exported, summary]]) => [
+      name,
+      { summary, load: async () => (await load())[exported] },
+    ]),
+  );
+}

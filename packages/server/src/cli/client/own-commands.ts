@@ -1,26 +1,13 @@
-/** What the commands for queues and access keys share: their call, their arguments and their output. */
-import { randomUUID } from 'node:crypto';
+/** What the commands that are not etcdctl's share: their arguments and their output. */
+
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { EXIT_OK } from '../process/exit-codes.ts';
+import { alignedRows } from '../process/help-layout.ts';
 import type { CommandContext } from './client-command.ts';
 import { badArguments } from './command-failure.ts';
 import { table } from './writers/table.ts';
 
 export type OwnContext = Pick<CommandContext, 'client' | 'globals' | 'words' | 'say'>;
-
-/** A member answers within this time even if it has to found a group first. */
-const FOUNDING_MS = 5_000;
-
-export async function callQueues<Output extends object>(
-  context: OwnContext,
-  action: string,
-  input: object,
-  waitMs = FOUNDING_MS,
-): Promise<Output> {
-  checkFormat(context);
-  const request = { service: 'queues', action, input: JSON.stringify(input), invocation: randomUUID() };
-  return JSON.parse((await context.client.call(OWN_CALL, request, { waitMs })).output);
-}
 
 export async function callAccessKeys<Output extends object>(
   context: OwnContext,
@@ -54,14 +41,7 @@ export function columns(
 ): string[] {
   if (globals['write-out'] === 'table')
     return [Buffer.from(table(titles, rows), 'latin1').toString().trimEnd()];
-  const all = [titles.map((title) => title.toUpperCase()), ...rows];
-  const widths = titles.map((_, at) => Math.max(...all.map((row) => row[at]!.length)));
-  return all.map((row) =>
-    row
-      .map((cell, at) => cell.padEnd(widths[at]!))
-      .join('  ')
-      .trimEnd(),
-  );
+  return alignedRows([titles.map((title) => title.toUpperCase()), ...rows]);
 }
 
 export function checkFormat({ globals }: OwnContext): void {

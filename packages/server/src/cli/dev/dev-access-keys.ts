@@ -2,11 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DevMemberSpec, DevOptions } from './dev-options.ts';
 
-/** Creates the file if the member needs it and it is missing. */
-export function accessKeyFlags({ otherUrls }: DevMemberSpec, { dataDir }: DevOptions): string[] {
-  if (!otherUrls.some(({ protocol }) => ['queues', 's3', 'webdav'].includes(protocol))) return [];
+/** Creates the file if it is missing. */
+export function accessKeyFlags(dataDir: string): string[] {
   const path = join(dataDir, 'access-key-passphrase');
   mkdirSync(dataDir, { recursive: true, mode: 0o700 });
   if (!existsSync(path))

@@ -49,7 +49,7 @@ function placesOf({
   return takePlaces({
     dataDirectory: resolve(dataDirectory),
     listenPeerUrls: [peerUrl],
-    listenClientUrls: [clientUrl, ...otherUrls.map(({ url }) => url)],
+    listenClientUrls: [clientUrl, ...otherUrls.map(({ url }) => url.replace(/^\w+:/, 'http:'))],
     listenClientHttpUrls: [],
     listenMetricsUrls: [],
   });

@@ -1,7 +1,9 @@
 /** The options of `synod dev`, and the flags of its members that follow from them. */
+
 import { join } from 'node:path';
 import type { ProtocolName } from '@synod/consensus';
-import { chosenProtocols, DEV_PROTOCOLS, type DevChoice, type DevProtocolName } from './dev-protocols.ts';
+import type { DevPort } from '../../contract/capability.ts';
+import { chosenCapabilities } from './dev-ports.ts';
 
 export interface DevOptions {
   readonly members: number;
@@ -9,11 +11,10 @@ export interface DevOptions {
   readonly dataDir: string;
   readonly consensus: ProtocolName;
   readonly restart: boolean;
-  readonly postgresBin?: string;
   readonly verbose?: boolean;
   readonly dashboard?: boolean;
-  /** Served besides etcd's protocol. */
-  readonly with?: readonly DevChoice[];
+  /** Of DEV_CHOICES. */
+  readonly with?: readonly string[];
 }
 
 export interface DevMemberSpec {
@@ -22,20 +23,21 @@ export interface DevMemberSpec {
   readonly peerUrl: string;
   readonly dataDirectory: string;
   readonly dashboardUrl?: string;
-  /** The addresses of further protocols. */
-  readonly otherUrls: readonly { readonly protocol: DevProtocolName; readonly url: string }[];
+  /** The addresses of the chosen capabilities. */
+  readonly otherUrls: readonly { readonly port: DevPort; readonly url: string }[];
 }
 
 /** Member i, counted from 0, listens on BASE + 10 i for clients and on the next port for other members. */
-export function memberSpecs({ members, basePort, dataDir, with: others = [] }: DevOptions): DevMemberSpec[] {
+export function memberSpecs({ members, basePort, dataDir, with: choices }: DevOptions): DevMemberSpec[] {
+  const ports = chosenCapabilities(choices).flatMap((dev) => dev.ports);
   return Array.from({ length: members }, (_, at) => ({
     name: `m${at + 1}`,
     clientUrl: `http://127.0.0.1:${basePort + 10 * at}`,
     peerUrl: `http://127.0.0.1:${basePort + 10 * at + 1}`,
     dataDirectory: join(dataDir, `m${at + 1}`),
-    otherUrls: chosenProtocols(others).map((protocol) => ({
-      protocol,
-      url: `http://127.0.0.1:${basePort + 10 * at + DEV_PROTOCOLS[protocol].portOffset}`,
+    otherUrls: ports.map((port) => ({
+      port,
+      url: `${port.scheme ?? 'http'}://127.0.0.1:${basePort + 10 * at + port.offset}`,
     })),
   }));
 }
@@ -63,7 +65,7 @@ export function startFlags(
       'listen-dashboard-urls': spec.dashboardUrl,
       'dashboard-allow': 'edit,backup',
     }),
-    ...Object.fromEntries(spec.otherUrls.map(({ protocol, url }) => [DEV_PROTOCOLS[protocol].flag, url])),
+    ...Object.fromEntries(spec.otherUrls.map(({ port, url }) => [port.flag, url])),
   };
   return Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
 }

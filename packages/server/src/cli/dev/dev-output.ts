@@ -2,7 +2,6 @@
 import { styleText } from 'node:util';
 import { type LineOutput, openLineOutput } from '../../log/line-output.ts';
 import type { DevMemberSpec } from './dev-options.ts';
-import { DEV_PROTOCOLS } from './dev-protocols.ts';
 import type { LogLine } from './log-line.ts';
 
 type Style = Parameters<typeof styleText>[0];
@@ -46,12 +45,13 @@ export class DevOutput {
     this.of(name, `${label}${message}${paint('dim', rest.join(''))}`);
   }
 
-  /** A command for each further protocol. */
+  /** A command for each port of the chosen capabilities. */
   private otherCommands(dataDirectory: string): string[] {
-    const [first] = this.specs;
-    return (first?.otherUrls ?? []).map(({ protocol }, at) => {
-      const endpoints = this.specs.map(({ otherUrls }) => withoutScheme(otherUrls[at]!.url));
-      return `  ${DEV_PROTOCOLS[protocol].tryIt(endpoints, dataDirectory)}`;
+    const [first, ...others] = this.specs;
+    return (first?.otherUrls ?? []).map(({ port, url }) => {
+      const same = others.flatMap(({ otherUrls }) => otherUrls.filter((other) => other.port === port));
+      const endpoints = [withoutScheme(url), ...same.map((other) => withoutScheme(other.url))] as const;
+      return `  ${port.tryIt(endpoints, dataDirectory)}`;
     });
   }
 
@@ -65,7 +65,7 @@ export class DevOutput {
   banner(dataDirectory: string): void {
     const endpoints = this.specs.map(({ clientUrl }) => withoutScheme(clientUrl));
     const rows = this.specs.map(({ name, clientUrl, peerUrl, dataDirectory: own, otherUrls }) => {
-      const others = otherUrls.map(({ protocol, url }) => `   ${protocol} ${withoutScheme(url)}`).join('');
+      const others = otherUrls.map(({ port, url }) => `   ${port.name} ${withoutScheme(url)}`).join('');
       return `  ${paint('bold', name)}  clients ${clientUrl}   peers ${peerUrl}${others}   data ${own}`;
     });
     this.say(
@@ -93,7 +93,7 @@ export class DevOutput {
 }
 
 function withoutScheme(url: string): string {
-  return url.replace('http://', '');
+  return url.replace(/^\w+:\/\//, '');
 }
 
 function factText(value: unknown): string {

@@ -10,6 +10,7 @@ import { DevMember, type MemberEnd, RestartDelays } from './dev-member.ts';
 import { devObstacle } from './dev-obstacles.ts';
 import { type DevMemberSpec, type DevOptions, memberSpecs, startFlags } from './dev-options.ts';
 import { DevOutput } from './dev-output.ts';
+import { chosenCapabilities } from './dev-ports.ts';
 import type { LogLine } from './log-line.ts';
 
 export async function dev(options: DevOptions): Promise<void> {
@@ -21,7 +22,7 @@ export async function dev(options: DevOptions): Promise<void> {
     process.exit(obstacle.exitCode);
   }
   if (options.dashboard) specs = await Promise.all(specs.map((spec) => withDashboard(spec, sayOnStderr)));
-  const cluster = new DevCluster(options, specs, await prepareProtocols(options));
+  const cluster = new DevCluster(options, specs, await prepareCapabilities(options));
   cluster.start();
   await stopAsked({
     onFirst: () => cluster.output.say('Stopping …'),
@@ -34,10 +35,12 @@ export async function dev(options: DevOptions): Promise<void> {
 }
 
 /** Returns further flags for every member. */
-async function prepareProtocols(options: DevOptions): Promise<string[]> {
-  if (options.with?.includes('postgres') !== true) return [];
+async function prepareCapabilities(options: DevOptions): Promise<string[]> {
+  const chosen = chosenCapabilities(options.with);
   try {
-    return (await import('../postgres/prepare-dev.ts')).prepareDev(options);
+    const flags = chosen.some(({ usesAccessKeys }) => usesAccessKeys) ? accessKeyFlags(options.dataDir) : [];
+    for (const { prepare } of chosen) flags.push(...((await prepare?.(options)) ?? []));
+    return flags;
   } catch (error) {
     sayOnStderr(`synod dev: ${(error as Error).message}`);
     process.exit(EXIT_FAILED);
@@ -87,17 +90,14 @@ class DevCluster {
   private member(spec: DevMemberSpec, all: readonly DevMemberSpec[]): DevMember {
     const delays = new RestartDelays();
     const { name } = spec;
-    const member = new DevMember(
-      [...startFlags(spec, all, this.options), ...accessKeyFlags(spec, this.options), ...this.moreFlags],
-      {
-        ready: () => {
-          delays.served();
-          this.ready(name);
-        },
-        line: (line) => this.line(name, line),
-        died: (end) => this.died(name, end, () => delays.next(), member),
+    const member = new DevMember([...startFlags(spec, all, this.options), ...this.moreFlags], {
+      ready: () => {
+        delays.served();
+        this.ready(name);
       },
-    );
+      line: (line) => this.line(name, line),
+      died: (end) => this.died(name, end, () => delays.next(), member),
+    });
     return member;
   }
 

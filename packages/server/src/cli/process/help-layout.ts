@@ -31,3 +31,22 @@ function wrap(text: string, columns: number): string[] {
   }
   return lines;
 }
+
+/** A line for each row, with the cells in aligned columns. */
+export function alignedRows(rows: readonly (readonly string[])[]): string[] {
+  const widths: number[] = [];
+  for (const row of rows)
+    for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, cell.length);
+  return rows.map((row) =>
+    row
+      .map((cell, at) => cell.padEnd(widths[at] ?? 0))
+      .join('  ')
+      .trimEnd(),
+  );
+}
+
+export function alignedText(rows: readonly (readonly string[])[]): string {
+  return alignedRows(rows)
+    .map((line) => `${line}\n`)
+    .join('');
+}

@@ -1,7 +1,10 @@
 /** One call of a page: who asks what, and how it reads the member's state. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ModuleState, StateCommand, StateModule, StateResult } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { DashboardCallName, PageAnswer } from '@synod/dashboard/api/calls.ts';
+import { isServiceFailure, read } from '../../host/service-calls.ts';
 import type { CallFields } from './call-fields.ts';
 import { ITEMS_PER_TURN } from './limits.ts';
 import { refusalFor } from './page-refusal.ts';
@@ -20,28 +23,23 @@ export class PageCall {
     this.fields = fields;
   }
 
-  /** Reads a module's state between two entries. `read` must check the visitor's rights. */
-  read<
+  /** Reads a module's state between two entries. `look` must check the visitor's rights. */
+  async read<
     Command extends StateCommand,
     Result extends StateResult,
     State extends ModuleState<Command, Result>,
     Answer,
-  >(module: StateModule<Command, Result, State>, read: (state: State) => Answer): Promise<Answer> {
-    return new Promise((resolve, reject) => {
-      // An exception must not reach the state machine, which may be the one that calls this.
-      const guarded = (state: State): undefined => {
-        const startedMs = performance.now();
-        try {
-          resolve(read(state));
-        } catch (error) {
-          reject(error);
-        }
+  >(module: StateModule<Command, Result, State>, look: (state: State) => Answer): Promise<Answer> {
+    const answer = await read(this.service, module, false, (state) => {
+      const startedMs = performance.now();
+      try {
+        return look(state);
+      } finally {
         this.workMs += performance.now() - startedMs;
-      };
-      this.service.ask(module, false, guarded, {
-        complete: (failure) => failure && reject(refusalFor(failure.code)),
-      });
+      }
     });
+    if (isServiceFailure(answer)) throw refusalFor(answer.code);
+    return answer;
   }
 
   /** As `flatMap`, over several turns of the event loop. The state may change between two items. */
@@ -65,3 +63,10 @@ export class PageCall {
     return pieces.flat();
   }
 }
+
+/** Answers to some of the calls that the page knows. */
+export type PageCallTable = {
+  readonly [Name in Exclude<DashboardCallName, 'signIn' | 'signOut'>]?: (
+    call: PageCall,
+  ) => PageAnswer<Name> | Promise<PageAnswer<Name>>;
+};

@@ -6,8 +6,8 @@ import { hash, randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
+import type { Host } from '../../host/host.ts';
 import { certificateUser } from '../../host/http/certificate-user.ts';
-import type { ProtocolHost } from '../../host/protocol.ts';
 import {
   PASSWORDS_AT_ONCE_MAX,
   SIGN_IN_IDLE_MS,
@@ -30,7 +30,7 @@ interface SignIn {
 }
 
 export class SignIns {
-  private readonly host: Pick<ProtocolHost, 'service' | 'passwords' | 'log'>;
+  private readonly host: Pick<Host, 'service' | 'passwords' | 'log'>;
   private readonly commonNameIsUser: boolean;
   private readonly nowMs: () => number;
   /** By token, oldest first. */
@@ -123,9 +123,7 @@ export class SignIns {
 
   private async matches(password: string, passwordHash: string | undefined): Promise<boolean> {
     this.comparing++;
-    const matches = await new Promise<boolean | undefined>((done) =>
-      this.host.passwords.matches(password, passwordHash, done),
-    );
+    const matches = await this.host.passwords.verify(password, passwordHash);
     this.comparing--;
     if (matches === undefined) throw refusalFor('tooManyRequests');
     return matches;

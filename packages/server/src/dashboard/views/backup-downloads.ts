@@ -7,18 +7,18 @@ import type { StateBackup } from '@synod/coordination/service/service-api.ts';
 import type { ShownBackup } from '@synod/dashboard/api/calls.ts';
 import { BackupWriter } from '../../backup/backup-format.ts';
 import { restAfterPieceMs } from '../../backup/backup-pace.ts';
-import type { ProtocolHost } from '../../host/protocol.ts';
+import type { Host } from '../../host/host.ts';
 import { ROWS_MAX, TICKET_LIFE_MS } from '../calls/limits.ts';
 import { PageRefusal, refusalFor, resultOf } from '../calls/page-refusal.ts';
 import type { Visitor } from '../calls/visitor.ts';
 
 export class BackupDownloads {
-  private readonly host: ProtocolHost;
+  private readonly host: Host;
   private readonly tickets = new Map<string, Visitor>();
   /** Newest first. */
   private recent: ShownBackup[] = [];
 
-  constructor(host: ProtocolHost) {
+  constructor(host: Host) {
     this.host = host;
   }
 

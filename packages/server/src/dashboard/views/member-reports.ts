@@ -2,6 +2,7 @@
  * Gathers the overview. Members ask each other directly, so it needs no leader. A question is the length of the wanted history in
  * milliseconds, as four bytes. The answer is JSON, up to the end of the stream.
  */
+
 import { once } from 'node:events';
 import { statfs } from 'node:fs/promises';
 import type { Socket } from 'node:net';
@@ -11,13 +12,13 @@ import type { MemberList } from '@synod/coordination/service/service-api.ts';
 import { HISTORY_MS, type LoadSample, type OverviewFacts } from '@synod/dashboard/api/calls.ts';
 import { byName, type MemberVitals } from '@synod/dashboard/glance/glance.ts';
 import { connectedPeers, GLANCE_METRICS } from '@synod/dashboard/glance/member-load.ts';
-import type { ProtocolHost } from '../../host/protocol.ts';
+import type { DashboardPart } from '../../contract/capability.ts';
+import type { Host } from '../../host/host.ts';
+import type { MemberConfig } from '../../host/member-config.ts';
 import { releaseVersion } from '../../release/release-version.ts';
-import type { DashboardConfig } from '../calls/dashboard-config.ts';
 import { REPORT_BYTES_MAX, REPORT_TIMEOUT_MS } from '../calls/limits.ts';
 import { resultOf } from '../calls/page-refusal.ts';
 import { type LoadHistory, metricRows } from '../history/load-history.ts';
-import { databaseVitals } from './database.ts';
 
 /** The number is the version of the format. Fields may be added without a new one. */
 const STREAM_NAME = 'dashboard-1';
@@ -30,14 +31,14 @@ interface Report {
 }
 
 export class MemberReports {
-  private readonly host: ProtocolHost;
-  private readonly config: DashboardConfig;
+  private readonly host: Host;
+  private readonly capabilities: () => Promise<DashboardPart[]>;
   private readonly history: LoadHistory;
   private readonly version = releaseVersion();
 
-  constructor(host: ProtocolHost, config: DashboardConfig, history: LoadHistory) {
+  constructor(host: Host, history: LoadHistory, capabilities: () => Promise<DashboardPart[]>) {
     this.host = host;
-    this.config = config;
+    this.capabilities = capabilities;
     this.history = history;
     host.streams.serve(STREAM_NAME, (stream) => void this.answer(stream).catch(() => stream.destroy()));
   }
@@ -52,7 +53,7 @@ export class MemberReports {
     const [clusterVersion] = await metricRows(metrics, 'synod_cluster_version');
     return {
       clusterId: service.clusterId,
-      consensus: this.config.protocol,
+      consensus: this.host.config.protocol,
       clusterVersion: clusterVersion?.value,
       alarms: service.activeAlarms(),
       members: members
@@ -67,7 +68,8 @@ export class MemberReports {
 
   private async own(historyMs: number): Promise<Report> {
     const { service, groups } = this.host;
-    const disk = await statfs(this.config.dataDirectory).catch(() => undefined);
+    const disk = await statfs(this.host.config.dataDirectory).catch(() => undefined);
+    const ofCapabilities = await Promise.all((await this.capabilities()).map((part) => part.vitals?.()));
     const connectedTo = await this.connected();
     const { leader, term, commitIndex, appliedIndex, storeBytesUsed, storeBytesMax } = service.status();
     const vitals: MemberVitals = {
@@ -83,8 +85,8 @@ export class MemberReports {
       load: this.history.latest,
       diskBytesFree: disk && disk.bavail * disk.bsize,
       uptimeSeconds: process.uptime(),
-      dashboardUrl: urlForBrowsers(this.config),
-      database: await databaseVitals(this.host.metrics),
+      dashboardUrl: urlForBrowsers(this.host.config),
+      ...Object.assign({}, ...ofCapabilities),
       groups: groups.list().map(({ name, status }) => ({
         name,
         replica: status && {
@@ -139,8 +141,8 @@ export class MemberReports {
 }
 
 /** A dashboard that listens on all addresses is found where clients find the member. */
-function urlForBrowsers({ dashboard, advertiseClientUrls }: DashboardConfig): string | undefined {
-  const url = URL.parse(dashboard.listenUrls.find((one) => one.startsWith('http')) ?? '');
+function urlForBrowsers({ dashboard, advertiseClientUrls }: MemberConfig): string | undefined {
+  const url = URL.parse(dashboard?.listenUrls.find((one) => one.startsWith('http')) ?? '');
   if (url?.hostname === '0.0.0.0' || url?.hostname === '[::]')
     url.hostname = URL.parse(advertiseClientUrls[0] ?? '')?.hostname ?? 'localhost';
   return url?.origin;

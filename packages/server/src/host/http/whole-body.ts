@@ -20,7 +20,7 @@ export interface ArrivingBodies {
 
 export interface BodyLimit {
   readonly bytesMax: number;
-  readonly errorOf: (problem: BodyProblem) => Error;
+  readonly errorOf: (problem: BodyProblem) => unknown;
 }
 
 /** Rejects with the protocol's error. The rest of the body is then not kept. */

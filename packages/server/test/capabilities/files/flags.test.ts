@@ -1,14 +1,19 @@
 /** The flags of S3 and WebDAV. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { FileSettings } from '../../../src/capabilities/files/doors/door-config.ts';
 import { memberSpecs, startFlags } from '../../../src/cli/dev/dev-options.ts';
 import { accepted, refused } from '../../config/read.ts';
 
 const S3 = '--listen-s3-urls=http://127.0.0.1:9000';
 
+const settingsOf = (...given: Parameters<typeof accepted>) =>
+  accepted(...given).capabilities['files'] as FileSettings | undefined;
+
 test('a member keeps files only if it has an address for them', () => {
-  assert.equal(accepted('').files, undefined);
-  assert.partialDeepStrictEqual(accepted(`${S3} --s3-domains=S3.example.com`).files, {
+  assert.equal(settingsOf(''), undefined);
+  assert.partialDeepStrictEqual(settingsOf(`${S3} --s3-domains=S3.example.com`), {
     domains: ['s3.example.com'],
     allowsAnonymous: false,
     reserveBytes: 2 ** 30,
@@ -37,7 +42,7 @@ test('`synod dev --with files` opens each door once', () => {
   } as const;
   const specs = memberSpecs(options);
   assert.equal(specs[0]!.otherUrls.length, 2);
-  assert.deepEqual(accepted(startFlags(specs[0]!, specs, options)).files?.urls, [
+  assert.deepEqual(accepted(startFlags(specs[0]!, specs, options)).listenExtraUrls, [
     'http://127.0.0.1:2387',
     'http://127.0.0.1:2388',
   ]);

@@ -3,22 +3,18 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { until } from '@synod/network/test/until.ts';
-import type { DoorConfig } from '../../../src/capabilities/files/doors/door-config.ts';
+import type { FileSettings } from '../../../src/capabilities/files/doors/door-config.ts';
 import { type Ending, TestCluster } from '../../member/test-cluster.ts';
 import { type Credentials, DoorClient } from './door-client.ts';
 
 const ANY_PORT = ['http://127.0.0.1:0'];
-const SETTINGS: DoorConfig = {
-  urls: ANY_PORT,
+export const SETTINGS: FileSettings = {
   s3Urls: ANY_PORT,
   webdavUrls: ANY_PORT,
   region: 'us-east-1',
   domains: ['localhost'],
   allowsAnonymous: false,
   reserveBytes: 0,
-  tls: undefined,
-  connections: { connectionsMax: undefined, connectionsPerAddressMax: Number.POSITIVE_INFINITY },
-  passphrases: ['a passphrase that only the tests use'],
 };
 
 export interface ServedDoors {
@@ -28,7 +24,7 @@ export interface ServedDoors {
   readonly endpoint: string;
 }
 
-export async function serveDoors(ending: Ending, settings: Partial<DoorConfig> = {}): Promise<ServedDoors> {
+export async function serveDoors(ending: Ending, settings: Partial<FileSettings> = {}): Promise<ServedDoors> {
   const cluster = await TestCluster.started(ending, { size: 1, files: { ...SETTINGS, ...settings } });
   const { protocolPorts, clientPorts } = cluster.members[0]!.running!;
   const s3 = new DoorClient(protocolPorts['s3']![0]!);

@@ -24,7 +24,7 @@ function listen(): Promise<ClientListener> {
     },
     observer: { callStarted: () => undefined, callEnded: () => undefined },
     onTrouble: (error) => assert.fail(error),
-    onRefused: (_, reason) => assert.fail(reason),
+    refusals: { report: (_, { reason }) => assert.fail(reason) },
     onFlood: () => assert.fail('no client exceeds a limit'),
   });
 }

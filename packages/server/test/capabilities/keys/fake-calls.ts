@@ -5,7 +5,7 @@ import type { EtcdOptions } from '../../../src/capabilities/keys/calls/etcd-cont
 import { ETCD_DEFAULTS } from '../../../src/capabilities/keys/calls/limits.ts';
 import type { StreamCall, StreamListener, UnaryCall } from '../../../src/capabilities/keys/calls/rpc.ts';
 import { type EtcdCalls, etcdCalls, type IdentityChecks } from '../../../src/capabilities/keys/etcd-calls.ts';
-import { readPeerUrls } from '../../../src/config/urls.ts';
+import { readPeerUrls } from '../../../src/flags/urls.ts';
 import { PasswordHasher } from '../../../src/passwords/password-hasher.ts';
 import { FakeService } from './fake-service.ts';
 

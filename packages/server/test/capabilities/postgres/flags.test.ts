@@ -1,20 +1,25 @@
 /** The flags for replicated PostgreSQL. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { PostgresSettings } from '../../../src/capabilities/postgres/settings/settings.ts';
 import { accepted, refused } from '../../config/read.ts';
 
 const ON = '--listen-postgres-urls=tcp://127.0.0.1:5432';
 
+const settingsOf = (...given: Parameters<typeof accepted>) =>
+  accepted(...given).capabilities['postgres'] as PostgresSettings | undefined;
+
 test('PostgreSQL is off without an address', () => {
-  assert.equal(accepted('').postgres, undefined);
-  assert.deepEqual(accepted(ON).postgres?.listenUrls, ['http://127.0.0.1:5432']);
+  assert.equal(settingsOf(''), undefined);
+  assert.deepEqual(settingsOf(ON)?.listenUrls, ['http://127.0.0.1:5432']);
   assert.match(refused('--listen-postgres-urls=tls://127.0.0.1:5432').message, /cert-file/);
   assert.match(refused(`${ON}?sslmode=require`).message, /Use tls:/);
 });
 
 test('parameters are read, except those that replication depends on', () => {
   const settings = (text: string): string[] => [ON, `--postgres-settings=${text}`];
-  assert.deepEqual(accepted(settings("Work_Mem = 8MB; search_path='a, b';")).postgres?.parameters, {
+  assert.deepEqual(settingsOf(settings("Work_Mem = 8MB; search_path='a, b';"))?.parameters, {
     work_mem: '8MB',
     search_path: 'a, b',
   });
@@ -34,10 +39,7 @@ test('the password file may come from any editor', () => {
   const flags = [ON, '--postgres-password-file=secret'];
   const files = (content: Uint8Array) => ({ files: { '/home/me/secret': content } });
   for (const encoding of ['utf8', 'utf16le'] as const)
-    assert.equal(
-      accepted(flags, files(Buffer.from('\ufeffsé cret\r\n', encoding))).postgres?.password,
-      'sé cret',
-    );
+    assert.equal(settingsOf(flags, files(Buffer.from('\ufeffsé cret\r\n', encoding)))?.password, 'sé cret');
   assert.match(refused(flags, files(Buffer.from('\n'))).message, /one line/);
   assert.match(refused(flags).message, /no such file/);
 });

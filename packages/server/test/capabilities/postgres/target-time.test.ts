@@ -1,7 +1,7 @@
 /** The times that `synod postgres restore --to-time` takes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { microsecondsOf } from '../../../src/cli/postgres/target-time.ts';
+import { microsecondsOf } from '../../../src/capabilities/postgres/commands/target-time.ts';
 
 test('a time is read as PostgreSQL and other programs print it', () => {
   const minute = Date.UTC(2027, 0, 4, 9, 30) * 1000;

@@ -1,4 +1,5 @@
 /** Lists, move tasks, what Synod adds to the API, the command line, and rights. */
+
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -8,6 +9,7 @@ import { connect, op, when } from '@synod/sdk';
 import { openSecret, sealSecret } from '../../../src/access-keys/secret-seal.ts';
 import { ACTIONS } from '../../../src/capabilities/queues/actions/action-list.ts';
 import { Signers } from '../../../src/capabilities/queues/http/signers.ts';
+import type { SqsSettings } from '../../../src/capabilities/queues/model/settings.ts';
 import { accepted, refused } from '../../config/read.ts';
 import { attribute, entries, type TestQueue, type Texts } from './queue-client.ts';
 import { queueMember } from './queue-member.ts';
@@ -265,7 +267,11 @@ test('without access keys, other machines and web pages are refused', async () =
     });
   const request = { socket: { remoteAddress: '192.0.2.1' }, headers: {} } as IncomingMessage;
   const find = (flags: string) =>
-    new Signers(services[0]!, { byId: new Map() }, accepted(flags)).find(request, Buffer.of());
+    new Signers(
+      services[0]!,
+      { byId: new Map() },
+      { sqs: accepted(flags).capabilities['queues'] as SqsSettings, accessKeyPassphrases: [] },
+    ).find(request, Buffer.of());
   await assert.rejects(find(''), /--sqs-allow-unsigned/);
   assert.equal((await find('--sqs-allow-unsigned')).sender, '192.0.2.1');
 });

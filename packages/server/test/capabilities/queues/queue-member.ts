@@ -1,10 +1,10 @@
 /** A single member with a port for SQS clients, whose queue time a test can advance. */
+
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { until } from '@synod/network/test/until.ts';
-import { etcd } from '../../../src/capabilities/keys/etcd.ts';
 import { stateOf, submit } from '../../../src/capabilities/queues/broker/service-calls.ts';
-import { sqs } from '../../../src/capabilities/queues/sqs.ts';
+import type { Host } from '../../../src/host/host.ts';
 import { run } from '../../cli/client/recorded-terminal.ts';
 import { type ClusterOptions, type Ending, TestCluster, type TestMember } from '../../member/test-cluster.ts';
 import { QueueClient, type TestQueue } from './queue-client.ts';
@@ -18,23 +18,20 @@ export function clientAt({ running }: TestMember): QueueClient {
 export async function queueMember(ending: Ending, options: ClusterOptions = {}) {
   /** Group 0, and then the others as they are opened. */
   const services: CoordinationService[] = [];
-  const watched: typeof sqs = {
-    create(host, config) {
-      const open = host.groups.openState.bind(host.groups);
-      services.push(host.service);
-      host.groups.openState = async (asked) => {
-        const group = await open(asked);
-        if (group !== undefined) services.push(group.service);
-        return group;
-      };
-      return sqs.create(host, config);
-    },
+  const onHost = (host: Host): void => {
+    const open = host.groups.openState.bind(host.groups);
+    services.push(host.service);
+    host.groups.openState = async (asked) => {
+      const group = await open(asked);
+      if (group !== undefined) services.push(group.service);
+      return group;
+    };
   };
   const cluster = await TestCluster.started(ending, {
     ...options,
     size: 1,
     sqs: { ...ANY_PORT, groups: 1, ...options.sqs },
-    wireProtocols: [etcd, watched],
+    onHost,
   });
   const member = cluster.members[0]!;
   const endpoint = `http://127.0.0.1:${member.running!.clientPorts[0]}`;

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OPEN_ACL } from '@synod/coordination/tree/znode.ts';
-import { type CopyReport, copyTree } from '../../../src/cli/zookeeper/copy-tree.ts';
-import { reportText } from '../../../src/cli/zookeeper/import-znodes.ts';
-import { ZooKeeperClient } from '../../../src/cli/zookeeper/zookeeper-client.ts';
+import { type CopyReport, copyTree } from '../../../src/capabilities/zookeeper/commands/copy-tree.ts';
+import { reportText } from '../../../src/capabilities/zookeeper/commands/import-znodes.ts';
+import { ZooKeeperClient } from '../../../src/capabilities/zookeeper/commands/zookeeper-client.ts';
 import { servedCluster, zookeeperPort } from './served-cluster.ts';
 
 const LIMIT = { timeout: 120_000 };

@@ -1,6 +1,8 @@
 /** The settings of ZooKeeper: from a zoo.cfg, from a flag, and what is wrong with them. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { ZooKeeperSettings } from '../../../src/capabilities/zookeeper/settings/settings.ts';
 import { accepted, refused, warnings } from '../../config/read.ts';
 
 const ZOO_CFG = `
@@ -25,18 +27,21 @@ maxClientCnxn=5
 const TLS = ['--cert-file=c.pem', '--key-file=k.pem'];
 const files = { '/home/me/zoo.cfg': ZOO_CFG };
 
+const settingsOf = (...given: Parameters<typeof accepted>) =>
+  accepted(...given).capabilities['zookeeper'] as ZooKeeperSettings | undefined;
+
 test('without an address there are no ZooKeeper clients', () => {
-  assert.equal(accepted([]).zookeeper, undefined);
-  assert.equal(accepted(['--zookeeper-settings=tickTime=500']).zookeeper, undefined);
+  assert.equal(settingsOf([]), undefined);
+  assert.equal(settingsOf(['--zookeeper-settings=tickTime=500']), undefined);
 });
 
 test('a zoo.cfg is read as by ZooKeeper', () => {
   const config = accepted(['--zookeeper-config-file=zoo.cfg', ...TLS], { files });
-  const { zookeeper } = config;
+  const zookeeper = config.capabilities['zookeeper'] as ZooKeeperSettings | undefined;
   assert.deepEqual(zookeeper?.listenUrls, ['http://0.0.0.0:2181', 'https://[::1]:2281']);
   assert.deepEqual(config.listenExtraUrls, zookeeper?.listenUrls);
   assert.deepEqual(
-    [zookeeper?.minSessionTimeoutMs, zookeeper?.maxSessionTimeoutMs, config.znodeReapIntervalMs],
+    [zookeeper?.minSessionTimeoutMs, zookeeper?.maxSessionTimeoutMs, config.paces?.znodeReapIntervalMs],
     [2_000, 20_000, 5_000],
   );
   assert.deepEqual(zookeeper?.allowedWords, new Set(['stat', 'ruok', 'mntr', 'srvr']));
@@ -55,7 +60,7 @@ test('settings without meaning, and unknown ones, are named in warnings', () => 
 });
 
 test('flags override the file', () => {
-  const { zookeeper } = accepted(
+  const zookeeper = settingsOf(
     [
       '--zookeeper-config-file=zoo.cfg',
       '--zookeeper-settings=tickTime=3000; admin.serverPort=8080',
@@ -69,7 +74,7 @@ test('flags override the file', () => {
 });
 
 test('sessions outlive elections', () => {
-  const { zookeeper } = accepted([
+  const zookeeper = settingsOf([
     '--listen-zookeeper-urls=tcp://127.0.0.1:2181',
     '--election-timeout=4000',
     '--zookeeper-settings=minSessionTimeout=1000;maxSessionTimeout=2000',
@@ -111,7 +116,7 @@ for (const [what, content, address] of [
   ['Latin-1', Buffer.from('# für alle\nclientPort=2181', 'latin1'), '0.0.0.0'],
 ] as const)
   test(`a zoo.cfg may have ${what}`, () => {
-    assert.deepEqual(accepted(...withFile(content)).zookeeper?.listenUrls, [`http://${address}:2181`]);
+    assert.deepEqual(settingsOf(...withFile(content))?.listenUrls, [`http://${address}:2181`]);
   });
 
 test('a zoo.cfg must say where this member listens', () => {
@@ -126,7 +131,7 @@ test('values may be written as for ZooKeeper', () => {
   const given = withFile(
     'clientPort=2181\nmaxSessionTimeout=-1\njute.maxbuffer=0x400000\n4lw.commands.whitelist=ruok, *',
   );
-  const { maxSessionTimeoutMs, frameBytesMax, allowedWords } = accepted(...given).zookeeper!;
+  const { maxSessionTimeoutMs, frameBytesMax, allowedWords } = settingsOf(...given)!;
   assert.deepEqual([maxSessionTimeoutMs, frameBytesMax, allowedWords], [40_000, 4_194_304, 'all']);
   assert.match(warnings(...given).join(), /--max-request-bytes=4194304/);
 });

@@ -1,7 +1,5 @@
 /** Clusters whose members serve ZooKeeper clients, for tests. */
-import { etcd } from '../../../src/capabilities/keys/etcd.ts';
 import type { ZooKeeperSettings } from '../../../src/capabilities/zookeeper/settings/settings.ts';
-import { zookeeper } from '../../../src/capabilities/zookeeper/zookeeper.ts';
 import { type ClusterOptions, type Ending, TestCluster, type TestMember } from '../../member/test-cluster.ts';
 
 export const TEST_SETTINGS: ZooKeeperSettings = {
@@ -29,14 +27,9 @@ export function servedCluster(
   settings: Partial<ZooKeeperSettings> = {},
   options: ClusterOptions = {},
 ): Promise<TestCluster> {
-  const served = { ...TEST_SETTINGS, ...settings };
-  const plugin = {
-    create: (...[host, { clientTls }]: Parameters<typeof zookeeper.create>) =>
-      zookeeper.create(host, { zookeeper: served, ...(clientTls === undefined ? {} : { clientTls }) }),
-  };
   // A new cluster has sessions after an election timeout.
   const sizes = { size: 1, electionTimeoutMs: 600 };
-  return TestCluster.started(ending, { ...sizes, ...options, wireProtocols: [etcd, plugin] });
+  return TestCluster.started(ending, { ...sizes, ...options, zookeeper: { ...TEST_SETTINGS, ...settings } });
 }
 
 export function zookeeperPort(member: TestMember | undefined): number {

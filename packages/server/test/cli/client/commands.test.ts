@@ -1,9 +1,11 @@
 /** The client commands against a member in this process: output, exit codes and effects. */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { allCommands } from '../../../src/cli/command-list.ts';
 import { runClientCommand } from '../../../src/cli/run-client-command.ts';
 import { TestCluster } from '../../member/test-cluster.ts';
 import { type Ran, RecordedTerminal, run } from './recorded-terminal.ts';
@@ -113,8 +115,8 @@ function tooWide(text: string): string[] {
 }
 
 test('every command has help with examples, and every group lists its commands', async () => {
-  const { CLIENT_COMMANDS, COMMAND_GROUPS } = await import('../../../src/cli/command-list.ts');
-  for (const name of Object.keys(CLIENT_COMMANDS)) {
+  const table = await allCommands();
+  for (const name of Object.keys(table.clientCommands)) {
     const { code, stdout, stderr } = await run([...name.split(' '), '--help']);
     assert.deepEqual({ code, stderr }, { code: 0, stderr: '' }, name);
     assert.ok(stdout.startsWith(`Usage: synod ${name}`), name);
@@ -122,7 +124,7 @@ test('every command has help with examples, and every group lists its commands',
     assert.match(stdout, /--command-timeout/, name);
     assert.deepEqual(tooWide(stdout), [], name);
   }
-  for (const group of COMMAND_GROUPS) {
+  for (const group of [...table.firstWords].filter((word) => table.secondWords(word).size > 0)) {
     const { stdout } = await run([group]);
     assert.match(stdout, new RegExp(`synod ${group} \\S+ `));
     assert.deepEqual(tooWide(stdout), [], group);

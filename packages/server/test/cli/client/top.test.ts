@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
-import { clientWord } from '../../../src/cli/command-list.ts';
+import { MEMBER_COMMANDS } from '../../../src/cli/command-list.ts';
 import { glanceLines } from '../../../src/cli/top/glance-lines.ts';
 import { TestCluster } from '../../member/test-cluster.ts';
 import { run } from './recorded-terminal.ts';
@@ -34,7 +34,7 @@ test('top shows the leader with its load, and fails during an alarm', async (t) 
 test('top refuses what it cannot do, and leaves the abbreviation t to txn', async () => {
   assert.match((await run(['top', 'm1'])).stderr, /--endpoints/);
   assert.match((await run(['top', '--interval=0s'])).stderr, /between 100ms and 1h/);
-  assert.equal(clientWord('t'), 'txn');
+  assert.equal(MEMBER_COMMANDS.clientWord('t'), 'txn');
 });
 
 test('the lines of top fit the terminal, and a name cannot control it', () => {

@@ -16,7 +16,7 @@ import {
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
 import { type ConsulAnswer, json } from '../calls/answer.ts';
-import { ConsulCall, promised } from '../calls/consul-call.ts';
+import { ConsulCall, readModule } from '../calls/consul-call.ts';
 import { ConsulError } from '../calls/consul-error.ts';
 import { fromJson, JsonFields } from '../calls/json.ts';
 import { refusalError } from '../calls/refusal-error.ts';
@@ -45,8 +45,11 @@ export class AclAccounts {
   }
 
   static async open(call: ConsulCall, names: KvNames): Promise<AclAccounts> {
-    const facts = await promised<AuthFacts>((completion) =>
-      call.service.ask(authModule, call.options.mode !== 'stale', (auth): AuthFacts => auth, completion),
+    const facts = await readModule(
+      call.service,
+      authModule,
+      call.options.mode !== 'stale',
+      (auth): AuthFacts => auth,
     );
     return new AclAccounts(new ConsulCall({ ...call, caller: neverOutdated(call.caller) }), names, facts);
   }
@@ -77,20 +80,13 @@ export class AclAccounts {
 
   /** By the id of a policy or token. Without fields if there is none, or an etcd client has damaged it. */
   async note(id: string): Promise<Note> {
-    const record = await promised<{ text: string; indexes: Note['indexes'] }>((completion) =>
-      this.call.service.ask(
-        batchesModule,
-        false,
-        ({ keys }) => {
-          const { value = [], createRevision = 1, modRevision = 1 } = keys.recordOf(keyOfNote(id)) ?? {};
-          return {
-            text: Buffer.from(value).toString(),
-            indexes: { CreateIndex: createRevision, ModifyIndex: modRevision },
-          };
-        },
-        completion,
-      ),
-    );
+    const record = await readModule(this.call.service, batchesModule, false, ({ keys }) => {
+      const { value = [], createRevision = 1, modRevision = 1 } = keys.recordOf(keyOfNote(id)) ?? {};
+      return {
+        text: Buffer.from(value).toString(),
+        indexes: { CreateIndex: createRevision, ModifyIndex: modRevision },
+      };
+    });
     try {
       return { fields: new JsonFields(fromJson(record.text)), indexes: record.indexes };
     } catch {

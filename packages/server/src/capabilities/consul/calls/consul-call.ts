@@ -4,7 +4,6 @@
  */
 
 import type { IncomingHttpHeaders } from 'node:http';
-import { setTimeout as delay } from 'node:timers/promises';
 import type {
   Caller,
   Failure,
@@ -20,12 +19,12 @@ import type {
   ServiceFailure,
 } from '@synod/coordination/service/service-api.ts';
 import type { ChangeWaiters } from '@synod/coordination/state/change-waiters.ts';
+import { isServiceFailure, read, submit } from '../../../host/service-calls.ts';
 import { asFiltered, type ConsulAnswer, type IndexedAnswer } from './answer.ts';
 import { type BlockingSource, readWhenAbove } from './blocking-read.ts';
 import { serviceError } from './consul-error.ts';
 import type { ConsulMember } from './consul-member.ts';
 import { decodeFailed, fromJson, JsonFields } from './json.ts';
-import { VERSION_POLL_MS, VERSION_WAIT_MS } from './limits.ts';
 import { Permits } from './permits.ts';
 import type { QueryOptions } from './query-options.ts';
 
@@ -97,25 +96,15 @@ export class ConsulCall {
     return new JsonFields(this.body.length === 0 ? {} : this.json());
   }
 
-  /**
-   * Submits a command of a module on behalf of the caller. A failure of the module is returned, one of the service thrown. A cluster that
-   * was just founded or upgraded takes a moment to agree on its version, so the command waits for that.
-   */
+  /** Submits a command of a module on behalf of the caller. A failure of the module is returned, one of the service thrown. */
   async submit<Command extends StateCommand, Result extends StateResult>(
     module: StateModule<Command, Result, ModuleState<Command, Result>>,
     command: Command,
   ): Promise<Result | Failure> {
-    const deadlineMs = performance.now() + VERSION_WAIT_MS;
-    for (;;) {
-      const result = await promised<Result | Failure>((completion) =>
-        this.service.submitTo(module, command, completion, this.caller),
-      );
-      if (!isTooEarly(result) || performance.now() > deadlineMs) return result;
-      await delay(VERSION_POLL_MS);
-    }
+    return served(await submit(this.service, module, command, this.caller));
   }
 
-  /** Reads a module's state once. Rejects with what `read` throws, which must not reach the state machine. */
+  /** Reads a module's state once. Rejects with what `look` throws. */
   async read<
     Command extends StateCommand,
     Result extends StateResult,
@@ -123,22 +112,13 @@ export class ConsulCall {
     Answer,
   >(
     module: StateModule<Command, Result, State>,
-    read: (state: State, permits: Permits) => Answer,
+    look: (state: State, permits: Permits) => Answer,
     linearizable = this.options.mode !== 'stale',
   ): Promise<Answer> {
     const { service, caller } = this;
-    const attempt = (state: State): { readonly answer: Answer } | { readonly error: unknown } => {
-      try {
-        return { answer: read(state, new Permits(state.rights, caller, service.authEnabled)) };
-      } catch (error) {
-        return { error };
-      }
-    };
-    const outcome = await promised<ReturnType<typeof attempt>>((completion) =>
-      service.ask(module, linearizable, attempt, completion),
+    return readModule(service, module, linearizable, (state) =>
+      look(state, new Permits(state.rights, caller, service.authEnabled)),
     );
-    if ('error' in outcome) throw outcome.error;
-    return outcome.answer;
   }
 
   /**
@@ -177,24 +157,29 @@ export class ConsulCall {
   }
 }
 
-/** Calls a method of the service. Rejects if the service failed. */
-export function promised<Result>(
+/** As the host's `read`. Rejects if the service failed. */
+export async function readModule<
+  Command extends StateCommand,
+  Result extends StateResult,
+  State extends ModuleState<Command, Result>,
+  Answer,
+>(
+  service: CoordinationService,
+  module: StateModule<Command, Result, State>,
+  isLinearizable: boolean,
+  look: (state: State) => Answer,
+): Promise<Answer> {
+  return served(await read(service, module, isLinearizable, look));
+}
+
+/** Calls another method of the service. Rejects if the service failed. */
+export async function promised<Result>(
   call: (completion: Completion<Result | ServiceFailure>) => void,
 ): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    call({
-      complete: (result) => {
-        if (isServiceFailure(result)) reject(serviceError(result.code));
-        else resolve(result);
-      },
-    });
-  });
+  return served(await new Promise<Result | ServiceFailure>((complete) => call({ complete })));
 }
 
-function isTooEarly(result: StateResult | Failure): boolean {
-  return 'reason' in result && (result as Failure).reason.code === 'clusterVersionTooLow';
-}
-
-function isServiceFailure(result: unknown): result is ServiceFailure {
-  return (result as ServiceFailure | undefined)?.kind === 'serviceFailure';
+function served<Result>(result: Result | ServiceFailure): Result {
+  if (isServiceFailure(result)) throw serviceError(result.code);
+  return result;
 }

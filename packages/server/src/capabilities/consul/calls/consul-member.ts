@@ -1,10 +1,13 @@
 /** What all requests to one member share. */
+
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { Follow } from '../../../host/service-calls.ts';
 import type { Log } from '../../../log/log.ts';
 import type { OutputPace } from '../checks/check-output.ts';
 
 export interface ConsulMember {
   readonly service: CoordinationService;
+  readonly follow: Follow;
   readonly log: Log;
   /** The only one that this cluster answers for. */
   readonly datacenter: string;

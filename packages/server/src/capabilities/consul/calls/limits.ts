@@ -18,9 +18,6 @@ export const WAKES_A_TURN_MAX = 200;
 /** How often a write that takes a lock is tried again because of another session's end, before it is answered with an error. */
 export const LOCK_TRIES_MAX = 10;
 
-/** Passwords that a member has compared and remembers. Past it, the oldest one is compared again. */
-export const KNOWN_PASSWORDS_MAX = 10_000;
-
 /** Operations in a transaction. More are answered with 413. */
 export const TRANSACTION_OPERATIONS_MAX = 128;
 
@@ -31,10 +28,6 @@ export const SESSION_TTL_MAX_MS = 24 * 60 * 60 * 1000;
 /** The lock-delay of a session that does not say, and the longest one, which a longer one counts as. */
 export const LOCK_DELAY_DEFAULT_NS = 15e9;
 export const LOCK_DELAY_MAX_NS = 60e9;
-
-/** How long a write waits for the members to agree on a version that knows it, and how often it asks. Then it is refused. */
-export const VERSION_WAIT_MS = 5_000;
-export const VERSION_POLL_MS = 50;
 
 /** How often a request is repeated because users and roles change while it is served. Then it is answered with an error. */
 export const CALLER_TRIES_MAX = 5;

@@ -13,6 +13,7 @@ export class Agent {
     this.node = new OwnNode(member);
     this.checks = new CheckRunner({
       service: member.service,
+      follow: member.follow,
       dialer: new GuardedDialer(rules),
       outputs: member.agent.outputs,
       allowsScripts: member.agent.allowsScripts,

@@ -29,9 +29,7 @@ export class OwnNode {
   /** Registers the member, and again whenever somebody has removed or changed it. */
   start(): void {
     if (this.isStopped) return;
-    this.member.service.ask(catalogueModule, false, (catalogue) => this.look(catalogue), {
-      complete: () => {},
-    });
+    this.member.follow(catalogueModule, (catalogue) => this.look(catalogue));
   }
 
   stop(): void {

@@ -2,6 +2,7 @@
  * Runs the health checks that are this member's, and reports what has changed. Which member runs a check follows from the catalogue
  * (`Catalogue.runners`), so no member has to be told.
  */
+
 import {
   type Catalogue,
   type CatalogueCheck,
@@ -12,6 +13,7 @@ import {
   type Stored,
 } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { Follow } from '../../../host/service-calls.ts';
 import { checkAlias } from './alias-check.ts';
 import { limitedOutput, type OutputPace } from './check-output.ts';
 import { type CheckPlan, readPlan } from './check-plan.ts';
@@ -22,6 +24,7 @@ import { SteadyStatus } from './steady-status.ts';
 
 export interface CheckRunnerParts {
   readonly service: Pick<CoordinationService, 'memberId' | 'ask' | 'submitTo'>;
+  readonly follow: Follow;
   readonly dialer: GuardedDialer;
   readonly outputs: OutputPace;
   /** The catalogue may have scripts from a time when they were allowed. */
@@ -80,7 +83,7 @@ export class CheckRunner {
 
   /** Begins, and looks again after every change of the catalogue. */
   start(): void {
-    this.read((catalogue) => {
+    this.parts.follow(catalogueModule, (catalogue) => {
       this.stopWaiting?.();
       this.stopWaiting = catalogue.waiters.wait(['checks', 'nodes', 'services'], () => this.lookSoon());
       this.take(catalogue);
@@ -104,7 +107,7 @@ export class CheckRunner {
     }, this.gatherMs);
   }
 
-  /** `read` is called within this turn, unless an entry is partly applied. */
+  /** While an alarm calls this member damaged, `read` is not called. The check's next run has a newer result. */
   private read(read: (catalogue: Catalogue) => void): void {
     if (this.isStopped) return;
     this.parts.service.ask(catalogueModule, false, read, { complete: () => {} });
@@ -198,7 +201,7 @@ export class CheckRunner {
     clearTimeout(this.sending?.timer);
     const timer = setTimeout(() => {
       this.sending = undefined;
-      this.read((catalogue) => this.send(catalogue));
+      this.parts.follow(catalogueModule, (catalogue) => this.send(catalogue));
     }, pauseMs);
     this.sending = { timer, pauseMs };
   }

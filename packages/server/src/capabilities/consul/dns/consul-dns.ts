@@ -1,77 +1,64 @@
 /** Serves the catalogue's names over DNS, on addresses of its own. */
+
 import { type Caller, catalogueModule, MEMBER_CALLER } from '@synod/coordination';
 import { DnsListener, type DnsRequest } from '@synod/network/dns/dns-listener.ts';
 import { DNS_TYPES, type DnsAnswer, type DnsQuestion } from '@synod/network/dns/dns-message.ts';
-import type { Protocol, ProtocolHost, ProtocolPlugin } from '../../../host/protocol.ts';
+import type { Host } from '../../../host/host.ts';
+import { isServiceFailure, read } from '../../../host/service-calls.ts';
 import { ANONYMOUS, userOfToken } from '../acl/token-users.ts';
 import { AddressOwners } from './address-owners.ts';
 import { type CatalogueAnswer, CatalogueNames, type DnsSettings } from './dns-answers.ts';
 import { domainOf } from './dns-name.ts';
 import { type Recursor, Recursors } from './recursors.ts';
 
-export interface DnsConfig {
-  /** Undefined: the member does not answer DNS. */
-  readonly dns?: DnsSettings & {
-    readonly listenAddresses: readonly { readonly host: string; readonly port: number }[];
-    /** Servers for all other names. */
-    readonly recursors: readonly Recursor[];
-  };
+export interface DnsConfig extends DnsSettings {
+  readonly listenAddresses: readonly { readonly host: string; readonly port: number }[];
+  /** Servers for all other names. */
+  readonly recursors: readonly Recursor[];
 }
 
-export const consulDns: ProtocolPlugin<DnsConfig> = { create: (host, config) => new ConsulDns(host, config) };
-
-class ConsulDns implements Protocol {
-  private readonly host: ProtocolHost;
-  private readonly config: DnsConfig['dns'];
-  private readonly serving = Promise.withResolvers<void>();
-  private listeners: readonly DnsListener[] = [];
+export class ConsulDns {
+  private readonly host: Host;
+  private readonly settings: DnsConfig;
   private readonly recursors: Recursors | undefined;
   private readonly owners = new AddressOwners();
   private questionCount = 0;
 
-  constructor(host: ProtocolHost, { dns }: DnsConfig) {
+  constructor(host: Host, settings: DnsConfig) {
     this.host = host;
-    this.config = dns;
-    if (dns !== undefined && dns.recursors.length > 0) this.recursors = new Recursors(dns.recursors);
-    if (dns !== undefined)
-      host.metrics.counter('consul_dns_questions', 'Questions over DNS.', () => this.questionCount);
-  }
-
-  get urls(): readonly string[] {
-    return (
-      this.config?.listenAddresses.map(
-        ({ host, port }) => `dns://${host.includes(':') ? `[${host}]` : host}:${port}`,
-      ) ?? []
-    );
-  }
-
-  get ports(): Readonly<Record<string, readonly number[]>> {
-    return { consulDns: this.listeners.map(({ port }) => port) };
+    this.settings = settings;
+    if (settings.recursors.length > 0) this.recursors = new Recursors(settings.recursors);
+    host.metrics.counter('consul_dns_questions', 'Questions over DNS.', () => this.questionCount);
   }
 
   async listen(): Promise<void> {
-    const { connections, log } = this.host;
-    for (const address of this.config?.listenAddresses ?? [])
-      this.listeners = [
-        ...this.listeners,
-        await DnsListener.open({
-          address,
-          connections,
-          handler: (question, answer, request) =>
-            void this.serving.promise.then(() => this.answer(question, request)).then(answer),
-          onTrouble: (error) => log.warn('a DNS socket failed', { error: error.message }),
-        }),
-      ];
-  }
-
-  serve(): void {
-    this.serving.resolve();
-  }
-
-  async shutDown(): Promise<void> {}
-
-  stop(): void {
-    for (const listener of this.listeners) listener.close();
+    const { listeners, serving } = this.host;
+    const { listenAddresses } = this.settings;
+    const urls = listenAddresses.map(
+      ({ host, port }) => `dns://${host.includes(':') ? `[${host}]` : host}:${port}`,
+    );
+    await listeners.add('consulDns', urls, async () => {
+      const open: DnsListener[] = [];
+      const close = (): void => {
+        for (const listener of open) listener.close();
+      };
+      try {
+        for (const address of listenAddresses)
+          open.push(
+            await DnsListener.open({
+              address,
+              connections: listeners.connections,
+              handler: (question, answer, request) =>
+                void serving.then(() => this.answer(question, request)).then(answer),
+              onTrouble: listeners.troubles('DNS'),
+            }),
+          );
+      } catch (error) {
+        close();
+        throw error;
+      }
+      return { ports: open.map(({ port }) => port), close };
+    });
   }
 
   private async answer(question: DnsQuestion, request: DnsRequest): Promise<DnsAnswer | Uint8Array> {
@@ -93,18 +80,13 @@ class ConsulDns implements Protocol {
     return authEnabled ? { kind: 'user', name: userOfToken(ANONYMOUS), authRevision } : MEMBER_CALLER;
   }
 
-  private lookUp(question: DnsQuestion, request: DnsRequest): Promise<CatalogueAnswer> {
-    const settings = this.config!;
+  private async lookUp(question: DnsQuestion, request: DnsRequest): Promise<CatalogueAnswer> {
+    const { settings } = this;
     const domain = domainOf(question.name, settings) ?? settings.domain;
     const parts = { settings, domain, owners: this.owners, nowSeconds: Math.floor(Date.now() / 1000) };
-    return new Promise((resolve) =>
-      this.host.service.ask(
-        catalogueModule,
-        false,
-        (catalogue) =>
-          new CatalogueNames(catalogue, { ...parts, caller: this.caller }).answer(question, request),
-        { complete: (found) => resolve('kind' in found ? { failure: 'serverFailure' } : found) },
-      ),
+    const found = await read(this.host.service, catalogueModule, false, (catalogue) =>
+      new CatalogueNames(catalogue, { ...parts, caller: this.caller }).answer(question, request),
     );
+    return isServiceFailure(found) ? { failure: 'serverFailure' } : found;
   }
 }

@@ -2,7 +2,6 @@
  * Finds out who sends a request. A token is one that /v1/acl or etcd's API issued, or `name:password` of a user. So Consul's clients have
  * the rights that the user's roles give, and no others. Does not decide what the caller may do.
  */
-import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { AuthFacts, Caller } from '@synod/coordination';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
@@ -11,9 +10,8 @@ import { certificateUser } from '../../../host/http/certificate-user.ts';
 import type { PasswordHasher } from '../../../passwords/password-hasher.ts';
 import type { Tokens } from '../../../tokens/tokens.ts';
 import { ANONYMOUS, accessorOf, userOfToken } from '../acl/token-users.ts';
-import { promised } from '../calls/consul-call.ts';
+import { readModule } from '../calls/consul-call.ts';
 import { ConsulError } from '../calls/consul-error.ts';
-import { KNOWN_PASSWORDS_MAX } from '../calls/limits.ts';
 import { tokenOf } from '../calls/request-token.ts';
 import { isUuid } from '../calls/uuid.ts';
 
@@ -26,11 +24,6 @@ export interface CallerFinderParts {
 
 export class CallerFinder {
   private readonly parts: CallerFinderParts;
-  /**
-   * The hash of each password that was right, by a digest of the token. To compare a password takes tens of milliseconds, and Consul's
-   * clients send their token with every request.
-   */
-  private readonly known = new Map<string, string>();
 
   constructor(parts: CallerFinderParts) {
     this.parts = parts;
@@ -57,9 +50,7 @@ export class CallerFinder {
   }
 
   private accounts(linearizable: boolean): Promise<AuthFacts> {
-    return promised((completion) =>
-      this.parts.service.ask(authModule, linearizable, (auth): AuthFacts => auth, completion),
-    );
+    return readModule(this.parts.service, authModule, linearizable, (auth) => auth);
   }
 
   private async callerOfAccessor(accessor: string, linearizable: boolean): Promise<Caller | undefined> {
@@ -80,30 +71,9 @@ export class CallerFinder {
     const name = token.slice(0, colon);
     const facts = await this.accounts(linearizable);
     const authRevision = facts.revision;
-    const passwordHash = facts.user(name)?.passwordHash;
-    const digest = createHash('sha256').update(token).digest('base64');
-    if (passwordHash === undefined || this.known.get(digest) !== passwordHash) {
-      if (!(await this.matches(token.slice(colon + 1), passwordHash))) return undefined;
-      this.remember(digest, passwordHash!);
-    }
-    return { kind: 'user', name, authRevision };
-  }
-
-  private matches(password: string, passwordHash: string | undefined): Promise<boolean> {
-    return new Promise((resolve, reject) =>
-      this.parts.passwords.matches(password, passwordHash, (matches) => {
-        if (matches === undefined) reject(new ConsulError(429, 'too many passwords wait to be compared'));
-        else resolve(matches);
-      }),
-    );
-  }
-
-  private remember(digest: string, passwordHash: string): void {
-    for (const oldest of this.known.keys()) {
-      if (this.known.size < KNOWN_PASSWORDS_MAX) break;
-      this.known.delete(oldest);
-    }
-    this.known.set(digest, passwordHash);
+    const matches = await this.parts.passwords.verify(token.slice(colon + 1), facts.user(name)?.passwordHash);
+    if (matches === undefined) throw new ConsulError(429, 'too many passwords wait to be compared');
+    return matches ? { kind: 'user', name, authRevision } : undefined;
   }
 }
 

@@ -1,9 +1,9 @@
 /** The metrics of Consul's protocol, under the names that its dashboards use. Times are in milliseconds, as in Consul. */
 
 import { type Catalogue, catalogueModule, plain } from '@synod/coordination';
-import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { Sessions } from '@synod/coordination/sessions/sessions.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
+import type { Host } from '../../../host/host.ts';
 import { Distribution, Distributions, doubling, type Labels } from '../../../metrics/distribution.ts';
 import type { MetricFamilies } from '../../../metrics/families.ts';
 import type { ConsulRoute } from '../calls/route.ts';
@@ -49,7 +49,7 @@ export class ConsulMetrics {
 }
 
 /** How much the catalogue holds, and how the members are, by this member's own state. */
-export function addStateGauges(families: MetricFamilies, service: CoordinationService): void {
+export function addStateGauges({ metrics: families, service, follow }: Host): void {
   const ofCatalogue = (catalogue: Catalogue): void => {
     families.gauge('consul_state_nodes', 'Nodes in the catalogue.', () => catalogue.nodes().length);
     families.gauge(
@@ -72,8 +72,8 @@ export function addStateGauges(families: MetricFamilies, service: CoordinationSe
       'Sessions with a TTL.',
       () => [...sessions.list()].filter(({ leaseSeconds }) => leaseSeconds > 0).length,
     );
-  service.ask(catalogueModule, false, ofCatalogue, { complete: () => {} });
-  service.ask(sessionsModule, false, ofSessions, { complete: () => {} });
+  follow(catalogueModule, ofCatalogue);
+  follow(sessionsModule, ofSessions);
 }
 
 /** `GET /v1/kv/*key` has the path `v1_kv_`, as in Consul. */

@@ -1,19 +1,19 @@
 /** Runs batches of operations on keys through the log, or without it if they only read. Refuses locks on keys with a lock-delay. */
+
 import {
   type BatchCommand,
   type BatchOperation,
   type BatchOutcome,
   type CatalogueOperation,
   type CatalogueOutcome,
-  type Refusal,
   writesKeys,
 } from '@synod/coordination';
 import type { Batches } from '@synod/coordination/batches/batches.ts';
 import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
-import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { LockDelays } from '@synod/coordination/sessions/lock-delays.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
-import { type ConsulCall, promised } from '../calls/consul-call.ts';
+import type { Follow } from '../../../host/service-calls.ts';
+import { type ConsulCall, readModule } from '../calls/consul-call.ts';
 import { ConsulError } from '../calls/consul-error.ts';
 import { LOCK_TRIES_MAX } from '../calls/limits.ts';
 import { refusalError } from '../calls/refusal-error.ts';
@@ -31,15 +31,10 @@ export class BatchRunner {
   /** Undefined until the member has applied the log far enough to have a state. */
   private delays: LockDelays | undefined;
 
-  constructor(service: CoordinationService) {
-    service.ask(
-      sessionsModule,
-      false,
-      (sessions) => {
-        this.delays = new LockDelays(sessions, () => performance.now());
-      },
-      { complete: () => {} },
-    );
+  constructor(follow: Follow) {
+    follow(sessionsModule, (sessions) => {
+      this.delays = new LockDelays(sessions, () => performance.now());
+    });
   }
 
   stop(): void {
@@ -78,13 +73,11 @@ export class BatchRunner {
     command: BatchCommand,
     answer: (batches: Batches) => Outcomes,
   ): Promise<Outcomes> {
-    const result = await promised<Outcomes | Refusal>((completion) =>
-      service.ask(
-        batchesModule,
-        options.mode !== 'stale',
-        (batches) => (service.authEnabled ? batches.refusal(caller, command) : undefined) ?? answer(batches),
-        completion,
-      ),
+    const result = await readModule(
+      service,
+      batchesModule,
+      options.mode !== 'stale',
+      (batches) => (service.authEnabled ? batches.refusal(caller, command) : undefined) ?? answer(batches),
     );
     if ('code' in result) throw refusalError(result.code);
     return result;

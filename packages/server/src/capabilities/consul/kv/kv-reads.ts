@@ -5,7 +5,7 @@ import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
 import type { WaitingReader } from '@synod/coordination/recipes/blocking-read.ts';
 import type { KeyWaits } from '@synod/coordination/recipes/key-waits.ts';
 import { asFiltered, type ConsulAnswer, empty, type IndexedAnswer, json } from '../calls/answer.ts';
-import { type ConsulCall, promised } from '../calls/consul-call.ts';
+import { type ConsulCall, readModule } from '../calls/consul-call.ts';
 import { refusalError } from '../calls/refusal-error.ts';
 import type { KvNames } from './kv-names.ts';
 import { kvPair } from './kv-pair.ts';
@@ -81,17 +81,10 @@ export class KvReads {
         const stop = waiting === undefined ? undefined : this.waits.wait(spans, MEMBER_CALLER, waiting.wake);
         if (stop !== undefined && 'code' in stop) throw refusalError(stop.code);
         try {
-          const answer = await promised<IndexedAnswer | Refusal>((completion) =>
-            service.ask(
-              batchesModule,
-              linearizable,
-              (batches) => {
-                const reader = batches.readerOf(caller);
-                return typeof reader === 'function' ? filtered(query, batches.keys, reader) : reader;
-              },
-              completion,
-            ),
-          );
+          const answer = await readModule(service, batchesModule, linearizable, (batches) => {
+            const reader = batches.readerOf(caller);
+            return typeof reader === 'function' ? filtered(query, batches.keys, reader) : reader;
+          });
           if ('code' in answer) throw refusalError(answer.code);
           return { answer, stop };
         } catch (error) {

@@ -1,6 +1,7 @@
 /** The endpoints of Consul's KV. */
+
 import { KeyWaits } from '@synod/coordination/recipes/key-waits.ts';
-import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { Host } from '../../../host/host.ts';
 import { BODY_BYTES_MAX } from '../calls/limits.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 import { BatchRunner } from './batch-runner.ts';
@@ -14,10 +15,10 @@ export interface Kv {
   readonly stop: () => void;
 }
 
-export function openKv(service: CoordinationService, prefix: string): Kv {
+export function openKv({ service, follow }: Host, prefix: string): Kv {
   const names = new KvNames(prefix);
   const waits = new KeyWaits(service);
-  const runner = new BatchRunner(service);
+  const runner = new BatchRunner(follow);
   const reads = new KvReads(names, waits);
   const writes = new KvWrites(names, runner);
   const transactions = new Transactions(names, runner);

@@ -1,18 +1,13 @@
 /** Looks up a client among the cluster's users and access keys. Runs in the member's thread. */
+
 import { hash, timingSafeEqual } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
-import {
-  type AccessKey,
-  type AccessKeys,
-  accessKeysModule,
-} from '@synod/coordination/access-keys/access-keys-module.ts';
+import { type AccessKey, accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { type Permission, ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
-import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { openSecret } from '../../../access-keys/secret-seal.ts';
-import type { ProtocolHost } from '../../../host/protocol.ts';
-import { ELECTION_RETRY_MS, ELECTION_WAIT_MS } from './limits.ts';
+import type { Host } from '../../../host/host.ts';
+import { isServiceFailure, read } from '../../../host/service-calls.ts';
 
 /** Who a client says that it is. */
 export type AccountClaim =
@@ -38,40 +33,26 @@ const UNKNOWN: FileAccount = { kind: 'unknown' };
 const UNAVAILABLE: FileAccount = { kind: 'unavailable' };
 
 export class AccountLookup {
-  private readonly host: ProtocolHost;
+  private readonly host: Host;
   private readonly passphrases: readonly string[];
-  /** By user record: a digest of the password that matched. Comparing with bcrypt for each request would be too slow. */
-  private readonly matched = new WeakMap<object, Buffer>();
 
-  constructor(host: ProtocolHost, passphrases: readonly string[]) {
+  constructor(host: Host, passphrases: readonly string[]) {
     this.host = host;
     this.passphrases = passphrases;
   }
 
   /** Sees every change of users and keys that was acknowledged before. */
   async find(claim: AccountClaim): Promise<FileAccount> {
-    const auth = await this.currentUsers();
-    const keys = await new Promise<AccessKeys | ServiceFailure>((complete) =>
-      this.host.service.ask(accessKeysModule, false, (state) => state, { complete }),
-    );
-    if ('code' in auth || 'code' in keys) return UNAVAILABLE;
+    const { service } = this.host;
+    const auth = await read(service, authModule, true, (state) => state);
+    const keys = await read(service, accessKeysModule, false, (state) => state);
+    if (isServiceFailure(auth) || isServiceFailure(keys)) return UNAVAILABLE;
     if (!auth.isEnabled && keys.byId.size === 0) return { kind: 'open' };
     if (claim.kind === 'none') return UNKNOWN;
     const key = keys.byId.get(claim.kind === 'accessKey' ? claim.id : claim.name);
     if (key === undefined) return claim.kind === 'password' ? await this.ofPassword(auth, claim) : UNKNOWN;
     if (claim.kind === 'password' && !this.isSecretOf(key, claim.password)) return UNKNOWN;
     return accountOf(auth, key.user, key);
-  }
-
-  private async currentUsers(): Promise<AuthState | ServiceFailure> {
-    const endMs = performance.now() + ELECTION_WAIT_MS;
-    for (;;) {
-      const auth = await new Promise<AuthState | ServiceFailure>((complete) =>
-        this.host.service.ask(authModule, true, (state) => state, { complete }),
-      );
-      if (!('code' in auth) || performance.now() > endMs) return auth;
-      await delay(ELECTION_RETRY_MS, undefined, { ref: false });
-    }
   }
 
   private isSecretOf(key: AccessKey, text: string): boolean {
@@ -83,17 +64,10 @@ export class AccountLookup {
     auth: AuthState,
     { name, password }: { readonly name: string; readonly password: string },
   ): Promise<FileAccount> {
-    const user = auth.user(name);
     const account = accountOf(auth, name, undefined);
-    const digest = digestOf(`${user?.passwordHash}:${password}`);
-    if (user !== undefined && this.matched.get(user)?.equals(digest)) return account;
-    const matches = await new Promise<boolean | undefined>((done) =>
-      this.host.passwords.matches(password, user?.passwordHash, done),
-    );
+    const matches = await this.host.passwords.verify(password, auth.user(name)?.passwordHash);
     if (matches === undefined) return UNAVAILABLE;
-    if (!matches || user === undefined) return UNKNOWN;
-    this.matched.set(user, digest);
-    return account;
+    return matches ? account : UNKNOWN;
   }
 }
 

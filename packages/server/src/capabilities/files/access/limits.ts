@@ -5,7 +5,3 @@ export const ACCOUNT_LIFETIME_MS = 1_000;
 
 /** With more accounts in use at a time, some are looked up more often. */
 export const CACHED_ACCOUNTS_MAX = 1_000;
-
-/** A request waits this long for a leader. Then it gets 503. */
-export const ELECTION_WAIT_MS = 5_000;
-export const ELECTION_RETRY_MS = 50;

@@ -22,7 +22,8 @@ export interface DoorHost<Calls> {
 /** Doors that listen. They end with the thread. */
 export interface OpenDoors {
   /** As `Protocol.ports`. */
-  readonly ports: Readonly<Record<string, readonly number[]>>;
+  /** Resolves to the ports. Rejects if an address cannot be opened. */
+  listen(name: 's3' | 'webdav'): Promise<readonly number[]>;
   /** Accepts no new requests. Resolves when the open ones have ended. */
   shutDown(): Promise<void>;
 }

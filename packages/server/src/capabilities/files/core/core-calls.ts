@@ -26,7 +26,7 @@ export interface MemberThreadCalls extends FileStatePort, Pick<KeeperPorts, 'cal
 }
 
 export interface FileThreadCalls {
-  listen(): Promise<OpenDoors['ports']>;
+  listen: OpenDoors['listen'];
   /** Opens the blobs and keeps them. Rejects if that fails, and never resolves. */
   keep(place: { readonly member: string; readonly directory: string }): Promise<void>;
   serve(request: BlobRequest): Promise<BlobAnswer>;

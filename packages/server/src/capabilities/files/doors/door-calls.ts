@@ -1,5 +1,5 @@
 /** What the doors call in the member's thread: accounts and metrics. */
-import type { ProtocolHost } from '../../../host/protocol.ts';
+import type { Host } from '../../../host/host.ts';
 import { AccountLookup, type AccountSource } from '../access/account-lookup.ts';
 import type { DoorConfig } from './door-config.ts';
 import { type DoorCounts, describeDoors } from './door-metrics.ts';
@@ -9,7 +9,7 @@ export interface DoorCalls {
   readonly counted: (counts: DoorCounts) => void;
 }
 
-export function doorCalls(host: ProtocolHost, config: DoorConfig): DoorCalls {
+export function doorCalls(host: Host, config: DoorConfig): DoorCalls {
   const lookup = new AccountLookup(host, config.passphrases);
   return { account: (claim) => lookup.find(claim), counted: describeDoors(host.metrics) };
 }

@@ -2,9 +2,7 @@
 import type { ConnectionLimits } from '@synod/network/sockets/connection-budget.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 
-export interface DoorConfig {
-  /** The addresses of both doors. */
-  readonly urls: readonly string[];
+export interface FileSettings {
   readonly s3Urls: readonly string[];
   readonly webdavUrls: readonly string[];
   /** The region that clients are told. They may sign for any. */
@@ -15,6 +13,10 @@ export interface DoorConfig {
   readonly allowsAnonymous: boolean;
   /** The room that blobs leave free on the disk. */
   readonly reserveBytes: number;
+}
+
+/** With what the thread needs of the member's configuration. */
+export interface DoorConfig extends FileSettings {
   readonly tls: TlsConfig | undefined;
   readonly connections: ConnectionLimits;
   /** Secret. They decrypt access keys. */

@@ -1,8 +1,8 @@
 /** Listens for clients of S3 and WebDAV in the thread of the file store. */
-import { ConnectionBudget, openFilesLimit } from '@synod/network/sockets/connection-budget.ts';
-import { HttpListener } from '../../../host/http/http-listener.ts';
-import { REFUSAL_LOG_INTERVAL_MS } from '../../../log/limits.ts';
-import { RefusalLog } from '../../../log/refusal-log.ts';
+
+import { openFilesLimit } from '@synod/network/sockets/connection-budget.ts';
+import type { HttpHandler } from '../../../host/http/http-routes.ts';
+import { Listeners } from '../../../host/listeners.ts';
 import { DoorAdmission } from '../access/admission.ts';
 import type { DoorHost, OpenDoors } from '../api/door-api.ts';
 import { type Door, DoorExchange } from '../exchange/door-exchange.ts';
@@ -17,69 +17,51 @@ const REPORT_DELAY_MS = 500;
 /** The doors' connections may take this share of the process's file descriptors. Each may have blobs open too. */
 const DESCRIPTOR_SHARE = 0.25;
 
-/** Rejects if an address cannot be opened. */
-export async function openDoors(host: DoorHost<DoorCalls>, config: DoorConfig): Promise<OpenDoors> {
-  const { files } = host;
-  const admission = new DoorAdmission((claim) => host.member.account(claim), config);
-  const doors = new ListeningDoors(host, config);
-  const sweeps = new LifecycleSweeps(host);
-  await doors.listen(config.s3Urls, new S3Door({ files, admission, sweeps, settings: config }));
-  await doors.listen(
-    config.webdavUrls,
-    new WebdavDoor({ files, admission, onHiddenName: () => doors.counts.hiddenNames++ }),
-  );
-  sweeps.start();
-  return doors;
+export function openDoors(host: DoorHost<DoorCalls>, config: DoorConfig): OpenDoors {
+  return new ListeningDoors(host, config);
 }
 
 class ListeningDoors implements OpenDoors {
-  readonly ports: Record<string, readonly number[]> = {};
-  readonly counts = emptyCounts();
+  private readonly counts = emptyCounts();
   private readonly host: DoorHost<DoorCalls>;
-  private readonly config: DoorConfig;
-  private readonly connections: ConnectionBudget;
-  private readonly listeners: HttpListener[] = [];
+  private readonly doors: Readonly<Record<'s3' | 'webdav', readonly [Door, urls: readonly string[]]>>;
+  private readonly listeners: Listeners;
   private readonly openRequests = new Set<Promise<void>>();
   private reportTimer: NodeJS.Timeout | undefined;
 
   constructor(host: DoorHost<DoorCalls>, config: DoorConfig) {
+    const { files, log } = host;
+    const admission = new DoorAdmission((claim) => host.member.account(claim), config);
+    const sweeps = new LifecycleSweeps(host);
+    const onHiddenName = (): number => this.counts.hiddenNames++;
     this.host = host;
-    this.config = config;
-    const refusals = new RefusalLog({
-      intervalMs: REFUSAL_LOG_INTERVAL_MS,
-      nowMs: () => performance.now(),
-      write: (address, reason) => this.refused(address, reason),
+    this.doors = {
+      s3: [new S3Door({ files, admission, sweeps, settings: config }), config.s3Urls],
+      webdav: [new WebdavDoor({ files, admission, onHiddenName }), config.webdavUrls],
+    };
+    this.listeners = new Listeners({
+      log,
+      tls: config.tls,
+      limits: config.connections,
+      openFilesMax: () => Math.floor(openFilesLimit() * DESCRIPTOR_SHARE),
     });
-    this.connections = new ConnectionBudget(
-      config.connections,
-      (address, reason) => refusals.report(address, { kind: 'limit', reason }),
-      () => Math.floor(openFilesLimit() * DESCRIPTOR_SHARE),
-    );
+    sweeps.start();
   }
 
-  async listen(urls: readonly string[], door: Door): Promise<void> {
-    if (urls.length === 0) return;
-    const listener = await HttpListener.open({
-      urls,
-      tls: this.config.tls,
-      connections: this.connections,
-      defersContinue: true,
-      handler: (request, response) => {
-        const served = this.serve(door, new DoorExchange(request, response)).finally(() =>
-          this.openRequests.delete(served),
-        );
-        this.openRequests.add(served);
-      },
-      onTrouble: (error) =>
-        this.host.log.warn('could not accept a connection for files', { error: error.message }),
-      onRefused: (address, reason) => this.refused(address, reason),
-    });
-    this.listeners.push(listener);
-    this.ports[door.name] = listener.ports;
+  async listen(name: 's3' | 'webdav'): Promise<readonly number[]> {
+    const [door, urls] = this.doors[name];
+    const handler: HttpHandler = (request, response) => {
+      const served = this.serve(door, new DoorExchange(request, response)).finally(() =>
+        this.openRequests.delete(served),
+      );
+      this.openRequests.add(served);
+    };
+    await this.listeners.http(name, urls, handler, { defersContinue: true });
+    return this.listeners.ports[name] ?? [];
   }
 
   async shutDown(): Promise<void> {
-    for (const listener of this.listeners) listener.shutDown();
+    this.listeners.shutDown();
     await Promise.all(this.openRequests);
   }
 
@@ -119,9 +101,5 @@ class ListeningDoors implements OpenDoors {
         operation,
         error: error instanceof Error ? error.stack : String(error),
       });
-  }
-
-  private refused(address: string, reason: string): void {
-    this.host.log.warn('refused a connection for files', { address, reason });
   }
 }

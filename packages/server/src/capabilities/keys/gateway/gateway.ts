@@ -2,6 +2,7 @@
  * etcd's JSON gateway: every call of the schema under its path. It uses the handlers of gRPC's calls, so that checks, errors and
  * responses are the same.
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { StringDecoder } from 'node:string_decoder';
 import type { MessageType } from '@synod/client/protobuf/message-type.ts';
@@ -9,6 +10,7 @@ import { CALLS, type Rpc } from '@synod/client/rpc.ts';
 import type { PieceQueue } from '@synod/coordination';
 import { MESSAGE_OVERHEAD_BYTES } from '@synod/network/grpc/limits.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
+import { type ArrivingBodies, type BodyProblem, receiveWholeBody } from '../../../host/http/whole-body.ts';
 import { newPieceQueue } from '../calls/etcd-context.ts';
 import type { RpcMethod, RpcTable } from '../calls/rpc.ts';
 import {
@@ -21,7 +23,6 @@ import {
 import { JsonSplitter, MalformedJson, parseFirstJson, parseJson } from './json-text.ts';
 import { jsonToProtobuf } from './json-to-protobuf.ts';
 import { BODY_OVERHEAD_BYTES, BODY_OVERHEAD_FACTOR, LONG_MESSAGE_BYTES } from './limits.ts';
-import { type BodyRefusal, receiveBody, type UnfinishedBodies } from './request-body.ts';
 
 /** For the metrics, which count these calls as gRPC's, as in etcd. */
 export interface GatewayObserver {
@@ -37,6 +38,11 @@ export interface GatewayCallFacts {
   messagesReceived: number;
   messagesSent: number;
   metadata(name: string): string | undefined;
+}
+
+interface BodyRefusal {
+  readonly code: StatusCode;
+  readonly text: string;
 }
 
 export interface GatewayOptions {
@@ -59,7 +65,7 @@ export class JsonGateway {
   private readonly messageBytesMax: number;
   private readonly bodyBytesMax: number;
   private readonly observer: GatewayObserver | undefined;
-  private readonly unfinished: UnfinishedBodies = { bytes: 0 };
+  private readonly unfinished: ArrivingBodies = { bytes: 0 };
   private readonly pieces: PieceQueue;
 
   constructor({ methods, requestBytesMax, observer, pieces = newPieceQueue() }: GatewayOptions) {
@@ -149,26 +155,26 @@ export class JsonGateway {
     call: GatewayUnaryCall | GatewayStreamCall,
     received: (message: Uint8Array) => void,
   ): void {
-    receiveBody(request, this.unfinished, {
-      bytesMax: this.bodyBytesMax,
-      received: (body) => {
-        const translate = (): void => {
-          if (call.isOver) return;
-          const message = this.messageOf(schema, () => parseFirstJson(body));
-          if (message instanceof Uint8Array) received(message);
-          else call.fail(message.code, message.text);
-        };
-        if (body.length < LONG_MESSAGE_BYTES) translate();
-        else this.pieces.later(translate);
-      },
-      refused: ({ code, text, closes }) => {
-        if (closes) {
-          response.setHeader('connection', 'close');
-          response.on('finish', () => request.destroy());
-        }
-        call.fail(code, text);
-      },
-    });
+    const translateSoon = (bytes: Buffer): void => {
+      const body = bytes.toString('utf8');
+      const translate = (): void => {
+        if (call.isOver) return;
+        const message = this.messageOf(schema, () => parseFirstJson(body));
+        if (message instanceof Uint8Array) received(message);
+        else call.fail(message.code, message.text);
+      };
+      if (body.length < LONG_MESSAGE_BYTES) translate();
+      else this.pieces.later(translate);
+    };
+    const refuse = ({ kind, message }: BodyProblem): void => {
+      if (kind === 'incomplete') return;
+      // The rest of the body is not read.
+      response.setHeader('connection', 'close');
+      response.on('finish', () => request.destroy());
+      call.fail(kind === 'late' ? STATUS.deadlineExceeded : STATUS.resourceExhausted, message);
+    };
+    const limit = { bytesMax: this.bodyBytesMax, errorOf: (problem: BodyProblem) => problem };
+    receiveWholeBody(request, this.unfinished, limit).then(translateSoon, refuse);
   }
 
   private messageOf(schema: MessageType, parse: () => unknown): Uint8Array | BodyRefusal {
@@ -176,7 +182,7 @@ export class JsonGateway {
       return this.bytesOf(schema, parse());
     } catch (error) {
       if (!(error instanceof MalformedJson)) throw error;
-      return { code: STATUS.invalidArgument, text: error.message, closes: false };
+      return { code: STATUS.invalidArgument, text: error.message };
     }
   }
 
@@ -186,7 +192,6 @@ export class JsonGateway {
     return {
       code: STATUS.resourceExhausted,
       text: `grpc: received message larger than max (${message.length} vs. ${this.messageBytesMax})`,
-      closes: false,
     };
   }
 

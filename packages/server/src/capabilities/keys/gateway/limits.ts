@@ -16,11 +16,5 @@ export const JSON_VALUES_MAX = 20_000;
 export const BODY_OVERHEAD_FACTOR = 4 / 3;
 export const BODY_OVERHEAD_BYTES = 64 * 1024;
 
-/** Bytes of incomplete bodies, over all requests of a member; past it, a request that adds to them is refused with 429. */
-export const UNFINISHED_BODY_BYTES_MAX = 256 * 1024 * 1024;
-
-/** How long the body of a call with one request may take to arrive; then the call fails and its connection is closed. */
-export const BODY_TIMEOUT_MS = 60_000;
-
 /** The longest delay of a timer. A longer deadline is ignored. */
 export const DEADLINE_MS_MAX = 2 ** 31 - 1;

@@ -57,7 +57,7 @@ export class Authentication {
       context.fail(this.call, 'userHasNoPassword');
       return;
     }
-    passwords.matches(this.request.password, account?.passwordHash, (matches) => {
+    void passwords.verify(this.request.password, account?.passwordHash).then((matches) => {
       if (matches === undefined) context.fail(this.call, 'tooManyRequests');
       else if (matches) this.issueToken(revision);
       else context.fail(this.call, 'authenticationFailed');

@@ -1,13 +1,14 @@
 /** Listens for PostgreSQL's clients, agrees on TLS with them, and reads their first real message. */
+
 import { createServer, type Server, type Socket } from 'node:net';
+import { assert } from '@synod/consensus';
 import { listeningPort, openPort } from '@synod/network/sockets/open-port.ts';
 import { addressOf, isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
-import type { ProtocolHost } from '../../../host/protocol.ts';
-import { REFUSAL_LOG_INTERVAL_MS } from '../../../log/limits.ts';
-import { RefusalLog } from '../../../log/refusal-log.ts';
+import type { Host } from '../../../host/host.ts';
+import type { RefusalLog } from '../../../log/refusal-log.ts';
 import { KEEPALIVE_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
@@ -15,10 +16,9 @@ import { fatal, OPENING, SQL_STATE, SqlFailure } from '../wire/messages.ts';
 import { hangUp } from './router.ts';
 
 export interface SqlPortOptions {
-  readonly host: Pick<ProtocolHost, 'connections' | 'log'>;
+  readonly host: Pick<Host, 'listeners' | 'config'>;
   /** An address that is listed with and without TLS leaves the choice to the client. */
   readonly urls: readonly string[];
-  readonly tls: TlsConfig | undefined;
   /** Gets a startup message or a request to cancel. A rejection goes to the client. */
   readonly serve: (client: MessageStream, opening: Buffer) => Promise<void>;
 }
@@ -41,13 +41,20 @@ export class SqlPorts {
     this.options = options;
   }
 
-  get ports(): number[] {
-    return this.servers.map(listeningPort);
+  listen(name: string): Promise<void> {
+    return this.options.host.listeners.add(name, this.options.urls, async () => {
+      await this.open(name);
+      return { ports: this.servers.map(listeningPort), close: () => this.close() };
+    });
   }
 
-  async listen(): Promise<void> {
-    const { urls, tls, host } = this.options;
-    if (urls.some(isSecureUrl)) this.secure = this.secureServer(tls!);
+  private async open(name: string): Promise<void> {
+    const { urls, host } = this.options;
+    const { listeners, config } = host;
+    if (urls.some(isSecureUrl)) {
+      assert(config.clientTls !== undefined, 'the configuration has a certificate if an address is secure');
+      this.secure = this.secureServer(config.clientTls, listeners.refusals(name));
+    }
     const placeOf = (url: string): string => url.slice(url.indexOf(':'));
     for (const place of new Set(urls.map(placeOf))) {
       const same = urls.filter((url) => placeOf(url) === place);
@@ -56,14 +63,12 @@ export class SqlPorts {
       const server = createServer(
         { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEPALIVE_MS },
         (socket) => {
-          if (host.connections.admit(socket)) void this.greet(socket, offer);
+          if (listeners.connections.admit(socket)) void this.greet(socket, offer);
         },
       );
       this.servers.push(server);
       await openPort(server, addressOf(same[0]!));
-      server.on('error', ({ message }) =>
-        host.log.warn("a PostgreSQL client's connection could not be taken", { error: message }),
-      );
+      server.on('error', listeners.troubles(name));
     }
   }
 
@@ -76,15 +81,7 @@ export class SqlPorts {
     for (const socket of this.sockets) socket.destroy();
   }
 
-  private secureServer(config: TlsConfig): SecureServer {
-    const refusals = new RefusalLog({
-      intervalMs: REFUSAL_LOG_INTERVAL_MS,
-      nowMs: () => performance.now(),
-      write: (address, reason) =>
-        this.options.host.log.warn(`closed a connection of a PostgreSQL client: ${reason}`, {
-          'remote-addr': address,
-        }),
-    });
+  private secureServer(config: TlsConfig, refusals: RefusalLog): SecureServer {
     return createSecureServer({
       config,
       protocols: ['postgresql'],

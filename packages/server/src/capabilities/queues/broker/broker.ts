@@ -13,7 +13,7 @@ import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { present } from '@synod/coordination/state/present.ts';
-import type { ProtocolHost } from '../../../host/protocol.ts';
+import type { Host } from '../../../host/host.ts';
 import { decodeContent } from '../model/message-content.ts';
 import { type DefinedQueue, definedQueue, type QueueDefinition } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
@@ -30,11 +30,11 @@ export class QueueBroker {
   readonly groups = new Map<number, QueueGroup>();
   /** Called inside the apply after each command of a group, with the queues that it touched. They may only take note. */
   readonly listeners: ((group: QueueGroup, queues: ReadonlySet<number>) => void)[] = [];
-  private readonly host: ProtocolHost;
+  private readonly host: Host;
   private readonly opening = new Map<number, Promise<QueueGroup>>();
   private readonly parsed = new WeakMap<QueueListing, DefinedQueue>();
 
-  constructor(host: ProtocolHost, directory: QueueDirectory) {
+  constructor(host: Host, directory: QueueDirectory) {
     this.host = host;
     this.service = host.service;
     this.directory = directory;

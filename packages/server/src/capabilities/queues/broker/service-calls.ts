@@ -1,6 +1,5 @@
 /** Commands and reads of a group as promises that reject with SqsError. A missing leader is always a 503 (Q27). */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { type Failure, MEMBER_CALLER } from '@synod/coordination';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import type {
@@ -10,11 +9,9 @@ import type {
   StateResult,
 } from '@synod/coordination/state/state-module.ts';
 import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
-import { submitPatiently } from '../../../host/patient-submission.ts';
+import * as host from '../../../host/service-calls.ts';
 import { UNAVAILABLE_AFTER_MS } from '../model/limits.ts';
 import { SqsError } from '../model/sqs-error.ts';
-
-const READ_RETRY_MS = 25;
 
 /** Submits on behalf of the member, so check the caller's rights first. */
 export async function submit<Command extends StateCommand, Result extends StateResult>(
@@ -22,36 +19,26 @@ export async function submit<Command extends StateCommand, Result extends StateR
   module: StateModule<Command, Result>,
   command: Command,
 ): Promise<Result> {
-  const result = await submitPatiently(service, module, command, MEMBER_CALLER);
+  const result = await host.submit(service, module, command, MEMBER_CALLER);
   if (isFailure(result)) throw errorOf(result);
   return result;
 }
 
 /** The live state of a module at this member. */
-export function stateOf<
+export async function stateOf<
   Command extends StateCommand,
   Result extends StateResult,
   State extends ModuleState<Command, Result>,
 >(service: CoordinationService, module: StateModule<Command, Result, State>): Promise<State> {
-  return new Promise((resolve, reject) =>
-    service.ask(module, false, (state) => ({ kind: 'state' as const, state }), {
-      complete: (answer) => (isFailure(answer) ? reject(errorOf(answer)) : resolve(answer.state)),
-    }),
-  );
+  const state = await host.read(service, module, false, (state) => state);
+  if (host.isServiceFailure(state)) throw errorOf(state);
+  return state;
 }
 
-/** Resolves when this member has applied all that was committed before. Waits through an election, which clients' retries would not. */
+/** Resolves when this member has applied all that was committed before. */
 export async function catchUp(service: CoordinationService): Promise<void> {
-  const endMs = performance.now() + UNAVAILABLE_AFTER_MS;
-  for (;;) {
-    const failure = await new Promise<ServiceFailure | undefined>((complete) =>
-      service.ask(versionsModule, true, () => undefined, { complete }),
-    );
-    if (failure === undefined) return;
-    const isElection = failure.code === 'noLeader' || failure.code === 'leaderChanged';
-    if (!isElection || performance.now() > endMs) throw errorOf(failure);
-    await delay(READ_RETRY_MS);
-  }
+  const failure = await host.read(service, versionsModule, true, () => undefined);
+  if (failure !== undefined) throw errorOf(failure);
 }
 
 /** Rejects if something that needs a leader takes too long. */

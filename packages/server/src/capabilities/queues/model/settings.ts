@@ -1,6 +1,4 @@
 /** How a member is configured for queues. */
-import type { WebAccess } from '@synod/network/http1/web-access.ts';
-import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 
 export interface SqsSettings {
   /** Empty: only the SDK and the command line reach the queues through this member. */
@@ -18,6 +16,4 @@ export interface SqsSettings {
 export interface SqsConfig {
   readonly sqs: SqsSettings;
   readonly accessKeyPassphrases: readonly string[];
-  readonly clientTls?: TlsConfig;
-  readonly webAccess: WebAccess;
 }

@@ -1,8 +1,10 @@
 /** Gives a client its session: a new one, or the one that it had before it lost its connection. */
+
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { ConnectedSession, SessionOwner } from '@synod/coordination/tree/session-connection.ts';
 import type { TreeReading } from '@synod/coordination/tree/tree-reading.ts';
 import { NO_SESSION, type ZkSessionId, zkSessionId } from '@synod/coordination/tree/znode.ts';
+import { submitWith } from '../../../host/service-calls.ts';
 import type { ConnectRequest } from '../records/records.ts';
 import type { TreeAccess } from '../requests/tree-access.ts';
 
@@ -32,8 +34,6 @@ interface SessionOptions {
 }
 
 const PASSWORD_BYTES = 16;
-const AGREEMENT_WAIT_MS = 30_000;
-const AGREEMENT_LOOK_MS = 50;
 
 export function openSession(
   request: ConnectRequest,
@@ -134,17 +134,9 @@ function attach(
 
 type Connecting = Parameters<TreeAccess['connectSession']>;
 
-/** The members of a new cluster need a moment to agree that all of them know sessions. Clients wait for it. */
-function connect(tree: TreeAccess, ...[command, owner, complete]: Connecting): void {
-  const startedMs = performance.now();
-  const attempt = (): void =>
-    tree.connectSession(command, owner, (answer) => {
-      const isTooEarly = answer.kind === 'failure' && answer.reason.code === 'clusterVersionTooLow';
-      if (isTooEarly && performance.now() - startedMs < AGREEMENT_WAIT_MS)
-        setTimeout(attempt, AGREEMENT_LOOK_MS).unref();
-      else complete(answer);
-    });
-  attempt();
+function connect(tree: TreeAccess, ...[command, owner, done]: Connecting): void {
+  type Answer = Parameters<typeof done>[0];
+  void submitWith<Answer>(({ complete }) => tree.connectSession(command, owner, complete)).then(done);
 }
 
 function finish(

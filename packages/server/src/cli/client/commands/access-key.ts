@@ -5,7 +5,7 @@ import { callAccessKeys, columns, firstWord, report } from '../own-commands.ts';
 export const accessKeyAdd = clientCommand({
   usage: '<user>',
   description:
-    'The secret is shown only once. From the first key on, clients of SQS and S3 must sign with one.',
+    'The secret is shown only once. From the first key on, clients of Amazon’s protocols must sign with one.',
   flags: {},
   examples: ['synod access-key add mailer', 'export $(synod access-key add mailer)'],
   async run(context) {

@@ -1,10 +1,10 @@
 /** `synod snapshot restore`: creates the data directory of a new cluster's member from a backup. Needs no server. */
 import { resolve } from 'node:path';
 import { BackupFile, BackupProblem } from '../../../backup/backup-file.ts';
-import { ConfigFailure } from '../../../config/config-problem.ts';
-import { urlsOf } from '../../../config/flag-values.ts';
 import { FLAGS } from '../../../config/flags.ts';
 import { foundedCluster } from '../../../config/initial-cluster.ts';
+import { ConfigFailure } from '../../../flags/config-problem.ts';
+import { urlsOf } from '../../../flags/flag-values.ts';
 import { restoreBackup } from '../../../member/restore-backup.ts';
 import { StartFailure } from '../../../member/start-failure.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';

@@ -1,0 +1,36 @@
+/** KV, sessions, services, health checks and DNS for clients of Consul. */
+import type { Capability } from '../../contract/capability.ts';
+import type { ConsulSettings } from './consul.ts';
+import { CONSUL_FLAGS, configureConsul } from './flags.ts';
+
+export const consul: Capability<ConsulSettings> = {
+  name: 'consul',
+  flags: CONSUL_FLAGS,
+  configure: configureConsul,
+  tools: {
+    names: ['import-consul', 'services', 'check-health'],
+    load: async () => (await import('./commands/tools.ts')).addTools,
+  },
+  dev: {
+    ports: [
+      {
+        name: 'consul',
+        flag: 'listen-consul-urls',
+        offset: 3,
+        tryIt: ([endpoint]) => `curl -X PUT -d hello http://${endpoint}/v1/kv/greeting`,
+      },
+      {
+        name: 'dns',
+        flag: 'listen-dns-urls',
+        scheme: 'dns',
+        offset: 4,
+        tryIt: ([endpoint]) => `dig @${endpoint.replace(':', ' -p ')} consul.service.consul`,
+      },
+    ],
+  },
+  dashboard: async () => (await import('./dashboard-calls.ts')).DASHBOARD_PART,
+  async load(settings) {
+    const { Consul } = await import('./consul.ts');
+    return (host) => new Consul(host, settings);
+  },
+};

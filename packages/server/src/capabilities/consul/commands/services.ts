@@ -1,0 +1,108 @@
+/** `synod services` and `synod check-health`: what the catalogue says about services, for people and for scripts. */
+
+import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../../../cli/process/exit-codes.ts';
+import { alignedText } from '../../../cli/process/help-layout.ts';
+import { ConsulFailure, ConsulHttp } from './consul-http.ts';
+import { consulUrl } from './consul-url.ts';
+
+export interface ServicesOptions {
+  /** HOST:PORT or URL at which a member serves Consul's clients. */
+  readonly address: string;
+  readonly token?: string;
+}
+
+interface Check {
+  readonly Name: string;
+  readonly Status: string;
+  readonly Output: string;
+}
+
+interface Instance {
+  readonly Node: { readonly Node: string; readonly Address: string };
+  readonly Service: {
+    readonly ID: string;
+    readonly Address: string;
+    readonly Port?: number;
+    readonly Tags: readonly string[];
+  };
+  readonly Checks: readonly Check[];
+}
+
+const STATUSES = ['passing', 'warning', 'critical'];
+
+/** Lists all services, or the instances of one. @returns the exit code */
+export function listServices(name: string | undefined, options: ServicesOptions): Promise<number> {
+  return withServer('services', options, async (server) => {
+    if (name !== undefined) {
+      const instances = await instancesOf(server, name);
+      if (instances.length === 0) throw new ConsulFailure(`there is no service ${name}`);
+      show(instances.map((one) => [placeOf(one), statusOf(one), one.Node.Node, one.Service.Tags.join(',')]));
+      return EXIT_OK;
+    }
+    const names = Object.keys((await server.get('/v1/catalog/services')) as object);
+    const rows: string[][] = [];
+    for (const one of names) {
+      const instances = await instancesOf(server, one);
+      const healthy = instances.filter((instance) => statusOf(instance) !== 'critical').length;
+      rows.push([one, `${healthy} of ${instances.length} healthy`]);
+    }
+    show(rows);
+    return EXIT_OK;
+  });
+}
+
+/** Prints what is wrong with a service. Fails unless at least one instance is healthy. @returns the exit code */
+export function checkHealth(name: string, options: ServicesOptions): Promise<number> {
+  return withServer('check-health', options, async (server) => {
+    const instances = await instancesOf(server, name);
+    const healthy = instances.filter((one) => statusOf(one) !== 'critical').length;
+    process.stdout.write(`${name}: ${healthy} of ${instances.length} healthy\n`);
+    show(
+      instances.flatMap((one) =>
+        one.Checks.filter(({ Status }) => Status !== 'passing').map((check) => [
+          placeOf(one),
+          check.Status,
+          check.Name,
+          check.Output.trim().split('\n')[0] ?? '',
+        ]),
+      ),
+    );
+    return healthy > 0 ? EXIT_OK : EXIT_FAILED;
+  });
+}
+
+async function withServer(
+  command: string,
+  { address, token }: ServicesOptions,
+  act: (server: ConsulHttp) => Promise<number>,
+): Promise<number> {
+  const url = consulUrl(address);
+  if (url === undefined) {
+    process.stderr.write(`synod ${command}: ${address} is no address: it must be HOST:PORT or a URL\n`);
+    return EXIT_USAGE;
+  }
+  try {
+    return await act(new ConsulHttp({ url, token }));
+  } catch (error) {
+    if (!(error instanceof ConsulFailure)) throw error;
+    process.stderr.write(`synod ${command}: ${error.message}\n`);
+    return EXIT_FAILED;
+  }
+}
+
+async function instancesOf(server: ConsulHttp, name: string): Promise<readonly Instance[]> {
+  return ((await server.get(`/v1/health/service/${encodeURIComponent(name)}`)) ?? []) as readonly Instance[];
+}
+
+function statusOf({ Checks }: Instance): string {
+  return STATUSES[Math.max(0, ...Checks.map(({ Status }) => STATUSES.indexOf(Status)))]!;
+}
+
+function placeOf({ Node, Service }: Instance): string {
+  const host = Service.Address || Node.Address;
+  return `${host.includes(':') ? `[${host}]` : host}:${Service.Port ?? 0}`;
+}
+
+function show(rows: readonly (readonly string[])[]): void {
+  process.stdout.write(alignedText(rows));
+}

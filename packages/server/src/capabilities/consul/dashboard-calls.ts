@@ -1,0 +1,90 @@
+/** Services and their health: those of the catalogue, and those that the SDK registers as keys. */
+
+import { byBytes, catalogueModule, type KeyRecord } from '@synod/coordination';
+import type { Catalogue } from '@synod/coordination/catalogue/catalogue.ts';
+import type { CatalogueService } from '@synod/coordination/catalogue/catalogue-records.ts';
+import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
+import type { ShownHealth, ShownInstance, ShownRows, ShownService } from '@synod/dashboard/api/calls.ts';
+import type { DashboardPart } from '../../contract/capability.ts';
+import { INNER_ROWS_MAX, ROWS_MAX } from '../../dashboard/calls/limits.ts';
+import type { PageCall, PageCallTable } from '../../dashboard/calls/page-call.ts';
+import { firstRows, previewOf, shortened, spanOfPrefix } from '../../dashboard/calls/shown-values.ts';
+
+const WORST_FIRST: readonly ShownHealth[] = ['critical', 'warning', 'passing'];
+
+interface NamedInstance extends ShownInstance {
+  readonly service: string;
+}
+
+export const DASHBOARD_PART: DashboardPart = { calls: { services: listServices } satisfies PageCallTable };
+
+async function listServices(call: PageCall): Promise<ShownRows<ShownService>> {
+  const filter = call.fields.text('filter').toLowerCase();
+  const instances = [...(await ofCatalogue(call)), ...(await ofKeys(call))].sort(byHealth);
+  const matches = ({ service, id, address, node, tags }: NamedInstance): boolean =>
+    [service, id, address, node, ...tags].some((text) => text.toLowerCase().includes(filter));
+  const services = [...Map.groupBy(instances, ({ service }) => service)]
+    .map(([name, own]) => ({
+      name,
+      health: own[0]!.health,
+      passingCount: own.filter(({ health }) => health === 'passing').length,
+      instanceCount: own.length,
+      instances: firstRows(own.filter(matches), INNER_ROWS_MAX),
+    }))
+    .filter((service) => service.instances.total > 0);
+  return firstRows(
+    services.sort((a, b) => byHealth(a, b) || byBytes(a.name, b.name)),
+    ROWS_MAX,
+  );
+}
+
+function byHealth(a: { readonly health: ShownHealth }, b: { readonly health: ShownHealth }): number {
+  return WORST_FIRST.indexOf(a.health) - WORST_FIRST.indexOf(b.health);
+}
+
+async function ofCatalogue(call: PageCall): Promise<NamedInstance[]> {
+  const all = await call.read(catalogueModule, (catalogue) => catalogue.services());
+  return call.scan(catalogueModule, all, (catalogue, { facts }) =>
+    call.visitor.maySee({ kind: 'service', name: facts.name }, { kind: 'node', name: facts.node })
+      ? [checkedInstance(catalogue, facts)]
+      : [],
+  );
+}
+
+function checkedInstance(
+  catalogue: Catalogue,
+  { name, id, node, address, port, tags }: CatalogueService,
+): NamedInstance {
+  const checks = [...catalogue.checksOf(node, ''), ...catalogue.checksOf(node, id)].map(({ facts }) => ({
+    name: facts.name || facts.id,
+    status: facts.status,
+    output: facts.status === 'passing' ? '' : shortened(facts.output),
+  }));
+  const host = address || (catalogue.node(node)?.facts.address ?? '');
+  const withPort = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+  const health = WORST_FIRST.find((worst) => checks.some(({ status }) => status === worst)) ?? 'passing';
+  return {
+    service: name,
+    id: id === name ? '' : id,
+    address: port === 0 ? host : withPort,
+    node,
+    tags,
+    health,
+    checks,
+  };
+}
+
+async function ofKeys(call: PageCall): Promise<NamedInstance[]> {
+  const keys = await call.read(keyspaceModule, (keyspace) =>
+    call.visitor.readableParts(spanOfPrefix('services/')).flatMap((part) => [...keyspace.keysOf(part)]),
+  );
+  return call.scan(keyspaceModule, keys, (keyspace, key) => registeredInstance(keyspace.recordOf(key)));
+}
+
+/** The SDK removes the key of an instance whose check fails, so every key is a healthy instance. */
+function registeredInstance(record: KeyRecord | undefined): NamedInstance[] {
+  if (record === undefined || !previewOf(record.value).includes('"Addr":')) return [];
+  const [, name = '', ...address] = Buffer.from(record.key, 'latin1').toString().split('/');
+  const service = name.replaceAll('%2F', '/').replaceAll('%25', '%');
+  return [{ service, id: '', address: address.join('/'), node: '', tags: [], health: 'passing', checks: [] }];
+}

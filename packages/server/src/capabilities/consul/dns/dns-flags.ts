@@ -1,0 +1,111 @@
+/** The flags of the member's DNS server. */
+
+import { isIP } from 'node:net';
+import { refuse } from '../../../flags/config-problem.ts';
+import { type FlagReader, type GivenValue, works } from '../../../flags/flag-table.ts';
+import { booleanOf, countOf, durationMsOf, listOf } from '../../../flags/flag-values.ts';
+import { parseDuration } from '../../../go-values/durations.ts';
+import type { DnsConfig } from './consul-dns.ts';
+
+export const DNS_FLAGS = {
+  'listen-dns-urls': works(
+    'list',
+    '',
+    'addresses such as dns://127.0.0.1:8600 to answer DNS on, with the names of healthy services; empty: none',
+  ),
+  'dns-domain': works('string', 'consul', 'the domain of all names that DNS answers'),
+  'dns-alt-domain': works('string', '', 'a second domain with the same names'),
+  'dns-negative-ttl': works(
+    'duration',
+    '0s',
+    'how long clients may remember that a name or record is absent',
+  ),
+  'dns-only-passing': works('boolean', 'false', 'leave out instances with a warning, too'),
+  'dns-enable-truncate': works(
+    'boolean',
+    'false',
+    'mark answers over UDP that lack instances, so that clients ask again over TCP',
+  ),
+  'dns-udp-answer-limit': works(
+    'count',
+    '3',
+    'instances in an answer to a client without EDNS (0: as many as fit)',
+  ),
+  'dns-a-record-limit': works('count', '0', 'addresses of a service in any answer (0: no limit)'),
+  'dns-recursors': works('list', '', 'addresses of DNS servers for all other names; empty: refuse these'),
+  'dns-node-ttl': works('duration', '0s', 'how long clients may keep the addresses of nodes'),
+  'dns-service-ttls': works(
+    'list',
+    '',
+    'how long clients may keep the answers for services, such as web=10s or api-*=5s; others: not at all',
+  ),
+};
+
+type Values = FlagReader<typeof DNS_FLAGS>;
+
+const DNS_PORT = 53;
+/** Leaves room for the names below it. */
+const DOMAIN_LENGTH_MAX = 128;
+
+/** Undefined: no address is given, so the member does not answer DNS. */
+export function dnsSettings(values: Values, datacenter: string): DnsConfig | undefined {
+  const listen = values.of('listen-dns-urls');
+  const listenAddresses = given(listen).map((url) => {
+    const [, place] = /^dns:\/\/([^/]+)\/?$/.exec(url) ?? [];
+    return place === undefined
+      ? refuse(`${listen.origin} must have addresses such as dns://127.0.0.1:8600 (it has ${url})`)
+      : placeOf(place, listen);
+  });
+  if (listenAddresses.length === 0) return undefined;
+  const altDomain = values.of('dns-alt-domain');
+  const recursors = values.of('dns-recursors');
+  return {
+    listenAddresses,
+    domain: domainIn(values.of('dns-domain')),
+    altDomain: altDomain.text === '' ? undefined : domainIn(altDomain),
+    datacenter: datacenter.toLowerCase(),
+    recursors: given(recursors).map((text) => {
+      const place = placeOf(text, recursors);
+      if (isIP(place.host) === 0) refuse(`${recursors.origin} must have IP addresses (it has ${text})`);
+      if (place.port === 0) refuse(`${recursors.origin} must have ports above 0 (it has ${text})`);
+      return place;
+    }),
+    nodeTtlSeconds: Math.round(durationMsOf(values.of('dns-node-ttl')) / 1000),
+    serviceTtls: serviceTtls(values.of('dns-service-ttls')),
+    negativeTtlSeconds: Math.round(durationMsOf(values.of('dns-negative-ttl')) / 1000),
+    onlyPassing: booleanOf(values.of('dns-only-passing')),
+    marksTruncated: booleanOf(values.of('dns-enable-truncate')),
+    udpAnswersMax: countOf(values.of('dns-udp-answer-limit'), 0),
+    addressesMax: countOf(values.of('dns-a-record-limit'), 0),
+  };
+}
+
+function domainIn({ text, origin }: GivenValue): string {
+  const name = text.replace(/\.$/, '').toLowerCase();
+  if (name.length > DOMAIN_LENGTH_MAX || !/^[\w-]{1,63}(\.[\w-]{1,63})*$/.test(name))
+    refuse(`${origin} must be a domain of at most ${DOMAIN_LENGTH_MAX} characters (it is ${text})`);
+  return name;
+}
+
+function given(value: GivenValue): readonly string[] {
+  return listOf(value).filter((text) => text !== '');
+}
+
+function placeOf(text: string, { origin }: GivenValue): { readonly host: string; readonly port: number } {
+  if (isIP(text) !== 0) return { host: text, port: DNS_PORT };
+  const [, inBrackets, plain, port = String(DNS_PORT)] =
+    /^(?:\[([^\]]+)\]|([^:]+))(?::(\d{1,5}))?$/.exec(text) ?? [];
+  const host = inBrackets ?? plain;
+  if (host === undefined || Number(port) > 65_535) refuse(`${origin} must have HOST:PORT (it has ${text})`);
+  return { host: host!, port: Number(port) };
+}
+
+function serviceTtls(value: GivenValue): DnsConfig['serviceTtls'] {
+  return given(value).map((text) => {
+    const [, name, duration = ''] = /^([^=*]+\*?|\*)=(.+)$/.exec(text) ?? [];
+    const milliseconds = parseDuration(duration);
+    if (name === undefined || milliseconds === undefined || milliseconds < 0)
+      refuse(`${value.origin} must have pairs such as web=10s or api-*=5s (it has ${text})`);
+    return { name: name!.toLowerCase(), ttlSeconds: Math.round(milliseconds! / 1000) };
+  });
+}

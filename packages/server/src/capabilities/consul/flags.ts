@@ -1,0 +1,88 @@
+/** The flags of Consul's HTTP API and DNS. */
+
+import type { Configured } from '../../contract/capability.ts';
+import { refuse } from '../../flags/config-problem.ts';
+import { type FlagReader, works } from '../../flags/flag-table.ts';
+import { booleanOf, listOf, optionalUrlsOf } from '../../flags/flag-values.ts';
+import { TargetRules } from './checks/target-rules.ts';
+import type { ConsulHttpSettings, ConsulSettings } from './consul.ts';
+import { DNS_FLAGS, dnsSettings } from './dns/dns-flags.ts';
+
+export const CONSUL_FLAGS = {
+  'listen-consul-urls': works('urls', '', 'addresses to listen on for Consul’s clients; empty: none'),
+  'consul-datacenter': works('string', 'dc1', 'the datacenter that Consul’s clients are told'),
+  'consul-kv-prefix': works(
+    'string',
+    '',
+    'keep the keys of Consul’s clients below this prefix; empty: all protocols share all keys',
+  ),
+  'consul-node-meta': works(
+    'list',
+    '',
+    'metadata of this member’s node for Consul’s clients, such as rack=7',
+  ),
+  'consul-client-nodes': works(
+    'boolean',
+    'true',
+    'give Consul’s clients on other machines nodes of their own, which outlive this member',
+  ),
+  'consul-check-targets': works(
+    'list',
+    'network',
+    'addresses and ranges that health checks may connect to; network: all but loopback, link-local and metadata addresses',
+  ),
+  'consul-script-checks': works(
+    'boolean',
+    'false',
+    'let everybody who may register a service run programs on this machine as health checks',
+  ),
+  ...DNS_FLAGS,
+};
+
+type Values = FlagReader<typeof CONSUL_FLAGS>;
+
+export function configureConsul(values: Values): Configured<ConsulSettings> {
+  const urls = optionalUrlsOf(values.of('listen-consul-urls'));
+  const dns = dnsSettings(values, values.of('consul-datacenter').text);
+  const http = urls.length === 0 ? undefined : httpSettings(values, urls);
+  return { settings: (http ?? dns) && { http, dns }, urls };
+}
+
+function httpSettings(values: Values, listenUrls: readonly string[]): ConsulHttpSettings {
+  const { text: datacenter, origin } = values.of('consul-datacenter');
+  if (!/^[\w-]+$/.test(datacenter))
+    refuse(
+      `${origin} must have only letters, digits, - and _ (it is ${datacenter}): it is part of DNS names`,
+    );
+  return {
+    listenUrls,
+    datacenter,
+    kvPrefix: values.of('consul-kv-prefix').text,
+    nodeMeta: nodeMeta(values),
+    hasNodesForClients: booleanOf(values.of('consul-client-nodes')),
+    checkTargets: checkTargets(values),
+    allowsScriptChecks: booleanOf(values.of('consul-script-checks')),
+  };
+}
+
+function nodeMeta(values: Values): ConsulHttpSettings['nodeMeta'] {
+  const given = values.of('consul-node-meta');
+  return listOf(given)
+    .filter((pair) => pair !== '')
+    .map((pair) => {
+      const [, name, value] = /^([\w-]{1,128})=(.{0,512})$/.exec(pair) ?? [];
+      if (name === undefined) refuse(`${given.origin} must have pairs such as rack=7 (it has ${pair})`);
+      return { name: name!, value: value! };
+    });
+}
+
+function checkTargets(values: Values): readonly string[] {
+  const given = values.of('consul-check-targets');
+  const targets = listOf(given).filter((target) => target !== '');
+  try {
+    new TargetRules(targets);
+  } catch (error) {
+    refuse(`${given.origin}: ${(error as Error).message}`);
+  }
+  return targets;
+}

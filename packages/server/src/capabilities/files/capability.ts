@@ -1,0 +1,51 @@
+/** Files with three copies, for clients of Amazon S3 and WebDAV. */
+
+import { commandsOf } from '../../cli/client/client-command.ts';
+import type { Capability } from '../../contract/capability.ts';
+import type { FileSettings } from './doors/door-config.ts';
+import { configureFiles, FILE_FLAGS } from './flags.ts';
+
+export const files: Capability<FileSettings> = {
+  name: 'files',
+  flags: FILE_FLAGS,
+  configure: configureFiles,
+  commands: {
+    ...commandsOf(() => import('./commands/files.ts'), {
+      'files ls': ['filesLs', 'list buckets, files or the trash'],
+      'files rm': ['filesRm', 'move a file or folder to the trash'],
+      'files bucket': ['filesBucket', 'create a bucket, or set its quota and trash'],
+      'files snapshot': ['filesSnapshot', 'create, list or delete snapshots of a bucket'],
+      'files empty-trash': ['filesEmptyTrash', 'delete the trash of a bucket for good'],
+      'files health': ['filesHealth', 'show the copies of files, and who may be switched off'],
+    }),
+    ...commandsOf(() => import('./commands/files-copy.ts'), {
+      'files cp': ['filesCp', 'copy files into, out of or within the file store'],
+      'files restore': ['filesRestore', 'bring back a file, folder or bucket as it was'],
+    }),
+  },
+  dev: {
+    usesAccessKeys: true,
+    ports: [
+      {
+        name: 's3',
+        flag: 'listen-s3-urls',
+        offset: 8,
+        isOptional: true,
+        tryIt: ([endpoint]) => `curl -X PUT http://${endpoint}/photos`,
+      },
+      {
+        name: 'webdav',
+        flag: 'listen-webdav-urls',
+        offset: 9,
+        isOptional: true,
+        tryIt: ([endpoint]) => `curl -X MKCOL http://${endpoint}/team`,
+      },
+    ],
+  },
+  dashboard: async (host, settings) =>
+    (await import('./dashboard-calls.ts')).dashboardPart(host, settings !== undefined),
+  async load(settings) {
+    const { FileStoreServer } = await import('./file-store.ts');
+    return (host) => new FileStoreServer(host, settings);
+  },
+};

@@ -1,0 +1,128 @@
+/** What the `synod files` commands share: their calls, and how they read paths and moments. */
+import { OWN_CALL } from '@synod/client/own-calls.ts';
+import type { FilePlace, PastMoment, TrashedName } from '@synod/coordination/files/model/file-values.ts';
+import type { AdminEntry, FileAdminActions } from '../../../capabilities/files/core/admin-actions.ts';
+import { badArguments, CommandFailure } from '../../../cli/client/command-failure.ts';
+import { textFlag } from '../../../cli/client/flags.ts';
+import { checkFormat, type OwnContext } from '../../../cli/client/own-commands.ts';
+import { EXIT_FAILED } from '../../../cli/process/exit-codes.ts';
+import { parseDuration } from '../../../go-values/durations.ts';
+
+export const REMOTE = 'files:';
+export const AT_FLAG = textFlag(
+  'a moment of the past: snapshot, revision, time (2026-03-01T12:00Z) or age (90m)',
+);
+
+/** A member may wait for a quorum, for silent members and for slow disks. */
+const WAIT_MS = 20_000;
+const REPEATABLE: readonly (keyof FileAdminActions)[] = [
+  'buckets',
+  'list',
+  'find',
+  'read',
+  'trash',
+  'snapshots',
+  'health',
+];
+
+export async function callFiles<Action extends keyof FileAdminActions>(
+  context: OwnContext,
+  action: Action,
+  input: Parameters<FileAdminActions[Action]>[0],
+): Promise<Awaited<ReturnType<FileAdminActions[Action]>>> {
+  checkFormat(context);
+  const rpc = { ...OWN_CALL, isRepeatable: REPEATABLE.includes(action) };
+  const request = { service: 'files', action, input: JSON.stringify(input) };
+  return JSON.parse((await context.client.call(rpc, request, { waitMs: WAIT_MS })).output);
+}
+
+/** Reads `bucket/key`, with or without `files:` in front. */
+export function placeOf(word: string): FilePlace {
+  const [bucket = '', ...names] = (word.startsWith(REMOTE) ? word.slice(REMOTE.length) : word).split('/');
+  if (bucket === '' || bucket.endsWith(':'))
+    throw badArguments(`a path in the store is BUCKET or BUCKET/KEY, not "${word}"`);
+  return { bucket, key: names.join('/') };
+}
+
+export function asFolder(key: string): string {
+  return key === '' || key.endsWith('/') ? key : `${key}/`;
+}
+
+export function momentOf(text: string): PastMoment | undefined {
+  if (text === '') return undefined;
+  if (/^[A-Za-z]/.test(text)) return { snapshot: text };
+  if (/^\d+$/.test(text)) return { revision: Number(text) };
+  const timeMs = /^\d{4}-\d\d-\d\d/.test(text) ? timeMsOf(text) : Date.now() - (spanMsOf(text) ?? Number.NaN);
+  if (!(timeMs >= 0)) throw badArguments(`--at takes ${AT_FLAG.help}, not "${text}"`);
+  return { timeMs };
+}
+
+/** NaN for a day that its month does not have. `Date.parse` would take a day of the next month. */
+function timeMsOf(text: string): number {
+  const day = text.slice(0, 'YYYY-MM-DD'.length);
+  return new Date(day).toJSON()?.startsWith(day) ? Date.parse(text) : Number.NaN;
+}
+
+/** A duration, or a number of days. */
+export function spanMsOf(text: string): number | undefined {
+  const milliseconds = parseDuration(
+    text.replace(/^(\d+(?:\.\d+)?)d$/, (_, days: string) => `${24 * Number(days)}h`),
+  );
+  return milliseconds === undefined || milliseconds < 0 ? undefined : Math.round(milliseconds);
+}
+
+/** A file, or a folder with the slash at the end of its key. */
+export interface FoundPath extends FilePlace {
+  readonly file: AdminEntry | undefined;
+  readonly at: PastMoment | undefined;
+}
+
+export async function lookUpPath(
+  context: OwnContext,
+  place: FilePlace,
+  at?: PastMoment,
+): Promise<FoundPath | undefined> {
+  const { file, isFolder } = await callFiles(context, 'find', { ...place, at });
+  if (file !== undefined && !place.key.endsWith('/')) return { ...place, file, at };
+  return isFolder ? { bucket: place.bucket, key: asFolder(place.key), file: undefined, at } : undefined;
+}
+
+export async function findPath(context: OwnContext, place: FilePlace, at?: PastMoment): Promise<FoundPath> {
+  const found = await lookUpPath(context, place, at);
+  if (found !== undefined) return found;
+  throw new CommandFailure(
+    EXIT_FAILED,
+    `${place.bucket}/${place.key} ${at === undefined ? 'does not exist' : 'did not exist then'}`,
+  );
+}
+
+/** All pages are of one revision. */
+export async function* entriesOf(
+  context: OwnContext,
+  folder: FoundPath,
+  delimiter: '/' | '',
+): AsyncGenerator<AdminEntry> {
+  const question = { bucket: folder.bucket, prefix: folder.key, delimiter, limit: 1000 };
+  let page = await callFiles(context, 'list', { ...question, at: folder.at });
+  yield* page.entries;
+  while (page.isTruncated) {
+    page = await callFiles(context, 'list', {
+      ...question,
+      at: { revision: page.revision },
+      after: page.entries.at(-1)!.key,
+    });
+    yield* page.entries;
+  }
+}
+
+export async function* trashOf(
+  context: OwnContext,
+  { bucket, key: prefix }: FilePlace,
+): AsyncGenerator<TrashedName> {
+  let from: string | undefined;
+  do {
+    const page = await callFiles(context, 'trash', { bucket, prefix, from });
+    yield* page.entries;
+    from = page.next;
+  } while (from !== undefined);
+}

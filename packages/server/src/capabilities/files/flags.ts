@@ -1,0 +1,44 @@
+/** The flags of the file store and its two protocols. */
+import type { Configured } from '../../contract/capability.ts';
+import { type FlagReader, works } from '../../flags/flag-table.ts';
+import { booleanOf, countOf, invalid, listOf, optionalUrlsOf } from '../../flags/flag-values.ts';
+import type { FileSettings } from './doors/door-config.ts';
+
+export const FILE_FLAGS = {
+  'listen-s3-urls': works('urls', '', 'addresses to listen on for clients of Amazon S3; empty: none'),
+  'listen-webdav-urls': works('urls', '', 'addresses to listen on for clients of WebDAV; empty: none'),
+  's3-region': works('string', 'us-east-1', 'the region that S3 clients are told'),
+  's3-domains': works('string', 'localhost', 'domains below which a host name is that of a bucket'),
+  'files-allow-anonymous': works(
+    'boolean',
+    'false',
+    'serve files to other machines although the cluster has no access keys or authentication',
+  ),
+  'files-reserve-bytes': works('count', '1073741824', 'room that files leave free on the disk'),
+};
+
+type Values = FlagReader<typeof FILE_FLAGS>;
+
+export function configureFiles(values: Values): Configured<FileSettings> {
+  const s3Urls = optionalUrlsOf(values.of('listen-s3-urls'));
+  const webdavUrls = optionalUrlsOf(values.of('listen-webdav-urls'));
+  const urls = [...s3Urls, ...webdavUrls];
+  if (urls.length === 0) return { settings: undefined, urls };
+  const region = values.of('s3-region');
+  if (!/^[\w-]{1,64}$/.test(region.text)) invalid(region, 'it must be a name such as eu-west-1');
+  const domains = listOf(values.of('s3-domains')).map((name) => name.toLowerCase());
+  if (!domains.every((name) => /^[\w-]+(\.[\w-]+)*$/.test(name)))
+    invalid(
+      values.of('s3-domains'),
+      'it must list host names without scheme and port, such as s3.example.com',
+    );
+  const settings = {
+    s3Urls,
+    webdavUrls,
+    region: region.text,
+    domains,
+    allowsAnonymous: booleanOf(values.of('files-allow-anonymous')),
+    reserveBytes: countOf(values.of('files-reserve-bytes'), 0),
+  };
+  return { settings, urls };
+}

@@ -1,0 +1,20 @@
+/** Keys, leases and watches for clients of etcd. They are always on, and etcd's flags and commands are the member's own. */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Capability } from '../../contract/capability.ts';
+
+export const keys: Capability<object> = {
+  name: 'keys',
+  flags: {},
+  configure: () => ({ settings: {}, urls: [] }),
+  dev: { ports: [] },
+  refuseDirectory: (directory) =>
+    existsSync(join(directory, 'member', 'snap'))
+      ? `${directory} holds data of etcd, which Synod cannot read. Give another --data-dir; docs/operate/migration-from-etcd.md says how keys are brought over.`
+      : undefined,
+  async load() {
+    const { Etcd } = await import('./etcd.ts');
+    return (host) => new Etcd(host);
+  },
+};

@@ -1,0 +1,133 @@
+/** Reads a PostgreSQL URL, and connects to the first of its hosts that answers. */
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import { connect, isIP, type Socket } from 'node:net';
+import { checkServerIdentity, connect as connectSecurely } from 'node:tls';
+import { OPERATOR_PARAMETER, OPERATOR_VERSION } from '../proxy/operator-requests.ts';
+import { inTime } from '../waiting/changes.ts';
+import { MessageStream } from '../wire/message-stream.ts';
+import { int32, message, OPENING } from '../wire/messages.ts';
+import { passwordSecret } from '../wire/scram.ts';
+import { SqlConnection } from '../wire/sql-connection.ts';
+import { devDatabaseUrl, devPasswordFile } from './dev-password.ts';
+
+export interface DatabaseUrlOption {
+  readonly url?: string;
+}
+
+export interface DatabaseUrl {
+  readonly hosts: readonly { readonly host: string; readonly port: number }[];
+  readonly user: string;
+  readonly password: string | undefined;
+  readonly database: string;
+  readonly options: URLSearchParams;
+}
+
+const DEV_HOSTS = '127.0.0.1:2385,127.0.0.1:2395,127.0.0.1:2405';
+const FORM = /^postgres(?:ql)?:\/\/(?:([^:@/]*)(?::([^/]*))?@)?([^/?@]+)(?:\/([^?]*))?(?:\?(.*))?$/;
+const SSL_MODES = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'];
+const CONNECT_TIMEOUT_MS = 5_000;
+/** Longer than a member is silent in a hand-over. */
+const SILENCE_MS = 60_000;
+
+export function databaseUrl({
+  url = process.env['DATABASE_URL'] || devUrl(),
+}: DatabaseUrlOption): DatabaseUrl {
+  const problem = new Error(
+    'the URL must have the form postgres://USER:PASSWORD@HOST:PORT/DATABASE, with %XX for special characters',
+  );
+  const [, user, password, hosts, database, query] = FORM.exec(url) ?? [];
+  if (hosts === undefined || /%(?![\da-f]{2})/i.test(url)) throw problem;
+  return {
+    hosts: hosts.split(',').map((place) => {
+      const [, bracketed, plain, port = '5432'] = /^(?:\[(.+)\]|([^:]+))(?::(\d+))?$/.exec(place) ?? [];
+      const host = bracketed ?? plain;
+      if (host === undefined) throw problem;
+      return { host: decodeURIComponent(host), port: Number(port) };
+    }),
+    user: decodeURIComponent(user || 'postgres'),
+    password: password === undefined ? process.env['PGPASSWORD'] : decodeURIComponent(password),
+    database: decodeURIComponent(database || 'postgres'),
+    options: new URLSearchParams(query),
+  };
+}
+
+function devUrl(): string {
+  if (!existsSync(devPasswordFile('.synod')))
+    throw new Error('say where the cluster is: --url postgres://postgres:PASSWORD@HOST:PORT');
+  return devDatabaseUrl(DEV_HOSTS, '.synod');
+}
+
+/** A connection to a member itself, for the requests of an operator. */
+export async function connectAsOperator(url: DatabaseUrl): Promise<SqlConnection> {
+  const connection = await connectTo(url, { [OPERATOR_PARAMETER]: OPERATOR_VERSION });
+  const socket = connection.stream as Socket;
+  socket.setTimeout(SILENCE_MS, () => socket.destroy(new Error('the member has stopped answering')));
+  return connection;
+}
+
+export async function connectTo(
+  url: DatabaseUrl,
+  more: Readonly<Record<string, string>> = {},
+): Promise<SqlConnection> {
+  if (url.password === undefined) throw new Error('give the password in the URL or in PGPASSWORD');
+  const bytesOf = (text: string): string => Buffer.from(text).toString('latin1');
+  const parameters = {
+    user: bytesOf(url.user),
+    database: bytesOf(url.database),
+    client_encoding: 'UTF8',
+    ...more,
+  };
+  const failures: string[] = [];
+  for (const { host, port } of url.hosts) {
+    const socket = host.startsWith('/')
+      ? connect(`${host}/.s.PGSQL.${port}`)
+      : connect({ host, port, noDelay: true });
+    try {
+      const stream = await inTime(secured(socket, host, url.options), CONNECT_TIMEOUT_MS, 'connecting');
+      return await inTime(
+        SqlConnection.open(stream, { version: OPENING.version3, parameters }, passwordSecret(url.password)),
+        SILENCE_MS,
+        'the login',
+      );
+    } catch (error) {
+      socket.destroy();
+      failures.push(`${host}:${port}: ${(error as Error).message || (error as NodeJS.ErrnoException).code}`);
+    }
+  }
+  throw new Error(failures.join('; '));
+}
+
+/** The options and variables mean what they mean in libpq. */
+async function secured(socket: Socket, host: string, options: URLSearchParams): Promise<Socket> {
+  await once(socket, 'connect');
+  const option = (name: string): string | undefined =>
+    options.get(name) ?? process.env[`PG${name.toUpperCase()}`];
+  const mode = option('sslmode') ?? (option('sslrootcert') === 'system' ? 'verify-full' : 'prefer');
+  if (!SSL_MODES.includes(mode)) throw new Error(`sslmode must be one of ${SSL_MODES.join(', ')}`);
+  if (mode === 'disable') return socket;
+  const server = new MessageStream(socket);
+  socket.write(message('', int32(OPENING.tls)));
+  const answer = String(await server.take(1));
+  server.release();
+  if (answer === 'N' && (mode === 'prefer' || mode === 'allow')) return socket;
+  if (answer !== 'S')
+    throw new Error(
+      answer === 'N' ? 'this address has no TLS' : 'this is not an address of --listen-postgres-urls',
+    );
+  const [ca, cert, key] = ['sslrootcert', 'sslcert', 'sslkey']
+    .map(option)
+    .map((path) => (path === undefined || path === 'system' ? undefined : readFileSync(path)));
+  const secure = connectSecurely({
+    socket,
+    host,
+    ca,
+    cert,
+    key,
+    ...(isIP(host) === 0 && { servername: host }),
+    rejectUnauthorized: mode.startsWith('verify') || ca !== undefined,
+    checkServerIdentity: mode === 'verify-full' ? checkServerIdentity : () => undefined,
+  });
+  await once(secure, 'secureConnect');
+  return secure;
+}

@@ -1,0 +1,48 @@
+/** `synod postgres restore`: recovers a backup in a member's data directory. Needs no cluster. */
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { makeDirectory } from '@synod/network/files/durable-files.ts';
+import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
+import { groupDirectory } from '../../../groups/group-directory.ts';
+import { lsnText, parseLsn } from '../log/positions.ts';
+import { findPrograms } from '../server/programs.ts';
+import { RESTORED_DIRECTORY, type RecoveryTarget, restoreDatabase } from '../server/restore-backup.ts';
+import { GROUP_NAME } from '../settings/settings.ts';
+import { microsecondsOf } from './target-time.ts';
+
+interface Options {
+  readonly dataDir: string;
+  readonly toTime?: string;
+  readonly toLsn?: string;
+  readonly toName?: string;
+  readonly postgresBin?: string;
+  readonly postgresUser?: string;
+}
+
+export async function restore(file: string, options: Options): Promise<void> {
+  const target = targetOf(options);
+  if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true)
+    throw new Error(`there is no file ${file}`);
+  const home = groupDirectory(options.dataDir, GROUP_NAME);
+  for (const used of [join(home, 'archive'), join(home, RESTORED_DIRECTORY)])
+    if (existsSync(used) && readdirSync(used).length > 0)
+      throw new Error(
+        `${used} has a database already. Restore into the new data directories of a new cluster`,
+      );
+  const programs = await findPrograms({
+    binDirectory: options.postgresBin && resolve(options.postgresBin),
+    systemUser: options.postgresUser,
+  });
+  makeDirectory(home);
+  const lsn = await restoreDatabase({ file, home, programs, target, warn: sayOnStderr });
+  process.stdout.write(
+    `Restored up to ${lsnText(lsn)}. Do the same for the other members, and then start all of them.\n`,
+  );
+}
+
+function targetOf({ toTime, toLsn, toName }: Options): RecoveryTarget {
+  if (toLsn !== undefined) return { toLsn: parseLsn(toLsn) };
+  if (toName === '') throw new Error('--to-name must not be empty');
+  if (toName !== undefined) return { toName };
+  return toTime === undefined ? {} : { toTimeMicroseconds: microsecondsOf(toTime) };
+}

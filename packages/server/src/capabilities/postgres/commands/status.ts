@@ -1,0 +1,38 @@
+/** `synod postgres status` and `synod postgres hand-over`. */
+import { alignedText } from '../../../cli/process/help-layout.ts';
+import type { OperatorRequest, PostgresStatus } from '../proxy/operator-requests.ts';
+import { connectAsOperator, type DatabaseUrlOption, databaseUrl } from './database-url.ts';
+
+export async function showStatus(options: DatabaseUrlOption & { readonly json?: boolean }): Promise<void> {
+  const status = await askMember<PostgresStatus>(options, { kind: 'status' });
+  process.stdout.write(options.json === true ? `${JSON.stringify(status)}\n` : statusText(status));
+  if (status.primary === undefined)
+    throw new Error('no primary serves. A majority of the members must run and reach each other');
+}
+
+export async function handOver(to: string | undefined, options: DatabaseUrlOption): Promise<void> {
+  process.stdout.write(`${await askMember<string>(options, { kind: 'handOver', to })} is the primary.\n`);
+}
+
+export async function askMember<Answer>(
+  options: DatabaseUrlOption,
+  request: OperatorRequest,
+): Promise<Answer> {
+  const connection = await connectAsOperator(databaseUrl(options));
+  connection.sendJson(request);
+  return connection.nextJson<Answer>().finally(() => connection.close());
+}
+
+function statusText({ members, timeline, lsn }: PostgresStatus): string {
+  const size = (bytes: number | undefined): string =>
+    bytes === undefined ? '' : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+  const rows = members.map(({ name, role, version = '', lagBytes, freeBytes, problem = '' }) => [
+    name,
+    role,
+    version,
+    size(lagBytes),
+    size(freeBytes),
+    problem,
+  ]);
+  return `${alignedText([['MEMBER', 'ROLE', 'VERSION', 'LAG', 'FREE', 'PROBLEM'], ...rows])}\nA quorum has the WAL up to ${lsn}, on timeline ${timeline}.\n`;
+}

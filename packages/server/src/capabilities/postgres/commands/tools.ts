@@ -1,0 +1,79 @@
+/** The commands below `synod postgres`, with their flags and help. A command's code is loaded only when it runs. */
+import { type Command, Option } from 'commander';
+import { EXIT_FAILED, EXIT_OK } from '../../../cli/process/exit-codes.ts';
+import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
+
+const URL_HELP = `
+The URL has the form postgres://USER:PASSWORD@HOST:PORT/DATABASE, and may name several hosts with
+commas. The password may be in PGPASSWORD instead. Without a URL the command uses DATABASE_URL, or
+else the cluster of "synod dev --with postgres" in this directory.
+`;
+
+const examples = (...lines: string[]): string =>
+  `\nExamples:\n${lines.map((line) => `  synod postgres ${line}`).join('\n')}`;
+
+export function addTools(program: Command): void {
+  const postgres = program
+    .command('postgres')
+    .description('operate the replicated PostgreSQL')
+    .showHelpAfterError("See 'synod postgres --help'.")
+    .addHelpText('after', examples('status', 'psql', 'backup monday.backup'));
+  const online = (name: string, description: string): Command =>
+    postgres
+      .command(name)
+      .description(description)
+      .option('--url <url>', 'where to connect, and as which role')
+      .addHelpText('after', URL_HELP.trimEnd());
+  online('status', 'show the primary and the standbys; fails if no primary serves')
+    .option('--json', 'print JSON')
+    .addHelpText('after', examples('status', 'status --url postgres://postgres@db1,db2,db3 --json'))
+    .action((options) => run(async () => (await import('./status.ts')).showStatus(options)));
+  online('hand-over', 'make another member the primary, and move the sessions there')
+    .argument('[member]', 'its name (default: any that is ready)')
+    .addHelpText('after', examples('hand-over', 'hand-over m2'))
+    .action((member, options) => run(async () => (await import('./status.ts')).handOver(member, options)));
+  online('backup', 'save all databases and roles to a file')
+    .argument('<file>', 'replaced once the new backup is complete')
+    .option('--follow', 'then append new WAL every second, until Ctrl-C')
+    .addHelpText('after', examples('backup monday.backup', 'backup monday.backup --follow'))
+    .action((file, options) => run(async () => (await import('./backup.ts')).backUp(file, options)));
+  online('psql', 'run psql, or a small SQL shell if psql is not installed')
+    .argument('[arguments...]', 'for psql; the small shell knows only -c SQL')
+    .allowUnknownOption()
+    .helpOption('--help')
+    .addHelpText('after', examples('psql', 'psql -c "select version()"'))
+    .action((words, options) => run(async () => (await import('./psql.ts')).psql(words, options)));
+  addRestore(postgres);
+}
+
+function addRestore(postgres: Command): void {
+  postgres
+    .command('restore')
+    .description('prepare a member of a new cluster to begin with a backup')
+    .argument('<file>', 'from "synod postgres backup"')
+    .requiredOption('--data-dir <directory>', 'data directory of a member that has no database yet')
+    .addOption(new Option('--to-time <time>', 'leave out later commits').conflicts(['toLsn', 'toName']))
+    .addOption(new Option('--to-lsn <position>', 'stop at this position in the WAL').conflicts('toName'))
+    .option('--to-name <name>', 'stop at this pg_create_restore_point')
+    .option('--postgres-bin <directory>', 'as for synod start')
+    .option('--postgres-user <name>', 'as for synod start')
+    .addHelpText('after', '\nRun it with the same file and target on every member, and then start them.')
+    .addHelpText(
+      'after',
+      examples(
+        'restore monday.backup --data-dir /var/lib/synod',
+        'restore monday.backup --data-dir data --to-time 2027-01-04T09:30:00Z',
+      ),
+    )
+    .action((file, options) => run(async () => (await import('./restore.ts')).restore(file, options)));
+}
+
+/** A command resolves to its exit code, or to nothing for success. */
+async function run(command: () => Promise<unknown>): Promise<void> {
+  try {
+    process.exitCode = Number((await command()) ?? EXIT_OK);
+  } catch (error) {
+    sayOnStderr(`synod postgres: ${(error as Error).message}`);
+    process.exitCode = EXIT_FAILED;
+  }
+}

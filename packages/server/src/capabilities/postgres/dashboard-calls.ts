@@ -1,0 +1,27 @@
+/** This member's PostgreSQL, as its metrics describe it. The dashboard never connects to the database, which has users of its own. */
+
+import type { DatabaseVitals } from '@synod/dashboard/glance/glance.ts';
+import type { DashboardPart } from '../../contract/capability.ts';
+import { metricRows } from '../../dashboard/history/load-history.ts';
+import type { Host } from '../../host/host.ts';
+import type { MetricFamilies } from '../../metrics/families.ts';
+
+export function dashboardPart({ metrics }: Host): DashboardPart {
+  return { optionalView: 'postgres', vitals: async () => ({ database: await databaseVitals(metrics) }) };
+}
+
+/** Undefined: PostgreSQL does not run yet. */
+async function databaseVitals(metrics: MetricFamilies): Promise<DatabaseVitals | undefined> {
+  const role = (await metricRows(metrics, 'synod_postgres_role')).find(({ value }) => value === 1);
+  if (role === undefined) return undefined;
+  const read = async (name: string): Promise<number | undefined> =>
+    (await metricRows(metrics, `synod_postgres_${name}`))[0]?.value;
+  return {
+    role: String(role.labels['role']),
+    sessions: await read('sessions'),
+    takeovers: await read('takeovers_total'),
+    walPosition: await read('wal_position_bytes'),
+    lagBytes: await read('replay_lag_bytes'),
+    archiveBytes: await read('archive_bytes'),
+  };
+}

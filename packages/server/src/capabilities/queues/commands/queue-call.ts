@@ -1,0 +1,18 @@
+/** Calls an action of the queues at a member. */
+import { randomUUID } from 'node:crypto';
+import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { checkFormat, type OwnContext } from '../../../cli/client/own-commands.ts';
+
+/** A member answers within this time even if it has to found a group first. */
+const FOUNDING_MS = 5_000;
+
+export async function callQueues<Output extends object>(
+  context: OwnContext,
+  action: string,
+  input: object,
+  waitMs = FOUNDING_MS,
+): Promise<Output> {
+  checkFormat(context);
+  const request = { service: 'queues', action, input: JSON.stringify(input), invocation: randomUUID() };
+  return JSON.parse((await context.client.call(OWN_CALL, request, { waitMs })).output);
+}

@@ -1,0 +1,45 @@
+/** The flags of queues. */
+
+import { QUEUE_GROUPS_MAX } from '@synod/coordination/queues/limits.ts';
+import type { Configured } from '../../contract/capability.ts';
+import { type FlagReader, works } from '../../flags/flag-table.ts';
+import { booleanOf, countOf, invalid, optionalUrlsOf } from '../../flags/flag-values.ts';
+import type { SqsSettings } from './model/settings.ts';
+
+export const QUEUE_FLAGS = {
+  'listen-sqs-urls': works('urls', '', 'addresses to listen on for clients of Amazon SQS; empty: none'),
+  'sqs-region': works('string', 'us-east-1', 'the region in the ARNs of queues'),
+  'sqs-account': works('string', '000000000000', 'the account in the URLs and ARNs of queues'),
+  'sqs-allow-unsigned': works(
+    'boolean',
+    'false',
+    'serve SQS clients on other machines although the cluster has no access keys',
+  ),
+  'sqs-cooldowns': works(
+    'boolean',
+    'false',
+    'as AWS, refuse a second purge, or the name of a deleted queue, for 60 seconds',
+  ),
+  'queue-groups': works('count', '2', 'how many replicated logs new queues are spread over'),
+};
+
+type Values = FlagReader<typeof QUEUE_FLAGS>;
+
+/** Queues are never off: every member keeps a copy of every queue. */
+export function configureQueues(values: Values): Configured<SqsSettings> {
+  const listenUrls = optionalUrlsOf(values.of('listen-sqs-urls'));
+  const region = values.of('sqs-region');
+  if (!/^[\w-]{1,64}$/.test(region.text)) invalid(region, 'it must be a name such as eu-west-1');
+  const account = values.of('sqs-account');
+  if (!/^\d{12}$/.test(account.text))
+    invalid(account, 'it must have 12 digits; in a file, put them in quotes');
+  const settings = {
+    listenUrls,
+    region: region.text,
+    account: account.text,
+    groups: countOf(values.of('queue-groups'), 1, QUEUE_GROUPS_MAX),
+    allowsUnsigned: booleanOf(values.of('sqs-allow-unsigned')),
+    hasCooldowns: booleanOf(values.of('sqs-cooldowns')),
+  };
+  return { settings, urls: listenUrls };
+}

@@ -1,0 +1,76 @@
+/**
+ * Queues, for clients of Amazon SQS and for Synod's own. A member loads the rest of this folder when it has a port for
+ * them, gets a call for them, or sees that the cluster has a queue: every member keeps a copy of every queue.
+ */
+import { CAPABILITY_MODULES } from '@synod/coordination/machine/registry.ts';
+import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
+import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
+import { type HealthFinding, logFindings } from '../../host/health.ts';
+import type { Host } from '../../host/host.ts';
+import type { SqsSettings } from './model/settings.ts';
+import type { QueueServer } from './queue-server.ts';
+
+export class QueuesOnDemand implements RunningCapability {
+  private readonly host: Host;
+  private readonly settings: SqsSettings;
+  /** Resolves when the member serves, and may read its state. */
+  private readonly readable = Promise.withResolvers<void>();
+  private loading: Promise<QueueServer> | undefined;
+  private server: QueueServer | undefined;
+  private isStopping = false;
+
+  constructor(host: Host, settings: SqsSettings) {
+    this.host = host;
+    this.settings = settings;
+    host.calls.serve('queues', async (call) => (await this.load()).answer(call));
+  }
+
+  async listen(): Promise<void> {
+    if (this.settings.listenUrls.length > 0) await (await this.load()).listen();
+  }
+
+  serve(): void {
+    this.host.follow(queueDirectoryModule, (directory) => {
+      const loadIfNeeded = (): void => {
+        if (directory.facts.lastId > 0) void this.load();
+      };
+      directory.listeners.add(loadIfNeeded);
+      loadIfNeeded();
+      this.readable.resolve();
+    });
+  }
+
+  health(without: readonly string[]): Promise<HealthFinding[]> {
+    return logFindings(this.host, without, this.groupNames);
+  }
+
+  backup(): BackupNeeds {
+    return {
+      modules: CAPABILITY_MODULES.queues.map(({ name }) => name),
+      groups: this.groupNames,
+      directories: [],
+    };
+  }
+
+  async shutDown(): Promise<void> {
+    this.stop();
+  }
+
+  stop(): void {
+    this.isStopping = true;
+    this.server?.shutDown();
+  }
+
+  private get groupNames(): string[] {
+    return this.host.groups.list().flatMap(({ name }) => (/^queues-\d+$/.test(name) ? name : []));
+  }
+
+  private load(): Promise<QueueServer> {
+    this.loading ??= import('./queue-server.ts').then((loaded) => {
+      this.server = new loaded.QueueServer(this.host, this.settings, this.readable.promise);
+      if (this.isStopping) this.server.shutDown();
+      return this.server;
+    });
+    return this.loading;
+  }
+}

@@ -1,0 +1,26 @@
+/** Znodes, sessions and watches for clients of ZooKeeper. */
+import type { Capability } from '../../contract/capability.ts';
+import { configureZooKeeper, ZOOKEEPER_FLAGS } from './flags.ts';
+import type { ZooKeeperSettings } from './settings/settings.ts';
+
+export const zookeeper: Capability<ZooKeeperSettings> = {
+  name: 'zookeeper',
+  flags: ZOOKEEPER_FLAGS,
+  configure: configureZooKeeper,
+  tools: { names: ['import-znodes'], load: async () => (await import('./commands/tools.ts')).addTools },
+  dev: {
+    ports: [
+      {
+        name: 'zookeeper',
+        flag: 'listen-zookeeper-urls',
+        offset: 2,
+        tryIt: (endpoints) => `zkCli.sh -server ${endpoints.join(',')}`,
+      },
+    ],
+  },
+  dashboard: async (_, settings) => (await import('./dashboard-calls.ts')).dashboardPart(settings),
+  async load(settings) {
+    const { ZooKeeper } = await import('./zookeeper.ts');
+    return (host) => new ZooKeeper(host, settings);
+  },
+};

@@ -1,0 +1,127 @@
+/**
+ * ZooKeeper's tree, under its own access lists. The cluster's roles give no rights here, not even root. The visitor's address and
+ * certificate give none either, because they may be those of a proxy.
+ */
+
+import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
+import { treeModule } from '@synod/coordination/tree/tree-module.ts';
+import type { TreeReading } from '@synod/coordination/tree/tree-reading.ts';
+import {
+  type AclEntry,
+  PERMISSION,
+  type ZkIdentity,
+  type ZnodeView,
+} from '@synod/coordination/tree/znode.ts';
+import type { ShownZnode, TreeBranch, TreeLevel } from '@synod/dashboard/api/calls.ts';
+import { identitiesAfter, SUPER } from '../../capabilities/zookeeper/rights/authentication.ts';
+import type { ZooKeeperSettings } from '../../capabilities/zookeeper/settings/settings.ts';
+import type { DashboardPart } from '../../contract/capability.ts';
+import { BRANCHES_MAX } from '../../dashboard/calls/limits.ts';
+import type { PageCall, PageCallTable } from '../../dashboard/calls/page-call.ts';
+import { PageRefusal } from '../../dashboard/calls/page-refusal.ts';
+import { byteString } from '../../dashboard/calls/shown-values.ts';
+
+export function dashboardPart(settings: ZooKeeperSettings | undefined): DashboardPart {
+  const calls = {
+    znodes: (call) => listZnodes(call, settings),
+    znode: (call) => readZnode(call, settings),
+  } satisfies PageCallTable;
+  return { calls, optionalView: settings && 'znodes' };
+}
+
+/** The prefix is a parent's path with a slash, and perhaps the beginning of a name. */
+function listZnodes(call: PageCall, settings: ZooKeeperSettings | undefined): Promise<TreeLevel> {
+  const identities = identitiesOf(call, settings);
+  const prefix = call.fields.bytes('prefix');
+  const from = call.fields.bytes('from');
+  const slash = prefix.lastIndexOf('/');
+  const parent = prefix.slice(0, Math.max(0, slash));
+  return call.read(treeModule, (tree) => {
+    readable(tree, parent, identities);
+    const names = firstNames(tree.childNames(parent), { beginning: prefix.slice(slash + 1), from });
+    const branches = names.slice(0, BRANCHES_MAX).map((name): TreeBranch => {
+      const path = `${parent}/${name}`;
+      const child = tree.find(path, PERMISSION.read, identities);
+      const count = typeof child === 'number' ? 0 : child.childCount;
+      return count === 0 ? { path } : { path, below: { prefix: `${path}/`, count } };
+    });
+    return { branches, next: names[BRANCHES_MAX] };
+  });
+}
+
+/** At least one name more than a page, in order. Sorting all children of a large znode would stall the member. */
+function firstNames(
+  names: Iterable<string>,
+  { beginning, from }: { beginning: string; from: string },
+): string[] {
+  let first: string[] = [];
+  let bound: string | undefined;
+  for (const name of names) {
+    if (name < from || !name.startsWith(beginning) || (bound !== undefined && name > bound)) continue;
+    if (first.push(name) < 4 * BRANCHES_MAX) continue;
+    first = first.sort().slice(0, BRANCHES_MAX + 1);
+    bound = first.at(-1);
+  }
+  return first.sort();
+}
+
+function readZnode(call: PageCall, settings: ZooKeeperSettings | undefined): Promise<ShownZnode> {
+  const identities = identitiesOf(call, settings);
+  const path = call.fields.bytes('path');
+  return call.read(treeModule, (tree) => {
+    const { data, version, mzxid, ctimeMs, mtimeMs, childCount, ephemeralOwner, acl } = readable(
+      tree,
+      path,
+      identities,
+    );
+    return {
+      data: data === null ? '' : byteString(data),
+      version,
+      mzxid,
+      ctimeMs,
+      mtimeMs,
+      childCount,
+      ephemeralOwner,
+      acl: acl.map(shownEntry),
+    };
+  });
+}
+
+/** Leaves out the hash of a password. */
+function shownEntry({ scheme, id, permissions }: AclEntry): ShownZnode['acl'][number] {
+  return {
+    identity: `${scheme}:${scheme === 'digest' ? id.split(':')[0] : id}`,
+    permissions: Object.entries(PERMISSION).flatMap(([name, bit]) =>
+      (permissions & bit) === 0 ? [] : [name],
+    ),
+  };
+}
+
+function readable(tree: TreeReading, path: string, identities: readonly ZkIdentity[]): ZnodeView {
+  const found = tree.find(path, PERMISSION.read, identities);
+  if (typeof found !== 'number') return found;
+  if (found === TREE_ERROR.noNode) throw new PageRefusal(404, 'There is no such znode.');
+  throw new PageRefusal(
+    403,
+    'The access list of this znode does not let you read it. Enter a digest that it names.',
+  );
+}
+
+function identitiesOf({ fields }: PageCall, settings: ZooKeeperSettings | undefined): readonly ZkIdentity[] {
+  if (settings === undefined)
+    throw new PageRefusal(
+      404,
+      'This member does not serve ZooKeeper’s clients. See --listen-zookeeper-urls.',
+    );
+  const digest = fields.text('digest');
+  const given = settings.skipsAcl ? [SUPER] : [];
+  const packet = { type: 0, scheme: 'digest', auth: Buffer.from(digest) };
+  const identities = digest === '' ? given : (identitiesAfter(packet, given, settings) ?? []);
+  const { requiredSchemes } = settings;
+  if (requiredSchemes.length > 0 && !identities.some(({ scheme }) => requiredSchemes.includes(scheme)))
+    throw new PageRefusal(
+      403,
+      `ZooKeeper’s settings require an identity of the scheme ${requiredSchemes.join(' or ')}.`,
+    );
+  return identities;
+}

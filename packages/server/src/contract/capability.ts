@@ -1,0 +1,111 @@
+/**
+ * What every capability is to the member, the command line, `synod dev` and the dashboard. A capability is a folder in
+ * `capabilities/` and a line in `capabilities/list.ts`. docs/extending.md says how to add one.
+ */
+import type { MemberPaces } from '@synod/coordination/member/paces.ts';
+import type { MemberVitals } from '@synod/dashboard/glance/glance.ts';
+import type { Command } from 'commander';
+import type { ListedCommands } from '../cli/client/client-command.ts';
+import type { PageCall } from '../dashboard/calls/page-call.ts';
+import type { FlagReader, FlagTable } from '../flags/flag-table.ts';
+import type { HealthFinding } from '../host/health.ts';
+import type { Host, Protocol } from '../host/host.ts';
+
+/** Every member and many commands load this object, so its file imports little. The rest loads on demand. */
+export interface Capability<Settings = unknown> {
+  /** Also the name of its folder, its tests, its world in the simulator, its view in the dashboard, and its page. */
+  readonly name: string;
+  /** Flags of `synod start`. Each is also a variable, and a key of the configuration file. */
+  readonly flags: FlagTable;
+  /** @throws ConfigFailure */
+  configure(flags: FlagReader, context: ConfigureContext): Configured<Settings>;
+  /** Commands that talk to the addresses for clients, with the options of `synod get`. */
+  readonly commands?: ListedCommands;
+  /** Commands with options and connections of their own. */
+  readonly tools?: {
+    readonly names: readonly string[];
+    load(): Promise<(program: Command) => void>;
+  };
+  readonly dev: DevSupport;
+  /** Loaded when a browser first asks, also at a member where the capability is off. */
+  dashboard?(host: Host, settings: Settings | undefined): Promise<DashboardPart>;
+  /**
+   * Recognizes the data directory of another server with this protocol: a member would start empty beside that data, as if
+   * everything were lost. Returns what the user should do; undefined if the directory holds no such data.
+   */
+  refuseDirectory?(directory: string): string | undefined;
+  /**
+   * Loads the code. The member calls the result before it applies its journal, so nothing is awaited in between. It must not
+   * listen yet.
+   */
+  load(settings: Settings): Promise<(host: Host) => RunningCapability>;
+}
+
+export interface ConfigureContext {
+  readonly readFile: (path: string) => string | Uint8Array;
+  readonly workingDirectory: string;
+  readonly electionTimeoutMs: number;
+  readonly requestBytesMax: number;
+  readonly warn: (message: string) => void;
+}
+
+export interface Configured<Settings> {
+  /** Plain data. Undefined: the capability is off at this member. */
+  readonly settings: Settings | undefined;
+  /** Its TCP addresses. The member checks that they are free, and that it has a certificate for the secure ones. */
+  readonly urls: readonly string[];
+  /** For the leader's work on its state, which also a member does where the capability is off. */
+  readonly paces?: Partial<MemberPaces>;
+}
+
+/** A capability in a running member. */
+export interface RunningCapability extends Protocol {
+  /** What is wrong now, or would be without the members that have these ids. Empty: nothing. Answers also without a leader. */
+  health(without: readonly string[]): Promise<HealthFinding[]>;
+  /** Where it has data now. A backup of the whole cluster needs all of it. */
+  backup(): BackupNeeds;
+}
+
+export interface BackupNeeds {
+  /** The names of its state modules in group 0. */
+  readonly modules: readonly string[];
+  /** The names of its other groups. */
+  readonly groups: readonly string[];
+  /** Names for `Groups.directoryOf`, of directories with data that no snapshot of a group holds. */
+  readonly directories: readonly string[];
+}
+
+/** What `synod dev --with NAME` does. */
+export interface DevSupport {
+  readonly ports: readonly DevPort[];
+  /** Whether its clients sign requests with access keys. */
+  readonly usesAccessKeys?: true;
+  /** Further options of `synod dev`. */
+  readonly options?: readonly (readonly [usage: string, help: string])[];
+  /** Runs before the members start. Resolves to further flags for all of them. A rejection is shown to the user. */
+  prepare?(options: { readonly dataDir: string }): Promise<string[]>;
+}
+
+export interface DevPort {
+  /** As `synod dev` prints it. */
+  readonly name: string;
+  /** The flag of `synod start` that takes the address. */
+  readonly flag: string;
+  /** Default: http. */
+  readonly scheme?: string;
+  /** Added to the member's port for clients. */
+  readonly offset: number;
+  /** `--with` also takes the name of this port, and then opens it without the capability's other ports. */
+  readonly isOptional?: true;
+  /** A command to try it with. The endpoints are HOST:PORT of all members. */
+  tryIt(endpoints: readonly [string, ...string[]], dataDirectory: string): string;
+}
+
+export interface DashboardPart {
+  /** By the name that the page calls. Each checks the visitor's rights. */
+  readonly calls?: Readonly<Record<string, (call: PageCall) => unknown>>;
+  /** A view that the menu lists only because this member has the capability on. */
+  readonly optionalView?: string | undefined;
+  /** What it adds to this member's row of the overview. */
+  vitals?(): Promise<Partial<MemberVitals>>;
+}

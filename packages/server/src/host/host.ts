@@ -1,0 +1,64 @@
+/** What a member gives to its capabilities and its dashboard, and how it runs them. Knows no capability. */
+
+import type { Duplex } from 'node:stream';
+import type { RangeQuery } from '@synod/coordination';
+import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { Groups, MemberStreams } from '../groups/groups-api.ts';
+import type { Log } from '../log/log.ts';
+import type { MetricFamilies } from '../metrics/families.ts';
+import type { MetricsPage } from '../metrics/metrics-page.ts';
+import type { PasswordHasher } from '../passwords/password-hasher.ts';
+import type { Tokens } from '../tokens/tokens.ts';
+import type { HttpRoutes } from './http/http-routes.ts';
+import type { Listeners } from './listeners.ts';
+import type { MemberConfig } from './member-config.ts';
+import type { OwnCalls } from './own-calls.ts';
+import type { Follow } from './service-calls.ts';
+
+export interface Host {
+  readonly config: MemberConfig;
+  /** Group 0. `service-calls.ts` submits to it and reads it. */
+  readonly service: CoordinationService;
+  readonly follow: Follow;
+  /** Resolves when the member has applied everything that was committed before it started. Requests must wait until then. */
+  readonly serving: Promise<void>;
+  /** Opens ports. The member reports and closes them. */
+  readonly listeners: Listeners;
+  /** Whether this member has a link to the one with this id. True for itself. */
+  reaches(member: string): boolean;
+  /** For a capability that needs a replicated log of its own. */
+  readonly groups: Groups;
+  readonly streams: MemberStreams;
+  readonly log: Log;
+  /** For the capability's own metrics, which appear on the member's metrics page. */
+  readonly metrics: MetricFamilies;
+  readonly metricsPage: MetricsPage;
+  /** The HTTP/1.1 routes on the addresses for clients. Every capability may add some while it is created. */
+  readonly routes: HttpRoutes;
+  /** What capabilities offer to the SDK, the command line and each other. */
+  readonly calls: OwnCalls;
+  readonly passwords: PasswordHasher;
+  readonly tokens: Tokens;
+  /** Ends the member, which cannot go on for this reason. */
+  readonly failed: (reason: string) => void;
+  /** Reports how long a client waited for a range, for the metrics and the log of slow requests. */
+  readonly rangeAnswered: (query: RangeQuery, milliseconds: number, succeeded: boolean) => void;
+}
+
+/** What serves clients in a running member. Its methods are called in the order in which they stand here. */
+export interface Protocol {
+  /** Checks what it needs on this machine. If it rejects, the member does not start and shows the message. */
+  prepare?(): Promise<void>;
+  /** Opens its ports with `host.listeners`. */
+  listen(): Promise<void>;
+  /** Serves a client in this process over a stream of bytes. Only the protocol that Synod's own client speaks has it. */
+  acceptLocal?(socket: Duplex): void;
+  /** Called when `host.serving` resolves. */
+  serve?(): void;
+  /** The member is about to stop, and still leads what it led. It waits for this, so keep it short. */
+  handOver?(): Promise<void>;
+  /** Its ports are shut. Takes no new requests, and resolves when the open ones have ended, which some never do. */
+  shutDown?(): Promise<void>;
+  /** Ends everything now. May be called at any time. The member's groups stay open until it has ended. */
+  stop(): void | Promise<void>;
+}

@@ -1,0 +1,26 @@
+/** Loads the code of what a member serves. The code of a capability that is off is not loaded. */
+import { CAPABILITIES } from '../capabilities/list.ts';
+import type { RunningCapability } from '../contract/capability.ts';
+import type { Host, Protocol } from '../host/host.ts';
+import type { MemberConfig } from '../host/member-config.ts';
+import { ConfigurationFault } from './start-failure.ts';
+
+export interface LoadedProtocols {
+  readonly capabilities: readonly (readonly [name: string, open: (host: Host) => RunningCapability])[];
+  readonly dashboard: ((host: Host) => Protocol) | undefined;
+}
+
+/** @throws ConfigurationFault (as a rejection) if the data directory is another server's */
+export async function loadProtocols(config: MemberConfig): Promise<LoadedProtocols> {
+  for (const capability of CAPABILITIES) {
+    const refusal = capability.refuseDirectory?.(config.dataDirectory);
+    if (refusal !== undefined) throw new ConfigurationFault(refusal);
+  }
+  const on = CAPABILITIES.filter(({ name }) => config.capabilities[name] !== undefined);
+  return {
+    capabilities: await Promise.all(
+      on.map(async ({ name, load }) => [name, await load(config.capabilities[name])] as const),
+    ),
+    dashboard: config.dashboard && (await import('../dashboard/dashboard.ts')).dashboard(config.dashboard),
+  };
+}

@@ -1,0 +1,124 @@
+/** What every capability does alike. One cluster goes through all cases in turn, with all the given capabilities on. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readdirSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { persistently } from '@synod/network/test/until.ts';
+import { type ClusterOptions, TestCluster, type TestMember } from '../member/test-cluster.ts';
+import type { CapabilityClient } from './capability-clients.ts';
+
+const ALARM = { raise: 1n, clear: 2n, corrupt: 2n };
+/** More than the entries that a leader keeps for members that lag. */
+const ENTRIES_FOR_A_SNAPSHOT = 6_000;
+
+export async function checkContract(
+  t: TestContext,
+  protocol: ClusterOptions['protocol'] & {},
+  clients: Readonly<Record<string, CapabilityClient>>,
+): Promise<void> {
+  const options = Object.assign({}, ...Object.values(clients).map((client) => client.options));
+  const cluster = await TestCluster.started(t, {
+    ...options,
+    protocol,
+    snapshotCount: 200,
+    electionTimeoutMs: 1_000,
+  });
+  const [first, second, third] = cluster.members as [TestMember, TestMember, TestMember];
+  const forEach = (check: (client: CapabilityClient, name: string) => Promise<unknown>) =>
+    Promise.all(
+      Object.entries(clients).map(([name, client]) =>
+        check(client, name).catch((cause) => Promise.reject(new Error(`${name}: ${cause}`, { cause }))),
+      ),
+    );
+  const serves = (member: TestMember, thing: string) =>
+    forEach(async ({ write, read }) => {
+      await persistently(() => write(member, thing));
+      await persistently(() => read(member, thing));
+    });
+  const healthAt = (member: TestMember, name: string, ...without: TestMember[]) =>
+    member.running!.capabilities.get(name)!.health(without.map(({ config }) => config.memberId));
+  const reports = async (member: TestMember, problem: RegExp, ...without: TestMember[]) =>
+    forEach(async (_, name) => {
+      const failures = (await healthAt(member, name, ...without)).filter(
+        ({ severity }) => severity === 'failure',
+      );
+      assert.match(failures.map((finding) => finding.problem).join('\n'), problem);
+    });
+  const isHealthy = (member: TestMember) =>
+    forEach((_, name) => persistently(async () => assert.deepEqual(await healthAt(member, name), [])));
+
+  await t.test('the first request to a new cluster waits for its version', async () => {
+    await forEach(async ({ write, startsLate }) => startsLate || write(first, 'first'));
+    await serves(first, 'first');
+  });
+
+  await t.test('health has no finding, a warning without one member, and a failure without two', async () => {
+    await isHealthy(first);
+    await forEach(async (_, name) => {
+      const severities = (await healthAt(first, name, second)).map(({ severity }) => severity);
+      assert.deepEqual([...new Set(severities)], ['warning']);
+    });
+    await reports(first, /no majority: 1 of 3 voters without m[23], m[23]/, second, third);
+  });
+
+  await t.test('every group and every directory of data is in the backup of one capability', () => {
+    const needs = [...first.running!.capabilities.values()].map((capability) => capability.backup());
+    assert.deepEqual(
+      needs.flatMap(({ groups, directories }) => [...groups, ...directories]).sort(),
+      readdirSync(join(first.config.dataDirectory, 'groups')).sort(),
+    );
+  });
+
+  await t.test(
+    'a member that starts under the alarm CORRUPT says so, and serves once it is cleared',
+    async () => {
+      const alarm = { memberID: BigInt(`0x${third.config.memberId}`), alarm: ALARM.corrupt };
+      const set = (action: bigint) =>
+        persistently(() => first.client.call('Maintenance', 'Alarm', { ...alarm, action }));
+      await set(ALARM.raise);
+      await persistently(() => reports(third, /CORRUPT/));
+      await cluster.stop(third);
+      await (await cluster.start(third)).ready;
+      await reports(third, /CORRUPT/);
+      await set(ALARM.clear);
+      await serves(third, 'cleared');
+      await isHealthy(third);
+    },
+  );
+
+  await t.test('a member that gets a snapshot has what it missed, and goes on', async () => {
+    await cluster.stop(third);
+    await serves(first, 'missed');
+    let next = 0;
+    const fill = async (): Promise<void> => {
+      while (next++ < ENTRIES_FOR_A_SNAPSHOT) await persistently(() => first.client.put('filler', ''));
+    };
+    await Promise.all(Array.from({ length: 200 }, fill));
+    await (await cluster.start(third)).ready;
+    await third.lines.until((line) => line === 'received a snapshot');
+    await forEach(({ read }) => persistently(() => read(third, 'missed')));
+    await serves(third, 'later');
+  });
+
+  await t.test(
+    'without a leader a write is refused and health says why; with one, it serves again',
+    async () => {
+      await Promise.all([cluster.stop(second), cluster.stop(third)]);
+      await persistently(() => reports(first, /no leader/));
+      await forEach(({ write }) => assert.rejects(write(first, 'refused')));
+      await Promise.all([second, third].map(async (member) => (await cluster.start(member)).ready));
+      await serves(first, 'again');
+    },
+  );
+
+  await t.test('a stop closes every port', async () => {
+    const ports = Object.values(first.running!.protocolPorts).flat();
+    assert.ok(ports.length >= Object.keys(clients).length);
+    await cluster.stop(first);
+    for (const port of ports)
+      await assert.rejects(once(connect(port, '127.0.0.1'), 'connect'), { code: 'ECONNREFUSED' });
+  });
+}
