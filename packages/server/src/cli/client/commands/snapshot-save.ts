@@ -19,7 +19,7 @@ const SECTOR_BYTES = 512;
 
 export const snapshotSave = clientCommand({
   usage: '<file>',
-  description: `Saves keys, leases, users, ZooKeeper's tree, Consul's data and the definitions of queues. The backup has no files, no PostgreSQL data, and only the messages of queues that are kept with the keys. --endpoints must name exactly one member. The file appears only when it is complete.`,
+  description: `Saves the state of the cluster's main log: keys, leases, users, sessions, services and all else in it. Data in other logs is not saved: stored files, the SQL database, and most messages. --endpoints must name exactly one member. The file appears only when it is complete.`,
   flags: {},
   places: ['file'],
   examples: ['synod --endpoints 10.0.0.1:2379 snapshot save backup.db'],
