@@ -5,7 +5,6 @@
 
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { CAPABILITIES } from '../capabilities/list.ts';
-import { allCommands } from './command-list.ts';
 import type { CommandTable } from './command-table.ts';
 import type { DevOptions } from './dev/dev-options.ts';
 import { DEV_CHOICES, devPortLines } from './dev/dev-ports.ts';
@@ -19,29 +18,36 @@ const MEMBERS_MAX = 9;
 const PORT_MAX = 65_535;
 const CLIENT_NAME_COLUMNS = 26;
 
-/** The commands with their flags. Also describes them to shell completion. */
+/** All commands with their flags. Also describes them to shell completion. */
 export async function commandLineProgram(): Promise<Command> {
+  const { allCommands } = await import('./command-list.ts');
+  const program = memberProgram().addHelpText('after', helpEnd(await allCommands()));
+  for (const { tools } of CAPABILITIES) (await tools?.load())?.(program);
+  return program;
+}
+
+function memberProgram(): Command {
   const program: Command = new Command('synod')
     .description(
       `A consensus engine with Raft and Multi-Paxos, and on it: ${CAPABILITIES.map(({ name }) => name).join(', ')}.`,
     )
     .exitOverride()
     .configureOutput({ getOutHelpWidth: helpColumns, getErrHelpWidth: helpColumns })
-    .showHelpAfterError("See 'synod --help'.")
-    .addHelpText('after', helpEnd(await allCommands()));
+    .showHelpAfterError("See 'synod --help'.");
   addStart(program);
   addDev(program);
   addSim(program);
   addCheck(program);
   addRebuild(program);
-  for (const { tools } of CAPABILITIES) (await tools?.load())?.(program);
   addVersion(program);
   return program;
 }
 
 export async function runCommandLine(argv: readonly string[]): Promise<void> {
-  const program: Command = await commandLineProgram();
   const [first, ...rest] = argv.slice(2);
+  const own = memberProgram();
+  const isOwn = own.commands.some((command) => command.name() === first);
+  const program: Command = isOwn ? own : await commandLineProgram();
   try {
     if (first === undefined) program.help();
     // etcd accepts these too.

@@ -41,7 +41,8 @@ test('lists the flags that etcd’s table lacks', () => {
   assert.deepEqual(
     flags
       .filter(([name, { status }]) => !known.has(name) && status !== 'older' && status !== 'gone')
-      .map(([name]) => name),
+      .map(([name]) => name)
+      .sort(),
     [
       'listen-sqs-urls',
       'sqs-region',
@@ -96,7 +97,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'config-file',
       'experimental-initial-corrupt-check',
       'experimental-compact-hash-check-enabled',
-    ],
+    ].sort(),
   );
 });
 

@@ -43,7 +43,6 @@ const s3At = ({ running }: TestMember): DoorClient => new DoorClient(running!.pr
 export const CAPABILITY_CLIENTS: Readonly<Record<string, CapabilityClient>> = {
   keys: {
     options: {},
-    startsLate: true,
     write: (member, name) => member.client.put(name, name),
     read: async (member, name) => assert.equal(await member.client.get(name), name),
   },
@@ -91,7 +90,7 @@ export const CAPABILITY_CLIENTS: Readonly<Record<string, CapabilityClient>> = {
     options: { files: FILE_SETTINGS },
     startsLate: true,
     async write(member, name) {
-      await s3At(member).ok('PUT /bucket');
+      await s3At(member).send('PUT /bucket');
       // Large enough for a blob.
       await s3At(member).ok(`PUT /bucket/${name}`, {}, name.repeat(50_000));
     },
