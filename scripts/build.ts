@@ -54,6 +54,16 @@ const lazyBuiltins: Plugin = {
   },
 };
 
+/** A member never runs a capability's commands. With them, the code that both use would be split into more files. */
+const withoutCommands: Plugin = {
+  name: 'without commands',
+  setup(builder) {
+    builder.onResolve({ filter: /^\.\/commands\// }, ({ path, kind }) =>
+      kind === 'dynamic-import' ? { path, external: true } : undefined,
+    );
+  },
+};
+
 const workspace: Plugin = {
   name: 'workspace',
   setup(builder) {
@@ -98,7 +108,7 @@ async function bundle(): Promise<void> {
   await build({ ...OPTIONS, entryPoints, plugins: [lazyBuiltins, workspace] });
   // So is a member, except for the parts that it may not need.
   const member = { entryPoints: { start: START }, chunkNames: 'start-[hash]', splitting: true };
-  await build({ ...OPTIONS, ...member, plugins: [lazyBuiltins, workspace] });
+  await build({ ...OPTIONS, ...member, plugins: [lazyBuiltins, withoutCommands, workspace] });
   chmodSync(join(out, 'synod.js'), 0o755);
 }
 

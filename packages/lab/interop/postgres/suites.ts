@@ -47,6 +47,7 @@ export const SUITES: SuiteFolder = {
         if (!isOnce) installPsycopg(join(directory, 'python'));
       },
     },
+    contract: { isSample: true },
     faults: { isSample: true },
   },
 };

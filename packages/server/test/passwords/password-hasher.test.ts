@@ -31,6 +31,16 @@ test('only the password matches its hash', LIMIT, async (t) => {
   assert.equal(await matches(hasher, 'x', foreign), true);
 });
 
+test('a right password is not compared again, and counts only with its own hash', LIMIT, async (t) => {
+  const hasher = hasherOf(t);
+  const [old, changed] = [await hash(hasher, 'old'), await hash(hasher, 'new')];
+  assert.equal(await matches(hasher, 'old', old), true);
+  assert.equal(await matches(hasher, 'old', changed), false);
+  await hasher.stop();
+  assert.equal(await matches(hasher, 'old', old), true, 'it needs no worker');
+  assert.equal(await matches(hasher, 'old', changed), undefined, 'a wrong one is compared each time');
+});
+
 test(
   'A7 for an unknown user no password matches, after the same time as a wrong password',
   LIMIT,

@@ -4,7 +4,7 @@
  */
 import { parseDuration } from '../../go-values/durations.ts';
 
-interface FlagKinds {
+export interface FlagKinds {
   readonly boolean: boolean;
   readonly text: string;
   /** A whole number. */
