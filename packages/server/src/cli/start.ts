@@ -55,8 +55,6 @@ async function run(config: MemberConfig, log: Log): Promise<void> {
   process.removeAllListeners('warning');
   process.on('warning', ({ name, message }) => log.warn(`${name}: ${message}`));
   const { startMember } = await import('../member/start-member.ts');
-  // Write the cache now, before serving. Node writes it only on exit, which a killed process never reaches.
-  flushCompileCache();
   const stopping = new AbortController();
   const stopped = stopAsked({
     onFirst: (why) => {
@@ -78,6 +76,8 @@ async function run(config: MemberConfig, log: Log): Promise<void> {
     const code = error instanceof ConfigurationFault ? EXIT_USAGE : EXIT_FAILED;
     end(log, `could not start: ${error.message}`, code);
   }
+  // The capabilities are loaded now. Node writes the cache only on exit, which a killed process never reaches.
+  flushCompileCache();
   // A parent process with a channel learns the state without parsing the log.
   const tell = (message: string): void => {
     if (process.connected) process.send?.(message);
