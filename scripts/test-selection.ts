@@ -1,5 +1,5 @@
 /** Chooses the files that `npm test` runs, their order, and which of them share a process. */
-import { existsSync, globSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const ROOT = join(import.meta.dirname, '..');
@@ -12,8 +12,11 @@ export interface TestProcess {
 }
 
 const PATTERNS = ['scripts/{tidy,test-runner}.test.ts', 'packages/*/test/**/*.test.ts'];
-/** The tests of these packages use no timer, socket or global state. Most take less time than the start of a process. */
-const SHARES_A_PROCESS = /^packages\/(consensus|coordination|playground)\/test\//;
+/** Most files of these folders take less time than the start of a process. They change no global state. */
+const SHARES_A_PROCESS =
+  /^packages\/((consensus|coordination|playground|network)\/test|server\/test\/(config|transport|capabilities\/keys))\//;
+/** A hook at the top of a file would also run for the tests of the other files in its process. */
+const TOP_HOOK = /^(before|after)(Each)?\(/m;
 /** Files that mostly wait go first. Those that only compute keep the processors busy until the end. */
 const ORDER = [
   /\/server\/test\/(member|replicated|cli)\//,
@@ -43,7 +46,8 @@ export function testProcesses(files: readonly string[]): TestProcess[] {
   const rank = ({ name }: TestProcess): number => ORDER.findIndex((pattern) => pattern.test(name));
   const groups = new Map<string, string[]>();
   for (const file of files) {
-    const key = SHARES_A_PROCESS.exec(file)?.[0] ?? file;
+    const folder = SHARES_A_PROCESS.exec(file)?.[0];
+    const key = folder === undefined || TOP_HOOK.test(readFileSync(join(ROOT, file), 'utf8')) ? file : folder;
     groups.set(key, [...(groups.get(key) ?? []), file]);
   }
   return [...groups]
