@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { assertQueueInvariants } from '../../src/queues/invariants.ts';
 import { MESSAGES_A_TICK_MAX, QUEUES_MAX } from '../../src/queues/limits.ts';
 import type { NewMessage, QueueCommand, TakenMessage } from '../../src/queues/queue-commands.ts';
+import type { QueuePart } from '../../src/queues/queue-part.ts';
 import { CONTENTS_TABLE, PAGES_TABLE } from '../../src/queues/queue-rows.ts';
 import { queuesModule } from '../../src/queues/queues-module.ts';
 import { MachineUnderTest } from '../machine/machine-under-test.ts';
@@ -207,3 +209,24 @@ test('U6 any commands give the same results and hash, however often the state is
   });
   fc.assert(property, { seed: 1, numRuns: Number(process.env['SEEDS'] ?? 12) });
 });
+
+/** Message 1 is in flight, and message 2 is ready. */
+const DAMAGES: Record<string, (part: QueuePart) => void> = {
+  'U2: exactly the messages that may be next are offered': ({ order, shelf }) =>
+    order.withdraw(shelf.indexed(2)),
+  'U4: no timeout is forgotten': ({ shelf }) => shelf.save({ ...shelf.indexed(1), dueMs: 1 }),
+  'U5: a fence is the stamp of an applied command': ({ shelf }) =>
+    shelf.save({ ...shelf.indexed(1), fence: 1e9 }),
+  'the count of ready messages is right': ({ shelf }) => shelf.remove(2),
+};
+
+for (const [fact, damage] of Object.entries(DAMAGES))
+  test(`${fact}, or the audit fails`, () => {
+    const queues = new QueueMachine();
+    queues.send({}, { count: 2 });
+    queues.take(700);
+    queues.pass(1);
+    assertQueueInvariants(queues.store);
+    damage(queues.store.parts.get(1)!);
+    assert.throws(() => assertQueueInvariants(queues.store), { message: `it must hold that ${fact}` });
+  });

@@ -8,7 +8,12 @@ import { promisify } from 'node:util';
 import { type Epoch, logIndex, memberId } from '@synod/consensus';
 import { WalArchive } from '../../../src/capabilities/postgres/log/archive.ts';
 import { ArchiveFiles } from '../../../src/capabilities/postgres/log/archive-files.ts';
-import { encodeEntry, type WalCommand } from '../../../src/capabilities/postgres/log/log-state.ts';
+import { assertStep } from '../../../src/capabilities/postgres/log/invariants.ts';
+import {
+  encodeEntry,
+  type WalCommand,
+  type WalLogState,
+} from '../../../src/capabilities/postgres/log/log-state.ts';
 import {
   historyFile,
   parseHistory,
@@ -181,4 +186,26 @@ test('PG5 a promotion may drop only a record whose end the log lacks', () => {
   assert.equal(mayDrop({ 8000: 192 }, 8_192), false);
   assert.equal(mayDrop({ 8000: 10_000 }, 8_100), false);
   assert.equal(mayDrop({ 8000: 10_000, 8208: 40 }, 16_384), false);
+});
+
+test('a step that no entry may make fails the invariant that forbids it', (context) => {
+  const { state } = new TestLog(context).found('abc').archive;
+  const steps: Record<string, Partial<WalLogState>> = {
+    'a takeover counts one up': { reign: 3 },
+    'the primary changes only by a takeover': { primary: TWO },
+    'a database keeps its identity': { database: { ...DATABASE, systemId: '8' } },
+    'timelines are added one at a time, and never removed': { database: { ...DATABASE, timelines: [] } },
+    'the end of the WAL falls only with a new timeline': { endLsn: START },
+  };
+  for (const [fact, step] of Object.entries(steps))
+    assert.throws(() => assertStep(state, { ...state, ...step }), { message: `it must hold that ${fact}` });
+});
+
+test('a failed invariant stops the member, and is not reported as a fault of the disk', (context) => {
+  const log = new TestLog(context).found('abc');
+  Object.assign(log.archive.state, { database: undefined });
+  assert.throws(() => log.add(1, { kind: 'wal', lsn: START + 3 }, 'd'), {
+    name: 'AssertionFailure',
+    message: 'it must hold that a primary that writes has a database',
+  });
 });

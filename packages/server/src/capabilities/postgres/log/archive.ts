@@ -6,6 +6,7 @@
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import {
+  AssertionFailure,
   type Entry,
   type LogIndex,
   MalformedBytes,
@@ -84,6 +85,7 @@ export class WalArchive implements StateMachine {
         this.appliedIndex = index;
       }
     } catch (error) {
+      if (error instanceof AssertionFailure) throw error;
       this.fail(error as Error);
     }
     this.events.changed(isOnlyWal);
@@ -147,8 +149,9 @@ export class WalArchive implements StateMachine {
       },
       finish: (done) => {
         unpin();
-        if (!reader.isComplete) return done(this.failure ?? new Error('the snapshot is incomplete'));
-        this.content = reader.content!;
+        if (!reader.isComplete || reader.content === undefined)
+          return done(this.failure ?? new Error('the snapshot is incomplete'));
+        this.content = reader.content;
         this.appliedIndex = index;
         this.events.changed(false);
         this.persist(done);
