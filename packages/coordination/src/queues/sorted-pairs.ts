@@ -2,6 +2,8 @@
  * A sorted set of pairs of numbers: a rank, and the number of a message or a row. A pair takes 16 bytes outside the heap,
  * so millions of them neither slow down garbage collection nor make the heap grow.
  */
+
+import { assert } from '@synod/consensus';
 import { present } from '../state/present.ts';
 
 export interface RankedNumber {
@@ -56,8 +58,9 @@ export class SortedPairs {
   /** The last pair with this rank or a lower one. */
   last(rank = Number.POSITIVE_INFINITY): RankedNumber | undefined {
     const index = this.runOf(rank, Number.POSITIVE_INFINITY);
-    const place = this.runs[index]?.placeOf(rank, Number.POSITIVE_INFINITY) ?? 0;
-    if (place > 0) return this.runs[index]!.pairAt(place - 1);
+    const run = this.runs[index];
+    const place = run?.placeOf(rank, Number.POSITIVE_INFINITY) ?? 0;
+    if (place > 0) return run?.pairAt(place - 1);
     const before = this.runs[index - 1];
     return before?.pairAt(before.size - 1);
   }
@@ -65,8 +68,8 @@ export class SortedPairs {
   /** The numbers of the first `count` pairs whose ranks are within the bounds, both inclusive. */
   numbers(count: number, { from = Number.NEGATIVE_INFINITY, to = Number.POSITIVE_INFINITY } = {}): number[] {
     const numbers: number[] = [];
-    for (let index = this.runOf(from, 0); index < this.runs.length; index++) {
-      const run = this.runs[index]!;
+    let index = this.runOf(from, 0);
+    for (let run = this.runs[index]; run !== undefined; run = this.runs[++index]) {
       for (let place = run.placeOf(from, 0); place < run.size; place++) {
         const { rank, number } = run.pairAt(place);
         if (numbers.length >= count || rank > to) return numbers;
@@ -82,7 +85,7 @@ export class SortedPairs {
     let high = this.runs.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.runs[middle]!.endsBefore(rank, number)) low = middle + 1;
+      if (this.runs[middle]?.endsBefore(rank, number)) low = middle + 1;
       else high = middle;
     }
     return low;
@@ -100,7 +103,7 @@ class Run {
   }
 
   pairAt(place: number): RankedNumber {
-    return { rank: this.cells[2 * place]!, number: this.cells[2 * place + 1]! };
+    return { rank: this.cell(2 * place), number: this.cell(2 * place + 1) };
   }
 
   endsBefore(rank: number, number: number): boolean {
@@ -154,8 +157,14 @@ class Run {
     this.cells = cells;
   }
 
+  private cell(at: number): number {
+    const value = this.cells[at];
+    assert(value !== undefined, 'a place lies within its run');
+    return value;
+  }
+
   private isBefore(place: number, rank: number, number: number): boolean {
-    const own = this.cells[2 * place]!;
-    return own < rank || (own === rank && this.cells[2 * place + 1]! < number);
+    const own = this.cell(2 * place);
+    return own < rank || (own === rank && this.cell(2 * place + 1) < number);
   }
 }

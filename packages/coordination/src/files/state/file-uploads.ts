@@ -63,7 +63,7 @@ export class FileUploads {
     const current = tree.file(edit.bucket, key);
     if (current?.etag === etag && current.upload === change.uploadId) return storedFile(current);
     const upload = this.open(edit.bucket, change);
-    if (change.parts.some(({ number }, at) => at > 0 && number <= change.parts[at - 1]!.number))
+    if (change.parts.some(({ number }, at) => number <= (change.parts[at - 1]?.number ?? -1)))
       throw new FileRefusal('badPartOrder');
     const parts: UploadedPart[] = [];
     for (const wanted of change.parts) {

@@ -53,9 +53,10 @@ export function filesCommand<Kind extends keyof StoreChanges>(
   input: ChangeInput<Kind>,
   nowMs: number,
 ): FilesCommand {
+  const codec = present(BY_KIND.get(kind), 'every kind of change has a codec');
   const writer = new ByteWriter();
   try {
-    present(BY_KIND.get(kind), 'every kind of change has a codec').input.write(writer, input);
+    codec.input.write(writer, input);
   } catch {
     throw new FileRefusal('badRequest', kind);
   }

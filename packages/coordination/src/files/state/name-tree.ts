@@ -113,13 +113,14 @@ export class NameTree {
     meaning: Pick<NameRow, 'folder' | 'file'> | undefined,
     fate: NameFate,
   ): void {
-    const parents = [edit.bucket.id];
-    for (const name of path.slice(0, -1))
-      parents.push(this.enter(edit, present(parents.at(-1), 'a path begins at its bucket'), name));
-    const place = {
-      folder: present(parents.at(-1), 'a path begins at its bucket'),
-      name: present(path.at(-1), 'a path has a name'),
-    };
+    /** The names of the folders on the way, from the top. */
+    const above: { folder: number; name: ByteText }[] = [];
+    let folder = edit.bucket.id;
+    for (const name of path.slice(0, -1)) {
+      above.push({ folder, name });
+      folder = this.enter(edit, folder, name);
+    }
+    const place = { folder, name: present(path.at(-1), 'a path has a name') };
     const removed = this.retire(edit, place, fate === 'trashed' ? path.slice(1).join('') : undefined);
     if (meaning !== undefined)
       this.tables.names.put(numberKey(place.folder) + place.name, {
@@ -129,11 +130,12 @@ export class NameTree {
       });
     const added = this.sums(meaning);
     let { longest } = added;
-    for (let depth = path.length - 1; depth > 0; depth--) {
-      longest += path[depth]!.length;
+    let inner = place;
+    for (const outer of above.reverse()) {
+      longest += inner.name.length;
       const change = { files: added.files - removed.files, bytes: added.bytes - removed.bytes, longest };
-      if (this.addToSums(parents[depth]!, change) === 0)
-        this.retire(edit, { folder: parents[depth - 1]!, name: path[depth - 1]! }, undefined);
+      if (this.addToSums(inner.folder, change) === 0) this.retire(edit, outer, undefined);
+      inner = outer;
     }
     this.tables.moments.put(numberKey(edit.bucket.id, Math.floor(edit.nowMs / 1000)), edit.revision);
   }

@@ -8,6 +8,7 @@ import { haveLastCopy, isMemberNeeded } from '@synod/coordination/files/blobs/st
 import { FileService } from '@synod/coordination/files/file-service.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
 import type { GroupState } from '../../groups/groups-api.ts';
@@ -133,10 +134,11 @@ export class FileStoreServer implements RunningCapability {
     const streams = new BlobStreams(host.streams, (request) =>
       this.calls.remote.serve(this.calls.move(request)),
     );
+    const state = (): FileService => present(this.state, 'the keeper begins after its group is open');
     return {
-      ask: (kind, question) => this.state!.ask(kind, question),
-      peek: (kind, question) => this.state!.peek(kind, question),
-      change: (kind, change) => this.state!.change(kind, change),
+      ask: (kind, question) => state().ask(kind, question),
+      peek: (kind, question) => state().peek(kind, question),
+      change: (kind, change) => state().change(kind, change),
       call: async (member, request) => this.calls.move(await streams.call(member, request)),
       members: (isLinearizable) => this.members(isLinearizable),
       isLeader: () => this.group?.service.status().leader === host.service.memberId,

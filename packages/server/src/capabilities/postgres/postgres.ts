@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import { memberId } from '@synod/consensus';
+import { present } from '@synod/coordination/state/present.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
 import type { GroupLog } from '../../groups/groups-api.ts';
@@ -161,9 +162,10 @@ export class Postgres implements RunningCapability {
 
   private async openGroup(): Promise<void> {
     const { host, changes, settings } = this;
+    const files = present(this.files, 'a capability is prepared before it serves');
     const group = await host.groups.openLog({
       name: GROUP_NAME,
-      machine: this.files!.archive,
+      machine: files.archive,
       trimming: LOG_TRIMMING,
       thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
       diskTimeoutMs: SLOW_DISK_MS,
@@ -173,7 +175,7 @@ export class Postgres implements RunningCapability {
     });
     if (group === undefined || this.stopping.signal.aborted) return;
     const supervisor = new Supervisor({
-      ...this.files!,
+      ...files,
       self: memberId(host.service.memberId),
       replica: group.replica,
       listeners: this.logListeners,

@@ -19,6 +19,7 @@ import type { Comparison, TransactionOperation } from '@synod/coordination/keysp
 import type { QueueCommit } from '@synod/coordination/queues/queue-commands.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import { StaleCaller } from '../../host/own-calls.ts';
 import { demand, type QueueCaller, type QueueMember, type QueueRight } from './actions/action-call.ts';
 import { PLACE, peek, peekedOutput } from './actions/peek.ts';
@@ -100,7 +101,9 @@ export async function commitWithReceipts(
   const deletion = { kind: 'deleteRange', revision: result.revision, deleted: 1, previous: [] } as const;
   return {
     ...result,
-    results: given.success.map((operation) => (deletesReceipt(operation) ? deletion : others.shift()!)),
+    results: given.success.map((operation) =>
+      deletesReceipt(operation) ? deletion : present(others.shift(), 'each operation has a result'),
+    ),
   };
 }
 
@@ -121,12 +124,12 @@ async function findReceipt(caller: QueueCaller, span: KeySpan): Promise<Found> {
   await broker.catchUpWith([queue]);
   const shelf = broker.groups.get(receipt.group)?.partOf(queue)?.shelf;
   const [taken] = shelf?.list(receipt.number, 1) ?? [];
-  if (taken?.number !== receipt.number || taken.fence !== receipt.fence)
+  if (shelf === undefined || taken?.number !== receipt.number || taken.fence !== receipt.fence)
     return { found: [], more: false, count: 0 };
   const output = peekedOutput(caller.member, queue, {
     group: receipt.group,
     taken,
-    content: shelf!.content(taken.number)!,
+    content: present(shelf.content(taken.number), 'a stored message has its content'),
   });
   return { found: [[span.from, output]], more: false, count: 1 };
 }

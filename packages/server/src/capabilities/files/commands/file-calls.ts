@@ -1,6 +1,7 @@
 /** What the `synod files` commands share: their calls, and how they read paths and moments. */
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import type { FilePlace, PastMoment, TrashedName } from '@synod/coordination/files/model/file-values.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import type { AdminEntry, FileAdminActions } from '../../../capabilities/files/core/admin-actions.ts';
 import { badArguments, CommandFailure } from '../../../cli/client/command-failure.ts';
 import { textFlag } from '../../../cli/client/flags.ts';
@@ -109,7 +110,7 @@ export async function* entriesOf(
     page = await callFiles(context, 'list', {
       ...question,
       at: { revision: page.revision },
-      after: page.entries.at(-1)!.key,
+      after: present(page.entries.at(-1), 'a truncated page has an entry').key,
     });
     yield* page.entries;
   }

@@ -9,11 +9,9 @@ export function sizeText(bytes: number): string {
 
 /** `GB` counts in thousands. `G` and `GiB` count in 1,024s. */
 export function bytesOf(text: string): number | undefined {
-  const match = /^(\d+(?:\.\d+)?) ?([KMGT]?)(IB|B|)$/.exec(text.toUpperCase());
-  if (match === null) return undefined;
-  return Math.round(
-    Number(match[1]) * (match[3] === 'B' ? 1000 : 1024) ** ['', 'K', 'M', 'G', 'T'].indexOf(match[2]!),
-  );
+  const [, count, prefix = '', unit] = /^(\d+(?:\.\d+)?) ?([KMGT]?)(IB|B|)$/.exec(text.toUpperCase()) ?? [];
+  if (count === undefined) return undefined;
+  return Math.round(Number(count) * (unit === 'B' ? 1000 : 1024) ** ['', 'K', 'M', 'G', 'T'].indexOf(prefix));
 }
 
 export function timeText(timeMs: number): string {

@@ -4,6 +4,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { access, constants, mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { assert } from '@synod/consensus';
 import type { CopyFiles } from '@synod/coordination/files/model/file-changes.ts';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
 import { KEY_BYTES_MAX } from '@synod/coordination/files/model/limits.ts';
@@ -72,7 +73,7 @@ export class FileTransfers {
 
   async downloadFile(from: FoundPath, path: string): Promise<void> {
     await saveWhole(path, this.download(from));
-    this.count(from.key, from.file!.size!);
+    this.count(from.key, from.file?.size ?? 0);
   }
 
   async downloadFolder(folder: FoundPath, directory: string): Promise<void> {
@@ -109,8 +110,10 @@ export class FileTransfers {
   }
 
   private async *download({ bucket, key, at, file }: FoundPath): AsyncGenerator<Uint8Array> {
-    for (let start = 0; start < file!.size!; ) {
-      const { base64 } = await callFiles(this.context, 'read', { bucket, key, at, etag: file!.etag!, start });
+    assert(file?.size !== undefined && file.etag !== undefined, 'only a file is downloaded');
+    const { size, etag } = file;
+    for (let start = 0; start < size; ) {
+      const { base64 } = await callFiles(this.context, 'read', { bucket, key, at, etag, start });
       const bytes = Buffer.from(base64, 'base64');
       start += bytes.length;
       yield bytes;
@@ -126,7 +129,7 @@ export class FileTransfers {
 
   private orSkip(name: string, copy: () => Promise<void>): Promise<void> {
     return copy().catch((error: NodeJS.ErrnoException) => {
-      const problem = error.syscall && NAME_PROBLEMS[error.code!];
+      const problem = error.syscall && NAME_PROBLEMS[error.code ?? ''];
       if (!problem) throw error;
       this.skip(name, problem);
     });

@@ -38,7 +38,7 @@ export const filesCp = clientCommand({
   ],
   async run(context) {
     const source = firstWord(context, 'a source and a target', { min: 2, max: 2 });
-    const target = context.words[1]!;
+    const [, target = ''] = context.words;
     const transfers = new FileTransfers(context);
     const copy = source.startsWith(REMOTE) ? copyFromStore : copyIntoStore;
     await copy(context, transfers, { source, target }).catch((error: NodeJS.ErrnoException) => {
@@ -125,7 +125,7 @@ export const filesRestore = clientCommand({
     else if (context.flags.to !== '') to = await fileTarget(context, to, from.key);
     await callFiles(context, 'copy', { from, to, isFolder, at: from.at }).catch((error) => {
       if (!(error instanceof CallFailure) || error.status.code !== STATUS.outOfRange) throw error;
-      const at = context.flags.at || Object.values(from.at!)[0];
+      const at = context.flags.at || Object.values(from.at ?? {})[0];
       throw new CommandFailure(
         EXIT_FAILED,
         `${error.status.text}. Restore its folders one by one, or use synod files cp -r --at ${at}`,

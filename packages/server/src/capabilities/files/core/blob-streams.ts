@@ -39,7 +39,8 @@ export class BlobStreams {
     const frame = await (request.kind === 'probe' ? exchange() : peer.transfers.run(exchange));
     if (frame?.kind !== 'answer')
       throw new FileRefusal(frame?.kind === 'noSpace' ? 'noSpace' : 'unavailable');
-    return { disk: frame.numbers[0]!, freeBytes: frame.numbers[1]!, bytes: frame.bytes };
+    const [disk = 0, freeBytes = 0] = frame.numbers;
+    return { disk, freeBytes, bytes: frame.bytes };
   }
 
   private async exchange(

@@ -40,7 +40,7 @@ export function addStoreMetrics(
   metrics.gauges(
     'synod_files_degraded_blobs',
     'Blobs of the cluster with fewer such copies than wanted.',
-    () => own(() => blobsBelow(counts(), report()!.view.copiesWanted)),
+    () => own(() => blobsBelow(counts(), report()?.view.copiesWanted ?? 0)),
   );
   metrics.gauges('synod_files_held_bytes', 'Bytes of the blobs on this member.', () =>
     own((disk) => disk.heldBytes),

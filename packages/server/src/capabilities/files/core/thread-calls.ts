@@ -1,6 +1,7 @@
 /** Calls between the member's thread and the file store's. All calls and answers of a turn travel as one message. */
 import type { MessagePort } from 'node:worker_threads';
 import { FileRefusal, type FileRefusalCode } from '@synod/coordination/files/model/file-refusal.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import type { RemoteCalls } from '../api/door-api.ts';
 
 type Letter =
@@ -59,7 +60,7 @@ export class ThreadCalls<Calls> {
       void this.answer(letter);
       return;
     }
-    const { resolve, reject } = this.waiting.get(letter.id)!;
+    const { resolve, reject } = present(this.waiting.get(letter.id), 'a call is answered once');
     this.waiting.delete(letter.id);
     if (letter.kind === 'result') resolve(letter.output);
     else if (letter.kind === 'refusal') reject(new FileRefusal(letter.code, letter.subject));
@@ -68,7 +69,8 @@ export class ThreadCalls<Calls> {
 
   private async answer({ id, name, input }: Extract<Letter, { kind: 'call' }>): Promise<void> {
     try {
-      this.send({ kind: 'result', id, output: await this.served[name]!(...input) });
+      const served = present(this.served[name], 'a thread calls only what the other one serves');
+      this.send({ kind: 'result', id, output: await served.apply(this.served, input) });
     } catch (error) {
       if (error instanceof FileRefusal)
         this.send({ kind: 'refusal', id, code: error.code, subject: error.subject });

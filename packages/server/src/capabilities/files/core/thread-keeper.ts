@@ -13,6 +13,7 @@ import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import type { Log } from '../../../log/log.ts';
 import type { MemberThreadCalls } from './core-calls.ts';
 import { type BlobDiskOptions, NodeBlobDisk } from './node-blob-disk.ts';
@@ -32,8 +33,7 @@ export class ThreadKeeper {
       await this.firstDisks;
       return await keeper.write(source, name);
     },
-    // The file comes from `ask`, so the keeper is open.
-    read: (file, range) => this.keeper!.read(file, range),
+    read: (file, range) => present(this.keeper, 'a file comes from an open keeper').read(file, range),
   };
   private readonly calls: ThreadCalls<MemberThreadCalls>;
   private readonly log: Log;

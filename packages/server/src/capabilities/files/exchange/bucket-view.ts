@@ -13,8 +13,8 @@ export interface ViewedPlace extends FilePlace {
 const TIME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
 
 export function viewedPlace({ bucket: name, key }: FilePlace): ViewedPlace {
-  const [, bucket, moment] = /^([^_]+)_at_(.+)$/.exec(name) ?? [];
-  return bucket === undefined ? { bucket: name, key, at: undefined } : { bucket, key, at: momentOf(moment!) };
+  const [, bucket, moment = ''] = /^([^_]+)_at_(.+)$/.exec(name) ?? [];
+  return bucket === undefined ? { bucket: name, key, at: undefined } : { bucket, key, at: momentOf(moment) };
 }
 
 export function requirePresent({ bucket, at }: ViewedPlace): void {

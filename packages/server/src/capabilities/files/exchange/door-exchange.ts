@@ -1,5 +1,6 @@
 /** One HTTP request and its answer, with bodies of any size in both directions. */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import { present } from '@synod/coordination/state/present.ts';
 import { DoorRefusal } from './door-refusal.ts';
 
 /** A wire protocol of the file store. */
@@ -13,12 +14,22 @@ export interface Door {
 export class DoorExchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
+  readonly method: string;
+  /** The path and the query, as the client sent them. */
+  readonly url: string;
   /** For the metrics. The door sets it to one of its own names. */
   operation = 'unknown';
 
   constructor(request: IncomingMessage, response: ServerResponse) {
     this.request = request;
     this.response = response;
+    this.method = present(request.method, 'a request to a server has a method');
+    this.url = present(request.url, 'a request to a server has a target');
+  }
+
+  /** Without the query, and not decoded. */
+  get sentPath(): string {
+    return this.url.replace(/\?.*/s, '');
   }
 
   header(name: string): string | undefined {

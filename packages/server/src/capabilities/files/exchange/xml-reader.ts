@@ -47,13 +47,14 @@ export async function receiveXml(
 export function parseXml(text: string): XmlElement {
   const document = new XmlElement({ namespace: '', name: '' });
   const open = [document];
+  const innermost = (): XmlElement => open.at(-1) ?? document;
   let count = 0;
   let isInTag = false;
   const parser = new SAXParser(true, { xmlns: true, strictEntities: true });
   Object.assign(parser.ENTITIES, CONTROL_REFERENCES);
-  parser.onerror = (error) => refuseXml(error.message.split('\n', 1)[0]!);
+  parser.onerror = (error) => refuseXml(error.message.replace(/\n.*/s, ''));
   parser.ondoctype = () => refuseXml('it has a document type');
-  parser.ontext = (piece) => open.at(-1)!.content.push(piece);
+  parser.ontext = (piece) => innermost().content.push(piece);
   parser.oncdata = parser.ontext;
   parser.onclosetag = () => open.pop();
   parser.onopentagstart = () => {
@@ -64,7 +65,7 @@ export function parseXml(text: string): XmlElement {
     if (++count > XML_ELEMENTS_MAX || open.length > XML_DEPTH_MAX)
       refuseXml('it has too many elements or levels');
     const element = elementOf(tag);
-    open.at(-1)!.content.push(element);
+    innermost().content.push(element);
     open.push(element);
   };
   for (let at = 0; at < text.length; at += PIECE_CHARACTERS) {
@@ -73,8 +74,9 @@ export function parseXml(text: string): XmlElement {
       refuseXml('a tag is too long');
   }
   parser.close();
-  if (document.elements.length !== 1) refuseXml('it must have one root element');
-  return document.elements[0]!;
+  const [root, second] = document.elements;
+  if (root === undefined || second !== undefined) refuseXml('it must have one root element');
+  return root;
 }
 
 export function refuseXml(reason: string): never {

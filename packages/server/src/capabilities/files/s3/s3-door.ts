@@ -31,8 +31,7 @@ export class S3Door implements Door {
     exchange.response.setHeader(REQUEST_ID, randomUUID()).setHeader('vary', 'Origin');
     const request = new S3Request(exchange, this.parts.settings.domains);
     if (request.method === 'OPTIONS') return await this.answerPreflight(request);
-    const isPageInvited =
-      request.headers.has('origin') && (await this.invitePage(request, request.method, []));
+    const isPageInvited = await this.invitePage(request, request.method, []);
     // The signature of a form is in its body. Its sender must not be told that it has none.
     if (isForm(request)) throw notImplemented('uploads from HTML forms. Use a presigned PUT');
     const signer = await this.signers.find(request, isPageInvited);
@@ -49,7 +48,7 @@ export class S3Door implements Door {
     const fields = {
       Code: code,
       Message: legalInXml(message),
-      Resource: exchange.request.url!.split('?', 1)[0],
+      Resource: exchange.sentPath,
       RequestId: String(exchange.response.getHeader(REQUEST_ID)),
     };
     exchange.send(
@@ -80,13 +79,15 @@ export class S3Door implements Door {
 
   /** If a rule of the bucket allows the request, sets the headers that say so. */
   private async invitePage(request: S3Request, method: string, headers: readonly string[]): Promise<boolean> {
+    const origin = request.headers.get('origin');
+    if (origin === undefined) return false;
     const bucket = await this.parts.files.ask('bucket', request.place).catch((error) => {
       if (!(error instanceof FileRefusal && error.code === 'noSuchBucket')) throw error;
     });
     const text = bucket?.attributes[ATTRIBUTE.cors];
     if (text === undefined) return false;
     const allowed = corsHeaders(readCorsRules(parseXml(text)), {
-      origin: request.headers.get('origin')!,
+      origin,
       method,
       headers,
     });

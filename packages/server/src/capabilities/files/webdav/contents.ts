@@ -134,7 +134,7 @@ class DavUpload {
 async function* indexPage(call: DavCall): AsyncGenerator<string> {
   const title = escapeXml(`/${call.resource.names.join('/')}`);
   const link = (child: DavResource): string =>
-    `<li><a href="${hrefOf(child)}">${escapeXml(child.names.at(-1)!)}${child.kind === 'folder' ? '/' : ''}</a></li>\n`;
+    `<li><a href="${hrefOf(child)}">${escapeXml(child.names.at(-1) ?? '')}${child.kind === 'folder' ? '/' : ''}</a></li>\n`;
   yield* describeChildren(call, `<!doctype html>\n<title>${title}</title>\n<h1>${title}</h1>\n<ul>\n`, link);
   yield '</ul>\n';
 }

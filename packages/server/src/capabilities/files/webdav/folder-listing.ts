@@ -1,6 +1,7 @@
 /** The entries of a folder that a user may see and a mount can show, in bounded memory. */
 import type { FileLock, ListedName } from '@synod/coordination/files/model/file-values.ts';
 import { PAGE_ENTRIES_MAX } from '@synod/coordination/files/model/limits.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import type { DavCall } from './dav-call.ts';
 import { type DavResource, fileResource, folderResource, isMountable } from './dav-resource.ts';
 import { LISTING_PIECE_CHARACTERS } from './limits.ts';
@@ -61,7 +62,7 @@ async function* entriesOf({ files, resource: { place } }: DavCall): AsyncGenerat
     });
     yield* page.entries;
     if (!page.isTruncated) return;
-    after = page.entries.at(-1)!.key;
+    after = present(page.entries.at(-1), 'a truncated page has an entry').key;
     at ??= { revision: page.revision };
   }
 }
@@ -73,8 +74,13 @@ async function* withoutShadowed(
 ): AsyncGenerator<ListedName> {
   const waiting: ListedName[] = [];
   for await (const entry of entries) {
-    while (waiting.length > 0 && !entry.key.startsWith(waiting.at(-1)!.key)) yield waiting.pop()!;
-    if (waiting.length > 0 && entry.key === `${waiting.at(-1)!.key}/`) {
+    let last = waiting.at(-1);
+    while (last !== undefined && !entry.key.startsWith(last.key)) {
+      yield last;
+      waiting.pop();
+      last = waiting.at(-1);
+    }
+    if (last !== undefined && entry.key === `${last.key}/`) {
       waiting.pop();
       onDropped();
     }

@@ -22,12 +22,12 @@ const CONDITION = /\s*(not\s*)?(?:<([^>]+)>|\[([^\]]+)\])/giy;
 
 export function parseIfHeader(header: string): IfList[] {
   let url: string | undefined;
-  const lists = matchWhole(header, LIST).map(([, tag, inner]) => {
+  const lists = matchWhole(header, LIST).map(([, tag, inner = '']) => {
     url = tag ?? url;
-    const conditions = matchWhole(inner!, CONDITION).map(
-      ([, not, token, etag]): IfCondition => ({
+    const conditions = matchWhole(inner, CONDITION).map(
+      ([, not, token, etag = '']): IfCondition => ({
         kind: token === undefined ? 'etag' : 'token',
-        value: token ?? unquoted(etag!),
+        value: token ?? unquoted(etag),
         isNegated: not !== undefined,
       }),
     );

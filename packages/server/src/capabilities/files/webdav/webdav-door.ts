@@ -55,7 +55,7 @@ export class WebdavDoor implements Door {
   async answer(exchange: DoorExchange): Promise<void> {
     const { request } = exchange;
     // Node's parser lets only a few dozen methods pass.
-    exchange.operation = request.method!;
+    exchange.operation = exchange.method;
     if (request.method === 'OPTIONS')
       return exchange.send(200, { DAV: '1, 2', Allow: ALLOW, 'MS-Author-Via': 'DAV' });
     const visitor = await this.parts.admission.admit(request, claimOf(exchange));
@@ -64,9 +64,9 @@ export class WebdavDoor implements Door {
         401,
         "Sign in with a user's name and password, or with an access key's id and secret.",
       );
-    const method = METHODS[request.method!];
+    const method = METHODS[exchange.method];
     if (method === undefined) throw new DavError(405, `The methods are ${ALLOW}.`);
-    const resource = await this.findVisible(visitor, request.url!);
+    const resource = await this.findVisible(visitor, exchange.url);
     await method({
       ...this.parts,
       exchange,
@@ -104,7 +104,7 @@ export class WebdavDoor implements Door {
     const pin = (seen: DavResource): void => {
       if (seen.kind !== 'folder') revisions.set(hrefOf(seen), seen.file?.revision ?? 0);
     };
-    const isDownload = METHODS[exchange.request.method!] === get;
+    const isDownload = METHODS[exchange.method] === get;
     if (!isDownload && WRITE_CONDITIONS.some((name) => exchange.header(name) !== undefined)) {
       const validators = exists(resource)
         ? {
@@ -122,12 +122,15 @@ export class WebdavDoor implements Door {
     const header = exchange.header('if');
     const lists = header === undefined ? [] : parseIfHeader(header);
     const subjects = await Promise.all(
-      lists.map(({ url }) => (url === undefined ? resource : this.findVisible(visitor, url))),
+      lists.map(async (list) => ({
+        list,
+        subject: list.url === undefined ? resource : await this.findVisible(visitor, list.url),
+      })),
     );
-    if (lists.length > 0 && !lists.some((list, at) => listHolds(list, subjects[at]!)))
+    if (lists.length > 0 && !subjects.some(({ list, subject }) => listHolds(list, subject)))
       throw preconditionFailed();
-    for (const [at, subject] of subjects.entries())
-      if (!revisions.has(hrefOf(subject)) && lists[at]!.conditions.some(({ kind }) => kind === 'etag'))
+    for (const { list, subject } of subjects)
+      if (!revisions.has(hrefOf(subject)) && list.conditions.some(({ kind }) => kind === 'etag'))
         pin(subject);
     return {
       manner: { asMount: true, user: visitor.user, lockTokens: tokensIn(lists) },

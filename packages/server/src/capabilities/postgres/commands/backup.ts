@@ -90,7 +90,7 @@ async function follow(
       if (isLast || FINAL_CODES.includes((error as NodeJS.ErrnoException).code)) throw error;
       sayOnStderr(`synod postgres: ${(error as Error).message}. Trying again.`);
       // The member may run and have no quorum.
-      hosts.push(hosts.shift()!);
+      hosts.push(...hosts.splice(0, 1));
     }
   }
   connection?.close();

@@ -6,6 +6,7 @@
 import { closeSync, constants, existsSync, openSync, readSync, writeSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { present } from '@synod/coordination/state/present.ts';
 import { makeDirectory, syncPath } from '@synod/network/files/durable-files.ts';
 import {
   ARCHIVE_QUEUED_BYTES_MAX,
@@ -120,7 +121,8 @@ export class ArchiveFiles {
     const whole = writes.find((write) => write.offset <= offset && offset + length <= write.end);
     if (whole !== undefined) {
       if (whole.chunks.length > 1) whole.chunks.push(Buffer.concat(whole.chunks.splice(0)));
-      return whole.chunks[0]!.subarray(offset - whole.offset, offset - whole.offset + length);
+      const chunk = present(whole.chunks[0], 'a queued write has bytes');
+      return chunk.subarray(offset - whole.offset, offset - whole.offset + length);
     }
     if (writes.length > 0) await this.written();
     const bytes = Buffer.alloc(length);
@@ -193,7 +195,10 @@ function pieceOfWal(
   { lsn, endLsn }: { lsn: number; endLsn: number },
   pieceBytes: number,
 ): { place: WalPlace; length: number } {
-  const timeline = timelines.findLast(({ startLsn }) => startLsn <= lsn)!.id;
+  const timeline = present(
+    timelines.findLast(({ startLsn }) => startLsn <= lsn),
+    'a position in the archive has a timeline',
+  ).id;
   const timelineEnd = timelineAfter(timelines, timeline)?.startLsn ?? endLsn;
   const pieceEnd = lsn - (lsn % pieceBytes) + pieceBytes;
   return { place: { founding, timeline, lsn }, length: Math.min(endLsn, timelineEnd, pieceEnd) - lsn };

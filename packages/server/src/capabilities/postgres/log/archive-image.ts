@@ -11,7 +11,14 @@ import { crc32 } from 'node:zlib';
 import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
 import { MESSAGE_BYTES_MAX, PIECE_BYTES } from '../settings/limits.ts';
 import type { ArchiveFiles, WalPlace } from './archive-files.ts';
-import { type BaseCopy, readJson, readPadded, type WalLogState, writePadded } from './log-state.ts';
+import {
+  type BaseCopy,
+  databaseOf,
+  readJson,
+  readPadded,
+  type WalLogState,
+  writePadded,
+} from './log-state.ts';
 import { segmentStart } from './positions.ts';
 
 /** What one member holds. The state is the same at all members. Each takes its own base copies. */
@@ -67,13 +74,9 @@ export function* continuedImage(
   else if (lsn < state.endLsn) yield encodeRecord({ kind: 'end', endLsn: state.endLsn });
 }
 
-function* walRecords(
-  files: ArchiveFiles,
-  { database, endLsn }: WalLogState,
-  fromLsn: number,
-): Generator<Buffer> {
-  for (let lsn = fromLsn; lsn < endLsn; ) {
-    const { place, bytes } = files.readWal(database!, lsn, endLsn);
+function* walRecords(files: ArchiveFiles, state: WalLogState, fromLsn: number): Generator<Buffer> {
+  for (let lsn = fromLsn; lsn < state.endLsn; ) {
+    const { place, bytes } = files.readWal(databaseOf(state), lsn, state.endLsn);
     yield encodeRecord({ kind: 'wal', ...place }, bytes);
     lsn += bytes.length;
   }

@@ -11,9 +11,9 @@ export interface WalTimeline {
 }
 
 export function parseLsn(text: string): number {
-  const [, high, low] = /^([\da-f]{1,8})\/([\da-f]{1,8})$/i.exec(text) ?? [];
+  const [, high, low = ''] = /^([\da-f]{1,8})\/([\da-f]{1,8})$/i.exec(text) ?? [];
   if (high === undefined) throw new Error(`${JSON.stringify(text)} is not a position such as 0/3000148`);
-  return Number.parseInt(high, 16) * HALF + Number.parseInt(low!, 16);
+  return Number.parseInt(high, 16) * HALF + Number.parseInt(low, 16);
 }
 
 export function lsnText(lsn: number): string {
@@ -49,10 +49,10 @@ export function historyFile(
 ): { filename: string; content: string } {
   const lines = timelines
     .filter(({ id }) => id < timeline)
-    .map(
-      ({ id }, at) =>
-        `${id}\t${lsnText(present(timelines[at + 1], 'a timeline in the history has a successor').startLsn)}\tpromotion\n`,
-    );
+    .map(({ id }, at) => {
+      const next = present(timelines[at + 1], 'a timeline in the history has a successor');
+      return `${id}\t${lsnText(next.startLsn)}\tpromotion\n`;
+    });
   return { filename: `${eightDigits(timeline)}.history`, content: lines.join('') };
 }
 
@@ -60,9 +60,9 @@ export function historyFile(
 export function parseHistory(content: string, timeline: number): WalTimeline[] {
   const timelines: WalTimeline[] = [];
   let startLsn = 0;
-  for (const [, id, end] of content.matchAll(/^(\d+)\t(\S+)/gm)) {
+  for (const [, id, end = ''] of content.matchAll(/^(\d+)\t(\S+)/gm)) {
     timelines.push({ id: Number(id), startLsn });
-    startLsn = parseLsn(end!);
+    startLsn = parseLsn(end);
   }
   return [...timelines, { id: timeline, startLsn }];
 }

@@ -67,9 +67,9 @@ export function cannotMove(reason: string): SqlFailure {
 
 /** Rejects with the reason if the session has state that cannot be moved. */
 export async function captureSession(connection: SqlConnection): Promise<SqlSessionState> {
-  const [obstacle, state] = (await connection.query(CAPTURE, SETS_CUSTOM_PARAMETER.source))[0]!;
+  const [obstacle, state = ''] = await connection.row(CAPTURE, SETS_CUSTOM_PARAMETER.source);
   if (obstacle !== '') throw new Error(obstacle);
-  return JSON.parse(Buffer.from(state!, 'hex').toString());
+  return JSON.parse(Buffer.from(state, 'hex').toString());
 }
 
 export async function restoreSession(

@@ -2,6 +2,7 @@
 
 import { createServer, type Server, type Socket } from 'node:net';
 import { assert } from '@synod/consensus';
+import { present } from '@synod/coordination/state/present.ts';
 import { listeningPort, openPort } from '@synod/network/sockets/open-port.ts';
 import { addressOf, isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
@@ -56,7 +57,7 @@ export class SqlPorts {
       this.secure = this.secureServer(config.clientTls, listeners.refusals(name));
     }
     const placeOf = (url: string): string => url.slice(url.indexOf(':'));
-    for (const place of new Set(urls.map(placeOf))) {
+    for (const [place, one] of new Map(urls.map((url) => [placeOf(url), url]))) {
       const same = urls.filter((url) => placeOf(url) === place);
       const offer = { tls: same.some(isSecureUrl), plain: !same.every(isSecureUrl) };
       // The transaction of a client that has vanished would keep its locks for ever.
@@ -67,7 +68,7 @@ export class SqlPorts {
         },
       );
       this.servers.push(server);
-      await openPort(server, addressOf(same[0]!));
+      await openPort(server, addressOf(one));
       server.on('error', listeners.troubles(name));
     }
   }
@@ -96,7 +97,11 @@ export class SqlPorts {
     const client = new MessageStream(socket);
     try {
       const opening = await inTime(negotiate(client, offer), STARTUP_TIMEOUT_MS, 'the startup message');
-      if (opening === 'tls') this.secure!.server.emit('connection', client.release());
+      if (opening === 'tls')
+        present(this.secure, 'only a port with a certificate offers TLS').server.emit(
+          'connection',
+          client.release(),
+        );
       else await this.options.serve(client, opening);
     } catch (error) {
       hangUp(socket, fatal(error as Error));

@@ -1,5 +1,6 @@
 /** A client's session at the member that it has connected to. Passes bytes on, and moves to the next primary in a hand-over. */
 import type { Duplex } from 'node:stream';
+import { present } from '@synod/coordination/state/present.ts';
 import { cannotMove, captureSession, type MovedSession } from '../moving/session-state.ts';
 import { SessionTracker } from '../moving/session-tracker.ts';
 import { DRAIN_MS } from '../settings/limits.ts';
@@ -75,7 +76,7 @@ export class ProxiedSession {
 
   /** The client's further requests wait in its socket. */
   private detach(): Duplex {
-    const { stream } = this.upstream!;
+    const { stream } = present(this.upstream, 'only an attached session is detached');
     this.upstream = undefined;
     this.client.unpipe(stream).pause();
     return stream.unpipe(this.client).off('data', this.answered).off('close', this.lost);

@@ -2,7 +2,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type MemberId, memberId } from '@synod/consensus';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import { continuedImage, wholeImage } from '../log/archive-image.ts';
+import { foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { lsnText, timelineAfter } from '../log/positions.ts';
 import { catchUp } from '../replication/reign.ts';
 import {
@@ -87,10 +89,10 @@ export class OperatorDesk {
     const members = (await Promise.all([...names].map(describe))).sort((one, other) =>
       one.name.localeCompare(other.name),
     );
-    const isServing = phase === 'serving' && replica.status().leader !== undefined;
+    const isServing = phase === 'serving' && primary !== undefined && replica.status().leader !== undefined;
     return {
       primary: members.find(
-        ({ name, role }) => isServing && role === 'primary' && name === names.get(primary!),
+        ({ name, role }) => isServing && role === 'primary' && name === names.get(primary),
       )?.name,
       timeline: database?.timelines.at(-1)?.id ?? 0,
       lsn: lsnText(endLsn),
@@ -130,7 +132,7 @@ export class OperatorDesk {
       throw new Error(`there is no member ${name}. The members are ${[...names.values()].sort().join(', ')}`);
     await this.needQuorum();
     const { reign, primary } = archive.state;
-    if (to === primary) return name!;
+    if (name !== undefined && to === primary) return name;
     if ((await this.router.askPrimary({ kind: 'handOver', to })) !== true)
       throw new Error(
         `${name === undefined ? 'no member is' : `${name} is not`} ready to take over. See "synod postgres status"`,
@@ -142,7 +144,8 @@ export class OperatorDesk {
       ))
     )
       throw new Error('the hand-over has not finished yet. See "synod postgres status"');
-    return names.get(archive.state.primary!) ?? archive.state.primary!;
+    const successor = present(archive.state.primary, 'every reign has a primary');
+    return names.get(successor) ?? successor;
   }
 
   /** Sends everything that was committed before the request. */
@@ -150,13 +153,16 @@ export class OperatorDesk {
     await this.needQuorum();
     const { archive } = this.router.supervisor.parts;
     const { content, files } = archive;
-    const database = { ...content.state.database!, initialPassword: undefined };
+    const founded = foundedDatabase(content.state);
+    if (founded === undefined || content.base === undefined)
+      throw new SqlFailure(SQL_STATE.cannotConnectNow, 'the database is still being created. Try again');
+    const database = { ...founded, initialPassword: undefined };
     const state = { ...content.state, database };
     const position = {
       database: `${database.systemId}/${database.foundedLsn}`,
-      timeline: database.timelines.at(-1)!.id,
+      timeline: lastTimeline(database).id,
       lsn: state.endLsn,
-      earliestMs: since?.earliestMs ?? content.base!.takenAtMs,
+      earliestMs: since?.earliestMs ?? content.base.takenAtMs,
     };
     let records = wholeImage(files, { ...content, state });
     if (since !== undefined) {

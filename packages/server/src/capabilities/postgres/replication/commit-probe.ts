@@ -37,9 +37,9 @@ export class CommitProbe {
         });
         await this.connection.query(probeSql(this.server.directory.programs.major));
       }
-      const [snapshot, lsn] = (await this.connection.query(`execute probe('${this.snapshot}')`))[0]!;
-      this.snapshot = snapshot!;
-      return parseLsn(lsn!);
+      const [snapshot = '', lsn = ''] = await this.connection.row(`execute probe('${this.snapshot}')`);
+      this.snapshot = snapshot;
+      return parseLsn(lsn);
     } catch (error) {
       this.connection?.close();
       this.connection = undefined;

@@ -4,6 +4,7 @@ import { rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { WalArchive } from '../log/archive.ts';
+import { databaseOf, lastTimeline } from '../log/log-state.ts';
 import { historyFile, lsnText, parseLsn, timelineAfter } from '../log/positions.ts';
 import type { ServerDirectory } from '../server/server-directory.ts';
 import { FEED_INTERVAL_MS } from '../settings/limits.ts';
@@ -57,9 +58,10 @@ export class StandbyFeed {
 
   /** Whether the standby is on the last timeline, and has synced it up to `lsn` or to its end. */
   hasDelivered(lsn: number): boolean {
-    const { database, endLsn } = this.archive.state;
+    const { state } = this.archive;
     return (
-      this.flushed.timeline === database!.timelines.at(-1)!.id && this.flushed.lsn >= Math.min(lsn, endLsn)
+      this.flushed.timeline === lastTimeline(databaseOf(state)).id &&
+      this.flushed.lsn >= Math.min(lsn, state.endLsn)
     );
   }
 
@@ -81,23 +83,25 @@ export class StandbyFeed {
   }
 
   private async answer(standby: MessageStream, [command, ...words]: readonly string[]): Promise<Buffer> {
-    const { database, endLsn } = this.archive.state;
-    const { systemId, timelines } = database!;
+    const { endLsn } = this.archive.state;
+    const { systemId, timelines } = databaseOf(this.archive.state);
     if (command === 'IDENTIFY_SYSTEM')
       return singleRow({
         systemid: systemId,
-        timeline: timelines.at(-1)!.id,
+        timeline: lastTimeline({ timelines }).id,
         xlogpos: lsnText(endLsn),
         dbname: '',
       });
     const timeline = Number(words.at(-1));
+    if (timeline > lastTimeline({ timelines }).id) throw new Error(`the log has no timeline ${timeline}`);
     if (command === 'TIMELINE_HISTORY') return singleRow(historyFile(timelines, timeline));
     if (command !== 'START_REPLICATION') throw new Error(`the standby has sent ${command}`);
-    const lsn = parseLsn(words[0]!);
+    const lsn = parseLsn(words[0] ?? '');
     this.flushed = { timeline, lsn };
     await standby.send(message(ANSWER.copyBoth, Buffer.of(0), int16(0)));
     await Promise.all([this.sendTimeline(standby, timeline, lsn), this.readProgress(standby, this.flushed)]);
-    const next = timelineAfter(this.archive.state.database!.timelines, timeline)!;
+    const next = timelineAfter(databaseOf(this.archive.state).timelines, timeline);
+    if (next === undefined) throw new Error('the standby has left');
     return Buffer.concat([
       singleRow({ next_tli: next.id, next_tli_startpos: lsnText(next.startLsn) }),
       message(ANSWER.complete, command),
@@ -107,7 +111,7 @@ export class StandbyFeed {
   private async sendTimeline(standby: MessageStream, timeline: number, fromLsn: number): Promise<void> {
     for (let lsn = fromLsn; !standby.stream.destroyed; ) {
       const { state } = this.archive;
-      const next = timelineAfter(state.database!.timelines, timeline);
+      const next = timelineAfter(databaseOf(state).timelines, timeline);
       const endLsn = next?.startLsn ?? state.endLsn;
       if (lsn >= endLsn && next !== undefined) return standby.send(message(COPY.done));
       if (lsn < endLsn) {
@@ -134,7 +138,7 @@ export class StandbyFeed {
     const { files, content } = this.archive;
     try {
       if (lsn < content.firstLsn) throw new Error('the standby is further behind than the archive reaches');
-      return await files.fetchWal(content.state.database!, lsn, endLsn);
+      return await files.fetchWal(databaseOf(content.state), lsn, endLsn);
     } catch (error) {
       this.failure = error as Error;
       throw error;

@@ -60,8 +60,8 @@ export class DiskKeeper {
     try {
       const base = await takeBaseCopy(server, archive.files.pathOf(name));
       if (!(await isInLog())) throw new Error('the primary has changed');
-      const { endLsn, database } = archive.state;
-      this.copied = { lsn: endLsn, timeline: database!.timelines.at(-1)!.id };
+      const { state } = archive;
+      this.copied = { lsn: state.endLsn, timeline: lastTimeline(databaseOf(state)).id };
       unpin();
       await archive.adoptBase(name, base);
       log.info('took a new base copy of PostgreSQL', { bytes: base.bytes });

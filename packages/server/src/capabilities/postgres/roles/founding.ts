@@ -45,9 +45,9 @@ export async function found(parts: RoleParts, reign: Reign): Promise<void> {
     if (!isRestored) await initialize(directory);
     server = new ServerProcess(directory, { parameters: settings.parameters, printed: printTo(log) });
     await server.untilStarted(() => reign.check());
-    const initialPassword =
-      isRestored || settings.password !== undefined ? undefined : randomBytes(16).toString('hex');
-    if (!isRestored) await createRoleAndDatabase(server, settings.password ?? initialPassword!);
+    const password = settings.password ?? randomBytes(16).toString('hex');
+    const initialPassword = isRestored || settings.password !== undefined ? undefined : password;
+    if (!isRestored) await createRoleAndDatabase(server, password);
     await copyIntoLog(parts, server, reign, { isRestored, initialPassword });
   } finally {
     stopped.removeEventListener('abort', abandon);

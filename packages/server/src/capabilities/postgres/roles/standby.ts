@@ -59,7 +59,7 @@ export class Standby {
     if (this.feed.failure !== undefined) throw this.feed.failure;
     this.server.checkRunning();
     for (const [name, value] of Object.entries(databaseOf(this.parts.archive.state).capacities))
-      if (value > this.server.capacities[name]!)
+      if (value > (this.server.capacities[name] ?? value))
         throw new Error(`the primary has raised ${name} to ${value}`);
   };
 
@@ -101,7 +101,8 @@ export class Standby {
   /** Makes the server a primary that has all of the log. The reign's takeover has fixed the log's end. */
   async promote(reign: Reign): Promise<WalTimeline> {
     const { archive, directory } = this.parts;
-    const { database, endLsn } = archive.state;
+    const { endLsn } = archive.state;
+    const database = databaseOf(archive.state);
     this.isPromoted = true;
     for (const reader of this.readers) reader.destroy();
     await this.server.withConnection(async (connection) => {
@@ -122,9 +123,9 @@ export class Standby {
     }, BEYOND_MAX_CONNECTIONS);
     const { timelines } = await identify(this.server);
     const timeline = lastTimeline({ timelines });
-    const read = (lsn: number): Buffer => archive.files.readWal(database!, lsn, lsn + 4).bytes;
+    const read = (lsn: number): Buffer => archive.files.readWal(database, lsn, lsn + 4).bytes;
     if (
-      timelines.at(-2)?.id !== database!.timelines.at(-1)!.id ||
+      timelines.at(-2)?.id !== lastTimeline(database).id ||
       !isUnfinishedRecord(read, { fromLsn: timeline.startLsn, endLsn })
     )
       throw new Error(

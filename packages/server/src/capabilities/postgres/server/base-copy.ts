@@ -5,10 +5,10 @@ import { chmod, open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { constants, createGunzip, createGzip } from 'node:zlib';
+import { assert } from '@synod/consensus';
 import type { ArchiveFiles } from '../log/archive-files.ts';
 import type { ArchiveContent } from '../log/archive-image.ts';
-import type { BaseCopy } from '../log/log-state.ts';
-import { databaseOf } from '../log/log-state.ts';
+import { type BaseCopy, databaseOf } from '../log/log-state.ts';
 import { historyFile, parseHistory, parseLsn, type WalTimeline } from '../log/positions.ts';
 import { PIECE_BYTES } from '../settings/limits.ts';
 import { MessageStream } from '../wire/message-stream.ts';
@@ -28,9 +28,9 @@ type SmallFile = readonly [path: string, bytes: Buffer];
 /** Which database a server has, and how it came to its timeline. */
 export function identify(server: ServerProcess): Promise<{ systemId: string; timelines: WalTimeline[] }> {
   return server.withConnection(async (connection) => {
-    const [systemId, timeline] = (await connection.query('IDENTIFY_SYSTEM'))[0]!;
-    const history = timeline === '1' ? '' : (await connection.query(`TIMELINE_HISTORY ${timeline}`))[0]![1]!;
-    return { systemId: systemId!, timelines: parseHistory(history, Number(timeline)) };
+    const [systemId = '', timeline] = await connection.row('IDENTIFY_SYSTEM');
+    const [, history = ''] = timeline === '1' ? [] : await connection.row(`TIMELINE_HISTORY ${timeline}`);
+    return { systemId, timelines: parseHistory(history, Number(timeline)) };
   }, REPLICATION);
 }
 
@@ -44,13 +44,15 @@ export function takeBaseCopy(server: ServerProcess, path: string): Promise<BaseC
       createGzip({ level: constants.Z_BEST_SPEED, chunkSize: PIECE_BYTES }),
       file,
     );
-    const [start, timeline] = rows[0]!;
-    const [end] = rows.at(-1)!;
+    const [start, timeline] = rows[0] ?? [];
+    const [end] = rows.at(-1) ?? [];
+    if (start === undefined || end === undefined)
+      throw new Error('PostgreSQL has sent a base copy without its positions');
     return {
       bytes: file.bytesWritten,
       timeline: Number(timeline),
-      startLsn: parseLsn(start!),
-      endLsn: parseLsn(end!),
+      startLsn: parseLsn(start),
+      endLsn: parseLsn(end),
       takenAtMs: Date.now(),
     };
   }, REPLICATION);
@@ -76,6 +78,7 @@ export async function unpackBaseCopy(
   { base, baseName, state }: ArchiveContent,
   check: () => void,
 ): Promise<void> {
+  assert(base !== undefined, 'an archive with a database has a base copy');
   await directory.emptyData();
   await files.written();
   const tar = new MessageStream(createGunzip({ chunkSize: UNPACKED_BYTES }));
@@ -95,7 +98,7 @@ export async function unpackBaseCopy(
     tar.stream.destroy();
   }
   const { timelines } = databaseOf(state);
-  for (const { id } of timelines.filter(({ id }) => id > 1 && id >= base!.timeline)) {
+  for (const { id } of timelines.filter(({ id }) => id > 1 && id >= base.timeline)) {
     const { filename, content } = historyFile(timelines, id);
     directory.writeFile(`data/pg_wal/${filename}`, content);
   }
@@ -118,7 +121,7 @@ async function unpackEntry(
   small: SmallFile[],
 ): Promise<boolean> {
   const header = await tar.take(BLOCK_BYTES);
-  const name = header.toString('utf8', 0, 100).split('\0')[0]!;
+  const [name = ''] = header.toString('utf8', 0, 100).split('\0');
   if (name === '') return false;
   const size = Number.parseInt(header.toString('latin1', 124, 136), 8);
   const kind = { '0': 'file', '5': 'directory' }[header.toString('latin1', 156, 157)];

@@ -6,6 +6,7 @@ import { createRequire } from 'node:module';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { present } from '@synod/coordination/state/present.ts';
 import type { PostgresSettings } from '../settings/settings.ts';
 
 export interface PostgresPrograms {
@@ -72,9 +73,10 @@ export function checkFits(
 
 /** Where `synod dev` installs the bundle: in the nearest node_modules, apart from the project's own packages. */
 export function bundleCache(): string {
-  const modules = createRequire(import.meta.url).resolve.paths('lmdb')!;
+  const modules = createRequire(import.meta.url).resolve.paths('lmdb') ?? [];
   return join(
-    modules.find((path) => existsSync(join(path, 'lmdb'))) ?? modules[0]!,
+    modules.find((path) => existsSync(join(path, 'lmdb'))) ??
+      present(modules[0], 'Node looks for a package in some directory'),
     '.cache',
     'synod-postgres',
   );

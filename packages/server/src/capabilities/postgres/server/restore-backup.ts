@@ -8,6 +8,7 @@ import { MalformedBytes } from '@synod/consensus';
 import { syncPath } from '@synod/network/files/durable-files.ts';
 import { ArchiveFiles } from '../log/archive-files.ts';
 import { type ArchiveContent, ArchiveImageReader, BACKUP_MAGIC } from '../log/archive-image.ts';
+import { type BaseCopy, databaseOf, lastTimeline } from '../log/log-state.ts';
 import { lsnText, SEGMENT_BYTES, segmentName, segmentStart, timelineAfter } from '../log/positions.ts';
 import { isUnfinishedRecord } from '../log/wal-tail.ts';
 import { RETRY_FIRST_MS, STALL_MS } from '../settings/limits.ts';
@@ -51,16 +52,17 @@ export async function restoreDatabase({
   const files = new ArchiveFiles(join(aside, 'archive'));
   try {
     const content = await readBackup(file, files, warn);
-    const { database, endLsn } = content.state;
-    checkFits(database!, programs);
-    const parameters = targetParameters(target, content);
+    const { endLsn } = content.state;
+    const database = databaseOf(content.state);
+    checkFits(database, programs);
+    const parameters = targetParameters(target, content.base);
     await unpackBaseCopy(directory, files, content, () => {});
     writeSegments(directory, files, content);
     const lsn = await recover(directory, content, parameters);
     const isToEnd = Object.keys(parameters).length === 0;
     if (
       isToEnd &&
-      !isUnfinishedRecord((at) => files.readWal(database!, at, at + 4).bytes, { fromLsn: lsn, endLsn })
+      !isUnfinishedRecord((at) => files.readWal(database, at, at + 4).bytes, { fromLsn: lsn, endLsn })
     )
       throw new Error(`the WAL in ${file} is damaged at ${lsnText(lsn)}. Take a backup at another member`);
     await rm(files.directory, { recursive: true });
@@ -78,7 +80,7 @@ async function readBackup(
   file: string,
   files: ArchiveFiles,
   warn: DatabaseRestore['warn'],
-): Promise<ArchiveContent> {
+): Promise<ArchiveContent & { readonly base: BaseCopy }> {
   const source = createReadStream(file);
   const reader = new ArchiveImageReader(files);
   try {
@@ -96,18 +98,20 @@ async function readBackup(
   } finally {
     source.destroy();
   }
-  if (reader.content?.base === undefined)
+  const { content } = reader;
+  if (content?.base === undefined)
     throw new Error(`${file} is incomplete. Copy it again, or take another backup`);
+  if (!content.state.database?.timelines.some(({ startLsn }) => startLsn <= content.firstLsn))
+    throw new Error(`${file} is damaged: it does not describe a database`);
   if (!reader.isComplete) warn(`${file} ends in an unfinished part, which is left out`);
-  return reader.content;
+  return { ...content, base: content.base };
 }
 
 /** PostgreSQL would take a target before the base copy for the end of the copy. */
 function targetParameters(
   { toTimeMicroseconds, toLsn, toName }: RecoveryTarget,
-  { base }: ArchiveContent,
+  { takenAtMs, endLsn }: BaseCopy,
 ): ServerParameters {
-  const { takenAtMs, endLsn } = base!;
   if ((toTimeMicroseconds ?? Number.POSITIVE_INFINITY) < takenAtMs * 1000 || (toLsn ?? endLsn) < endLsn)
     throw new Error(
       `this backup reaches back only to ${new Date(takenAtMs).toISOString()} (${lsnText(endLsn)}). Use an older one`,
@@ -128,7 +132,7 @@ function writeSegments(
   files: ArchiveFiles,
   { state, firstLsn }: ArchiveContent,
 ): void {
-  const database = state.database!;
+  const database = databaseOf(state);
   for (const { id, startLsn } of database.timelines) {
     const endLsn = timelineAfter(database.timelines, id)?.startLsn ?? state.endLsn;
     for (let start = Math.max(firstLsn, segmentStart(startLsn)); start < endLsn; start += SEGMENT_BYTES) {
@@ -150,7 +154,7 @@ async function recover(
   const server = new ServerProcess(directory, {
     // All WAL is in place, so there is nothing to fetch.
     parameters: { ...target, restore_command: 'false', recovery_target_action: 'promote' },
-    capacitiesMin: state.database!.capacities,
+    capacitiesMin: databaseOf(state).capacities,
     printed: () => {},
   });
   const isRecovering = (): Promise<string> =>
@@ -163,7 +167,7 @@ async function recover(
     const { timelines } = await identify(server);
     // If this takes too long, the founder's start finishes it.
     await server.stop(STALL_MS);
-    return timelines.at(-1)!.startLsn;
+    return lastTimeline({ timelines }).startLsn;
   } catch (error) {
     if (!(error as Error).message.includes('before configured recovery target')) throw error;
     throw new Error(

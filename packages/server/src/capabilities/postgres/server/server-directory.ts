@@ -155,7 +155,7 @@ export class ServerDirectory {
   /** Runs a program to its end. Rejects with what it has printed. */
   async run(program: string, args: readonly string[]): Promise<void> {
     const child = this.spawn(program, args);
-    const [printed, [code]] = await Promise.all([child.stderr!.toArray(), once(child, 'close')]);
+    const [printed, [code]] = await Promise.all([child.stderr?.toArray() ?? [], once(child, 'close')]);
     if (code !== 0) throw new Error(`${program} failed: ${printed.join('').trim().replace(/\s+/g, ' ')}`);
   }
 

@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CLEAN_STOP_MS, POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { CAPACITIES, FIXED_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
@@ -87,7 +88,8 @@ export class ServerProcess {
       directory.inside,
       ...Object.entries(fixed).map(([name, value]) => `--${name}=${value}`),
     ]);
-    createInterface({ input: this.child.stderr! }).on('line', (line) => {
+    // Without a free descriptor the child has no pipe, and its `error` event says so.
+    createInterface({ input: this.child.stderr ?? Readable.from([]) }).on('line', (line) => {
       if (/^(FATAL|PANIC):(?! +(the database system is|terminating))/.test(line))
         this.lastComplaint = `: ${line}`;
       this.takesConnections ||= line.includes('ready to accept');

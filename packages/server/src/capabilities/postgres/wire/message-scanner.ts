@@ -29,9 +29,9 @@ export class MessageScanner {
     let at = 0;
     while (at < chunk.length) {
       while (this.headerBytes < HEADER_BYTES && at < chunk.length)
-        this.header[this.headerBytes++] = chunk[at++]!;
+        this.header[this.headerBytes++] = chunk[at++] ?? 0;
       if (this.headerBytes < HEADER_BYTES) return;
-      const type = String.fromCharCode(this.header[0]!);
+      const type = String.fromCharCode(this.header[0] ?? 0);
       // PostgreSQL ends a connection with an invalid length.
       const length = Math.max(0, this.header.readUInt32BE(1) - 4);
       const count = Math.min(length - this.bodyBytes, chunk.length - at);

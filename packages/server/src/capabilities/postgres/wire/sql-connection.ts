@@ -45,6 +45,13 @@ export class SqlConnection extends MessageStream {
     return this.exchange(parseMessage('', sql), executeMessages('', values), SYNC);
   }
 
+  /** The first row. Rejects if there is none. */
+  async row(sql: string, ...values: readonly string[]): Promise<string[]> {
+    const [row] = await this.query(sql, ...values);
+    if (row === undefined) throw new Error('PostgreSQL has answered without a row');
+    return row;
+  }
+
   /** The first value of the first row, or the empty string. */
   async value(sql: string, ...values: readonly string[]): Promise<string> {
     return (await this.query(sql, ...values))[0]?.[0] ?? '';

@@ -32,12 +32,13 @@ export async function createQueue(call: ActionCall): Promise<object> {
   // Many senders make sure of their queue at every start.
   demand(call, name, 'read or write');
   await catchUp(broker.service);
-  while (broker.named(name) === undefined) {
+  let queue = broker.named(name);
+  while (queue === undefined) {
     demand(call, name, 'readwrite');
     if (await broker.define({ id: 0, name, version: 0 }, newDefinition(call, wanted)))
       warnOfPolicy(call, name, wanted.attributes);
+    queue = broker.named(name);
   }
-  const queue = broker.named(name)!;
   const differing = differenceOf(queue, wanted);
   if (differing !== undefined)
     throw new SqsError(

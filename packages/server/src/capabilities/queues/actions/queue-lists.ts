@@ -67,8 +67,9 @@ function pageOf(
     throw invalidValue('NextToken', token, 'Must be the NextToken of an earlier answer');
   const rest = queues.filter(({ name }) => name > token.slice(TOKEN_PREFIX.length));
   const page = rest.slice(0, count ?? RESULTS_A_LIST.max);
+  const last = count !== undefined && rest.length > count ? page.at(-1) : undefined;
   return {
     urls: page.map(({ name }) => urlOf(call, name)),
-    NextToken: count !== undefined && rest.length > count ? TOKEN_PREFIX + page.at(-1)!.name : undefined,
+    NextToken: last && TOKEN_PREFIX + last.name,
   };
 }

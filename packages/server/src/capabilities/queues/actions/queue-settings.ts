@@ -181,5 +181,6 @@ async function changeTags(call: ActionCall, change: (tags: Pairs) => Pairs): Pro
 }
 
 function oneOrAll(values: readonly string[]): string | readonly string[] {
-  return values.length === 1 ? values[0]! : values;
+  const [first] = values;
+  return first !== undefined && values.length === 1 ? first : values;
 }

@@ -5,6 +5,7 @@ import type {
   ReceiptDemand,
   ReceiptOutcome,
 } from '@synod/coordination/queues/queue-commands.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import { VISIBILITY_SECONDS } from '../model/limits.ts';
 import type { RequestParameters } from '../model/parameters.ts';
 import type { DefinedQueue } from '../model/queue-definition.ts';
@@ -73,7 +74,7 @@ async function runInGroups<Entry extends PlacedReceipt>(
     const group = await member.broker.group(number);
     const { outcomes } = await group.run(queue, commandOf(own));
     for (const [at, receipt] of own.entries()) {
-      const reason = reasons[outcomes[at]!];
+      const reason = reasons[present(outcomes[at], 'each receipt has an outcome')];
       if (reason !== undefined)
         errors.set(receipt, invalidValue('ReceiptHandle', handleOf(queue, number, receipt), reason));
     }

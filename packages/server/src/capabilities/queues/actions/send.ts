@@ -1,6 +1,7 @@
 /** SendMessage and SendMessageBatch. All messages of a call are one log entry. */
 import { createHash, hash, randomUUID } from 'node:crypto';
 import { MESSAGE_ID_BYTES, type NewMessage } from '@synod/coordination/queues/queue-commands.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import { MESSAGE_BYTES_MAX } from '../model/limits.ts';
 import { encodeContent, messageIdOf, sequenceNumberOf } from '../model/message-content.ts';
 import type { DefinedQueue } from '../model/queue-definition.ts';
@@ -64,16 +65,22 @@ async function send(
     newMessageOf(queue, message, ids.subarray(at * MESSAGE_ID_BYTES, (at + 1) * MESSAGE_ID_BYTES)),
   );
   const { groups } = queue.definition;
-  const group = await call.member.broker.group(groups[ids[0]! % groups.length]!);
+  const number = present(groups[(ids[0] ?? 0) % groups.length], 'a queue has a group');
+  const group = await call.member.broker.group(number);
   const sent = await group.run(queue, { kind: 'send', queue: queue.id, invocation, messages });
   return outgoing.map((message, at) => {
-    const firstId = sent.messages[at]?.firstId;
+    // A repeated send to a standard queue accepts nothing.
+    const accepted = sent.messages[at];
+    const firstId = accepted?.firstId;
+    const { content } = present(messages[at], 'each outgoing message was encoded');
     return {
-      MessageId: messageIdOf(firstId === undefined ? messages[at]!.content : Buffer.from(firstId, 'latin1')),
+      MessageId: messageIdOf(firstId === undefined ? content : Buffer.from(firstId, 'latin1')),
       MD5OfMessageBody: message.md5OfBody,
       MD5OfMessageAttributes: message.md5OfAttributes,
       MD5OfMessageSystemAttributes: message.md5OfTraceHeader,
-      SequenceNumber: queue.isFifo ? sequenceNumberOf(sent.messages[at]!.number) : undefined,
+      SequenceNumber: queue.isFifo
+        ? sequenceNumberOf(present(accepted, 'a FIFO queue numbers every message').number)
+        : undefined,
     };
   });
 }

@@ -190,7 +190,11 @@ export class QueueBroker {
   }
 
   private parse(listing: QueueListing): DefinedQueue {
-    if (!this.parsed.has(listing)) this.parsed.set(listing, definedQueue(listing));
-    return this.parsed.get(listing)!;
+    let queue = this.parsed.get(listing);
+    if (queue === undefined) {
+      queue = definedQueue(listing);
+      this.parsed.set(listing, queue);
+    }
+    return queue;
   }
 }

@@ -4,6 +4,7 @@
  */
 import { IN_FLIGHT_MAX } from '@synod/coordination/queues/limits.ts';
 import type { QueueTake, TakenMessage } from '@synod/coordination/queues/queue-commands.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import type { WaitingClient } from '../../../host/own-calls.ts';
 import type { DefinedQueue } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
@@ -135,7 +136,7 @@ export class Receivers {
         return content === undefined ? [] : { group: group.number, taken, content };
       });
     } finally {
-      line.claimed[group.number]! -= claim;
+      line.claimed[group.number] = present(line.claimed[group.number], 'a take has made its claim') - claim;
     }
   }
 
@@ -145,10 +146,11 @@ export class Receivers {
     { attempt, count, hiddenMs, client }: ReceiveRequest,
   ): Promise<readonly TakenMessage[]> {
     const target = queue.deadLetters && this.broker.named(queue.deadLetters.name);
-    const deadLetters = target && {
-      receivesMax: queue.deadLetters!.receivesMax,
-      to: await this.broker.addressOf(target, group),
-    };
+    const deadLetters = queue.deadLetters &&
+      target && {
+        receivesMax: queue.deadLetters.receivesMax,
+        to: await this.broker.addressOf(target, group),
+      };
     const command: QueueTake = {
       kind: 'take',
       queue: queue.id,
@@ -175,9 +177,10 @@ export class Receivers {
     if (line === undefined || line.sleepers.size === 0) return;
     const queue = this.broker.withId(id);
     const hasNews =
-      queue?.definition.groups.some(
-        (number) => unclaimed(queue, this.broker.groups.get(number)!, line) > 0,
-      ) ?? true;
+      queue?.definition.groups.some((number) => {
+        const group = this.broker.groups.get(number);
+        return group !== undefined && unclaimed(queue, group, line) > 0;
+      }) ?? true;
     const [wake] = line.sleepers;
     if (hasNews) wake?.();
   }

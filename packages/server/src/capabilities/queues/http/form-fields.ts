@@ -21,7 +21,7 @@ export function inputOfForm(form: string): Record<string, unknown> {
     throw new SqsError('InvalidParameterValue', `A request has at most ${FORM_FIELDS_MAX} fields.`);
   const root: FieldTree = { children: new Map() };
   for (const field of fields) {
-    const name = field.split('=', 1)[0]!;
+    const [name = ''] = field.split('=', 1);
     decode(name).split('.', DEPTH_MAX).reduce(childOf, root).text = decode(field.slice(name.length + 1));
   }
   return recordOf(root);
@@ -36,8 +36,9 @@ function decode(text: string): string {
 }
 
 function childOf({ children }: FieldTree, name: string): FieldTree {
-  if (!children.has(name)) children.set(name, { children: new Map() });
-  return children.get(name)!;
+  const child = children.get(name) ?? { children: new Map() };
+  children.set(name, child);
+  return child;
 }
 
 function recordOf({ children }: FieldTree): Record<string, unknown> {

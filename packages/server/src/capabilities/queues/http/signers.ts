@@ -43,9 +43,10 @@ export class Signers {
   /** Rejects with SqsError. */
   async find(request: IncomingMessage, body: Buffer): Promise<Signer> {
     if (!this.service.authEnabled && this.keys.byId.size === 0) return this.unchecked(request);
+    const { method = '', url = '/' } = request;
     const signed = {
-      method: request.method!,
-      target: request.url!,
+      method,
+      target: url,
       headers: request.headersDistinct,
       payloadHash: hash('sha256', body),
     };

@@ -21,7 +21,7 @@ const ESCAPED = new RegExp(`[&<>"\\r]|${FORBIDDEN_CHARACTER.source}`, 'gu');
 export const XML_FORM: WireForm = {
   contentType: 'text/xml',
   read({ url = '/', method }, body) {
-    const path = url.split('?', 1)[0]!;
+    const [path = ''] = url.split('?', 1);
     const input = inputOfForm(`${url.slice(path.length + 1)}&${textOfBody(body)}`);
     const action = input['Action'];
     if (typeof action !== 'string' || (method !== 'GET' && method !== 'POST'))
@@ -71,7 +71,7 @@ function itemName(parent: string, plural: string): string {
 function element(name: string, value: unknown): string {
   const content =
     typeof value === 'object'
-      ? childrenOf(name, value!)
+      ? childrenOf(name, value ?? {})
       : String(value).replace(ESCAPED, (sign) => ESCAPES[sign] ?? '\ufffd');
   return `<${name}>${content}</${name}>`;
 }

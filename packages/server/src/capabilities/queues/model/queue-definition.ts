@@ -1,6 +1,7 @@
 /** What the directory keeps of a queue, and what follows from it. */
 import type { PartSettings } from '@synod/coordination/queues/queue-commands.ts';
 import type { QueueListing } from '@synod/coordination/queues/queue-directory.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import { type QueueAttributes, readRedrivePolicy } from './queue-attributes.ts';
 import { isFifoName, nameInArn } from './queue-names.ts';
 
@@ -61,7 +62,8 @@ export function definedQueue({ id, name, version, definition: text }: QueueListi
 export function deadLettersOf({ RedrivePolicy }: QueueAttributes): DefinedQueue['deadLetters'] {
   if (!RedrivePolicy) return undefined;
   const { deadLetterTargetArn, maxReceiveCount } = readRedrivePolicy(RedrivePolicy);
-  return { name: nameInArn(deadLetterTargetArn)!, receivesMax: maxReceiveCount };
+  const name = present(nameInArn(deadLetterTargetArn), 'a redrive policy that was read names a queue');
+  return { name, receivesMax: maxReceiveCount };
 }
 
 export function activeTask({ tasks: [task] }: QueueDefinition): MoveTask | undefined {

@@ -24,7 +24,7 @@ export async function listBuckets({ files, request, visitor, settings }: S3Call)
         BucketRegion: settings.region,
       })),
     },
-    ContinuationToken: page.length < visible.length ? page.at(-1)!.name : undefined,
+    ContinuationToken: page.length < visible.length ? page.at(-1)?.name : undefined,
     Prefix: prefix,
   });
 }

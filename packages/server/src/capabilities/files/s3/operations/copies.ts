@@ -3,6 +3,7 @@ import type { FileTarget } from '@synod/coordination/files/model/file-changes.ts
 import type { FileLookup } from '@synod/coordination/files/model/file-questions.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import type { FileAttributes, FilePlace, StoredFile } from '@synod/coordination/files/model/file-values.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import { type RequestTarget, requestTarget } from '../../../../host/http/request-target.ts';
 import { ATTRIBUTE, HEADER_PREFIX } from '../../exchange/attribute-names.ts';
 import { viewedPlace } from '../../exchange/bucket-view.ts';
@@ -43,15 +44,14 @@ export function copyObject(call: S3Call): Promise<void> {
       ...(await newChecksum(call, source.file)),
     };
     const to = await conditionalTarget(call, place, '');
-    const file = (
-      await files.change('copy', {
-        from: { bucket, key, ifRevision: source.file.revision },
-        to,
-        versionId,
-        at,
-        attributes,
-      })
-    ).file!;
+    const copied = await files.change('copy', {
+      from: { bucket, key, ifRevision: source.file.revision },
+      to,
+      versionId,
+      at,
+      attributes,
+    });
+    const file = present(copied.file, 'the copy of a file is a file');
     const checksum = storedChecksum(attributes);
     const result = {
       LastModified: lastModified(file),

@@ -122,7 +122,7 @@ export async function completeUpload(call: S3Call): Promise<void> {
     'encrypted' in exchange.request.socket || request.headers.get('x-forwarded-proto') === 'https'
       ? 'https'
       : 'http';
-  const location = `${scheme}://${request.headers.get('host')}${exchange.request.url!.split('?', 1)[0]}`;
+  const location = `${scheme}://${request.headers.get('host')}${exchange.sentPath}`;
   const result = {
     Location: location,
     Bucket: place.bucket,
@@ -172,7 +172,7 @@ export async function listParts(call: S3Call): Promise<void> {
 }
 
 function uploadOf({ place, request }: S3Call): UploadPlace {
-  return { ...place, uploadId: request.parameter('uploadId')! };
+  return { ...place, uploadId: request.parameter('uploadId') ?? '' };
 }
 
 /** Rejects if the upload does not exist. */

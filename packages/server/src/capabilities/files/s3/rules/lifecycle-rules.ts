@@ -53,7 +53,7 @@ export function readLifecycleRules(configuration: XmlElement): LifecycleRule[] {
   if (elements.length === 0) refuseXml('it needs a Rule');
   const ids = elements.flatMap((element) => element.textOf('ID') || []);
   if (new Set(ids).size < ids.length) throw new S3Error('InvalidArgument', 'Two rules have the same ID.');
-  return elements.map(readRule).filter((_, at) => elements[at]!.textOf('Status') === 'Enabled');
+  return elements.map(readRule).filter((_, at) => elements[at]?.textOf('Status') === 'Enabled');
 }
 
 /** What to remove if the version has expired. It has no effect on a file that was written meanwhile. */

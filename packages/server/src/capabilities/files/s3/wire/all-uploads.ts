@@ -3,6 +3,7 @@ import type { FileAccess } from '@synod/coordination/files/model/file-access.ts'
 import type { FileQuestions } from '@synod/coordination/files/model/file-questions.ts';
 import type { OpenUpload } from '@synod/coordination/files/model/file-values.ts';
 import { PAGE_ENTRIES_MAX } from '@synod/coordination/files/model/limits.ts';
+import { present } from '@synod/coordination/state/present.ts';
 
 export async function* allUploads(
   files: FileAccess,
@@ -12,6 +13,7 @@ export async function* allUploads(
     const { entries, isTruncated } = await files.ask('uploads', { ...from, limit: PAGE_ENTRIES_MAX });
     yield* entries;
     if (!isTruncated) return;
-    from = { ...from, after: entries.at(-1)!.key, afterUploadId: entries.at(-1)!.uploadId };
+    const last = present(entries.at(-1), 'a truncated page has an entry');
+    from = { ...from, after: last.key, afterUploadId: last.uploadId };
   }
 }

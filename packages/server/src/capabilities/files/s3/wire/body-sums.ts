@@ -24,6 +24,7 @@ export class BodySums {
       yield bytes;
     }
     this.etag = md5.digest('hex');
-    this.checksum = algorithm && { algorithm, type: 'FULL_OBJECT', value: sum!.digest().toString('base64') };
+    this.checksum = algorithm &&
+      sum && { algorithm, type: 'FULL_OBJECT', value: sum.digest().toString('base64') };
   }
 }

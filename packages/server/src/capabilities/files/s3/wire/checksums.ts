@@ -1,7 +1,7 @@
 /** S3's checksums: their algorithms, how they are kept and shown, and how those of parts give that of an object. */
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { crc32c } from '@synod/consensus';
+import { assert, crc32c } from '@synod/consensus';
 import type { FileAttributes, FilePart } from '@synod/coordination/files/model/file-values.ts';
 import { ATTRIBUTE } from '../../exchange/attribute-names.ts';
 import type { XmlFields } from '../../exchange/xml-writer.ts';
@@ -116,22 +116,25 @@ export function checksumOfParts(
 
 /** The CRC of A followed by B is crc(A) · x^(bits of B) + crc(B), modulo the polynomial. */
 function combineCrcs({ bytes, polynomial }: ChecksumAlgorithm, parts: readonly SummedPart[]): Buffer {
+  assert(polynomial !== undefined, 'only an upload with a CRC has a checksum of the full object');
   const one = 1n << BigInt(8 * bytes - 1);
   const multiply = (left: bigint, right: bigint): bigint => {
     let product = 0n;
     for (let bit = one; bit > 0n; bit >>= 1n) {
       if (left & bit) product ^= right;
-      right = timesX(right, polynomial!);
+      right = timesX(right, polynomial);
     }
     return product;
   };
   const powers = new Map([[0, one]]);
   const powerOfX = (exponent: number): bigint => {
-    if (!powers.has(exponent)) {
+    let power = powers.get(exponent);
+    if (power === undefined) {
       const root = powerOfX(Math.floor(exponent / 2));
-      powers.set(exponent, multiply(root, exponent % 2 === 0 ? root : timesX(root, polynomial!)));
+      power = multiply(root, exponent % 2 === 0 ? root : timesX(root, polynomial));
+      powers.set(exponent, power);
     }
-    return powers.get(exponent)!;
+    return power;
   };
   let crc = 0n;
   for (const { size, checksum } of parts)

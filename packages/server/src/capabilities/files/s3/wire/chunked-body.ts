@@ -3,6 +3,7 @@
  * It passes data on before their signature is checked, so nothing may be used before `finish` has returned.
  */
 import { createHash, type Hash } from 'node:crypto';
+import { present } from '@synod/coordination/state/present.ts';
 import type { ChunkSignatures } from './chunk-signatures.ts';
 import { CHUNK_LINE_BYTES_MAX, TRAILER_LINES_MAX } from './limits.ts';
 import { S3Error } from './s3-error.ts';
@@ -84,7 +85,7 @@ export class ChunkedBody {
   }
 
   private endChunk(next: 'head' | 'trailer'): void {
-    this.signatures?.checkChunk(this.sha256!.digest(), this.signature);
+    this.signatures?.checkChunk(present(this.sha256, 'a signed chunk is hashed').digest(), this.signature);
     this.expected = next;
   }
 }

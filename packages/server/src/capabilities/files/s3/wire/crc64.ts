@@ -32,9 +32,9 @@ export class Crc64 {
       high = remainderOf(HIGH, first, 4) ^ remainderOf(HIGH, second, 0);
     }
     for (; at < bytes.length; at++) {
-      const byte = (low ^ bytes[at]!) & 0xff;
-      low = ((low >>> 8) | (high << 24)) ^ LOW[byte]!;
-      high = (high >>> 8) ^ HIGH[byte]!;
+      const byte = (low ^ view.getUint8(at)) & 0xff;
+      low = ((low >>> 8) | (high << 24)) ^ (LOW[byte] ?? 0);
+      high = (high >>> 8) ^ (HIGH[byte] ?? 0);
     }
     this.low = low;
     this.high = high;
@@ -57,9 +57,9 @@ export function timesX(remainder: bigint, polynomial: bigint): bigint {
 function remainderOf(table: Int32Array, word: number, zeros: number): number {
   const base = 256 * zeros;
   return (
-    table[base + 768 + (word & 0xff)]! ^
-    table[base + 512 + ((word >>> 8) & 0xff)]! ^
-    table[base + 256 + ((word >>> 16) & 0xff)]! ^
-    table[base + (word >>> 24)]!
+    (table[base + 768 + (word & 0xff)] ?? 0) ^
+    (table[base + 512 + ((word >>> 8) & 0xff)] ?? 0) ^
+    (table[base + 256 + ((word >>> 16) & 0xff)] ?? 0) ^
+    (table[base + (word >>> 24)] ?? 0)
   );
 }

@@ -25,13 +25,13 @@ export class S3Request {
   readonly headers = new Map<string, string>();
 
   constructor(exchange: DoorExchange, domains: readonly string[]) {
-    const { method, url, headers } = exchange.request;
-    const target = requestTarget(url!);
+    const { headers } = exchange.request;
+    const target = requestTarget(exchange.url);
     if (target === undefined) throw new S3Error('InvalidURI', 'The path must be percent-encoded UTF-8.');
     const bucket = bucketOfHost(headers.host ?? '', domains);
     const named = placeOfPath(bucket === undefined ? target.path : bucket + target.path);
     this.exchange = exchange;
-    this.method = method!;
+    this.method = exchange.method;
     this.bucketName = named.bucket;
     this.place = viewedPlace(named);
     this.query = new URLSearchParams(target.query);
@@ -69,7 +69,7 @@ export class S3Request {
 
 /** `BUCKET/KEY`, with or without a slash before it. */
 export function placeOfPath(path: string): FilePlace {
-  const [, bucket = '', key = ''] = /^\/?([^/]*)\/?(.*)$/s.exec(path)!;
+  const [, bucket = '', key = ''] = /^\/?([^/]*)\/?(.*)$/s.exec(path) ?? [];
   if (Buffer.byteLength(key) > KEY_BYTES_MAX)
     throw new S3Error('KeyTooLongError', `A key has at most ${KEY_BYTES_MAX} bytes.`);
   return { bucket, key };

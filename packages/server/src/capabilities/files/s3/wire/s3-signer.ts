@@ -1,6 +1,7 @@
 /** Finds out who has signed a request, with S3's rules and errors. */
 import { hash } from 'node:crypto';
 import type { AccessKey } from '@synod/coordination/access-keys/access-keys-module.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import { SignatureCheck, type SignatureRefusal } from '../../../../access-keys/signature-check.ts';
 import { readSignature, type SignedRequest } from '../../../../access-keys/signature-v4.ts';
 import { requestTarget } from '../../../../host/http/request-target.ts';
@@ -46,7 +47,7 @@ export class S3Signers {
     const payload = announced ?? (isLink ? UNSIGNED_PAYLOAD : EMPTY_PAYLOAD);
     const signed = {
       method: request.method,
-      target: message.url!,
+      target: request.exchange.url,
       headers: message.headersDistinct,
       payloadHash: payload,
     };
@@ -79,10 +80,12 @@ export class S3Signers {
     );
     if (unsigned !== undefined)
       throw new S3Error('AccessDenied', `The signature must cover the header ${unsigned}.`);
-    const chunkSignatures = payload.startsWith('STREAMING-AWS4')
-      ? new ChunkSignatures(check.signingKeyOf(visitor.accessKey, signature.scope)!, signature)
-      : undefined;
-    return { visitor, payload, chunkSignatures };
+    if (!payload.startsWith('STREAMING-AWS4')) return { visitor, payload, chunkSignatures: undefined };
+    const key = present(
+      check.signingKeyOf(visitor.accessKey, signature.scope),
+      'a key that has verified a signature can be decrypted',
+    );
+    return { visitor, payload, chunkSignatures: new ChunkSignatures(key, signature) };
   }
 
   private checkOf(key: AccessKey): SignatureCheck {
@@ -102,7 +105,7 @@ export class S3Signers {
 /** Clients sign the path as they send it, or in its canonical form. Browsers and proxies may encode it anew. */
 function refusalOf(check: SignatureCheck, signed: SignedRequest): SignatureRefusal | undefined {
   if (!('code' in check.signer(signed, Date.now()))) return undefined;
-  const { path, query } = requestTarget(signed.target)!;
+  const { path, query } = present(requestTarget(signed.target), 'an S3 request has a valid target');
   const outcome = check.signer({ ...signed, target: `${encodeKey(path)}?${query}` }, Date.now());
   return 'code' in outcome ? outcome : undefined;
 }
