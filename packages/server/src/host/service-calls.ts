@@ -89,15 +89,17 @@ export type Follow = <
 >(
   module: StateModule<Command, Result, State>,
   take: (state: State) => void,
+  /** Default: that of group 0. */
+  service?: Pick<CoordinationService, 'ask'>,
 ) => void;
 
 /** Calls nothing after `stopped`. */
-export function follower(service: Pick<CoordinationService, 'ask'>, stopped: AbortSignal): Follow {
-  const follow: Follow = (module, take) => {
+export function follower(groupZero: Pick<CoordinationService, 'ask'>, stopped: AbortSignal): Follow {
+  const follow: Follow = (module, take, service = groupZero) => {
     if (stopped.aborted) return;
     service.ask(module, false, (state) => void (stopped.aborted || take(state)), {
       complete(failure) {
-        if (failure !== undefined) setTimeout(() => follow(module, take), DAMAGED_RETRY_MS).unref();
+        if (failure !== undefined) setTimeout(() => follow(module, take, service), DAMAGED_RETRY_MS).unref();
       },
     });
   };

@@ -1,4 +1,5 @@
 /** The table's requests for Consul's HTTP API and its DNS. */
+
 import { mock } from 'node:test';
 import { catalogueModule } from '@synod/coordination';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
@@ -7,7 +8,7 @@ import { askOverUdp, headerOf, queryBytes } from '../../../network/test/dns/raw-
 import { ANONYMOUS } from '../../src/capabilities/consul/acl/token-users.ts';
 import type { ConsulRoute } from '../../src/capabilities/consul/calls/route.ts';
 import { RouteTable } from '../../src/capabilities/consul/http/route-table.ts';
-import { stateOf } from '../../src/capabilities/queues/broker/service-calls.ts';
+import { stateOf } from '../member/module-state.ts';
 import { namesInSource, type Surface, withoutRemark } from './authority-table.ts';
 import { type GuardedMember, SECRET } from './guarded-member.ts';
 import { type HttpParts, type Reply, type Sender, succeeded } from './secure-requests.ts';

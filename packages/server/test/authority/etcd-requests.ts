@@ -1,4 +1,5 @@
 /** The table's requests for etcd's API, over gRPC and the JSON gateway, and for the plain paths beside it. */
+
 import { mock } from 'node:test';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { CALLS } from '@synod/client/rpc.ts';
@@ -6,8 +7,8 @@ import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
 import { leasesModule } from '@synod/coordination/leases/leases-module.ts';
 import { jsonToProtobuf } from '../../src/capabilities/keys/gateway/json-to-protobuf.ts';
 import { StartGate } from '../../src/capabilities/keys/start-gate.ts';
-import { stateOf } from '../../src/capabilities/queues/broker/service-calls.ts';
 import { type HttpRoute, HttpRoutes } from '../../src/host/http/http-routes.ts';
+import { stateOf } from '../member/module-state.ts';
 import { type Surface, withoutRemark } from './authority-table.ts';
 import { below, type GuardedMember, SECRET } from './guarded-member.ts';
 import { grpcFrame, grpcReply, inWords, type Reply, type Sender } from './secure-requests.ts';

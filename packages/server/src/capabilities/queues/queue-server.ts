@@ -1,7 +1,9 @@
 /** Queues in a running member: connects the broker with the HTTP port, the calls of the SDK, the keys and the metrics. */
-import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
+
+import { type AccessKeys, accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
-import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
+import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
+import { type QueueDirectory, queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import type { Host } from '../../host/host.ts';
 import { type OwnCall, OwnCallError, WaitingClient } from '../../host/own-calls.ts';
@@ -10,7 +12,7 @@ import type { ActionCall, QueueMember } from './actions/action-call.ts';
 import { ACTIONS } from './actions/action-list.ts';
 import { QueueBroker } from './broker/broker.ts';
 import { Receivers } from './broker/receivers.ts';
-import { inTime, stateOf, unavailable } from './broker/service-calls.ts';
+import { catchUp, inTime, unavailable } from './broker/service-calls.ts';
 import { QueueUpkeep } from './broker/upkeep.ts';
 import { type ServedQueues, SqsFront, type SqsFrontParts } from './http/front.ts';
 import { Signers } from './http/signers.ts';
@@ -40,11 +42,10 @@ export class QueueServer implements SqsFrontParts {
   private upkeep: QueueUpkeep | undefined;
   private isStopping = false;
 
-  /** @param serving resolves when the member serves */
-  constructor(host: Host, settings: SqsSettings, serving: Promise<unknown>) {
+  constructor(host: Host, settings: SqsSettings) {
     this.host = host;
     this.settings = settings;
-    this.starting = serving.then(() => this.start());
+    this.starting = host.serving.then(() => this.start());
     this.starting.catch((error) => this.failed(error));
     host.metrics.histograms(
       'synod_queue_request_duration_seconds',
@@ -74,7 +75,8 @@ export class QueueServer implements SqsFrontParts {
 
   served(): ServedQueues | Promise<ServedQueues> {
     if (this.isStopping) throw unavailable('stopped');
-    return this.started ?? inTime(this.starting);
+    // A read says at once why the state cannot be had, as under an alarm.
+    return this.started ?? inTime(catchUp(this.host.service).then(() => this.starting));
   }
 
   async run(name: string, call: ActionCall): Promise<object | undefined> {
@@ -122,11 +124,11 @@ export class QueueServer implements SqsFrontParts {
   }
 
   private async start(): Promise<ServedQueues> {
-    const { service, log, metrics } = this.host;
+    const { service, follow, log, metrics } = this.host;
     const [directory, auth, keys] = await Promise.all([
-      stateOf(service, queueDirectoryModule),
-      stateOf(service, authModule),
-      stateOf(service, accessKeysModule),
+      new Promise<QueueDirectory>((take) => follow(queueDirectoryModule, take)),
+      new Promise<AuthState>((take) => follow(authModule, take)),
+      new Promise<AccessKeys>((take) => follow(accessKeysModule, take)),
     ]);
     if (this.isStopping) throw unavailable('stopped');
     const broker = new QueueBroker(this.host, directory);

@@ -13,8 +13,6 @@ import type { QueueServer } from './queue-server.ts';
 export class QueuesOnDemand implements RunningCapability {
   private readonly host: Host;
   private readonly settings: SqsSettings;
-  /** Resolves when the member serves, and may read its state. */
-  private readonly readable = Promise.withResolvers<void>();
   private loading: Promise<QueueServer> | undefined;
   private server: QueueServer | undefined;
   private isStopping = false;
@@ -36,7 +34,6 @@ export class QueuesOnDemand implements RunningCapability {
       };
       directory.listeners.add(loadIfNeeded);
       loadIfNeeded();
-      this.readable.resolve();
     });
   }
 
@@ -67,7 +64,7 @@ export class QueuesOnDemand implements RunningCapability {
 
   private load(): Promise<QueueServer> {
     this.loading ??= import('./queue-server.ts').then((loaded) => {
-      this.server = new loaded.QueueServer(this.host, this.settings, this.readable.promise);
+      this.server = new loaded.QueueServer(this.host, this.settings);
       if (this.isStopping) this.server.shutDown();
       return this.server;
     });

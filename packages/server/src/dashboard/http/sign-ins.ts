@@ -2,12 +2,14 @@
  * Who is signed in at this member. Sign-ins are not in the log, unlike the tokens of clients: an operator must be able to sign in
  * and learn why there is no leader. A sign-in ends when its user is deleted or gets another password.
  */
+
 import { hash, randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
 import type { Host } from '../../host/host.ts';
 import { certificateUser } from '../../host/http/certificate-user.ts';
+import { isServiceFailure, read } from '../../host/service-calls.ts';
 import {
   PASSWORDS_AT_ONCE_MAX,
   SIGN_IN_IDLE_MS,
@@ -16,7 +18,7 @@ import {
   WRONG_PASSWORD_PAUSE_MS,
   WRONG_PASSWORDS_MAX,
 } from '../calls/limits.ts';
-import { PageRefusal, refusalFor, resultOf } from '../calls/page-refusal.ts';
+import { PageRefusal, refusalFor } from '../calls/page-refusal.ts';
 import { Visitor, type VisitorStanding } from '../calls/visitor.ts';
 
 /** Not `Authorization`, which a proxy in front of the dashboard may use for its own sign-in. */
@@ -103,9 +105,8 @@ export class SignIns {
   }
 
   private async accounts(): Promise<AuthState> {
-    const { auth } = await resultOf<{ kind: string; auth: AuthState }>((completion) =>
-      this.host.service.ask(authModule, false, (auth) => ({ kind: 'accounts', auth }), completion),
-    );
+    const auth = await read(this.host.service, authModule, false, (state) => state);
+    if (isServiceFailure(auth)) throw refusalFor(auth.code);
     return auth;
   }
 

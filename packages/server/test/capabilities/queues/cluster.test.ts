@@ -1,7 +1,9 @@
 /** Queues in a cluster whose members stop and start. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '@synod/network/test/until.ts';
+import { persistently, until } from '@synod/network/test/until.ts';
+import { run } from '../../cli/client/recorded-terminal.ts';
 import { TestCluster } from '../../member/test-cluster.ts';
 import { invocation, type Refused, TestQueue } from './queue-client.ts';
 import { ANY_PORT, clientAt, queueMember } from './queue-member.ts';
@@ -43,4 +45,18 @@ test('a full store refuses sends, leaves keys alone, and takes sends again once 
   assert.equal((await synod('put a 1')).code, 0);
   for (const message of await queue.receive()) await queue.delete(message);
   await until(() => send().catch(() => false));
+});
+
+test('a member that is first asked for queues under the alarm CORRUPT serves them once it is cleared', async (context) => {
+  const cluster = await TestCluster.started(context, { size: 1, electionTimeoutMs: 1_000 });
+  const { client, config, running } = cluster.members[0]!;
+  const alarm = (action: bigint) =>
+    persistently(() =>
+      client.call('Maintenance', 'Alarm', { action, alarm: 2n, memberID: BigInt(`0x${config.memberId}`) }),
+    );
+  const create = () => run([`--endpoints=127.0.0.1:${running!.clientPorts[0]}`, 'queue', 'create', 'mail']);
+  await alarm(1n);
+  assert.match((await create()).stderr, /alarm CORRUPT names this member/);
+  await alarm(2n);
+  await until(async () => (await create()).code === 0, { withinMs: 30_000 });
 });

@@ -1,11 +1,12 @@
 /** Every limit from both sides, every error with its form on the wire, and bad input. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, mock, test } from 'node:test';
 import { IN_FLIGHT_MAX } from '@synod/coordination/queues/limits.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import { ACTIONS } from '../../../src/capabilities/queues/actions/action-list.ts';
-import { stateOf } from '../../../src/capabilities/queues/broker/service-calls.ts';
+import { stateOf } from '../../member/module-state.ts';
 import { attribute, entries, Refused } from './queue-client.ts';
 import { queueMember } from './queue-member.ts';
 import { signed } from './signing.ts';

@@ -3,9 +3,10 @@
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { until } from '@synod/network/test/until.ts';
-import { stateOf, submit } from '../../../src/capabilities/queues/broker/service-calls.ts';
+import { submit } from '../../../src/capabilities/queues/broker/service-calls.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { run } from '../../cli/client/recorded-terminal.ts';
+import { stateOf } from '../../member/module-state.ts';
 import { type ClusterOptions, type Ending, TestCluster, type TestMember } from '../../member/test-cluster.ts';
 import { QueueClient, type TestQueue } from './queue-client.ts';
 

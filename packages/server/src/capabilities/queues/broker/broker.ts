@@ -10,6 +10,7 @@ import {
   queueDirectoryModule,
 } from '@synod/coordination/queues/queue-directory.ts';
 import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
+import type { Queues } from '@synod/coordination/queues/queues.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { present } from '@synod/coordination/state/present.ts';
@@ -18,7 +19,7 @@ import { decodeContent } from '../model/message-content.ts';
 import { type DefinedQueue, definedQueue, type QueueDefinition } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
 import { QueueGroup } from './queue-group.ts';
-import { catchUp, inTime, stateOf, submit, unavailable } from './service-calls.ts';
+import { catchUp, inTime, submit, unavailable } from './service-calls.ts';
 
 /** A quarter of what group 0 keeps in memory, because there may be many groups. A member that lags further gets a snapshot. */
 const TRIMMING = { logBytesMax: 16 * 1024 * 1024 };
@@ -175,7 +176,8 @@ export class QueueBroker {
         ? this.host
         : await this.host.groups.openState({ name: `queues-${number}`, modules, trimming: TRIMMING });
     if (opened === undefined) throw unavailable('stopped');
-    const group = new QueueGroup(number, opened.service, await stateOf(opened.service, queuesModule));
+    const state = await new Promise<Queues>((take) => this.host.follow(queuesModule, take, opened.service));
+    const group = new QueueGroup(number, opened.service, state);
     group.state.listeners.add((queues) => {
       for (const listener of this.listeners) listener(group, queues);
     });

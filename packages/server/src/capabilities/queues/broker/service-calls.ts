@@ -2,12 +2,7 @@
 
 import { type Failure, MEMBER_CALLER } from '@synod/coordination';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
-import type {
-  ModuleState,
-  StateCommand,
-  StateModule,
-  StateResult,
-} from '@synod/coordination/state/state-module.ts';
+import type { StateCommand, StateModule, StateResult } from '@synod/coordination/state/state-module.ts';
 import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
 import * as host from '../../../host/service-calls.ts';
 import { UNAVAILABLE_AFTER_MS } from '../model/limits.ts';
@@ -22,17 +17,6 @@ export async function submit<Command extends StateCommand, Result extends StateR
   const result = await host.submit(service, module, command, MEMBER_CALLER);
   if (isFailure(result)) throw errorOf(result);
   return result;
-}
-
-/** The live state of a module at this member. */
-export async function stateOf<
-  Command extends StateCommand,
-  Result extends StateResult,
-  State extends ModuleState<Command, Result>,
->(service: CoordinationService, module: StateModule<Command, Result, State>): Promise<State> {
-  const state = await host.read(service, module, false, (state) => state);
-  if (host.isServiceFailure(state)) throw errorOf(state);
-  return state;
 }
 
 /** Resolves when this member has applied all that was committed before. */
@@ -78,6 +62,11 @@ export function errorOf(failure: Failure | ServiceFailure): SqsError {
       return new SqsError(
         'InvalidParameterValue',
         'The request is larger than --max-request-bytes of this member.',
+      );
+    case 'corrupt':
+      return new SqsError(
+        'ServiceUnavailable',
+        'The alarm CORRUPT names this member. Use another one, and see `synod alarm list`.',
       );
     case 'clusterVersionTooLow':
       return new SqsError(
