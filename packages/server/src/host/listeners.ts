@@ -65,6 +65,7 @@ export class Listeners {
       readonly staysOpen?: true;
     } = {},
   ): Promise<void> {
+    if (urls.length === 0) return;
     await this.add(name, urls, async () => {
       const http1 = new Http1Connections(handler);
       const { server } = http1;
@@ -91,9 +92,8 @@ export class Listeners {
     await this.add(name, urls, () => this.openSockets(name, urls, taker));
   }
 
-  /** For a protocol that opens its own sockets. Does nothing without URLs. */
+  /** For a protocol that opens its own sockets. */
   async add(name: string, urls: readonly string[], open: () => Promise<Listener>): Promise<void> {
-    if (urls.length === 0) return;
     assert(!this.byName.has(name), `no two listeners are called ${name}`);
     try {
       this.byName.set(name, await open());
