@@ -1,45 +1,49 @@
 /**
- * Finds unused ports by binding them all at once and then releasing them. They are below the range for outgoing connections, because
- * on a busy machine a port in that range could be taken again at any moment.
+ * Finds unused TCP ports. They are below the range for outgoing connections, because on a busy machine a port in that range could be
+ * taken again at any moment. A port stays claimed until this process ends, so no other test gets it before its server listens, or
+ * while that restarts.
  */
-import { createServer, type Server } from 'node:net';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 
 const FIRST_PORT = 10_000;
-const LAST_PORT = 32_000;
+const PORT_COUNT = 22_000;
 
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = await Promise.all(Array.from({ length: count }, listenSomewhere));
-  const ports = servers.map(portOf);
-  await Promise.all(servers.map(close));
-  return ports;
+export function freePorts(count: number): Promise<number[]> {
+  return Promise.all(Array.from({ length: count }, freePort));
 }
 
-async function listenSomewhere(): Promise<Server> {
+async function freePort(): Promise<number> {
   for (;;) {
-    const port = FIRST_PORT + Math.floor(Math.random() * (LAST_PORT - FIRST_PORT));
-    const server = await listen(port);
-    if (server !== undefined) return server;
+    const port = FIRST_PORT + Math.floor(Math.random() * PORT_COUNT);
+    if ((await claim(port)) && (await isUnused(port))) return port;
   }
 }
 
-/** Resolves with undefined if the port is in use. */
-function listen(port: number): Promise<Server | undefined> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', (error: NodeJS.ErrnoException) => {
-      if (error.code === 'EADDRINUSE') resolve(undefined);
-      else reject(error);
-    });
-    server.listen(port, '127.0.0.1', () => resolve(server));
-  });
+/** A claim is a UDP socket on another port, which leaves the port itself to servers of TCP and UDP. */
+async function claim(port: number): Promise<boolean> {
+  const socket = createSocket('udp4');
+  const isClaimed = await listens(socket.bind(port + PORT_COUNT, '127.0.0.1'));
+  if (isClaimed) socket.unref();
+  else socket.close();
+  return isClaimed;
 }
 
-function portOf(server: Server): number {
-  const address = server.address();
-  if (address === null || typeof address === 'string') throw new Error('a TCP server has a port');
-  return address.port;
+async function isUnused(port: number): Promise<boolean> {
+  const server = createServer().listen(port, '127.0.0.1');
+  if (!(await listens(server))) return false;
+  await once(server.close(), 'close');
+  return true;
 }
 
-function close(server: Server): Promise<void> {
-  return new Promise((resolve) => server.close(() => resolve()));
+/** False if the address is in use. */
+async function listens(listener: NodeJS.EventEmitter): Promise<boolean> {
+  try {
+    await once(listener, 'listening');
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false;
+    throw error;
+  }
 }
