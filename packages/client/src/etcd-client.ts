@@ -100,9 +100,12 @@ export class EtcdClient {
       this.silence = new SilenceCheck(this.clock, () => this.connection.probe(SILENCE_PING_TIMEOUT_MS));
   }
 
-  /** A client with the same options for only this endpoint. */
+  /** A client with the same options for only this endpoint. It has this one's token, since its member may refuse sign-ins. */
   only(endpoint: Endpoint): EtcdClient {
-    return new EtcdClient({ ...this.options, endpoints: [endpoint] });
+    const client = new EtcdClient({ ...this.options, endpoints: [endpoint] });
+    const { token } = this.signIn;
+    if (token) client.signIn.begin(token);
+    return client;
   }
 
   get clock(): TimerClock {
@@ -249,6 +252,7 @@ export class EtcdClient {
   /** Returns a connection for which the user is signed in. @throws CallFailure */
   private async signedIn(deadline: number): Promise<GrpcClient> {
     let delayMs = RETRY_DELAY_MS_MIN;
+    let damagedCount = 0;
     for (;;) {
       const channel = await this.connection.channel(deadline);
       const user = this.signIn.due;
@@ -267,9 +271,10 @@ export class EtcdClient {
         this.signIn.begin('');
         return channel;
       }
-      if (status.code !== STATUS.unavailable || this.left(deadline) <= delayMs)
+      // A member cannot authenticate users without a leader, or while the alarm CORRUPT names it. Another one may.
+      const isDamaged = status.code === STATUS.dataLoss && ++damagedCount < this.options.endpoints.length;
+      if (!(isDamaged || status.code === STATUS.unavailable) || this.left(deadline) <= delayMs)
         throw new CallFailure('unauthenticated', status);
-      // Without a leader a member cannot authenticate users. Another member may have one, or this one soon.
       this.connection.leave(channel);
       await this.clock.pause(delayMs);
       delayMs = Math.min(2 * delayMs, RETRY_DELAY_MS_MAX);

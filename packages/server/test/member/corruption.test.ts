@@ -1,7 +1,9 @@
 /** A member with a damaged store: the others find and name it, and it serves no keys. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
+import { run as runInProcess } from '../cli/client/recorded-terminal.ts';
 import { run } from '../cli/synod-process.ts';
 import { loseStore, tamperWith } from './tampered-store.ts';
 import { type ClusterOptions, type Ending, PROTOCOLS, TestCluster, type TestMember } from './test-cluster.ts';
@@ -236,3 +238,31 @@ test('the only member of a cluster cannot be rebuilt from others', LIMIT, async 
   const nowhere = await run(t, ['rebuild', '--data-dir', `${only!.config.dataDirectory}.not`, '--yes']);
   assert.equal(nowhere.code, 1);
 });
+
+test(
+  'with a password, the commands for the alarm work although the named member is the first endpoint',
+  LIMIT,
+  async (t) => {
+    const cluster = await TestCluster.started(t);
+    const named = cluster.members[0]!;
+    const endpoints = cluster.members.map(({ running }) => `127.0.0.1:${running!.clientPorts[0]}`).join();
+    const synod = async (line: string): Promise<string> => {
+      const { code, stdout, stderr } = await runInProcess([
+        `--endpoints=${endpoints}`,
+        '--command-timeout=60s',
+        ...line.split(' '),
+      ]);
+      assert.equal(code, 0, `${line}: ${stderr}`);
+      return stdout;
+    };
+    for (const line of ['user add root:secret', 'role add root', 'user grant-role root root'])
+      await synod(line);
+    const alarm = { action: 1n, alarm: 2n, memberID: BigInt(`0x${named.config.memberId}`) };
+    await named.client.call('Maintenance', 'Alarm', alarm);
+    await runInProcess([`--endpoints=${endpoints.split(',')[1]}`, 'auth', 'enable']);
+    await assert.rejects(synod('alarm disarm'));
+    assert.match(await synod('--user=root:secret alarm list'), /CORRUPT/);
+    await synod('--user=root:secret alarm disarm');
+    assert.equal(await synod('--user=root:secret alarm list'), '');
+  },
+);
