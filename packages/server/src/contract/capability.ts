@@ -82,8 +82,11 @@ export interface DevSupport {
   readonly usesAccessKeys?: true;
   /** Further options of `synod dev`. */
   readonly options?: readonly (readonly [usage: string, help: string])[];
-  /** Runs before the members start. Resolves to further flags for all of them. A rejection is shown to the user. */
-  prepare?(options: { readonly dataDir: string }): Promise<string[]>;
+  /**
+   * Runs before the members start, with HOST:PORT of its ports at all of them. Resolves to further flags for every member. A
+   * rejection is shown to the user.
+   */
+  prepare?(options: { readonly dataDir: string }, endpoints: readonly string[]): Promise<string[]>;
 }
 
 export interface DevPort {

@@ -22,7 +22,7 @@ export async function dev(options: DevOptions): Promise<void> {
     process.exit(obstacle.exitCode);
   }
   if (options.dashboard) specs = await Promise.all(specs.map((spec) => withDashboard(spec, sayOnStderr)));
-  const cluster = new DevCluster(options, specs, await prepareCapabilities(options));
+  const cluster = new DevCluster(options, specs, await prepareCapabilities(options, specs));
   cluster.start();
   await stopAsked({
     onFirst: () => cluster.output.say('Stopping …'),
@@ -35,11 +35,17 @@ export async function dev(options: DevOptions): Promise<void> {
 }
 
 /** Returns further flags for every member. */
-async function prepareCapabilities(options: DevOptions): Promise<string[]> {
+async function prepareCapabilities(options: DevOptions, specs: readonly DevMemberSpec[]): Promise<string[]> {
   const chosen = chosenCapabilities(options.with);
   try {
     const flags = chosen.some(({ usesAccessKeys }) => usesAccessKeys) ? accessKeyFlags(options.dataDir) : [];
-    for (const { prepare } of chosen) flags.push(...((await prepare?.(options)) ?? []));
+    const urls = specs.flatMap(({ otherUrls }) => otherUrls);
+    for (const { prepare, ports } of chosen) {
+      const endpoints = urls
+        .filter(({ port }) => ports.includes(port))
+        .map(({ url }) => url.replace(/^\w+:\/\//, ''));
+      flags.push(...((await prepare?.(options, endpoints)) ?? []));
+    }
     return flags;
   } catch (error) {
     sayOnStderr(`synod dev: ${(error as Error).message}`);

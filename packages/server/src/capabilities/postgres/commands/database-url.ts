@@ -9,7 +9,7 @@ import { MessageStream } from '../wire/message-stream.ts';
 import { int32, message, OPENING } from '../wire/messages.ts';
 import { passwordSecret } from '../wire/scram.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
-import { devDatabaseUrl, devPasswordFile } from './dev-password.ts';
+import { devDatabaseUrl, devHostsFile, devPasswordFile } from './dev-password.ts';
 
 export interface DatabaseUrlOption {
   readonly url?: string;
@@ -55,7 +55,8 @@ export function databaseUrl({
 function devUrl(): string {
   if (!existsSync(devPasswordFile('.synod')))
     throw new Error('say where the cluster is: --url postgres://postgres:PASSWORD@HOST:PORT');
-  return devDatabaseUrl(DEV_HOSTS, '.synod');
+  const hosts = devHostsFile('.synod');
+  return devDatabaseUrl(existsSync(hosts) ? readFileSync(hosts, 'utf8') : DEV_HOSTS, '.synod');
 }
 
 /** A connection to a member itself, for the requests of an operator. */

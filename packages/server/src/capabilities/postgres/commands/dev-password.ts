@@ -6,6 +6,11 @@ export function devPasswordFile(dataDirectory: string): string {
   return join(dataDirectory, 'postgres-password');
 }
 
+/** Has the members' HOST:PORT, separated by commas, for commands that are given no URL. */
+export function devHostsFile(dataDirectory: string): string {
+  return join(dataDirectory, 'postgres-hosts');
+}
+
 export function devDatabaseUrl(endpoint: string, dataDirectory: string): string {
   const password = readFileSync(devPasswordFile(dataDirectory), 'utf8').trim();
   return `postgres://postgres:${encodeURIComponent(password)}@${endpoint}/postgres`;

@@ -6,20 +6,18 @@ import { dirname, join } from 'node:path';
 import { makeDirectory, writeWhole } from '@synod/network/files/durable-files.ts';
 import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
 import { BUNDLE_PACKAGE, BUNDLE_VERSION, bundleCache, findBundle } from '../server/programs.ts';
-import { devPasswordFile } from './dev-password.ts';
+import { devHostsFile, devPasswordFile } from './dev-password.ts';
 
 /** Returns further flags for every member. */
-export function prepareDev({
-  dataDir,
-  postgresBin,
-}: {
-  readonly dataDir: string;
-  readonly postgresBin?: string;
-}): string[] {
+export function prepareDev(
+  { dataDir, postgresBin }: { readonly dataDir: string; readonly postgresBin?: string },
+  endpoints: readonly string[],
+): string[] {
   if (postgresBin === undefined) installBundle();
   const file = devPasswordFile(dataDir);
   makeDirectory(dataDir);
   if (!existsSync(file)) writeWhole(file, `${randomBytes(12).toString('hex')}\n`);
+  writeWhole(devHostsFile(dataDir), endpoints.join(','));
   return [`--postgres-password-file=${file}`, `--postgres-bin=${postgresBin ?? ''}`];
 }
 
