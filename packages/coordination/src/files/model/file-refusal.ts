@@ -26,7 +26,8 @@ const EXPLANATIONS = {
   tooLarge: 'the request exceeds a limit',
   quotaExceeded: "the bucket's quota is used up; delete files or raise the quota",
   noSpace: 'too few disks have room, or --quota-backend-bytes is reached; empty the trash or add space',
-  unavailable: 'too few members can be reached; try again',
+  unavailable:
+    'too few members can be reached, or the alarm CORRUPT names this one; try again, or at another member',
   outcomeUnknown: 'the cluster did not answer in time, and the change may have taken effect',
   unreadable: 'no member that can be reached has a good copy of the data',
   foreignDisk: 'the directory of blobs belongs to another member or cluster; move it away',

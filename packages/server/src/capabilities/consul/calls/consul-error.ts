@@ -44,7 +44,10 @@ const SERVICE_ERRORS: Readonly<Record<ServiceErrorCode, ConsulError>> = {
     500,
     'the store has reached its quota: compact, defragment, or raise --quota-backend-bytes',
   ),
-  corrupt: new ConsulError(500, 'an alarm says that the data of this member is damaged: ask another member'),
+  corrupt: new ConsulError(
+    500,
+    'the alarm CORRUPT is active: no member changes keys, and the one that it names answers nothing. See `synod alarm list`',
+  ),
 };
 
 function outcomeUnknown(cause: string): ConsulError {
