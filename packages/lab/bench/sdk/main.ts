@@ -1,6 +1,6 @@
 /**
  * Compares the client library with npm's `etcd3` on one cluster: `node packages/lab/bench/sdk/main.ts http://127.0.0.1:2379`. Each
- * client runs in a process of its own, in turns, and the medians are printed. `npm run test:interop` installs `etcd3`.
+ * client runs in a process of its own, in turns, and the medians are printed.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { connect } from '@synod/sdk';
+import { installNpmClients } from '../../harness/npm-clients.ts';
 import { connect as connectEtcd3 } from '../../interop/keys/etcd3/client.ts';
 
 const IN_FLIGHT = 100;
@@ -104,7 +105,8 @@ async function compileTo(file: string): Promise<void> {
     platform: 'node',
     format: 'esm',
     external: ['esbuild'],
-    define: { 'import.meta.url': JSON.stringify(import.meta.url) },
+    // The harness finds the installed clients from its own folder.
+    define: { 'import.meta.dirname': JSON.stringify(join(import.meta.dirname, '../../harness')) },
   });
 }
 
@@ -121,6 +123,7 @@ if (endpoint === undefined)
   throw new Error('Give the endpoint of a cluster whose keys below bench/ may change.');
 if (only !== undefined) process.stdout.write(JSON.stringify(await measure(only, endpoint)));
 else {
+  installNpmClients('etcd3');
   const directory = mkdtempSync(join(tmpdir(), 'synod-bench-'));
   const program = join(directory, 'sdk.mjs');
   const all: Record<string, Measured[]> = { synod: [], etcd3: [] };
