@@ -36,11 +36,14 @@ export function openReplica(options: ReplicaOpenOptions, done: (result: ReplicaO
   }
   openJournal(options, (opened) => {
     if (!opened.ok) return done(opened);
+    // The journal may be preparing a segment, which the next attempt to open it must not meet.
+    const finish = (result: ReplicaOpenResult): void =>
+      result.ok ? done(result) : opened.journal.close(() => done(result));
     removeParts(options, (partsError) => {
-      if (partsError !== undefined) return done({ ok: false, error: partsError });
+      if (partsError !== undefined) return finish({ ok: false, error: partsError });
       restoreIfNeeded(options, opened.recovered, (restoreError) => {
-        if (restoreError !== undefined) return done({ ok: false, error: restoreError });
-        begin(options, opened, startedMs, done);
+        if (restoreError !== undefined) return finish({ ok: false, error: restoreError });
+        begin(options, opened, startedMs, finish);
       });
     });
   });
