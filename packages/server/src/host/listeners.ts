@@ -63,6 +63,8 @@ export class Listeners {
       readonly defersContinue?: true;
       /** Takes requests until the member has stopped, as health checks need. */
       readonly staysOpen?: true;
+      /** Its name in the log, if that is another. */
+      readonly endpoint?: string;
     } = {},
   ): Promise<void> {
     if (urls.length === 0) return;
@@ -71,7 +73,7 @@ export class Listeners {
       const { server } = http1;
       if (options.defersContinue)
         server.on('checkContinue', (request, response) => server.emit('request', request, response));
-      const listener = await this.openSockets(name, urls, {
+      const listener = await this.openSockets(options.endpoint ?? name, urls, {
         accept: (socket) => server.emit('connection', socket),
         protocols: ['http/1.1'],
       });

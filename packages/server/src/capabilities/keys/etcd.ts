@@ -102,10 +102,13 @@ export class Etcd implements RunningCapability {
       });
       return { ports: this.clients.ports, close: this.clients.destroy };
     });
-    await listeners.http('http', config.listenClientHttpUrls, pages);
+    await listeners.http('http', config.listenClientHttpUrls, pages, { endpoint: 'client' });
     const health = new HttpRoutes();
     health.add(...healthRoutes(service, { metrics: metricsPage, etcdObserver: this.metrics }));
-    await listeners.http('metrics', config.listenMetricsUrls, health.handler(), { staysOpen: true });
+    await listeners.http('metrics', config.listenMetricsUrls, health.handler(), {
+      endpoint: 'client',
+      staysOpen: true,
+    });
   }
 
   health(without: readonly string[]): Promise<HealthFinding[]> {
