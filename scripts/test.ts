@@ -1,6 +1,7 @@
 /**
  * `npm test`: runs the tests that need only Node, and ends with a summary. Words after `--` select files: see
- * test-selection.ts. `--long` runs the long searches instead. `--verbose` prints every test.
+ * test-selection.ts. `--long` runs the long searches instead. `--verbose` prints every test. `SYNOD_TEST_PROCESSES` limits
+ * how many files run at once.
  */
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +10,7 @@ import { type ProcessResult, runTestProcess } from './test-process.ts';
 import { ROOT, selectedFiles, testProcesses } from './test-selection.ts';
 
 /** Tests of clusters wait for disks and elections about half of their time. */
-const PROCESSES_AT_ONCE = 2 * availableParallelism();
+const PROCESSES_AT_ONCE = Number(process.env['SYNOD_TEST_PROCESSES']) || 2 * availableParallelism();
 const SLOWEST_SHOWN = 5;
 
 const { values: flags, positionals: words } = parseArgs({

@@ -1,7 +1,9 @@
 /** A member whose peer address cannot be reached, as behind a firewall, in clusters over real sockets. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PROTOCOLS, TestCluster } from './test-cluster.ts';
+import { eventually } from '@synod/network/test/until.ts';
+import { PROTOCOLS, TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 
@@ -22,13 +24,17 @@ for (const protocol of PROTOCOLS)
       await hidden!.client.put('by', 'hidden');
       assert.equal(await hidden!.client.get('by'), 'hidden');
 
-      const { leader } = await cluster.roles(m2!);
-      if (leader !== hidden)
+      // The others hear of the move a moment after the old leader, and a stall may start another election.
+      const isLedByHidden = async (member: TestMember): Promise<boolean> => {
+        const { leader } = await cluster.roles(member);
+        if (leader === hidden) return true;
         await leader.client.call('Maintenance', 'MoveLeader', {
           targetID: BigInt(`0x${hidden!.config.memberId}`),
         });
+        return false;
+      };
       for (const member of [m2!, m3!]) {
-        assert.equal((await cluster.roles(member)).leader, hidden);
+        await eventually('the hidden member leads', () => isLedByHidden(member));
         await member.client.put('by', member.config.name);
         assert.equal(await member.client.get('by'), member.config.name);
       }

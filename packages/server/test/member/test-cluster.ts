@@ -92,6 +92,9 @@ export class TestMember {
   constructor(config: MemberConfig, relay: Relay) {
     this.config = config;
     this.relay = relay;
+    // A failed assertion on members would print and compare whole running members, which takes gigabytes.
+    for (const name of Object.keys(this))
+      if (name !== 'config') Object.defineProperty(this, name, { enumerable: false });
   }
 
   /** A client of the running member. */
