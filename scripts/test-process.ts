@@ -35,7 +35,7 @@ export interface ProcessResult {
 
 /** A process that crashes, or that is still running after `timeoutMs`, counts as a failure. */
 export async function runTestProcess(
-  { name, files }: TestProcess,
+  { name, files, protocol = '' }: TestProcess,
   timeoutMs = PROCESS_TIMEOUT_MS,
 ): Promise<ProcessResult> {
   const result: ProcessResult = {
@@ -51,7 +51,9 @@ export async function runTestProcess(
   const signal = AbortSignal.timeout(timeoutMs);
   const entry =
     files.length === 1 ? { files } : { files: [join(import.meta.dirname, 'test-imports.ts')], argv: files };
-  for await (const event of run({ ...entry, timeout: TEST_TIMEOUT_MS, signal })) record(event, files, result);
+  const env = { ...process.env, SYNOD_TEST_PROTOCOL: protocol };
+  for await (const event of run({ ...entry, env, timeout: TEST_TIMEOUT_MS, signal }))
+    record(event, files, result);
   if (signal.aborted)
     result.failures.push({
       title: 'the process hangs',

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { ProcessResult } from './test-process.ts';
-import { ROOT, selectedFiles, testProcesses } from './test-selection.ts';
+import { ROOT, selectedFiles, testProcesses, wholeRun } from './test-selection.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'synod-runner-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -82,4 +82,12 @@ test('the name of a capability selects whole names, and other words select parts
   const other = 'packages/server/test/member/private-files.test.ts';
   assert.ok(!selectedFiles(['files'], false).includes(other));
   assert.deepEqual(selectedFiles(['ivate-fil'], false), [other]);
+});
+
+test('the short and the long run together give each test of clusters both protocols', () => {
+  const divided = [...wholeRun(false), ...wholeRun(true)].filter(({ protocol }) => protocol !== undefined);
+  const byFile = Map.groupBy(divided, ({ name }) => name);
+  assert.ok(byFile.has('packages/server/test/member/cluster.test.ts'));
+  for (const [name, runs] of byFile)
+    assert.deepEqual(runs.map(({ protocol }) => protocol).sort(), ['paxos', 'raft'], name);
 });

@@ -9,6 +9,8 @@ export interface TestProcess {
   readonly name: string;
   /** Relative to the root. */
   readonly files: readonly string[];
+  /** The consensus protocol for its clusters. Undefined: both. */
+  readonly protocol?: string;
 }
 
 const PATTERNS = ['scripts/{tidy,test-runner}.test.ts', 'packages/*/test/**/*.test.ts'];
@@ -39,6 +41,19 @@ export function selectedFiles(words: readonly string[], isLong: boolean): string
     .sort()
     .filter((file) => file.endsWith('.long.test.ts') === isLong)
     .filter((file) => words.length === 0 || words.some((word) => selects(word, file)));
+}
+
+/**
+ * All of the short run, or all of the long one. A file that tests whole clusters on each protocol is in both runs, with one protocol
+ * in each.
+ */
+export function wholeRun(isLong: boolean): TestProcess[] {
+  const short = selectedFiles([], false);
+  const divided = short.filter((file) => /\/protocols\.ts';$/m.test(readFileSync(join(ROOT, file), 'utf8')));
+  return testProcesses(isLong ? [...divided, ...selectedFiles([], true)] : short).map((each) => {
+    const at = divided.indexOf(each.name);
+    return at < 0 ? each : { ...each, protocol: (at + Number(isLong)) % 2 === 0 ? 'raft' : 'paxos' };
+  });
 }
 
 /** The processes that run `files`, in the order of their start. */

@@ -7,7 +7,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type ProcessResult, runTestProcess } from './test-process.ts';
-import { ROOT, selectedFiles, testProcesses } from './test-selection.ts';
+import { ROOT, selectedFiles, testProcesses, wholeRun } from './test-selection.ts';
 
 /** Tests of clusters wait for disks and elections about half of their time. */
 const PROCESSES_AT_ONCE = Number(process.env['SYNOD_TEST_PROCESSES']) || 2 * availableParallelism();
@@ -17,7 +17,8 @@ const { values: flags, positionals: words } = parseArgs({
   allowPositionals: true,
   options: { long: { type: 'boolean', default: false }, verbose: { type: 'boolean', default: false } },
 });
-const files = selectedFiles(words, flags.long);
+const waiting = words.length === 0 ? wholeRun(flags.long) : testProcesses(selectedFiles(words, flags.long));
+const files = waiting.flatMap((each) => each.files);
 if (files.length === 0) {
   console.error(`No ${flags.long ? 'long ' : ''}test file has ${words.join(' or ')} in its path.`);
   process.exit(1);
@@ -28,7 +29,6 @@ process.chdir(ROOT);
 // Every running process has its own listeners for signals and errors.
 process.setMaxListeners(0);
 
-const waiting = testProcesses(files);
 const results: ProcessResult[] = [];
 console.log(`Running ${files.length} test files.`);
 await Promise.all(Array.from({ length: PROCESSES_AT_ONCE }, runWaiting));
@@ -52,7 +52,7 @@ function printSummary(): void {
   for (const { name, output } of results.filter((result) => result.failures.length > 0))
     if (output !== '') console.log(`\nOutput of ${name}:\n${indented(output.trimEnd())}`);
   for (const { title, file, message } of failures) {
-    const command = `npm test -- ${flags.long ? '--long ' : ''}${file}`;
+    const command = `npm test -- ${file.endsWith('.long.test.ts') ? '--long ' : ''}${file}`;
     console.log(`\n✖ ${title}\n  in ${file}\n${indented(message)}\n  Repeat with: ${command}`);
   }
   console.log('\nSlowest:');

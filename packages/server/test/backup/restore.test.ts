@@ -1,4 +1,5 @@
 /** From a cluster through a backup to a new cluster, between both consensus protocols in every direction. */
+
 import assert from 'node:assert/strict';
 import {
   existsSync,
@@ -16,7 +17,8 @@ import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { BackupFile } from '../../src/backup/backup-file.ts';
 import { restoreBackup } from '../../src/member/restore-backup.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
-import { type Ending, PROTOCOLS, TEST_TUNING, TestCluster, TestMember } from '../member/test-cluster.ts';
+import { PROTOCOLS } from '../member/protocols.ts';
+import { type Ending, TEST_TUNING, TestCluster, TestMember } from '../member/test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 const NEVER = new AbortController().signal;
@@ -72,8 +74,9 @@ async function fill({ client }: TestMember): Promise<bigint> {
 
 const revisionOf = ({ header }: TableMessage): bigint => (header as TableMessage)['revision'] as bigint;
 
-for (const [at, from] of PROTOCOLS.entries()) {
-  const to = PROTOCOLS[1 - at]!;
+for (const from of PROTOCOLS) {
+  const to = from === 'raft' ? 'paxos' : 'raft';
+  const at = from === 'raft' ? 0 : 1;
   test(`${from} to ${to}: a new cluster continues from the backup`, LIMIT, async (t) => {
     const path = temporaryFile(t);
     const old = await TestCluster.started(t, { protocol: from });

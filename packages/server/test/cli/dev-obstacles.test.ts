@@ -1,4 +1,5 @@
 /** `synod dev` refuses options that do not fit its existing data, before it starts a member. */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +8,8 @@ import { test } from 'node:test';
 import { portOf } from '@synod/network/sockets/socket-url.ts';
 import { devObstacle } from '../../src/cli/dev/dev-obstacles.ts';
 import { memberSpecs } from '../../src/cli/dev/dev-options.ts';
-import { PROTOCOLS, TestCluster } from '../member/test-cluster.ts';
+import { PROTOCOLS } from '../member/protocols.ts';
+import { TestCluster } from '../member/test-cluster.ts';
 import { freeBasePort } from './synod-process.ts';
 
 const LIMIT = { timeout: 300_000 };

@@ -1,8 +1,9 @@
 /** Runs the capabilities that need only Node through the contract. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
-import { PROTOCOLS } from '../member/test-cluster.ts';
+import { PROTOCOLS } from '../member/protocols.ts';
 import { CAPABILITY_CLIENTS } from './capability-clients.ts';
 import { checkContract } from './contract.ts';
 

@@ -1,4 +1,5 @@
 /** Members inside an application: a single one, and a cluster of three in one process. */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,6 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { connect, InvalidError } from '@synod/sdk';
 import { type EmbeddedMember, type MemberOptions, openMember } from '../../src/embedded/open-member.ts';
+import { PROTOCOLS } from '../member/protocols.ts';
 
 function directory(context: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'synod-embedded-'));
@@ -25,7 +27,7 @@ test('a single member needs no port and keeps its data over a restart', async (c
   assert.equal((await second.synod.get('greeting'))?.value, 'hello');
 });
 
-for (const protocol of ['raft', 'paxos'] as const)
+for (const protocol of PROTOCOLS)
   test(`${protocol}: three members in one process continue without one of them and lose no acknowledged write`, async (context) => {
     const parent = directory(context);
     const [a, b, c] = await freePorts(3);

@@ -1,4 +1,5 @@
 /** Groups beside group 0 in real members: founding, restarts, changes of members, lost files, and streams. */
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -12,7 +13,8 @@ import { rebuild } from '../../src/cli/rebuild.ts';
 import type { GroupState } from '../../src/groups/groups-api.ts';
 import type { Host } from '../../src/host/host.ts';
 import { segmentOf } from '../member/damaged-files.ts';
-import { type ClusterOptions, PROTOCOLS, TestCluster, type TestMember } from '../member/test-cluster.ts';
+import { PROTOCOLS } from '../member/protocols.ts';
+import { type ClusterOptions, TestCluster, type TestMember } from '../member/test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 

@@ -1,4 +1,5 @@
 /** Three members with auth enabled, used by users with different rights through each member. */
+
 import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,6 +10,7 @@ import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { WIRE_RPCS } from '@synod/client/test/wire/wire-tables.ts';
 import { ACCESS } from '../../src/capabilities/keys/access.ts';
 import { AuthClient, bytes, tokenOf } from './auth-client.ts';
+import { PROTOCOLS } from './protocols.ts';
 import { TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
@@ -127,7 +129,7 @@ const NEEDS_USER: readonly Probe[] = [
   ['Auth/RoleGet', { role: 'r' }],
 ];
 
-for (const protocol of ['raft', 'paxos'] as const) {
+for (const protocol of PROTOCOLS) {
   test(`${protocol}: a cluster with auth`, LIMIT, async (t) => {
     const cluster = await TestCluster.started(t, { protocol });
     const { leader, followers } = await cluster.roles(cluster.members[0]!);

@@ -1,7 +1,9 @@
 /** Automatic compaction on both protocols: all members compact to the same revision, and no further than configured. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PROTOCOLS, TestCluster } from './test-cluster.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { TestCluster } from './test-cluster.ts';
 
 const KEPT_MS = 300;
 

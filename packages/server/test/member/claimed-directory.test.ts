@@ -1,4 +1,5 @@
 /** A data directory belongs to no member until its member took part in a cluster, and from then on to that member for good (M8). */
+
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -10,7 +11,8 @@ import type { MemberConfig } from '../../src/host/member-config.ts';
 import { StartFailure } from '../../src/member/start-failure.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import { EtcdClient } from './etcd-client.ts';
-import { type Ending, logInto, PROTOCOLS, TEST_TUNING, TestCluster } from './test-cluster.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { type Ending, logInto, TEST_TUNING, TestCluster } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 

@@ -1,11 +1,13 @@
 /** Three members in one process, used by clients through each of them (M3, M6, M7; V1, V3, V5 end to end). */
+
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
-import { PROTOCOLS, TestCluster } from './test-cluster.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { TestCluster } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');

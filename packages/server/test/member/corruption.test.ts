@@ -5,8 +5,9 @@ import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { run as runInProcess } from '../cli/client/recorded-terminal.ts';
 import { run } from '../cli/synod-process.ts';
+import { PROTOCOLS } from './protocols.ts';
 import { loseStore, tamperWith } from './tampered-store.ts';
-import { type ClusterOptions, type Ending, PROTOCOLS, TestCluster, type TestMember } from './test-cluster.ts';
+import { type ClusterOptions, type Ending, TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 const CORRUPT = /corrupt cluster/;

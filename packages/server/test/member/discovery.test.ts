@@ -1,4 +1,5 @@
 /** Members that find each other through a discovery service, which is another Synod cluster here. */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,14 +17,8 @@ import { SynodProcess } from '../cli/synod-process.ts';
 import { accepted } from '../config/read.ts';
 import { AuthClient } from './auth-client.ts';
 import { EtcdClient } from './etcd-client.ts';
-import {
-  type ClusterOptions,
-  logInto,
-  PROTOCOLS,
-  TEST_TUNING,
-  TestCluster,
-  type TestMember,
-} from './test-cluster.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { type ClusterOptions, logInto, TEST_TUNING, TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 const SIZE_KEY = '/_etcd/registry/t/_config/size';

@@ -1,9 +1,11 @@
 /** When a majority is lost for good, one member can continue alone with its data (G9). */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
-import { PROTOCOLS, TestCluster, type TestMember } from './test-cluster.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 

@@ -1,10 +1,12 @@
 /** Members are added, promoted, removed and replaced while clients write, and no acknowledged write is lost (G1 to G6). */
+
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { CallFailed } from './etcd-client.ts';
-import { PROTOCOLS, TestCluster, type TestMember } from './test-cluster.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 /** Off here. coordination/test/service/quorum-care.test.ts tests it without waiting. */

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually } from '@synod/network/test/until.ts';
-import { PROTOCOLS, TestCluster, type TestMember } from './test-cluster.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 

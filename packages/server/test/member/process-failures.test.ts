@@ -1,7 +1,9 @@
 /** Members in their own processes, which are killed and frozen (M4, M5; C1, C4). */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PROTOCOLS, TestCluster } from './test-cluster.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { TestCluster } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 /** Much longer than members need to notice a broken connection, even on a busy machine. */

@@ -1,8 +1,10 @@
 /** A cluster at its quota: writes are refused and an alarm is raised, until there is space again. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
-import { PROTOCOLS, TestCluster, type TestMember } from './test-cluster.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 const MEBIBYTE = 1024 * 1024;

@@ -1,4 +1,5 @@
 /** Members with damaged files repair themselves, or refuse (docs/internals/spec/repair.md). */
+
 import assert from 'node:assert/strict';
 import fs, { existsSync, mkdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -9,7 +10,8 @@ import { persistently } from '@synod/network/test/until.ts';
 import { readIdentityFile } from '../../src/member/identity-file.ts';
 import { AuthClient } from './auth-client.ts';
 import { editFile, flipText, keepCopy, pathIn, segmentOf } from './damaged-files.ts';
-import { type ClusterOptions, PATIENT, PROTOCOLS, TestCluster, TestMember } from './test-cluster.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { type ClusterOptions, PATIENT, TestCluster, TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 const VALUE = 'an acknowledged value';

@@ -1,9 +1,11 @@
 /** After a kill and a restart, clients see no state older than what the member acknowledged (C1, C9). */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
-import { PROTOCOLS, TestCluster } from './test-cluster.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { TestCluster } from './test-cluster.ts';
 
 /** The store is committed ten times a second, so the latest writes are only in the journal when the members are killed. */
 const WRITES = 500;

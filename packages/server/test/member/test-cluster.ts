@@ -39,13 +39,10 @@ export interface Ending {
   after(job: () => unknown): void;
 }
 
-/** The consensus protocols. Tests of whole clusters run on both. */
-export const PROTOCOLS = ['raft', 'paxos'] as const;
-
 type MemberTls = Pick<MemberConfig, 'clientTls' | 'peerTls'>;
 
 export interface ClusterOptions {
-  readonly protocol?: (typeof PROTOCOLS)[number];
+  readonly protocol?: MemberConfig['protocol'];
   readonly size?: number;
   readonly heartbeatMs?: number;
   readonly electionTimeoutMs?: number;

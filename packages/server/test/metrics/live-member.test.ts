@@ -1,9 +1,11 @@
 /** The metrics of running members: each request counts once, and background work is counted too. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { tableEncode } from '@synod/client/test/wire/table-codec.ts';
 import { untilReading } from '@synod/network/test/until.ts';
-import { PROTOCOLS, TestCluster, type TestMember } from '../member/test-cluster.ts';
+import { PROTOCOLS } from '../member/protocols.ts';
+import { TestCluster, type TestMember } from '../member/test-cluster.ts';
 import { samplesIn } from './metric-world.ts';
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');

@@ -1,4 +1,5 @@
 /** Members of a replicated state come and go while it changes, on both protocols. The rules are those of docs/internals/spec/membership.md. */
+
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -8,6 +9,7 @@ import { freePorts } from '@synod/network/test/free-ports.ts';
 import { until } from '@synod/network/test/until.ts';
 import { OutcomeUnknownError } from '@synod/sdk/errors.ts';
 import { type ReplicatedState, type ReplicationOptions, replicate } from '../../src/replicated/replicate.ts';
+import { PROTOCOLS } from '../member/protocols.ts';
 import { type Change, counter, optionsOf } from './counter.ts';
 
 type Counter = ReplicatedState<Change, number, 'value' | 'changes', number>;
@@ -70,7 +72,7 @@ async function joining(options: ReplicationOptions, name: string): Promise<Repli
   };
 }
 
-for (const protocol of ['raft', 'paxos'] as const) {
+for (const protocol of PROTOCOLS) {
   test(`${protocol}: G1 G3 G5 one member grows to three, a lost one is replaced, and a running one is removed`, async (context) => {
     const open = opener(context);
     const [options] = await optionsOf(context, protocol, 1);

@@ -1,12 +1,14 @@
 /** Replication of an application's own state on both protocols: results, reads, restarts, snapshots and errors. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { replicate } from '../../src/replicated/replicate.ts';
+import { PROTOCOLS } from '../member/protocols.ts';
 import { counter, optionsOf } from './counter.ts';
 
-for (const protocol of ['raft', 'paxos'] as const) {
+for (const protocol of PROTOCOLS) {
   test(`${protocol}: three members have the same state, also after one was closed and opened again`, async (context) => {
     const options = await optionsOf(context, protocol);
     const members = await Promise.all(options.map((one) => replicate(counter(), one)));

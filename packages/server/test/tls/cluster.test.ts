@@ -1,4 +1,5 @@
 /** Clusters that use TLS, on both protocols: links, clients, the gateway, users by certificate, and the log (T7 to T10). */
+
 import assert from 'node:assert/strict';
 import { request } from 'node:https';
 import { type TestContext, test } from 'node:test';
@@ -8,7 +9,8 @@ import { RPC } from '@synod/client/rpc.ts';
 import { CertificateFolder, type Issued, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { clientAt } from '../member/client-at.ts';
-import { PROTOCOLS, TestCluster, type TestMember } from '../member/test-cluster.ts';
+import { PROTOCOLS } from '../member/protocols.ts';
+import { TestCluster, type TestMember } from '../member/test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 

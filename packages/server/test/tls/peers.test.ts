@@ -1,4 +1,5 @@
 /** TLS between members, configured by flags: self-signed certificates, revocation lists and addresses (T12 to T16). */
+
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -11,7 +12,8 @@ import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-a
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { accepted } from '../config/read.ts';
 import { clientAt } from '../member/client-at.ts';
-import { PROTOCOLS, TestCluster, type TestMember } from '../member/test-cluster.ts';
+import { PROTOCOLS } from '../member/protocols.ts';
+import { TestCluster, type TestMember } from '../member/test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 const DAY_MS = 24 * 60 * 60 * 1000;
