@@ -32,7 +32,6 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
   private readonly tree: TreeAccess;
   private readonly watches = new WatchTable<Requester>();
   private readonly connections = new Set<ClientConnection>();
-  private readonly sockets = new Set<Socket>();
   /** Connections by client address. */
   private readonly bySource = new Map<string, number>();
   private readonly facts: ServerFacts;
@@ -119,7 +118,9 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
 
   async shutDown(): Promise<void> {
     this.isServing = false;
-    const closed = [...this.sockets].map((socket) => new Promise((resolve) => socket.once('close', resolve)));
+    const closed = [...this.connections].map(
+      ({ socket }) => new Promise((resolve) => socket.once('close', resolve)),
+    );
     for (const connection of this.connections) connection.endWhenAnswered();
     await Promise.all(closed);
   }
@@ -172,11 +173,7 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
     }
     const connection = new ClientConnection(socket, this.connectionHost);
     this.connections.add(connection);
-    this.sockets.add(socket);
-    socket.once('close', () => {
-      this.connections.delete(connection);
-      this.sockets.delete(socket);
-    });
+    socket.once('close', () => this.connections.delete(connection));
   }
 
   private get portsByKind(): { readonly plain: number; readonly secure: number } {
