@@ -77,6 +77,8 @@ export interface GroupReport {
   readonly name: string;
   /** Undefined: the group is not open at this member. */
   readonly status: ReplicaStatus | undefined;
+  /** Why this member has taken the group down. */
+  readonly fault?: string | undefined;
   /** Names of the members that have never opened the group. */
   readonly missingAt: readonly string[];
 }

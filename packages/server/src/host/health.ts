@@ -9,10 +9,23 @@ import type { Groups } from '../groups/groups-api.ts';
 import { isServiceFailure } from './service-calls.ts';
 
 export interface HealthFinding {
-  /** `failure`: some requests fail. `warning`: they succeed, but with less to spare. */
-  readonly severity: 'failure' | 'warning';
+  /**
+   * `failure`: some requests fail. `degraded`: they succeed, but a copy or a vote is missing. `warning`: nothing is missing
+   * yet, and the operator should act.
+   */
+  readonly severity: 'failure' | 'degraded' | 'warning';
   readonly problem: string;
   readonly remedy: string;
+}
+
+export type HealthCheck = () => readonly HealthFinding[] | Promise<readonly HealthFinding[]>;
+
+/** What `synod health` asks beside the capabilities. A check answers quickly, and also without a leader. */
+export class HealthChecks {
+  /** Every member runs these. Its name is put before each problem. */
+  readonly ofMember: HealthCheck[] = [];
+  /** Only the member that is asked runs these. */
+  readonly ofCluster: HealthCheck[] = [];
 }
 
 export interface HealthSources {
@@ -60,7 +73,7 @@ export async function logFindings(
     if (status.leader === undefined) findings.push(failure(`${what} has no leader`, START_MEMBERS));
     if (missingAt?.length)
       findings.push(
-        warning(
+        degraded(
           `${missingAt.join(', ')} never opened ${what}`,
           'Start all members with the same capabilities.',
         ),
@@ -82,6 +95,10 @@ export function failure(problem: string, remedy: string): HealthFinding {
   return { severity: 'failure', problem, remedy };
 }
 
+export function degraded(problem: string, remedy: string): HealthFinding {
+  return { severity: 'degraded', problem, remedy };
+}
+
 export function warning(problem: string, remedy: string): HealthFinding {
   return { severity: 'warning', problem, remedy };
 }
@@ -95,6 +112,6 @@ function quorumFindings(what: string, voterCount: number, away: readonly string[
   const left = voterCount - away.length;
   const facts = `${left} of ${voterCount} voters without ${away.join(', ')}`;
   return 2 * left > voterCount
-    ? [warning(`${what} has ${facts}`, START_MEMBERS)]
+    ? [degraded(`${what} has ${facts}`, START_MEMBERS)]
     : [failure(`${what} has no majority: ${facts}`, START_MEMBERS)];
 }

@@ -9,8 +9,10 @@ import type { MetricFamilies } from '../metrics/families.ts';
 import type { MetricsPage } from '../metrics/metrics-page.ts';
 import type { PasswordHasher } from '../passwords/password-hasher.ts';
 import type { Tokens } from '../tokens/tokens.ts';
+import type { HealthChecks } from './health.ts';
 import type { HttpRoutes } from './http/http-routes.ts';
 import type { Listeners } from './listeners.ts';
+import type { MemberCalls } from './member-calls.ts';
 import type { MemberConfig } from './member-config.ts';
 import type { OwnCalls } from './own-calls.ts';
 import type { Follow } from './service-calls.ts';
@@ -29,6 +31,8 @@ export interface Host {
   /** For a capability that needs a replicated log of its own. */
   readonly groups: Groups;
   readonly streams: MemberStreams;
+  readonly members: MemberCalls;
+  readonly checks: HealthChecks;
   readonly log: Log;
   /** For the capability's own metrics, which appear on the member's metrics page. */
   readonly metrics: MetricFamilies;

@@ -13,9 +13,11 @@ import {
 } from '@synod/coordination';
 import type { RunningCapability } from '../contract/capability.ts';
 import type { HostedGroups } from '../groups/hosted-groups.ts';
+import { HealthChecks } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import { HttpRoutes } from '../host/http/http-routes.ts';
 import { Listeners } from '../host/listeners.ts';
+import { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
@@ -147,6 +149,8 @@ export class ServingMember {
         member === this.id || this.parts.transport.connectedPeers.includes(toMemberId(member)),
       groups: this.groups,
       streams: this.parts.transport.streams,
+      members: new MemberCalls(this.id, this.parts.transport.streams),
+      checks: new HealthChecks(),
       log,
       metrics: metrics.families,
       metricsPage: metrics.page,

@@ -59,7 +59,7 @@ export async function checkContract(
     await isHealthy(first);
     await forEach(async (_, name) => {
       const severities = (await healthAt(first, name, second)).map(({ severity }) => severity);
-      assert.deepEqual([...new Set(severities)], ['warning']);
+      assert.deepEqual([...new Set(severities)], ['degraded']);
     });
     await reports(first, /no majority: 1 of 3 voters without m[23], m[23]/, second, third);
   });

@@ -12,7 +12,7 @@ import { present } from '@synod/coordination/state/present.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
 import type { GroupState } from '../../groups/groups-api.ts';
-import { failure, type HealthFinding, logFindings, warning } from '../../host/health.ts';
+import { degraded, failure, type HealthFinding, logFindings } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { type OwnCall, OwnCallError, StaleCaller } from '../../host/own-calls.ts';
 import { BlobStreams } from './core/blob-streams.ts';
@@ -99,7 +99,7 @@ export class FileStoreServer implements RunningCapability {
     return [
       ...findings,
       ...problems.map((problem) => failure(problem, remedy)),
-      ...warnings.map((problem) => warning(problem, remedy)),
+      ...warnings.map((problem) => degraded(problem, remedy)),
     ];
   }
 

@@ -6,7 +6,7 @@ import { present } from '@synod/coordination/state/present.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
 import type { GroupLog } from '../../groups/groups-api.ts';
-import { failure, type HealthFinding, logFindings, membersOf, warning } from '../../host/health.ts';
+import { degraded, failure, type HealthFinding, logFindings, membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import type { RouteHandler } from '../../host/http/http-routes.ts';
 import { WalArchive } from './log/archive.ts';
@@ -232,10 +232,10 @@ function databaseFindings({ primary, members }: PostgresStatus, without: readonl
   const remedy = "See `synod postgres status`, and the members' logs.";
   const left = members.filter(({ name }) => !without.includes(name));
   const findings = left.flatMap(({ name, role, problem }) => {
-    if (problem !== undefined) return warning(`PostgreSQL at ${name}: ${problem}`, remedy);
+    if (problem !== undefined) return degraded(`PostgreSQL at ${name}: ${problem}`, remedy);
     return role === 'primary' || role === 'standby'
       ? []
-      : warning(`PostgreSQL at ${name} is ${role}`, remedy);
+      : degraded(`PostgreSQL at ${name} is ${role}`, remedy);
   });
   if (primary === undefined) return [failure('no primary of PostgreSQL serves', remedy), ...findings];
   if (without.includes(primary) && !left.some(({ role }) => role === 'standby'))

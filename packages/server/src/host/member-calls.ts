@@ -1,0 +1,79 @@
+/**
+ * Questions from one member to another, outside every log, so they need no leader. Each has a stream of its own: a line of
+ * JSON with the name and the input, and a line of JSON back.
+ */
+import { once } from 'node:events';
+import type { Socket } from 'node:net';
+import { addAbortSignal } from 'node:stream';
+import { assert, memberId } from '@synod/consensus';
+import type { MemberStreams } from '../groups/groups-api.ts';
+
+/** The number is the version of the format. Questions and their fields may be added without a new one. */
+const STREAM_NAME = 'calls-1';
+const LINE_LENGTH_MAX = 4 * 2 ** 20;
+const QUESTION_TIMEOUT_MS = 10_000;
+
+type Reply = { readonly output: unknown } | { readonly error: string };
+
+export class MemberCalls {
+  private readonly self: string;
+  private readonly streams: MemberStreams;
+  private readonly answers = new Map<string, (input: never) => unknown>();
+
+  constructor(self: string, streams: MemberStreams) {
+    this.self = self;
+    this.streams = streams;
+    streams.serve(STREAM_NAME, (stream) => void this.reply(stream).catch(() => stream.destroy()));
+  }
+
+  /** Members trust each other. The one that asks has checked its client's rights. */
+  serve<Input>(name: string, answer: (input: Input) => unknown): void {
+    assert(!this.answers.has(name), `the question ${name} has one answer`);
+    this.answers.set(name, answer);
+  }
+
+  /** Also for this member itself. Rejects if the member is down or late, runs an older release, or fails to answer. */
+  async ask<Output>(member: string, name: string, input: unknown, timeoutMs: number): Promise<Output> {
+    const late = AbortSignal.timeout(timeoutMs);
+    const reply = await Promise.race([
+      member === this.self ? this.answer(name, input) : this.askPeer(member, [name, input], late),
+      once(late, 'abort').then((): Reply => ({ error: `no answer within ${timeoutMs / 1000} s` })),
+    ]);
+    if ('error' in reply) throw new Error(reply.error);
+    return reply.output as Output;
+  }
+
+  private async askPeer(member: string, question: unknown, late: AbortSignal): Promise<Reply> {
+    const stream = addAbortSignal(late, await this.streams.open(memberId(member), STREAM_NAME));
+    stream.write(`${JSON.stringify(question)}\n`);
+    return (await readLine(stream).finally(() => stream.destroy())) as Reply;
+  }
+
+  private async reply(stream: Socket): Promise<void> {
+    stream.setTimeout(QUESTION_TIMEOUT_MS, () => stream.destroy());
+    const [name, input] = (await readLine(stream)) as [string, unknown];
+    stream.setTimeout(0);
+    stream.end(`${JSON.stringify(await this.answer(name, input))}\n`);
+    stream.resume();
+  }
+
+  private async answer(name: string, input: unknown): Promise<Reply> {
+    const answer = this.answers.get(name);
+    if (answer === undefined) return { error: `the member does not answer ${name}` };
+    try {
+      return { output: await answer(input as never) };
+    } catch (error) {
+      return { error: (error as Error).message };
+    }
+  }
+}
+
+async function readLine(stream: Socket): Promise<unknown> {
+  let text = '';
+  for await (const chunk of stream.setEncoding('utf8').iterator({ destroyOnReturn: false })) {
+    text += chunk;
+    if (text.endsWith('\n')) return JSON.parse(text);
+    if (text.length > LINE_LENGTH_MAX) throw new Error('the message is too long');
+  }
+  throw new Error('the member hung up');
+}
