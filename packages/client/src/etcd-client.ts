@@ -19,7 +19,7 @@ import type { MessageType, PartialMessage } from './protobuf/message-type.ts';
 import { ProtobufReader } from './protobuf/reader.ts';
 import { ProtobufWriter } from './protobuf/writer.ts';
 import { RPC, type Rpc } from './rpc.ts';
-import { type Credentials, SignIn } from './sign-in.ts';
+import { type Credentials, LOCAL_SIGN_IN_HEADER, SignIn } from './sign-in.ts';
 import { SilenceCheck } from './silence-check.ts';
 
 export interface EtcdClientOptions extends MemberConnectionOptions {
@@ -41,7 +41,7 @@ export interface EtcdCallOptions {
   readonly timeoutMs?: number | undefined;
   /** The call fails if the member has no leader, instead of waiting for one. */
   readonly needsLeader?: boolean;
-  /** The member answers by itself, with or without a leader. */
+  /** The member answers by itself, with or without a leader. Without one, root can still sign in for such a call. */
   readonly isLocal?: boolean;
   /** Cancels the call. A write may have taken effect all the same. */
   readonly signal?: AbortSignal | undefined;
@@ -77,6 +77,10 @@ const WITHOUT_ANSWER: ReadonlySet<StatusCode> = new Set([STATUS.cancelled, STATU
 /** The member refused before doing anything, so even a write may go to another one. */
 const NO_LEADER_TEXT = 'etcdserver: no leader';
 const NO_USERS_TEXT = 'etcdserver: authentication is not enabled';
+const LOCAL_SIGN_IN: readonly FieldPair[] = [
+  ['hasleader', 'true'],
+  [LOCAL_SIGN_IN_HEADER, 'true'],
+];
 
 export class EtcdClient {
   readonly options: EtcdClientOptions;
@@ -104,7 +108,7 @@ export class EtcdClient {
   only(endpoint: Endpoint): EtcdClient {
     const client = new EtcdClient({ ...this.options, endpoints: [endpoint] });
     const { token } = this.signIn;
-    if (token) client.signIn.begin(token);
+    if (token && !this.signIn.hasLocalToken) client.signIn.begin(token);
     return client;
   }
 
@@ -128,13 +132,14 @@ export class EtcdClient {
   ): Promise<Response> {
     const deadline = options.isPatient === true ? undefined : this.deadline() + (options.waitMs ?? 0);
     const message = this.encode(rpc, request);
+    const isLocal = rpc.isLocal || options.isLocal === true;
     // If there are other members, one of them may know a leader, so the next one is tried at once. A single member
     // may wait for the next leader.
-    const isElsewhereBetter = !rpc.isLocal && options.isLocal !== true && this.options.endpoints.length > 1;
+    const isElsewhereBetter = !isLocal && this.options.endpoints.length > 1;
     let delayMs = RETRY_DELAY_MS_MIN;
     for (;;) {
       // Awaiting a connection that is there would cost a tenth of a call.
-      const channel = this.ready ?? (await this.signedIn(deadline ?? this.deadline()));
+      const channel = this.ready(isLocal) ?? (await this.signedIn(deadline ?? this.deadline(), isLocal));
       const { token } = this.signIn;
       const outcome = await this.ask(channel, rpc.path, message, {
         metadata: this.metadataOf(token, options.needsLeader ?? isElsewhereBetter),
@@ -166,7 +171,9 @@ export class EtcdClient {
     listener: EtcdStreamListener<Response>,
     options: EtcdCallOptions = {},
   ): Promise<EtcdStream<Request>> {
-    const channel = await this.clock.awaited(this.signedIn(this.deadline()));
+    const channel = await this.clock.awaited(
+      this.signedIn(this.deadline(), rpc.isLocal || options.isLocal === true),
+    );
     const { token } = this.signIn;
     const call = channel.stream(
       rpc.path,
@@ -245,21 +252,21 @@ export class EtcdClient {
   }
 
   /** The open connection, unless the user must sign in first. */
-  private get ready(): GrpcClient | undefined {
-    return this.signIn.due === undefined ? this.connection.openChannel : undefined;
+  private ready(isLocal: boolean): GrpcClient | undefined {
+    return this.signIn.due(isLocal) === undefined ? this.connection.openChannel : undefined;
   }
 
   /** Returns a connection for which the user is signed in. @throws CallFailure */
-  private async signedIn(deadline: number): Promise<GrpcClient> {
+  private async signedIn(deadline: number, isLocal: boolean): Promise<GrpcClient> {
     let delayMs = RETRY_DELAY_MS_MIN;
     let damagedCount = 0;
     for (;;) {
       const channel = await this.connection.channel(deadline);
-      const user = this.signIn.due;
+      const user = this.signIn.due(isLocal);
       if (user === undefined) return channel;
       const rpc = RPC.authenticate;
       const outcome = await this.ask(channel, rpc.path, this.encode(rpc, user), {
-        metadata: this.metadataOf(undefined, true),
+        metadata: isLocal ? LOCAL_SIGN_IN : this.metadataOf(undefined, true),
         timeoutMs: this.left(deadline),
       });
       if (outcome.kind === 'answer') {

@@ -4,6 +4,11 @@
  */
 import { SIGN_INS_MAX } from './limits.ts';
 
+/** With this header, a member without a leader gives root a token for calls that it answers by itself. */
+export const LOCAL_SIGN_IN_HEADER = 'synod-local-sign-in';
+/** Such a token begins with this. No other member knows it. */
+export const LOCAL_TOKEN_PREFIX = 'local-';
+
 export interface Credentials {
   readonly name: string;
   readonly password: string;
@@ -30,9 +35,13 @@ export class SignIn {
     this.current = token;
   }
 
-  /** The user who must sign in before the next call; undefined: none. */
-  get due(): Credentials | undefined {
-    return this.current === undefined ? this.user : undefined;
+  /** The user who must sign in before the next call; undefined: none. `isLocal`: the member answers the call by itself. */
+  due(isLocal: boolean): Credentials | undefined {
+    return this.current === undefined || (!isLocal && this.hasLocalToken) ? this.user : undefined;
+  }
+
+  get hasLocalToken(): boolean {
+    return this.current?.startsWith(LOCAL_TOKEN_PREFIX) === true;
   }
 
   get token(): string | undefined {

@@ -6,6 +6,9 @@ import type { Caller, CommandResult, RangeQuery, RangeResult, TransactionCommand
 import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 
+/** Root may call these also at a member without a leader. For that, the client calls with `isLocal: true`. */
+export const LOCAL_SERVICES: ReadonlySet<string> = new Set(['health', 'backup', 'recover']);
+
 export interface OwnCall {
   readonly service: string;
   readonly action: string;

@@ -5,14 +5,16 @@
  */
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
+import { LOCAL_TOKEN_PREFIX } from '@synod/client/sign-in.ts';
 import type { Caller } from '@synod/coordination';
 import type { AccessLevel } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { LOCAL_SERVICES } from '../../host/own-calls.ts';
 import type { Tokens } from '../../tokens/tokens.ts';
 import { ETCD_ERRORS } from './calls/error-table.ts';
 import type { EtcdContext } from './calls/etcd-context.ts';
-import { ANYBODY, type Identity, identify } from './calls/identity.ts';
-import type { FailingCall, RpcMethod, RpcTable, ServedMethod } from './calls/rpc.ts';
+import { ANYBODY, type Identity, identify, tokenOf } from './calls/identity.ts';
+import type { CallMetadata, FailingCall, RpcMethod, RpcTable, ServedMethod } from './calls/rpc.ts';
 import { WaitingStream } from './waiting-stream.ts';
 
 /**
@@ -27,6 +29,10 @@ const WATCH = '/etcdserverpb.Watch/Watch';
 const COMPOSED = /^\/v3(lock|election)pb\./;
 const ALARM = '/etcdserverpb.Maintenance/Alarm';
 const ALARM_GET = 0;
+/** A local token is valid for these calls, which change nothing, and for the own calls of LOCAL_SERVICES (A16). */
+const LOCAL_CALLS: ReadonlySet<string> = new Set(
+  [RPC.status, RPC.memberList, RPC.snapshot, RPC.hash, RPC.hashRevision].map(({ path }) => path),
+);
 
 /** The rules of etcd 3.7, including its corrections of 2026. */
 export const ACCESS: ReadonlyMap<string, CallAccess> = new Map<string, CallAccess>([
@@ -118,6 +124,14 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
   // The services behind Synod's own call check the rights of the user.
   const access = path === OWN_CALL.path ? 'user' : (ACCESS.get(path) ?? 'root');
   const { service } = context;
+  const identifyCaller = (
+    call: CallMetadata & { readonly message?: Uint8Array },
+    done: (identity: Identity) => void,
+  ): void => {
+    const token = tokenOf(call);
+    if (token?.startsWith(LOCAL_TOKEN_PREFIX)) done(localIdentity(context, token, path, call.message));
+    else identify(call, tokens, service, done);
+  };
   if (method.kind === 'unary') {
     const { handler } = method;
     if (access === 'public') return { kind: 'unary', handler: (call) => handler(call, undefined) };
@@ -129,7 +143,7 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
           handler(call, undefined);
           return;
         }
-        identify(call, tokens, service, (identity) => {
+        identifyCaller(call, (identity) => {
           const level = accessOf(path, access, context, call.message);
           const caller = admitted(context, refusable(path, call), identity, level);
           if (caller !== 'refused') handler(call, caller);
@@ -145,7 +159,7 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
       // If auth is enabled while the stream is open, later requests on it have no caller, and no rights.
       if (!service.authEnabled) return open(call, ANYBODY);
       const stream = new WaitingStream(call);
-      identify(call, tokens, service, (identity) =>
+      identifyCaller(call, (identity) =>
         stream.serve(() =>
           path !== WATCH && admitted(context, refusable(path, call), identity, access) === 'refused'
             ? undefined
@@ -155,6 +169,19 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
       return stream;
     },
   };
+}
+
+function localIdentity(
+  context: EtcdContext,
+  token: string,
+  path: string,
+  message: Uint8Array | undefined,
+): Identity {
+  const isLocal =
+    path === OWN_CALL.path
+      ? LOCAL_SERVICES.has(context.tryDecode(message!, OWN_CALL.request.decode)?.service ?? '')
+      : LOCAL_CALLS.has(path);
+  return { caller: () => (isLocal ? context.localTokens.find(token) : undefined) ?? 'invalidAuthToken' };
 }
 
 function refusable(path: string, call: FailingCall): FailingCall {

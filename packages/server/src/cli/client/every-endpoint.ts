@@ -14,7 +14,7 @@ export const CLUSTER_FLAG = {
 /** @throws CallFailure */
 export async function endpointsToAsk(client: EtcdClient, isCluster: boolean): Promise<readonly Endpoint[]> {
   if (!isCluster) return client.options.endpoints;
-  const { members } = await client.call(RPC.memberList);
+  const { members } = await client.call(RPC.memberList, {}, { isLocal: true });
   return members.flatMap(({ clientURLs }) => clientURLs.flatMap(endpointsOf));
 }
 

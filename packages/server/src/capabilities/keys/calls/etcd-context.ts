@@ -11,6 +11,7 @@ import { CallerService } from '@synod/coordination/recipes/caller-service.ts';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { OwnCalls } from '../../../host/own-calls.ts';
+import { LocalTokens } from '../../../tokens/local-tokens.ts';
 import { ResponseHeaders } from '../messages/response-header.ts';
 import { ETCD_ERRORS, type EtcdErrorCode, wireErrorOf } from './error-table.ts';
 import { type EtcdObserver, UNOBSERVED } from './etcd-observer.ts';
@@ -51,6 +52,7 @@ export class EtcdContext {
   /** For responses that take long to encode. */
   readonly pieces: PieceQueue;
   readonly clock: TimerClock;
+  readonly localTokens: LocalTokens;
   private readonly headers: ResponseHeaders;
 
   constructor(service: CoordinationService, options: EtcdOptions) {
@@ -59,6 +61,7 @@ export class EtcdContext {
     this.observer = options.observer ?? UNOBSERVED;
     this.clock = options.clock ?? SYSTEM_CLOCK;
     this.pieces = newPieceQueue(this.clock);
+    this.localTokens = new LocalTokens(service, () => this.clock.nowMs());
     this.headers = new ResponseHeaders(service.clusterId, service.memberId);
   }
 

@@ -47,7 +47,7 @@ function isAhead(owner: TokenOwner, service: Pick<CoordinationService, 'authRevi
   return caller?.kind === 'user' && caller.authRevision > service.authRevision;
 }
 
-function tokenOf(call: CallMetadata): string | undefined {
+export function tokenOf(call: CallMetadata): string | undefined {
   for (const header of TOKEN_HEADERS) {
     const value = call.metadata(header);
     if (value !== undefined) return value.replace(BEARER, '');

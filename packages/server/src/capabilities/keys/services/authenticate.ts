@@ -4,6 +4,8 @@
  */
 import type { Message } from '@synod/client/etcd-messages.ts';
 import { RPC } from '@synod/client/rpc.ts';
+import { LOCAL_SIGN_IN_HEADER } from '@synod/client/sign-in.ts';
+import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthKnown, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import type { PasswordHasher } from '../../../passwords/password-hasher.ts';
 import type { TokenIssue, Tokens } from '../../../tokens/tokens.ts';
@@ -23,30 +25,37 @@ export class Authentication {
   private readonly parts: AuthenticationParts;
   private readonly call: UnaryCall;
   private readonly request: AuthenticateRequest;
+  /** No leader is known, and the client accepts a local token (A16). */
+  private readonly isLocal: boolean;
   private tries = 0;
 
   private constructor(parts: AuthenticationParts, call: UnaryCall, request: AuthenticateRequest) {
     this.parts = parts;
     this.call = call;
     this.request = request;
+    this.isLocal = !parts.context.service.hasLeader && call.metadata(LOCAL_SIGN_IN_HEADER) === 'true';
   }
 
   static begin(parts: AuthenticationParts, call: UnaryCall): void {
     const request = parts.context.decode(call, RPC.authenticate.request.decode);
-    if (request === undefined || parts.context.refuses(call, false)) return;
-    new Authentication(parts, call, request).attempt();
+    if (request === undefined) return;
+    const authentication = new Authentication(parts, call, request);
+    if (authentication.isLocal || !parts.context.refuses(call, false)) authentication.attempt();
   }
 
   private attempt(): void {
     const { context } = this.parts;
     this.tries++;
-    context.service.auth({
-      complete: (result: AuthKnown | ServiceFailure) => {
-        if (result.kind === 'serviceFailure') context.failWith(this.call, result);
-        else if (!result.facts.isEnabled) context.fail(this.call, 'authNotEnabled');
-        else this.comparePassword(result.facts);
-      },
-    });
+    const complete = (result: AuthKnown | ServiceFailure): void => {
+      if (result.kind === 'serviceFailure') context.failWith(this.call, result);
+      else if (!result.facts.isEnabled) context.fail(this.call, 'authNotEnabled');
+      else this.comparePassword(result.facts);
+    };
+    if (this.isLocal)
+      context.service.ask(authModule, false, (facts): AuthKnown => ({ kind: 'authKnown', facts }), {
+        complete,
+      });
+    else context.service.auth({ complete });
   }
 
   private comparePassword(facts: AuthKnown['facts']): void {
@@ -66,9 +75,12 @@ export class Authentication {
 
   private issueToken(authRevision: number): void {
     const { context, tokens } = this.parts;
-    if (context.service.authRevision === authRevision)
-      tokens.issue(this.request.name, authRevision, (issue) => this.issued(issue));
-    else this.attemptAgain();
+    const { name } = this.request;
+    if (context.service.authRevision !== authRevision) this.attemptAgain();
+    else if (!this.isLocal) tokens.issue(name, authRevision, (issue) => this.issued(issue));
+    else if (context.service.accessRefusal({ kind: 'user', name, authRevision }, 'root') !== undefined)
+      context.fail(this.call, 'noLeader');
+    else this.issued({ kind: 'issued', token: context.localTokens.issue(name, authRevision) });
   }
 
   private issued(issue: TokenIssue): void {

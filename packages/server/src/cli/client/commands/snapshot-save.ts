@@ -76,7 +76,7 @@ async function save(
   let serverVersion = '';
   let bytes = 0;
   let unsynced = 0;
-  for await (const piece of streamedAnswers(client, RPC.snapshot, {}, { timeoutMs })) {
+  for await (const piece of streamedAnswers(client, RPC.snapshot, {}, { timeoutMs, isLocal: true })) {
     const { blob, remaining_bytes, version } = piece;
     serverVersion ||= version;
     await file.writeFile(blob);

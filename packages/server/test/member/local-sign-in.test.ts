@@ -1,0 +1,92 @@
+/** Root signs in at a member without a quorum, for what that member answers by itself. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { ProtobufWriter } from '@synod/client/protobuf/writer.ts';
+import { LOCAL_SIGN_IN_HEADER } from '@synod/client/sign-in.ts';
+import { connectGrpc } from '@synod/network/grpc/client.ts';
+import { until } from '@synod/network/test/until.ts';
+import { run } from '../cli/client/recorded-terminal.ts';
+import { AuthClient, bytes, tokenOf } from './auth-client.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { TestCluster, type TestMember } from './test-cluster.ts';
+
+const INVALID = 'etcdserver: invalid auth token';
+
+for (const kind of ['simple', 'jwt'] as const)
+  test(`A16 a local token allows no write, and works at no other member: ${kind} tokens`, {
+    timeout: 120_000,
+  }, async (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'synod-local-'));
+    t.after(() => rmSync(directory, { recursive: true, force: true }));
+    const privateKeyFile = join(directory, 'secret');
+    writeFileSync(privateKeyFile, 'a secret that only this test uses, of some length');
+    const cluster = await TestCluster.started(t, {
+      protocol: PROTOCOLS[0]!,
+      size: 2,
+      tokens:
+        kind === 'simple'
+          ? { kind }
+          : { kind, signMethod: 'HS256', ttlMs: 300_000, privateKeyFile, publicKeyFile: undefined },
+      onHost: (host) => host.calls.serve('probe', async () => ({})),
+    });
+    const [survivor, other] = cluster.members as [TestMember, TestMember];
+    const call = async (member: TestMember, token: string | undefined, name: string, request = {}) => {
+      const client = new AuthClient(member, token);
+      return await client.call(name, request).finally(() => client.close());
+    };
+    await call(survivor, undefined, 'Auth/UserAdd', { name: 'root', password: 'old' });
+    await call(survivor, undefined, 'Auth/UserGrantRole', { user: 'root', role: 'root' });
+    await call(survivor, undefined, 'Auth/UserAdd', { name: 'u', password: 'u' });
+    await call(survivor, undefined, 'Auth/AuthEnable');
+    await cluster.stop(other);
+
+    const port = survivor.running!.clientPorts[0]!;
+    const synod = (user: string, ...line: string[]) =>
+      run([`--endpoints=127.0.0.1:${port}`, `--user=${user}`, ...line]);
+    const file = join(directory, 'backup.db');
+    for (const line of [
+      ['endpoint', 'status'],
+      ['member', 'list', '--consistency=s'],
+      ['snapshot', 'save', file],
+    ]) {
+      const { code, stderr } = await synod('root:old', '--command-timeout=30s', ...line);
+      assert.deepEqual([code, stderr], [0, ''], line.join(' '));
+    }
+    assert.match((await synod('root:wrong', 'endpoint', 'status')).stderr, /authentication failed/);
+    assert.notEqual((await synod('u:u', '--command-timeout=300ms', 'endpoint', 'status')).code, 0);
+    const ofEtcd = new AuthClient(survivor, 'true', 'hasleader');
+    t.after(() => ofEtcd.close());
+    assert.match(
+      (await ofEtcd.call('Auth/Authenticate', { name: 'root', password: 'old' })).text,
+      /no leader/,
+    );
+
+    const signIn = new AuthClient(survivor, 'true', LOCAL_SIGN_IN_HEADER);
+    t.after(() => signIn.close());
+    const token = String(
+      (await signIn.call('Auth/Authenticate', { name: 'root', password: 'old' })).answer['token'],
+    );
+    await (await cluster.start(other)).ready;
+    const root = await until(() => tokenOf(survivor, 'root', 'old').catch(() => undefined));
+    assert.equal((await call(survivor, token, 'Maintenance/Status')).text, 'OK');
+    assert.equal((await call(other, token, 'Maintenance/Status')).text, INVALID);
+    assert.equal((await call(survivor, token, 'KV/Put', { key: bytes('a') })).text, INVALID);
+    assert.equal((await call(survivor, token, 'Auth/RoleAdd', { name: 'r' })).text, INVALID);
+
+    const grpc = connectGrpc({ host: '127.0.0.1', port });
+    t.after(() => grpc.destroy());
+    const writer = new ProtobufWriter();
+    OWN_CALL.request.encode(writer, { service: 'probe', input: '{}' });
+    const probe = writer.finish();
+    const probed = async (text: string) =>
+      (await grpc.call(OWN_CALL.path, probe, { metadata: [['token', text]] })).status.text;
+    assert.deepEqual([await probed(root), await probed(token)], ['', INVALID]);
+
+    await call(survivor, root, 'Auth/UserChangePassword', { name: 'root', password: 'new' });
+    assert.equal((await call(survivor, token, 'Maintenance/Status')).text, INVALID);
+  });
