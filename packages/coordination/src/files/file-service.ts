@@ -56,7 +56,8 @@ export class FileService implements FileStatePort {
           else if (result.kind === 'filesRefused') reject(result.refusal);
           else {
             const { code } = result.kind === 'failure' ? result.reason : result;
-            reject(new FileRefusal(WITHOUT_EFFECT[code] ?? 'outcomeUnknown'));
+            const shortage = result.kind === 'failure' ? undefined : result.diskShortage;
+            reject(new FileRefusal(WITHOUT_EFFECT[code] ?? 'outcomeUnknown', '', shortage));
           }
         },
       }),

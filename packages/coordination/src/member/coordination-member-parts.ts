@@ -3,6 +3,7 @@ import type { Clock, MemberId, Replica, Transport } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
 import type { AutoCompactionPlan } from '../service/auto-compaction.ts';
+import type { DiskAdmission } from '../service/command-submissions.ts';
 import type { CorruptionCheckPlan } from '../service/corruption-checks/corruption-checks.ts';
 import type { CorruptionEvent } from '../service/corruption-checks/corruption-event.ts';
 import type { MemberMeasurements } from '../service/member-measurements.ts';
@@ -35,6 +36,8 @@ export interface CoordinationMemberParts {
   readonly commandBytesMax: number;
   /** The store's quota. Infinity: none. */
   readonly storeBytesMax: number;
+  /** Undefined: the disks have no floor. */
+  readonly admitToDisk?: DiskAdmission;
   /** Whether changes of the membership that endanger the quorum are refused. */
   readonly strictReconfiguration: boolean;
   readonly learnersMax: number;

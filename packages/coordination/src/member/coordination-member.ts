@@ -344,6 +344,7 @@ export class CoordinationMember implements OutputReceivers {
       backups,
       store: backend,
       space,
+      admitToDisk: this.parts.admitToDisk,
       reclaim: (done) => this.upkeep.reclaim(done),
       nowMs: this.nowMs,
       measurements: this.measurements,

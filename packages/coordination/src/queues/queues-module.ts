@@ -92,6 +92,7 @@ export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
   // Only `commit` changes keys, and it is always submitted alone.
   sharesEntries: true,
   spaceOf,
+  isBulk: ({ kind }) => kind === 'send',
   changesKeys: ({ kind }) => kind === 'commit',
   open: ({ backend, state }) => new Queues(backend, state(keyspaceModule), state(authModule).rights),
   lead: (queues, leader) => new QueueTimekeeper(queues, leader),

@@ -1,6 +1,6 @@
 /**
  * Commands on their way into the log, and their results on the way back. A command is refused here if this member's
- * state is damaged, too many bytes wait already, or the store is full.
+ * state is damaged, too many bytes wait already, or the store or a disk is full.
  */
 import type { ProposalFailure, Proposals } from '@synod/consensus';
 import { PENDING_COMMAND_BYTES_MAX } from '../limits.ts';
@@ -13,10 +13,17 @@ import type { MemberMeasurements } from './member-measurements.ts';
 import type { Completion, RequestAbandoned, ServiceErrorCode, ServiceFailure } from './service-api.ts';
 import type { SpaceGuard } from './space-guard.ts';
 
+/**
+ * Decides whether the disks have room for a command that may store this many bytes.
+ * @returns the reason and the remedy if they have not
+ */
+export type DiskAdmission = (bytes: number, isBulk: boolean) => string | undefined;
+
 export interface CommandSubmissionsParts {
   readonly machine: Pick<Machine, 'modules'>;
   readonly proposals: Pick<Proposals<readonly CommandResult[]>, 'propose'>;
   readonly space: Pick<SpaceGuard, 'admits' | 'afterAlarm'>;
+  readonly admitToDisk?: DiskAdmission | undefined;
   /** An encoded command list may be no larger. */
   readonly commandBytesMax: number;
   readonly nowMs: () => number;
@@ -43,6 +50,10 @@ const PROPOSAL_ERRORS: Readonly<Record<ProposalFailure, ServiceErrorCode>> = {
   stopped: 'stopped',
 };
 
+export function failed(code: ServiceErrorCode): ServiceFailure {
+  return { kind: 'serviceFailure', code };
+}
+
 export class CommandSubmissions {
   readonly parts: CommandSubmissionsParts;
   /** Encoded bytes of admitted commands that have no result yet. */
@@ -59,7 +70,7 @@ export class CommandSubmissions {
     caller: Caller | undefined,
   ): void {
     const submission = this.admit(command, completion, caller);
-    if (typeof submission === 'string') this.refuse(submission, completion);
+    if ('code' in submission) this.refuse(submission, completion);
     else
       this.propose(submission.body, (answer) => this.end(submission, 'kind' in answer ? answer : answer[0]!));
   }
@@ -69,31 +80,35 @@ export class CommandSubmissions {
     command: StateCommand,
     completion: Completion<CommandAnswer>,
     caller: Caller | undefined,
-  ): Submission | ServiceErrorCode {
-    const { machine, commandBytesMax, space, isCorrupt, nowMs } = this.parts;
-    if (isCorrupt() && machine.modules.named(command.module).mendsMembers !== true) return 'corrupt';
+  ): Submission | ServiceFailure {
+    const { machine, commandBytesMax, space, admitToDisk, isCorrupt, nowMs } = this.parts;
+    const module = machine.modules.named(command.module);
+    if (isCorrupt() && module.mendsMembers !== true) return failed('corrupt');
     const body = encodeCommandsOf(machine.modules, [command], caller);
-    if (body.length > commandBytesMax) return 'requestTooLarge';
-    if (this.pendingBytes + body.length > PENDING_COMMAND_BYTES_MAX) return 'tooManyRequests';
-    if (!space.admits(command)) return 'noSpace';
+    if (body.length > commandBytesMax) return failed('requestTooLarge');
+    if (this.pendingBytes + body.length > PENDING_COMMAND_BYTES_MAX) return failed('tooManyRequests');
+    const bytes = module.spaceOf(command);
+    const diskShortage = bytes === 0 ? undefined : admitToDisk?.(bytes, module.isBulk?.(command) === true);
+    if (diskShortage !== undefined) return { ...failed('noSpace'), diskShortage };
+    if (!space.admits(command)) return failed('noSpace');
     this.pendingBytes += body.length;
     return { command, body, startedMs: nowMs(), completion };
   }
 
   /** Answers a command that was not admitted, then calls `done`. The alarm that a full store raises stands by then. */
-  refuse(code: ServiceErrorCode, completion: Completion<CommandAnswer>, done?: () => void): void {
+  refuse(failure: ServiceFailure, completion: Completion<CommandAnswer>, done?: () => void): void {
     const answer = (): void => {
-      completion.complete({ kind: 'serviceFailure', code });
+      completion.complete(failure);
       done?.();
     };
-    if (code === 'noSpace') this.parts.space.afterAlarm(answer);
+    if (failure.code === 'noSpace') this.parts.space.afterAlarm(answer);
     else answer();
   }
 
   /** Proposes a list of commands. `done` gets a result for each, or one failure for all. */
   propose(body: Uint8Array, done: (answer: readonly CommandResult[] | ServiceFailure) => void): void {
     this.parts.proposals.propose(body, (failure, results) =>
-      done(failure === undefined ? results! : { kind: 'serviceFailure', code: PROPOSAL_ERRORS[failure] }),
+      done(failure === undefined ? results! : failed(PROPOSAL_ERRORS[failure])),
     );
   }
 

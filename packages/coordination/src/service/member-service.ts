@@ -28,7 +28,7 @@ import type { KeySpan, LeaseId, Revision } from '../state/values.ts';
 import type { WatchSink } from '../watches/watch.ts';
 import type { WatchHub } from '../watches/watch-hub.ts';
 import type { AttendedSessions } from './attended-sessions.ts';
-import { CommandSubmissions } from './command-submissions.ts';
+import { CommandSubmissions, type DiskAdmission, failed } from './command-submissions.ts';
 import type { LeaderCalls } from './leader-calls.ts';
 import { encodeLeaderMessage } from './leader-message.ts';
 import type { LeaderMoves } from './leader-moves.ts';
@@ -63,7 +63,6 @@ import type {
   NewMember,
   OrderedRequests,
   PacedCompletion,
-  ServiceErrorCode,
   ServiceFailure,
   StateBackup,
   StateHashed,
@@ -90,6 +89,7 @@ export interface MemberServiceParts {
   readonly backups: Pick<StateBackups, 'begin'>;
   readonly store: Pick<Backend, 'sizes' | 'defragment'>;
   readonly space: Pick<SpaceGuard, 'admits' | 'afterAlarm' | 'storeBytesMax'>;
+  readonly admitToDisk?: DiskAdmission | undefined;
   /** Removes all compacted rows, and calls back once that is durable. */
   readonly reclaim: (done: () => void) => void;
   readonly nowMs: () => number;
@@ -98,10 +98,6 @@ export interface MemberServiceParts {
   readonly commandBytesMax: number;
   /** The hub may have watchers that have to catch up. */
   readonly wakeHub: () => void;
-}
-
-function failed(code: ServiceErrorCode): ServiceFailure {
-  return { kind: 'serviceFailure', code };
 }
 
 export class MemberService implements CoordinationService {

@@ -12,17 +12,11 @@ import type { CommandResult, Failure } from '../machine/commands.ts';
 import { type Caller, isSameCaller } from '../state/caller.ts';
 import type { ModuleState, StateCommand, StateModule, StateResult } from '../state/state-module.ts';
 import type { CommandAnswer, CommandSubmissions, Submission } from './command-submissions.ts';
-import type {
-  Completion,
-  OrderedRequests,
-  RequestAbandoned,
-  ServiceErrorCode,
-  ServiceFailure,
-} from './service-api.ts';
+import type { Completion, OrderedRequests, RequestAbandoned, ServiceFailure } from './service-api.ts';
 
 interface Waiting {
   /** Or why the command is refused. */
-  readonly submission: Submission | ServiceErrorCode;
+  readonly submission: Submission | ServiceFailure;
   readonly completion: Completion<CommandAnswer>;
   readonly caller: Caller | undefined;
   /** Its module lets it share a log entry with others. */
@@ -85,7 +79,7 @@ export class OrderedSubmissions implements OrderedRequests {
   private takeNext(): void {
     const { submission, completion } = this.current[this.next]!;
     this.isBusy = true;
-    if (typeof submission === 'string') {
+    if ('code' in submission) {
       this.next++;
       this.submissions.refuse(submission, completion, () => this.answered());
     } else if (this.isClosed) {
@@ -108,7 +102,7 @@ export class OrderedSubmissions implements OrderedRequests {
     let bytes = 0;
     while (taken.length < countMax && this.next < this.current.length) {
       const { submission, caller, sharesEntries } = this.current[this.next]!;
-      if (typeof submission === 'string' || sharesEntries !== first.sharesEntries) break;
+      if ('code' in submission || sharesEntries !== first.sharesEntries) break;
       // No command alone is too large.
       bytes += submission.body.length;
       if (bytes > this.submissions.parts.commandBytesMax || !isSameCaller(caller, first.caller)) break;

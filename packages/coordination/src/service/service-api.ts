@@ -66,7 +66,7 @@ export type ServiceErrorCode =
   | 'unhealthy'
   /** The learner lags too far behind the leader to get a vote. */
   | 'learnerNotReady'
-  /** The store has reached its quota. */
+  /** The store has reached its quota, or a disk its floor. */
   | 'noSpace'
   /** An alarm says that this member's data is damaged. */
   | 'corrupt';
@@ -74,6 +74,8 @@ export type ServiceErrorCode =
 export interface ServiceFailure {
   readonly kind: 'serviceFailure';
   readonly code: ServiceErrorCode;
+  /** With `noSpace`: which disk is too full, and what to do. Undefined: the quota is the cause. */
+  readonly diskShortage?: string;
 }
 
 /** The rights that a request needs, if they do not depend on keys. */

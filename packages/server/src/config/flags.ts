@@ -109,6 +109,11 @@ export const FLAGS = {
     '0',
     'refuse writes when the store has this many bytes (0: 2 GiB; negative: no quota)',
   ),
+  'min-free-bytes': works(
+    'count',
+    '-1',
+    'refuse bulk writes when a disk has less free space (negative: a fifth of the disk, at most 1 GiB)',
+  ),
   'auto-compaction-mode': works(
     'string',
     'periodic',

@@ -133,6 +133,7 @@ function memberConfig(
     preVote: booleanOf(values.of('pre-vote')),
     snapshotCount: orDefault('snapshot-count', values),
     storeBytesMax: storeBytesMax(values, warn),
+    ...diskFloor(values),
     autoCompaction: autoCompaction(values),
     corruptionChecks: corruptionChecks(values, warn),
     requestBytesMax,
@@ -220,6 +221,11 @@ function electionTimeoutMs(values: Values, heartbeatMs: number): number {
       `--election-timeout[${timeoutMs}ms] is too long, and should be set less than ${ELECTION_TIMEOUT_MS_MAX}ms`,
     );
   return timeoutMs;
+}
+
+function diskFloor(values: Values): Pick<MemberConfig, 'diskFloorBytes'> {
+  const diskFloorBytes = wholeNumberOf(values.of('min-free-bytes'));
+  return diskFloorBytes < 0 ? {} : { diskFloorBytes };
 }
 
 /** As in etcd, 0 means the default and a negative number no quota. */

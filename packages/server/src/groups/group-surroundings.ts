@@ -1,6 +1,7 @@
 /** What a member gives to the groups that it hosts. */
 import type { GroupNumber, Replica, ReplicaEvent, ReplicaOptions, Transport } from '@synod/consensus';
 import type { CoordinationMember, CoordinationMemberParts, MemberEvent } from '@synod/coordination';
+import type { DiskFloor } from '../disk/disk-floor.ts';
 import type { Log } from '../log/log.ts';
 import type { LmdbBackend } from '../storage/lmdb-backend.ts';
 
@@ -10,6 +11,7 @@ export interface GroupSurroundings {
   /** Groups have the identity, links, timing and limits of group 0. */
   readonly settings: CoordinationMemberParts;
   readonly transport: Transport;
+  readonly disk: DiskFloor;
   readonly dataDirectory: string;
   /** The directory of all journals. */
   readonly journalDirectory: string;

@@ -55,6 +55,7 @@ export class HostedGroup {
   driver: GroupDriver | undefined;
   needsMember: ((member: string) => boolean) | undefined;
   haveLastCopy: GroupStateOptions['haveLastCopy'];
+  atTick: (() => void) | undefined;
   private readonly around: GroupSurroundings;
   private readonly steps: MembershipSteps;
   private readonly closing = new AbortController();
@@ -126,6 +127,7 @@ export class HostedGroup {
     const { driver, replica } = this;
     if (driver === undefined || replica === undefined) return;
     driver.tick();
+    this.atTick?.();
     const { cluster, settings } = this.around;
     this.cutOffTicks = cluster.service.hasLeader ? 0 : this.cutOffTicks + 1;
     if (this.cutOffTicks > CUT_OFF_ELECTIONS * settings.electionTimeoutTicks) {

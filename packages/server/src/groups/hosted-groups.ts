@@ -68,6 +68,7 @@ export class HostedGroups implements Groups {
     assert(isGroupName(name), `a group has a name that suits a directory, not "${name}"`);
     const directory = groupDirectory(this.around.dataDirectory, name);
     makeDirectory(directory);
+    this.around.disk.watch(directory, name);
     return directory;
   }
 

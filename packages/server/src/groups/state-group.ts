@@ -12,6 +12,7 @@ import {
   NOTHING_MEASURED,
   StateModules,
 } from '@synod/coordination';
+import { StoreShrinker } from '../disk/store-shrinker.ts';
 import { forgetAwaitedState, isStateAwaited } from '../storage/replaced-state.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type { GroupState, GroupStateOptions } from './groups-api.ts';
@@ -27,6 +28,7 @@ export async function openStateGroup(
   group.haveLastCopy = options.haveLastCopy;
   const backend = around.openBackend(directory);
   group.atClose(() => backend.close());
+  group.atClose(around.disk.expect(() => backend.pendingBytes));
   const modules = new StateModules([...BASE_MODULES, ...options.modules]);
   const outputs = new ConnectedOutputs();
   const machine = createMachine({ backend, outputs, modules, founders: [] });
@@ -60,6 +62,7 @@ export async function openStateGroup(
     backend,
     transport,
     agreedTransport,
+    admitToDisk: (bytes) => around.disk.admit(name, bytes, true),
     autoCompaction: undefined,
     corruptionChecks: NO_CORRUPTION_CHECKS,
     measurements: NOTHING_MEASURED,
@@ -68,6 +71,8 @@ export async function openStateGroup(
   outputs.connect(member);
   events.on('roleChanged', () => member.roleChanged());
   group.run(memberDriver(member, around.cluster));
+  const shrinker = new StoreShrinker(backend, group.log);
+  group.atTick = () => shrinker.tick(around.disk.figures(name));
   member.begin();
   // All members understand the version of group 0, so a new group need not wait for one that is down. With this entry
   // applied, the member also has everything that was committed before.

@@ -3,6 +3,7 @@
 import type { Duplex } from 'node:stream';
 import type { RangeQuery } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { HostDisk } from '../disk/disk-api.ts';
 import type { Groups, MemberStreams } from '../groups/groups-api.ts';
 import type { Log } from '../log/log.ts';
 import type { MetricFamilies } from '../metrics/families.ts';
@@ -33,6 +34,7 @@ export interface Host {
   readonly streams: MemberStreams;
   readonly members: MemberCalls;
   readonly checks: HealthChecks;
+  readonly disk: HostDisk;
   readonly log: Log;
   /** For the capability's own metrics, which appear on the member's metrics page. */
   readonly metrics: MetricFamilies;

@@ -73,6 +73,8 @@ export interface MemberConfig {
   readonly snapshotCount: number;
   /** The store's quota; infinity: none. */
   readonly storeBytesMax: number;
+  /** The floor of free space on each disk. Undefined: it follows from the disk's size. */
+  readonly diskFloorBytes?: number;
   /** Undefined: no automatic compaction. */
   readonly autoCompaction: AutoCompactionPlan | undefined;
   readonly corruptionChecks: CorruptionCheckPlan & {

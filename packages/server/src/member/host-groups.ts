@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { JOURNAL_DIRECTORY, type ReplicaStatus, type Transport } from '@synod/consensus';
 import type { CoordinationMember, CoordinationMemberParts } from '@synod/coordination';
+import type { DiskFloor } from '../disk/disk-floor.ts';
 import { groupDirectory } from '../groups/group-directory.ts';
 import { HostedGroups } from '../groups/hosted-groups.ts';
 import type { Log } from '../log/log.ts';
@@ -17,6 +18,7 @@ import { openBackend } from './storage.ts';
 export interface GroupHostParts extends ReplicaOwner {
   readonly peers: PeerBook;
   readonly log: Log;
+  readonly disk: DiskFloor;
   readonly metrics: MemberMetrics;
   readonly transport: Transport;
   readonly failed: (reason: string) => void;
@@ -35,6 +37,7 @@ export function hostGroups(
     cluster,
     settings,
     transport,
+    disk: parts.disk,
     dataDirectory: config.dataDirectory,
     journalDirectory: config.journalDirectory ?? join(config.dataDirectory, JOURNAL_DIRECTORY),
     log,

@@ -2,6 +2,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { RunningCapability } from '../contract/capability.ts';
+import type { VolumeSpace } from '../disk/volume-space.ts';
 import type { Host } from '../host/host.ts';
 import type { ConnectionRefusal } from '../log/refusal-log.ts';
 import type { DiscoveryPaces } from './discover-founders.ts';
@@ -37,6 +38,8 @@ export interface RunningMember {
 export interface MemberTuning {
   /** The size of the journal's files, which are allocated in full. With small ones, many members start fast on one disk. */
   readonly journalSegmentBytes?: number;
+  /** Replaces what the file system of a directory says about its space. */
+  readonly diskSpace?: (directory: string) => VolumeSpace;
   /** How long a joining member asks for its cluster. */
   readonly joinPaces?: JoinPaces;
   readonly discoveryPaces?: DiscoveryPaces;

@@ -12,6 +12,8 @@ import {
   SHIPPED_PACES,
 } from '@synod/coordination';
 import type { RunningCapability } from '../contract/capability.ts';
+import type { DiskFloor } from '../disk/disk-floor.ts';
+import { StoreShrinker } from '../disk/store-shrinker.ts';
 import type { HostedGroups } from '../groups/hosted-groups.ts';
 import { HealthChecks } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
@@ -40,6 +42,7 @@ import {
   STOP_POLL_MS,
 } from './limits.ts';
 import type { LoadedProtocols } from './load-protocols.ts';
+import { diskFindings, openDiskFloor } from './member-disk.ts';
 import type { PeerBook } from './peer-book.ts';
 import { remindOfRevocations } from './revocation-reminder.ts';
 import type { MemberTuning } from './running-member.ts';
@@ -72,6 +75,7 @@ export interface ServingMemberParts {
 export class ServingMember {
   readonly member: CoordinationMember;
   readonly groups: HostedGroups;
+  readonly disk: DiskFloor;
   readonly listeners: Listeners;
   readonly capabilities: ReadonlyMap<string, RunningCapability>;
   private readonly parts: ServingMemberParts;
@@ -87,6 +91,8 @@ export class ServingMember {
     const { config, identity, machine, replica, transport, storage, electionTicks, peers } = parts;
     this.parts = parts;
     this.id = toMemberId(identity.memberId);
+    this.disk = openDiskFloor(parts);
+    this.disk.expect(() => storage.backend.pendingBytes);
     const settings: CoordinationMemberParts = {
       id: this.id,
       clusterId: identity.clusterId,
@@ -102,6 +108,7 @@ export class ServingMember {
       leaseExtensionMs: config.electionTimeoutMs,
       commandBytesMax: config.requestBytesMax + COMMAND_OVERHEAD_BYTES,
       storeBytesMax: config.storeBytesMax,
+      admitToDisk: (bytes, isBulk) => this.disk.admit(undefined, bytes, isBulk),
       strictReconfiguration: config.strictReconfiguration,
       learnersMax: config.learnersMax,
       autoCompaction: config.autoCompaction,
@@ -116,7 +123,7 @@ export class ServingMember {
       measurements: parts.metrics.requests,
     };
     this.member = new CoordinationMember({ ...settings, isNeededElsewhere: (id) => this.groups.needs(id) });
-    this.groups = hostGroups(parts, this.member, settings);
+    this.groups = hostGroups({ ...parts, disk: this.disk }, this.member, settings);
     this.passwords = new PasswordHasher({ cost: config.auth.bcryptCost });
     this.listeners = new Listeners({
       log: parts.log,
@@ -125,6 +132,7 @@ export class ServingMember {
       explain: (urls, error) => cannotListen('clients', urls, error),
     });
     const host = this.host();
+    host.checks.ofMember.push(() => diskFindings(this.disk.ownFigures));
     parts.tuning.onHost?.(host);
     const { capabilities, dashboard } = parts.protocols;
     this.capabilities = new Map(capabilities.map(([name, open]) => [name, open(host)]));
@@ -152,6 +160,7 @@ export class ServingMember {
       members: new MemberCalls(this.id, this.parts.transport.streams),
       checks: new HealthChecks(),
       log,
+      disk: this.disk,
       metrics: metrics.families,
       metricsPage: metrics.page,
       routes: new HttpRoutes(),
@@ -203,7 +212,12 @@ export class ServingMember {
 
   private startTicks(): void {
     if (this.timer !== undefined) return;
+    const shrinker = new StoreShrinker(this.parts.storage.backend, this.parts.log);
     const tick = (): void => {
+      if (!this.stopped.signal.aborted) {
+        this.disk.tick();
+        shrinker.tick(this.disk.figures(undefined));
+      }
       this.member.tick();
       this.groups.tick();
       this.parts.ticked();
@@ -280,6 +294,7 @@ export class ServingMember {
     this.listeners.close();
     await Promise.all(this.protocols.map((protocol) => protocol.stop()));
     await this.groups.close();
+    await this.disk.close();
     await this.passwords.stop();
     await new Promise<void>((resolve) => this.member.stop(resolve));
   }

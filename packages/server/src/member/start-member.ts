@@ -34,6 +34,7 @@ import { replicaObserver, reportSnapshot, transportObserver } from './events.ts'
 import { grantRepair } from './grant-repair.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import { type LoadedProtocols, loadProtocols } from './load-protocols.ts';
+import { DISK_GROUP } from './member-disk.ts';
 import { OldCopyCheck, REPORTS_GROUP } from './old-copy-check.ts';
 import { type OpenedReplica, openMemberReplica } from './open-member-replica.ts';
 import { PeerBook } from './peer-book.ts';
@@ -269,6 +270,7 @@ class Member implements MemberLife {
     // Calls are not part of consensus, and an older release can answer only those.
     if (lane !== 'call' && !oldCopyCheck.mayListenTo(from)) return;
     if (group === GROUP_ZERO) (this.serving?.member ?? this.awaiting)?.receive(from, lane, bytes);
+    else if (group === DISK_GROUP) this.serving?.disk.hear(from, bytes);
     else this.serving?.groups.receive(group, from, lane, bytes);
   }
 

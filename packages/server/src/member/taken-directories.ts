@@ -1,6 +1,7 @@
 /** Locks a member's directories for this process, or explains why that fails. */
 import { createRequire } from 'node:module';
 import type { DiskError } from '@synod/consensus';
+import { releaseReserveIfFull } from '../disk/reserve-file.ts';
 import { directoryConcerns } from '../storage/directory-concerns.ts';
 import { toDiskError } from '../storage/disk-error.ts';
 import type { JournalPlace } from '../storage/journal-place.ts';
@@ -24,6 +25,7 @@ export function takeDirectories({ dataDirectory, journalDirectory }: JournalPlac
   const warnings: string[] = [];
   const locks: DataDirectoryLock[] = [];
   const take = (directory: string, words: DirectoryWords): void => {
+    releaseReserveIfFull(directory);
     const lock = taken(directory, words);
     locks.push(lock);
     if (lock.weakness !== undefined) warnings.push(describeWeakness(lock.weakness, directory, words));

@@ -21,6 +21,8 @@ import type {
   Table,
 } from '@synod/coordination';
 import { closeToOthers } from '@synod/network/files/durable-files.ts';
+import { RESERVE_BYTES_MAX } from '../disk/limits.ts';
+import { mebibytes, spaceNow } from '../disk/volume-space.ts';
 import { commitParts } from './commit-parts.ts';
 import { toDiskError } from './disk-error.ts';
 import { inPlainWords, LmdbEnvironment, removeEnvironment, syncDirectory } from './lmdb-environment.ts';
@@ -273,7 +275,16 @@ export class LmdbBackend implements Backend {
   /** @returns the reason if the old store stays in use */
   private async takeCopy(): Promise<Error | undefined> {
     const source = this.environment;
-    const aside = join(this.options.directory, COPY);
+    const { directory } = this.options;
+    const { usedBytes } = this.sizes();
+    const { freeBytes } = spaceNow(directory);
+    // A copy that filled the disk would stop the journals.
+    const neededBytes = usedBytes + Math.min(usedBytes, RESERVE_BYTES_MAX);
+    if (freeBytes < neededBytes)
+      return new Error(
+        `no space left on the device: a copy of the store needs ${mebibytes(neededBytes)}, and ${directory} has ${mebibytes(freeBytes)} free. Delete and compact more, or enlarge the disk`,
+      );
+    const aside = join(directory, COPY);
     mkdirSync(aside, { mode: 0o700 });
     try {
       const path = join(aside, STATE_FILE);

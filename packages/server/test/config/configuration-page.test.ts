@@ -93,6 +93,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'max-client-connections',
       'max-client-connections-per-address',
       'max-requests-per-second',
+      'min-free-bytes',
       'client-cert-allowed-cn',
       'config-file',
       'experimental-initial-corrupt-check',

@@ -25,7 +25,8 @@ const EXPLANATIONS = {
   badRequest: 'a value of the request is not valid',
   tooLarge: 'the request exceeds a limit',
   quotaExceeded: "the bucket's quota is used up; delete files or raise the quota",
-  noSpace: 'too few disks have room, or --quota-backend-bytes is reached; empty the trash or add space',
+  noSpace:
+    'too few disks have room above --min-free-bytes and --files-reserve-bytes, or --quota-backend-bytes is reached; delete files and empty the trash, or add space',
   unavailable:
     'too few members can be reached, or the alarm CORRUPT names this one; try again, or at another member',
   outcomeUnknown: 'the cluster did not answer in time, and the change may have taken effect',
@@ -39,11 +40,13 @@ export class FileRefusal extends Error {
   readonly code: FileRefusalCode;
   /** What the refusal is about. For `locked`: the key of the lock. */
   readonly subject: string;
+  readonly explanation: string;
 
-  constructor(code: FileRefusalCode, subject = '') {
-    super(subject === '' ? EXPLANATIONS[code] : `${subject}: ${EXPLANATIONS[code]}`);
+  constructor(code: FileRefusalCode, subject = '', explanation: string = EXPLANATIONS[code]) {
+    super(subject === '' ? explanation : `${subject}: ${explanation}`);
     this.code = code;
     this.subject = subject;
+    this.explanation = explanation;
   }
 }
 

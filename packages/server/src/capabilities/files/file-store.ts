@@ -51,7 +51,12 @@ export class FileStoreServer implements RunningCapability {
     };
     const core = new MessageChannel();
     const doors = new MessageChannel();
-    this.threadData = { config, corePort: core.port2, doorPort: doors.port2 };
+    this.threadData = {
+      config,
+      floorBytes: host.config.diskFloorBytes,
+      corePort: core.port2,
+      doorPort: doors.port2,
+    };
     this.calls = new ThreadCalls(core.port1, this.memberCalls());
     new ThreadCalls(doors.port1, doorCalls(host, config));
     core.port1.unref();

@@ -12,11 +12,13 @@ import { openDoors } from './doors/open-doors.ts';
 
 export interface FileThreadData {
   readonly config: DoorConfig;
+  /** `--min-free-bytes`. */
+  readonly floorBytes: number | undefined;
   readonly corePort: MessagePort;
   readonly doorPort: MessagePort;
 }
 
-const { config, corePort, doorPort } = workerData as FileThreadData;
+const { config, floorBytes, corePort, doorPort } = workerData as FileThreadData;
 
 const served: FileThreadCalls = {
   async listen(name) {
@@ -24,7 +26,8 @@ const served: FileThreadCalls = {
     flushCompileCache();
     return ports;
   },
-  keep: ({ member, directory }) => keeper.keep(member, { directory, reserveBytes: config.reserveBytes }),
+  keep: ({ member, directory }) =>
+    keeper.keep(member, { directory, floorBytes, reserveBytes: config.reserveBytes }),
   serve: (request) => keeper.serve(request),
   administer: (action, input) => administer(actions, action, input),
   shutDown: () => doors.shutDown(),

@@ -14,7 +14,11 @@ export const FILE_FLAGS = {
     'false',
     'serve files to other machines although the cluster has no access keys or authentication',
   ),
-  'files-reserve-bytes': works('count', '1073741824', 'room that files leave free on the disk'),
+  'files-reserve-bytes': works(
+    'count',
+    '1073741824',
+    'room that files leave free on the disk, if it is more than --min-free-bytes',
+  ),
 };
 
 type Values = FlagReader<typeof FILE_FLAGS>;

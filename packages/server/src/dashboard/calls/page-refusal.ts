@@ -29,7 +29,7 @@ const EXPLANATIONS: Partial<Record<Code, Explanation>> = {
   stopped: [503, 'This member is stopping. Open the dashboard of another one.'],
   learner: [503, 'This member is a learner. Open the dashboard of a voter.'],
   corrupt: [503, 'The alarm CORRUPT is active. The overview of a healthy member says what to do.'],
-  noSpace: [507, 'The store is full. The overview says what to do.'],
+  noSpace: [507, 'The store or a disk is full. The overview says what to do.'],
   tooManyRequests: [429, 'The member is too busy. Try again in a moment.'],
   requestTooLarge: [
     413,

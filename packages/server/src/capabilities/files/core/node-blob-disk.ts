@@ -3,6 +3,7 @@ import { type FileHandle, mkdir, open, readdir, rename, stat, statfs, unlink } f
 import { dirname, join } from 'node:path';
 import type { BlobDisk } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+import { floorOf, spaceIn } from '../../../disk/volume-space.ts';
 import { JobSlots } from './job-slots.ts';
 
 /** All threads of a process share four threads for files. These leave one for the journals. */
@@ -14,7 +15,9 @@ const REPORT_INTERVAL_MS = 10_000;
 
 export interface BlobDiskOptions {
   readonly directory: string;
-  /** Left free for journals and stores, whose member would stop without room. */
+  /** `--min-free-bytes`. Undefined: the default. */
+  readonly floorBytes?: number | undefined;
+  /** Blobs leave this much free if it is more than the floor. */
   readonly reserveBytes: number;
   readonly failed: (detail: string) => void;
 }
@@ -80,11 +83,10 @@ export class NodeBlobDisk implements BlobDisk {
   }
 
   async freeBytes(): Promise<number> {
-    const space = await this.reading(() => statfs(this.options.directory));
+    const { directory, floorBytes, reserveBytes } = this.options;
+    const space = await this.reading(() => statfs(directory).then(spaceIn));
     if (space === undefined || performance.now() < this.failedUntilMs) return 0;
-    // A file system that makes inodes on demand reports none.
-    const hasInodes = space.files === 0 || space.ffree > Math.min(space.files / 100, 10_000);
-    return hasInodes ? Math.max(0, space.bavail * space.bsize - this.options.reserveBytes) : 0;
+    return Math.max(0, space.freeBytes - Math.max(floorOf(space, floorBytes), reserveBytes));
   }
 
   private async planSync(directory: string): Promise<void> {

@@ -12,6 +12,7 @@ type Letter =
       readonly id: number;
       readonly code: FileRefusalCode;
       readonly subject: string;
+      readonly explanation: string;
     }
   | { readonly kind: 'error'; readonly id: number; readonly error: Error; readonly fields: object };
 
@@ -63,7 +64,8 @@ export class ThreadCalls<Calls> {
     const { resolve, reject } = present(this.waiting.get(letter.id), 'a call is answered once');
     this.waiting.delete(letter.id);
     if (letter.kind === 'result') resolve(letter.output);
-    else if (letter.kind === 'refusal') reject(new FileRefusal(letter.code, letter.subject));
+    else if (letter.kind === 'refusal')
+      reject(new FileRefusal(letter.code, letter.subject, letter.explanation));
     else reject(Object.assign(letter.error, letter.fields));
   }
 
@@ -73,7 +75,13 @@ export class ThreadCalls<Calls> {
       this.send({ kind: 'result', id, output: await served.apply(this.served, input) });
     } catch (error) {
       if (error instanceof FileRefusal)
-        this.send({ kind: 'refusal', id, code: error.code, subject: error.subject });
+        this.send({
+          kind: 'refusal',
+          id,
+          code: error.code,
+          subject: error.subject,
+          explanation: error.explanation,
+        });
       // A cloned error loses fields such as `code`.
       else this.send({ kind: 'error', id, error: error as Error, fields: { ...(error as object) } });
     }

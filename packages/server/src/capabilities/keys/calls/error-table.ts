@@ -170,7 +170,11 @@ export const ETCD_ERRORS: Readonly<Record<EtcdErrorCode, WireError>> = {
 };
 
 export function wireErrorOf(failure: Failure | ServiceFailure): WireError {
-  return ETCD_ERRORS[failure.kind === 'failure' ? failure.reason.code : failure.code];
+  if (failure.kind === 'failure') return ETCD_ERRORS[failure.reason.code];
+  const error = ETCD_ERRORS[failure.code];
+  return failure.diskShortage === undefined
+    ? error
+    : { ...error, text: `${error.text}: ${failure.diskShortage}` };
 }
 
 /**

@@ -56,7 +56,9 @@ export function errorOf(failure: Failure | ServiceFailure): SqsError {
     case 'noSpace':
       return new SqsError(
         'RequestThrottled',
-        'The store is full. Delete messages, or raise --quota-backend-bytes.',
+        failure.kind === 'serviceFailure' && failure.diskShortage !== undefined
+          ? `Nothing was stored, because ${failure.diskShortage}`
+          : 'The store is full. Delete messages, or raise --quota-backend-bytes.',
       );
     case 'requestTooLarge':
       return new SqsError(

@@ -1,0 +1,66 @@
+/**
+ * A file that only holds room. When something else fills the disk, a running member gives up half of it, and the next start
+ * the rest. That is enough to log and apply the commands that delete data.
+ */
+import { randomBytes } from 'node:crypto';
+import { rmSync, statSync } from 'node:fs';
+import { open, stat, truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import { MIB, RESERVE_BYTES_MAX } from './limits.ts';
+import { spaceNow } from './volume-space.ts';
+
+export const RESERVE_FILE = 'synod.reserve';
+
+export function reserveBytesOf(floorBytes: number): number {
+  return Math.min(RESERVE_BYTES_MAX, Math.floor(floorBytes / 2));
+}
+
+/** Call it before a start writes anything to the directory. */
+export function releaseReserveIfFull(directory: string): void {
+  const path = join(directory, RESERVE_FILE);
+  try {
+    if (spaceNow(directory).freeBytes < 2 * statSync(path).size) rmSync(path);
+  } catch {
+    // There is no reserve, or the start reports what is wrong with the directory.
+  }
+}
+
+export class ReserveFile {
+  private readonly path: string;
+  /** Undefined: not known yet. */
+  private sizeBytes: number | undefined;
+  private wasFull = false;
+
+  constructor(directory: string) {
+    this.path = join(directory, RESERVE_FILE);
+  }
+
+  /** Call it after each measurement, one call at a time. @returns whether room was given up */
+  async adjust(freeBytes: number, floorBytes: number, mayGrow: boolean): Promise<boolean> {
+    const wanted = reserveBytesOf(floorBytes);
+    const half = Math.floor(wanted / 2);
+    this.sizeBytes ??= (await stat(this.path).catch(() => undefined))?.size ?? 0;
+    const { sizeBytes, wasFull } = this;
+    this.wasFull = freeBytes < wanted / 8;
+    // Wait for a second measurement: a program that is still filling the disk would take this room, too.
+    if (this.wasFull && wasFull && sizeBytes > half) {
+      this.sizeBytes = undefined;
+      await truncate(this.path, half);
+      return true;
+    }
+    if (mayGrow && sizeBytes < wanted && freeBytes > floorBytes + wanted) await this.grow(wanted - sizeBytes);
+    return false;
+  }
+
+  /** Adds one piece, so that no sync of a journal waits long. The bytes are random, because file systems compress zeros. */
+  private async grow(missingBytes: number): Promise<void> {
+    this.sizeBytes = undefined;
+    const file = await open(this.path, 'a', 0o600);
+    try {
+      await file.write(randomBytes(Math.min(missingBytes, 2 * MIB)));
+      await file.datasync();
+    } finally {
+      await file.close();
+    }
+  }
+}
