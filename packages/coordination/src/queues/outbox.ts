@@ -28,6 +28,13 @@ const ROUTE_ROW = rowOf(1, fieldsOf<Route>({ posted: COUNT, handedOver: COUNT })
 const LETTER_ROW = rowOf(1, NUMBERED_LETTER);
 const SEQUENCE_ROW = rowOf(1, COUNT);
 
+/** A group's first series of letters has the group's number. Each further one is this much higher. */
+const SERIES_STEP = 256;
+
+export function nextSeries(series: number): number {
+  return series + SERIES_STEP;
+}
+
 export class QueueOutbox {
   private readonly backend: Backend;
   private readonly routes = new Map<number, Route>();
@@ -79,14 +86,29 @@ export class QueueOutbox {
     this.keep(group, { posted, handedOver: through });
   }
 
-  /** Notes that letters have come from a group. @returns those that never came before */
-  adopt(group: number, letters: readonly NumberedLetter[]): Letter[] {
-    const key = rowKey(group, 0);
-    const row = this.backend.get(ADOPTED_TABLE, key);
-    const last = row === undefined ? 0 : SEQUENCE_ROW.decode(row);
+  /** The last sequence number that was used for a group. */
+  postedTo(group: number): number {
+    return this.routeTo(group).posted;
+  }
+
+  /** The latest series of letters from a group, and the last of its numbers that has arrived. */
+  adoptedFrom(group: number): { readonly series: number; readonly last: number } {
+    let series = group;
+    while (this.lastAdopted(nextSeries(series)) !== undefined) series = nextSeries(series);
+    return { series, last: this.lastAdopted(series) ?? 0 };
+  }
+
+  /** Notes that letters of a series have come. @returns those that never came before */
+  adopt(series: number, letters: readonly NumberedLetter[]): Letter[] {
+    const last = this.lastAdopted(series) ?? 0;
     const fresh = letters.filter(({ sequence }) => sequence > last);
-    this.backend.put(ADOPTED_TABLE, key, SEQUENCE_ROW.encode(fresh.at(-1)?.sequence ?? last));
+    this.backend.put(ADOPTED_TABLE, rowKey(series, 0), SEQUENCE_ROW.encode(fresh.at(-1)?.sequence ?? last));
     return fresh.map(({ letter }) => letter);
+  }
+
+  private lastAdopted(series: number): number | undefined {
+    const row = this.backend.get(ADOPTED_TABLE, rowKey(series, 0));
+    return row && SEQUENCE_ROW.decode(row);
   }
 
   private routeTo(group: number): Route {

@@ -10,7 +10,7 @@ export type QueueCommand = { readonly module: 'queues' } & (
   | { readonly kind: 'configure'; readonly queue: number; readonly settings: PartSettings }
   /** Deletes the part for good: a late `configure` does not bring it back. */
   | { readonly kind: 'drop'; readonly queue: number }
-  /** Takes letters from the outbox of another group, except those that were taken before. */
+  /** Takes letters from the outbox of another group, except those that were taken before. `fromGroup` is their series (outbox.ts). */
   | { readonly kind: 'adopt'; readonly fromGroup: number; readonly letters: readonly NumberedLetter[] }
   /** Removes the letters from the outbox that another group has adopted. */
   | { readonly kind: 'handedOver'; readonly toGroup: number; readonly through: number }

@@ -12,7 +12,7 @@ export const PAGES_TABLE = 50;
 export const CONTENTS_TABLE = 51;
 /** By target group and sequence. */
 export const OUTBOX_TABLE = 52;
-/** By source group: the last sequence that was adopted. */
+/** By source group, or a later series of it: the last sequence that was adopted. */
 export const ADOPTED_TABLE = 53;
 
 export const SECTION = {

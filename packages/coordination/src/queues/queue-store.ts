@@ -75,6 +75,12 @@ export class QueueStore {
     return this.oldShelves.length > 0;
   }
 
+  /** The highest id of a queue that this group has or has dropped. 0: none. */
+  get highestQueue(): number {
+    const [dropped] = this.backend.scan(FACTS_TABLE, { ...rowsOf(SECTION.dropped), reverse: true, limit: 1 });
+    return Math.max(dropped === undefined ? 0 : secondOf(dropped.key), ...this.parts.keys());
+  }
+
   load(): void {
     const { backend } = this;
     const clock = backend.get(FACTS_TABLE, rowKey(SECTION.clock, 0));

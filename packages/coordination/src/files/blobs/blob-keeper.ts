@@ -1,6 +1,6 @@
 /** The file store at one member: serves its users and the other members, and runs the tasks that keep blobs safe. */
 import { present } from '../../state/present.ts';
-import type { QuestionInput } from '../model/blob-upkeep.ts';
+import type { BlobLayout, QuestionInput } from '../model/blob-upkeep.ts';
 import type { FileAccess } from '../model/file-access.ts';
 import type { FileQuestions } from '../model/file-questions.ts';
 import { FileRefusal, ignoreRefusal } from '../model/file-refusal.ts';
@@ -70,8 +70,11 @@ export class BlobKeeper implements FileAccess {
 
   /** Answers another member. */
   async serve(request: BlobRequest): Promise<BlobAnswer> {
-    if (request.kind === 'store' && !this.life.shelf.format.isGoodFile(request.blob, request.bytes))
-      throw new FileRefusal('unreadable');
+    if (request.kind === 'store') {
+      if (!this.life.shelf.format.isGoodFile(request.blob, request.bytes))
+        throw new FileRefusal('unreadable');
+      await this.learnOf(request.blob.life);
+    }
     return await this.answer(request);
   }
 
@@ -108,6 +111,14 @@ export class BlobKeeper implements FileAccess {
       if (bytes === undefined) shelf.suspect(request.blob);
     }
     return { disk, freeBytes: shelf.freeBytes, bytes };
+  }
+
+  /** A recovery could otherwise lose the entry of this life and keep its blobs, whose names a later life may get (RC7). */
+  private async learnOf(life: number): Promise<void> {
+    const { watch, ports } = this.life;
+    const knows = ({ disks }: BlobLayout): boolean => disks.some((disk) => disk.life >= life);
+    if (!knows(watch.view) && !knows(await ports.state.ask('layout', {})))
+      throw new FileRefusal('unavailable');
   }
 
   /** A task that resolves to true goes on at once. One that is refused tries again after the pause. */

@@ -1,4 +1,5 @@
 /** CreateQueue, DeleteQueue and PurgeQueue. */
+import { skipLostIds } from '../broker/lost-definitions.ts';
 import { catchUp } from '../broker/service-calls.ts';
 import { COOLDOWN_MS } from '../model/limits.ts';
 import {
@@ -35,7 +36,11 @@ export async function createQueue(call: ActionCall): Promise<object> {
   let queue = broker.named(name);
   while (queue === undefined) {
     demand(call, name, 'readwrite');
-    if (await broker.define({ id: 0, name, version: 0 }, newDefinition(call, wanted)))
+    const definition = newDefinition(call, wanted);
+    for (const number of broker.groupNumbers())
+      if (definition.groups.includes(number)) await catchUp((await broker.group(number)).service);
+    await skipLostIds(broker);
+    if (await broker.define({ id: 0, name, version: 0 }, definition))
       warnOfPolicy(call, name, wanted.attributes);
     queue = broker.named(name);
   }

@@ -16,8 +16,14 @@ import type { CoordinationService } from '@synod/coordination/service/service-ap
 import { present } from '@synod/coordination/state/present.ts';
 import type { Host } from '../../../host/host.ts';
 import { decodeContent } from '../model/message-content.ts';
-import { type DefinedQueue, definedQueue, type QueueDefinition } from '../model/queue-definition.ts';
+import {
+  type DefinedQueue,
+  definedQueue,
+  type QueueDefinition,
+  SKIPPING_NAME,
+} from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
+import { LetterRoutes } from './letter-routes.ts';
 import { QueueGroup } from './queue-group.ts';
 import { catchUp, inTime, submit, unavailable } from './service-calls.ts';
 
@@ -33,6 +39,7 @@ export class QueueBroker {
   readonly listeners: ((group: QueueGroup, queues: ReadonlySet<number>) => void)[] = [];
   private readonly host: Host;
   private readonly opening = new Map<number, Promise<QueueGroup>>();
+  private readonly routes = new LetterRoutes((number) => this.group(number));
   private readonly parsed = new WeakMap<QueueListing, DefinedQueue>();
 
   constructor(host: Host, directory: QueueDirectory) {
@@ -54,7 +61,9 @@ export class QueueBroker {
 
   /** In the order of their creation. */
   all(): DefinedQueue[] {
-    return Array.from(this.directory.byId.values(), (listing) => this.parse(listing));
+    return [...this.directory.byId.values()].flatMap((listing) =>
+      listing.name === SKIPPING_NAME ? [] : this.parse(listing),
+    );
   }
 
   /** The queue as the cluster knows it now. */
@@ -138,9 +147,9 @@ export class QueueBroker {
   /** Where messages of a group go to reach a queue: the same group if possible. */
   async addressOf(queue: DefinedQueue, from: QueueGroup): Promise<PartAddress> {
     const { groups } = queue.definition;
-    if (!groups.includes(from.number)) return { queue: queue.id, group: groups[0] };
-    await from.configure(queue);
-    return { queue: queue.id, group: undefined };
+    const group = groups.includes(from.number) ? undefined : groups[0];
+    await (group === undefined ? from.configure(queue) : this.routes.prepare(from, group));
+    return { queue: queue.id, group };
   }
 
   partsOf(queue: DefinedQueue): QueuePart[] {

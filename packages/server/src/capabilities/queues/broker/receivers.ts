@@ -146,11 +146,9 @@ export class Receivers {
     { attempt, count, hiddenMs, client }: ReceiveRequest,
   ): Promise<readonly TakenMessage[]> {
     const target = queue.deadLetters && this.broker.named(queue.deadLetters.name);
-    const deadLetters = queue.deadLetters &&
-      target && {
-        receivesMax: queue.deadLetters.receivesMax,
-        to: await this.broker.addressOf(target, group),
-      };
+    // A dead-letter queue that is down does not stop its source.
+    const to = target && (await this.broker.addressOf(target, group).catch(ignoreSqsError));
+    const deadLetters = queue.deadLetters && to && { receivesMax: queue.deadLetters.receivesMax, to };
     const command: QueueTake = {
       kind: 'take',
       queue: queue.id,
@@ -218,4 +216,8 @@ function sleep({ sleepers }: Line, client: WaitingClient, endMs: number): Promis
     sleepers.add(wake);
     client.onGone = wake;
   });
+}
+
+function ignoreSqsError(error: unknown): undefined {
+  if (!(error instanceof SqsError)) throw error;
 }

@@ -7,6 +7,7 @@ import type { Log } from '../../../log/log.ts';
 import { activeTask } from '../model/queue-definition.ts';
 import { SqsError } from '../model/sqs-error.ts';
 import type { QueueBroker } from './broker.ts';
+import { skipLostIds, skipLostVersions } from './lost-definitions.ts';
 import { runMoveTask } from './move-task.ts';
 import type { QueueGroup } from './queue-group.ts';
 import { catchUp, leads } from './service-calls.ts';
@@ -40,6 +41,7 @@ export class QueueUpkeep {
 
   private review(): void {
     this.followDirectory();
+    if (leads(this.broker.service)) this.begin('lost ids', () => skipLostIds(this.broker));
     for (const group of this.broker.groups.values()) {
       this.emptyOutbox(group);
       if (leads(group.service)) this.begin(`parts of group ${group.number}`, () => this.mendParts(group));
@@ -64,6 +66,7 @@ export class QueueUpkeep {
 
   private async mendParts(group: QueueGroup): Promise<void> {
     for (const id of [...group.state.store.parts.keys()]) {
+      await skipLostVersions(this.broker, group, id);
       const queue = this.broker.withId(id);
       if (this.broker.directory.wasDeleted(id)) await group.submit({ kind: 'drop', queue: id });
       else if (queue !== undefined && !group.isConfigured(queue)) await group.configure(queue);
@@ -82,7 +85,9 @@ export class QueueUpkeep {
         const queue = broker.withId(id);
         if (queue !== undefined) await to.configure(queue);
       }
-      await to.submit({ kind: 'adopt', fromGroup: from.number, letters });
+      await catchUp(to.service);
+      const { series } = to.state.store.outbox.adoptedFrom(from.number);
+      await to.submit({ kind: 'adopt', fromGroup: series, letters });
       await from.submit({
         kind: 'handedOver',
         toGroup,

@@ -22,6 +22,9 @@ export interface QueueDefinition {
   readonly tasks: readonly MoveTask[];
 }
 
+/** The directory has this name for a moment while it skips an id. No client can use or see it. */
+export const SKIPPING_NAME = '(skipped)';
+
 export interface MoveTask {
   readonly id: string;
   readonly status: 'RUNNING' | 'COMPLETED' | 'CANCELLING' | 'CANCELLED' | 'FAILED';
