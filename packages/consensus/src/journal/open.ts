@@ -23,6 +23,8 @@ export interface JournalOptions {
   /** 32 bits that clients cannot guess, used only when the journal is created. See frame.ts. */
   readonly salt: number;
   readonly segmentBytes?: number;
+  /** Asked for each new segment, which is then no larger. For a disk with little room. */
+  readonly segmentBytesNow?: () => number;
   /** The group whose log this is. Default: group 0. */
   readonly group?: GroupNumber;
   /** This member's last known life. An older or different journal is refused before anything is written. */
@@ -120,7 +122,7 @@ class JournalOpening {
     this.files = new SegmentFiles({
       disk: options.disk,
       group,
-      segmentBytes,
+      segmentBytes: () => Math.min(segmentBytes, options.segmentBytesNow?.() ?? segmentBytes),
       segments: found.segments,
       endOffset: found.endOffset,
       failed: (error) => {

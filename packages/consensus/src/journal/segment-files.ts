@@ -25,7 +25,7 @@ export class SegmentFiles {
   private readonly disk: Disk;
   private readonly group: GroupNumber;
   private readonly preparedPath: string;
-  private readonly segmentBytes: number;
+  private readonly segmentBytes: () => number;
   private readonly failed: (error: DiskError) => void;
   /** Oldest first. The last one is being written. */
   private readonly segments: Segment[];
@@ -43,7 +43,7 @@ export class SegmentFiles {
   constructor(options: {
     readonly disk: Disk;
     readonly group: GroupNumber;
-    readonly segmentBytes: number;
+    readonly segmentBytes: () => number;
     readonly segments: readonly RecoveredSegment[];
     readonly endOffset: number;
     readonly failed: (error: DiskError) => void;
@@ -78,7 +78,7 @@ export class SegmentFiles {
       if (error !== undefined) return this.failed(error);
       this.endOffset += bytes.length;
       last.highestIndex = Math.max(last.highestIndex, highestIndex);
-      if (this.endOffset > last.sizeBytes / 2) this.prepare(this.nextSegmentBytes());
+      if (this.endOffset > last.sizeBytes / 2) this.prepare();
       done();
     });
   }
@@ -88,7 +88,9 @@ export class SegmentFiles {
    * durable. So a named segment without a valid preamble is damaged, never unfinished.
    */
   begin(firstSequence: number, preamble: Uint8Array, roomBytes: number, done: () => void): void {
-    const sizeBytes = Math.max(this.nextSegmentBytes(), preamble.length + roomBytes);
+    // The size for a new segment may have changed since one was prepared.
+    const usualBytes = this.prepared.kind === 'none' ? this.nextSegmentBytes() : 0;
+    const sizeBytes = Math.max(usualBytes, preamble.length + roomBytes);
     this.withPrepared(sizeBytes, (preparedBytes) => {
       this.disk.writeDurably(this.preparedPath, 0, [preamble], (writeError) => {
         if (writeError !== undefined) return this.failed(writeError);
@@ -122,7 +124,7 @@ export class SegmentFiles {
   private nextSegmentBytes(): number {
     const last = this.segments.at(-1);
     const most = last === undefined ? FIRST_SEGMENT_BYTES_MAX : last.sizeBytes * SEGMENT_GROWTH_MAX;
-    return Math.min(this.segmentBytes, most);
+    return Math.min(this.segmentBytes(), most);
   }
 
   private withPrepared(sizeBytes: number, ready: (preparedBytes: number) => void): void {
@@ -150,8 +152,8 @@ export class SegmentFiles {
     }
   }
 
-  private prepare(sizeBytes: number): void {
-    if (this.prepared.kind === 'none' && !this.closed) this.make(sizeBytes);
+  private prepare(): void {
+    if (this.prepared.kind === 'none' && !this.closed) this.make(this.nextSegmentBytes());
   }
 
   private make(sizeBytes: number): void {

@@ -45,6 +45,8 @@ export interface ReplicaOptions {
   readonly awaitsState?: boolean;
   /** Whether to send this member's state to members that lost theirs. Default: true. */
   readonly mayGiveState?: () => boolean;
+  /** Whether the disk has room for a snapshot file. A member that needs one waits until it has. Default: true. */
+  readonly hasRoomForSnapshot?: () => boolean;
   /** A timer of much less than a tick. With it, a busy leader sends in batches to followers that its quorum does not need. */
   readonly thriftyTimer?: (job: () => void) => void;
 }
@@ -401,6 +403,7 @@ export class Replica implements ReplicaApi {
   private capture() {
     if (!this.driver.isIdle || this.appliedIndex === NO_INDEX) return undefined;
     if (this.appliedIndex !== this.options.machine.appliedIndex) return undefined;
+    if (this.options.hasRoomForSnapshot?.() === false) return undefined;
     const meta = this.core.snapshotMeta(this.appliedIndex);
     try {
       return { image: this.options.machine.capture(), meta };

@@ -20,10 +20,10 @@ export interface GroupSurroundings {
   readonly openReplica: (request: GroupReplicaRequest) => Promise<Replica>;
   /** @throws with a message for the operator */
   readonly openBackend: (directory: string) => LmdbBackend;
-  /** These write events to a log, and end the member at fatal ones. */
-  readonly reportReplica: (log: Log) => (event: ReplicaEvent) => void;
-  readonly reportMember: (log: Log) => (event: MemberEvent) => void;
-  /** Ends the member, or has it repaired. */
+  /** These write events to a log, and call `failed` at fatal ones. */
+  readonly reportReplica: (log: Log, failed: (reason: string) => void) => (event: ReplicaEvent) => void;
+  readonly reportMember: (log: Log, failed: (reason: string) => void) => (event: MemberEvent) => void;
+  /** Has the member repaired, if the error is damage that the other members can mend. */
   readonly cannotOpen: (group: string, error: Error) => void;
 }
 

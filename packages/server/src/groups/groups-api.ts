@@ -14,13 +14,19 @@ import type { CoordinationService } from '@synod/coordination/service/service-ap
 /**
  * A group is founded when the first member opens it, and works while a majority of its members have it open. Opening
  * waits until the member serves and group 0 has a leader. It gives undefined if the member stops first, or if the
- * group's files cannot be used: then the member ends with that reason.
+ * group's files cannot be used.
+ *
+ * A fault takes a group down at this member alone. Its capability then opens it again, which first waits for a back-off.
  */
 export interface Groups {
   /** Opens a log for any state machine. */
   openLog(options: GroupLogOptions): Promise<GroupLog | undefined>;
   /** Opens a store with state modules. Resolves when it has everything that the group committed before. */
   openState(options: GroupStateOptions): Promise<GroupState | undefined>;
+  /** Closes a group because of a fault outside its log, and reports the reason until the group is open again. */
+  takeDown(name: string, reason: string): void;
+  /** Why a group is down at this member, if it is. */
+  faultOf(name: string): string | undefined;
   /** The absolute path of a directory for the group's files, which this creates. The group uses `snapshot` in it. */
   directoryOf(name: string): string;
   /** All groups of the cluster except group 0, as far as this member knows them. */
@@ -32,11 +38,13 @@ export interface GroupLogOptions {
   readonly name: string;
   /** May get entries before the log is open. */
   readonly machine: StateMachine;
-  /** Gets the replica's events, which are also logged. The event `fatal` ends the member. */
+  /** Gets the replica's events, which are also logged. The event `fatal` takes the group down. */
   readonly observe?: (event: ReplicaEvent) => void;
   /** Gets what other members send with `GroupLog.tell`. */
   readonly hear?: (from: MemberId, bytes: Uint8Array) => void;
   readonly trimming?: Partial<TrimmingOptions>;
+  /** About the size of a snapshot. None is written that would fill the disk. */
+  readonly stateBytes?: () => number;
   /** See `ReplicaOptions`. */
   readonly thriftyTimer?: (job: () => void) => void;
   /** A leader steps down if a write to its journal takes longer than both this and the election timeout. */
@@ -48,6 +56,8 @@ export interface GroupLogOptions {
 }
 
 export interface GroupLog {
+  /** Aborts when the group begins to close, for whatever reason. */
+  readonly closing: AbortSignal;
   readonly replica: Pick<ReplicaApi, 'submit' | 'read' | 'status' | 'transferLeadership'>;
   /** Sends a message outside the log. It may be lost. */
   tell(to: MemberId, bytes: Uint8Array): void;
@@ -68,6 +78,8 @@ export interface GroupStateOptions {
 }
 
 export interface GroupState {
+  /** Aborts when the group begins to close, for whatever reason. Do not read its state afterwards. */
+  readonly closing: AbortSignal;
   /** The group has no users. Check a caller's rights in group 0 first. */
   readonly service: CoordinationService;
   readonly machine: Machine;

@@ -4,7 +4,6 @@ import {
   assert,
   type GroupNumber,
   groupNumber,
-  JOURNAL_DIRECTORY,
   type Replica,
   type ReplicaApi,
   successorOf,
@@ -19,10 +18,12 @@ import {
   MembershipSteps,
 } from '@synod/coordination';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import { fitsSnapshot } from '../disk/log-sizes.ts';
 import { type Log, withFacts } from '../log/log.ts';
-import { EndRecordingDisk } from '../storage/journal-end.ts';
+import { GroupDisk } from './group-disk.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type { GroupLogOptions, GroupStateOptions } from './groups-api.ts';
+import { guardedMachine } from './guarded-machine.ts';
 
 /** What gets a group's ticks and messages: its replica, or something around it. */
 export type GroupDriver = Pick<ReplicaApi, 'tick' | 'receive' | 'peerUnreachable' | 'stop'>;
@@ -56,6 +57,8 @@ export class HostedGroup {
   needsMember: ((member: string) => boolean) | undefined;
   haveLastCopy: GroupStateOptions['haveLastCopy'];
   atTick: (() => void) | undefined;
+  /** Takes the group down. */
+  readonly failed: (reason: string) => void;
   private readonly around: GroupSurroundings;
   private readonly steps: MembershipSteps;
   private readonly closing = new AbortController();
@@ -64,7 +67,10 @@ export class HostedGroup {
   private closed: Promise<void> | undefined;
   private cutOffTicks = 0;
 
-  constructor(name: string, directory: string, around: GroupSurroundings) {
+  constructor(name: string, directory: string, around: GroupSurroundings, failed: (reason: string) => void) {
+    this.failed = (reason) => {
+      if (!this.signal.aborted) failed(reason);
+    };
     this.name = name;
     this.directory = directory;
     this.around = around;
@@ -85,7 +91,7 @@ export class HostedGroup {
 
   /** Opens the replica. Group 0 records the journal's life first, so that an older copy is refused from then on (GR2). */
   async open(
-    { name, observe, ...options }: Omit<GroupLogOptions, 'hear'>,
+    { name, observe, machine, stateBytes, ...options }: Omit<GroupLogOptions, 'hear'>,
     transport: Transport,
   ): Promise<Replica> {
     const { around } = this;
@@ -93,11 +99,13 @@ export class HostedGroup {
     const record = await this.tellCluster({ module: 'groups', kind: 'found', name });
     const group = groupNumber(record.number);
     this.number = group;
-    const disk = new EndRecordingDisk(this.directory, { [JOURNAL_DIRECTORY]: around.journalDirectory });
+    const disk = new GroupDisk(this.directory, around.journalDirectory, () => around.disk.figures(name));
     this.atClose(() => disk.close());
-    const report = around.reportReplica(this.log);
+    const report = around.reportReplica(this.log, this.failed);
     this.openingReplica = around.openReplica({
       ...options,
+      machine: guardedMachine(machine, (work) => this.guard(work)),
+      hasRoomForSnapshot: () => fitsSnapshot(this.directory, stateBytes?.() ?? 0),
       group,
       founders: record.founders,
       knownLife: record.hosts.find((host) => host.member === member)?.life,
@@ -142,6 +150,17 @@ export class HostedGroup {
     if (!this.steps.tick(status)) return;
     const change = this.steps.next(status, directory.list());
     if (change !== undefined) replica.changeMembership(change);
+  }
+
+  /** Runs work of the group, unless it closes. A throw takes down this group, and not the member. */
+  guard(work: () => void): void {
+    if (this.signal.aborted) return;
+    try {
+      work();
+    } catch (error) {
+      this.log.error('a group met an unexpected error', { error: (error as Error).stack });
+      this.failed(String(error));
+    }
   }
 
   /** Submits a command that may be repeated, until it succeeds. Rejects when the group closes. */

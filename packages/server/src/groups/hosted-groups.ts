@@ -1,4 +1,5 @@
 /** The groups that a member hosts beside group 0: opens them for protocols, and passes on ticks and messages. */
+import { setTimeout as delay } from 'node:timers/promises';
 import {
   allMembers,
   assert,
@@ -29,15 +30,29 @@ const UNSEEN_LEAVING_MS = 30_000;
 const MISSING_FIRST_MS = 10_000;
 const MISSING_INTERVAL_MS = 300_000;
 
+/** The pause before a group that is down is opened again doubles from the first to the last value. */
+const REOPEN_FIRST_MS = 500;
+const REOPEN_LAST_MS = 30_000;
+
+interface GroupFault {
+  /** Undefined: the group is open again. */
+  reason: string | undefined;
+  readonly atMs: number;
+  readonly pauseMs: number;
+}
+
 export class HostedGroups implements Groups {
   private readonly around: GroupSurroundings;
+  /** A group that is down stays here, because it still knows which members its data needs. */
   private readonly groups = new Map<string, HostedGroup>();
+  /** By group: its last fault. */
+  private readonly faults = new Map<string, GroupFault>();
   private readonly begun = Promise.withResolvers<void>();
   /** By member: when group 0 was first ready to let it go. */
   private readonly leavingSinceMs = new Map<string, number>();
   private reportMissingAtMs = Number.POSITIVE_INFINITY;
   private openingCount = 0;
-  private closed = false;
+  private readonly closing = new AbortController();
 
   constructor(around: GroupSurroundings) {
     this.around = around;
@@ -54,6 +69,7 @@ export class HostedGroups implements Groups {
       group.run(driverOf(replica, hear));
       return {
         replica,
+        closing: group.signal,
         tell: (to, bytes) => group.transport.send(to, 'call', bytes),
         close: () => group.close(),
       };
@@ -62,6 +78,29 @@ export class HostedGroups implements Groups {
 
   openState(options: GroupStateOptions): Promise<GroupState | undefined> {
     return this.open(options.name, (group) => openStateGroup(group, options, this.around));
+  }
+
+  takeDown(name: string, reason: string): void {
+    if (this.closing.signal.aborted) return;
+    const last = this.faults.get(name);
+    const atMs = performance.now();
+    const isRepeated = last !== undefined && atMs - last.atMs < 2 * REOPEN_LAST_MS;
+    const pauseMs = isRepeated ? Math.min(2 * last.pauseMs, REOPEN_LAST_MS) : REOPEN_FIRST_MS;
+    this.faults.set(name, { reason, atMs, pauseMs });
+    this.around.log.error('a group is down at this member, which will open it again', {
+      group: name,
+      reason,
+      'pause-ms': pauseMs,
+    });
+    // The next opening reports a failure to close.
+    this.groups
+      .get(name)
+      ?.close()
+      .catch(() => {});
+  }
+
+  faultOf(name: string): string | undefined {
+    return this.faults.get(name)?.reason;
   }
 
   directoryOf(name: string): string {
@@ -77,6 +116,7 @@ export class HostedGroups implements Groups {
     return this.records().map((record) => ({
       name: record.name,
       status: this.groups.get(record.name)?.replica?.status(),
+      fault: this.faultOf(record.name),
       missingAt: members.filter(({ id }) => !isHost(record, id)).map(({ id, name }) => name || id),
     }));
   }
@@ -88,14 +128,14 @@ export class HostedGroups implements Groups {
   /** All groups tick in the turn of group 0, so that their heartbeats to a peer leave in one write. */
   tick(): void {
     if (this.groups.size === 0) return;
-    for (const group of this.groups.values()) group.tick();
+    for (const group of this.groups.values()) group.guard(() => group.tick());
     if (performance.now() > this.reportMissingAtMs) this.reportMissing();
   }
 
   /** Drops messages for a group that is not open here. */
   receive(number: GroupNumber, from: MemberId, lane: Lane, bytes: Uint8Array): void {
     for (const group of this.groups.values())
-      if (group.number === number) group.driver?.receive(from, lane, bytes);
+      if (group.number === number) group.guard(() => group.driver?.receive(from, lane, bytes));
   }
 
   peerUnreachable(peer: MemberId): void {
@@ -132,13 +172,14 @@ export class HostedGroups implements Groups {
     return [...this.groups.values()].some((group) => group.haveLastCopy?.(isIt));
   }
 
-  /** Whether this holds for every group that is open or being opened. */
+  /** Whether this holds for every group that is open or being opened, and none is down. */
   every(holds: (replica: Replica) => boolean): boolean {
-    return this.openingCount === 0 && this.replicas.every(holds);
+    const isAnyDown = [...this.faults.values()].some(({ reason }) => reason !== undefined);
+    return this.openingCount === 0 && !isAnyDown && this.replicas.every(holds);
   }
 
   async close(): Promise<void> {
-    this.closed = true;
+    this.closing.abort();
     this.begun.resolve();
     await Promise.all([...this.groups.values()].map((group) => group.close()));
   }
@@ -148,21 +189,40 @@ export class HostedGroups implements Groups {
     open: (group: HostedGroup) => Promise<Opened>,
   ): Promise<Opened | undefined> {
     await this.begun.promise;
-    if (this.closed) return undefined;
-    assert(!this.groups.has(name), `the group ${name} is closed before it is opened again`);
+    await this.afterFault(name);
+    if (this.closing.signal.aborted) return undefined;
+    const before = this.groups.get(name);
+    assert(before?.signal.aborted !== false, `the group ${name} is closed before it is opened again`);
+    let group: HostedGroup | undefined;
     this.openingCount++;
     try {
-      const group = new HostedGroup(name, this.directoryOf(name), this.around);
+      group = new HostedGroup(name, this.directoryOf(name), this.around, (why) => this.takeDown(name, why));
       this.groups.set(name, group);
-      group.atClose(() => this.groups.delete(name));
+      group.atClose(() => this.faultOf(name) === undefined && this.groups.delete(name));
       this.reportMissingAtMs = performance.now() + MISSING_FIRST_MS;
-      return await open(group);
+      const opened = await open(group);
+      group.signal.throwIfAborted();
+      const fault = this.faults.get(name);
+      if (fault?.reason !== undefined) group.log.info('a group that was down is open again');
+      if (fault !== undefined) fault.reason = undefined;
+      return opened;
     } catch (error) {
-      if (!this.closed) this.around.cannotOpen(name, error as Error);
+      if (this.closing.signal.aborted || group?.signal.aborted) return undefined;
+      this.takeDown(name, `it cannot be opened: ${(error as Error).message}`);
+      this.around.cannotOpen(name, error as Error);
       return undefined;
     } finally {
       this.openingCount--;
     }
+  }
+
+  /** Waits until a group that is down has released its files and the back-off is over. Its journal is then read anew. */
+  private async afterFault(name: string): Promise<void> {
+    const fault = this.faults.get(name);
+    if (fault?.reason === undefined) return;
+    await this.groups.get(name)?.close();
+    const leftMs = Math.max(0, fault.atMs + fault.pauseMs - performance.now());
+    await delay(leftMs, undefined, { signal: this.closing.signal }).catch(() => {});
   }
 
   private records(): GroupRecord[] {

@@ -40,6 +40,7 @@ export async function openStateGroup(
       name,
       machine,
       awaitsState,
+      stateBytes: () => backend.sizes().usedBytes,
       trimming: options.trimming ?? {},
       observe: ({ kind }) => events.emit(kind),
     },
@@ -66,7 +67,7 @@ export async function openStateGroup(
     autoCompaction: undefined,
     corruptionChecks: NO_CORRUPTION_CHECKS,
     measurements: NOTHING_MEASURED,
-    observe: around.reportMember(group.log),
+    observe: around.reportMember(group.log, group.failed),
   });
   outputs.connect(member);
   events.on('roleChanged', () => member.roleChanged());
@@ -78,7 +79,7 @@ export async function openStateGroup(
   // applied, the member also has everything that was committed before.
   const version = Math.min(modules.version, around.cluster.machine.clusterVersion);
   await group.insist(member.service, { module: 'versions', kind: 'raise', version });
-  return { service: member.service, machine };
+  return { service: member.service, machine, closing: signal };
 }
 
 function memberDriver(member: CoordinationMember, cluster: CoordinationMember): GroupDriver {

@@ -21,7 +21,6 @@ export interface GroupHostParts extends ReplicaOwner {
   readonly disk: DiskFloor;
   readonly metrics: MemberMetrics;
   readonly transport: Transport;
-  readonly failed: (reason: string) => void;
   readonly damaged: (damage: Damage) => void;
 }
 
@@ -30,8 +29,8 @@ export function hostGroups(
   cluster: CoordinationMember,
   settings: CoordinationMemberParts,
 ): HostedGroups {
-  const { config, log, metrics, transport, failed } = parts;
-  const react = { onFatal: failed, onMalformed: (from: string) => metrics.peers.receiveFailed(from) };
+  const { config, log, metrics, transport } = parts;
+  const react = { onMalformed: (from: string) => metrics.peers.receiveFailed(from) };
   const opened = new Set<number>();
   const groups = new HostedGroups({
     cluster,
@@ -49,16 +48,16 @@ export function hostGroups(
     },
     openBackend: (directory) =>
       openBackend({ directory, acceptsWrongRows: config.forceNewCluster }, (warning) => log.warn(warning)),
-    reportReplica: (to) =>
-      replicaObserver(to, { ...react, onSynced: () => {}, onSnapshot: () => {} }).observe,
-    reportMember: (to) => memberObserver(to, parts.peers, react),
+    reportReplica: (to, onFatal) =>
+      replicaObserver(to, { ...react, onFatal, onSynced: () => {}, onSnapshot: () => {} }).observe,
+    reportMember: (to, onFatal) => memberObserver(to, parts.peers, { ...react, onFatal }),
     cannotOpen(group, error) {
+      const isAlone = cluster.machine.directory.list().length < 2;
+      if (!(error instanceof Damage) || !config.autoRepair || config.forceNewCluster || isAlone) return;
       const message = `the group ${group} cannot be opened: ${error.message}`;
       // Only a store can be fetched alone. Any other state comes anew with the journal.
       const hasStore = existsSync(join(groupDirectory(config.dataDirectory, group), STATE_FILE));
-      if (error instanceof Damage)
-        parts.damaged(new Damage(hasStore ? error.part : 'journal', message, group));
-      else failed(message);
+      parts.damaged(new Damage(hasStore ? error.part : 'journal', message, group));
     },
   });
   const gauge = (name: string, help: string, read: (status: ReplicaStatus) => number | boolean): void =>
@@ -80,6 +79,11 @@ export function hostGroups(
     'synod_group_applied_index',
     'The last applied entry of a group.',
     ({ appliedIndex }) => appliedIndex,
+  );
+  metrics.families.gauges(
+    'synod_group_is_down',
+    'Whether a fault has taken a group down at this member.',
+    () => groups.list().map(({ name: group, fault }) => [{ group }, Number(fault !== undefined)]),
   );
   return groups;
 }

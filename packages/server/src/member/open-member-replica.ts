@@ -27,7 +27,9 @@ import {
   clusterId as toClusterId,
   memberId as toMemberId,
 } from '@synod/consensus';
+import { TRIMMING_DEFAULTS } from '@synod/consensus/replica/trimming.ts';
 import { type CoordinationMachine, isNamedCorrupt } from '@synod/coordination';
+import { fitsSnapshot, logBytesMaxIn, segmentBytesIn } from '../disk/log-sizes.ts';
 import type { GroupReplicaRequest } from '../groups/group-surroundings.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
@@ -53,6 +55,7 @@ export interface MemberReplicaParts extends ReplicaOwner {
   readonly machine: CoordinationMachine;
   /** True if the state was set aside, and must come from the other members. */
   readonly awaitsState: boolean;
+  readonly stateBytes: () => number;
   readonly observe: (event: ReplicaEvent) => void;
 }
 
@@ -73,6 +76,7 @@ export async function openMemberReplica(parts: MemberReplicaParts): Promise<Open
     machine,
     observer: { observe },
     awaitsState,
+    hasRoomForSnapshot: () => fitsSnapshot(config.dataDirectory, parts.stateBytes()),
     mayGiveState: () => !isNamedCorrupt(machine, identity.memberId),
   };
   if (config.forceNewCluster) await forceNewCluster(parts, journalOptions(parts, request));
@@ -91,6 +95,10 @@ export async function openGroupReplica(
 
 function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<OpenedReplica> {
   const { config, electionTicks } = owner;
+  const logBytesMax = Math.min(
+    request.trimming?.logBytesMax ?? TRIMMING_DEFAULTS.logBytesMax,
+    logBytesMaxIn(config.journalDirectory ?? config.dataDirectory),
+  );
   return new Promise((resolve, reject) => {
     openReplica(
       {
@@ -98,7 +106,7 @@ function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<Opened
         ...journalOptions(owner, request),
         electionTimeoutTicks: electionTicks,
         tickMs: config.heartbeatMs,
-        trimming: { snapshotCount: config.snapshotCount, ...request.trimming },
+        trimming: { snapshotCount: config.snapshotCount, ...request.trimming, logBytesMax },
         makeCore: (recovered, incarnation) => makeCore(owner, request, recovered, incarnation),
       },
       (result) => {
@@ -164,6 +172,7 @@ function journalOptions(
       findMissingEntry(found, machine.appliedIndex),
     group,
     disk,
+    segmentBytesNow: () => segmentBytesIn(config.journalDirectory ?? config.dataDirectory),
     ...(journalSegmentBytes === undefined ? {} : { segmentBytes: journalSegmentBytes }),
     identity: {
       protocol: config.protocol,

@@ -531,6 +531,7 @@ class Member implements MemberLife {
       machine: this.machine,
       electionTicks: this.electionTicks,
       awaitsState,
+      stateBytes: () => this.storage.backend.sizes().usedBytes,
       observe: (event) => {
         observer.observe(event);
         if (event.kind === 'roleChanged' && event.leader !== undefined) this.hasKnownLeader = true;

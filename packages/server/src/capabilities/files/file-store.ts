@@ -1,8 +1,6 @@
 /** The file store in a member (docs/use/files.md): opens its group, and starts the thread that has its doors and blobs. */
 
-import { getCompileCacheDir } from 'node:module';
-import { dirname, extname } from 'node:path';
-import { MessageChannel, Worker } from 'node:worker_threads';
+import { once } from 'node:events';
 import type { MemberFacts } from '@synod/coordination';
 import { haveLastCopy, isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts';
 import { FileService } from '@synod/coordination/files/file-service.ts';
@@ -19,10 +17,10 @@ import { BlobStreams } from './core/blob-streams.ts';
 import type { FileThreadCalls, KeeperReport, MemberThreadCalls } from './core/core-calls.ts';
 import type { FilesHealth } from './core/health-report.ts';
 import { addStoreMetrics } from './core/store-metrics.ts';
-import { ThreadCalls } from './core/thread-calls.ts';
-import { doorCalls } from './doors/door-calls.ts';
+import type { ThreadCalls } from './core/thread-calls.ts';
+import { type DoorCalls, doorCalls } from './doors/door-calls.ts';
 import type { FileSettings } from './doors/door-config.ts';
-import type { FileThreadData } from './file-worker.ts';
+import { FileThread, type FileThreadSettings } from './file-thread.ts';
 
 const GROUP = 'files';
 /** Beside the group's directory, so that it can be another disk. */
@@ -30,12 +28,14 @@ const BLOBS = 'files-blobs';
 
 export class FileStoreServer implements RunningCapability {
   private readonly host: Host;
-  private readonly threadData: FileThreadData;
-  private readonly calls: ThreadCalls<FileThreadCalls>;
-  private worker: Worker | undefined;
-  /** Rejects when the thread fails. */
-  private readonly broken = Promise.withResolvers<never>();
-  /** Both are set before the keeper opens. */
+  private readonly threadSettings: FileThreadSettings;
+  private readonly served: { readonly member: MemberThreadCalls; readonly doors: DoorCalls };
+  /** From `listen` on. One that has failed is replaced. */
+  private thread: FileThread | undefined;
+  private replacing: Promise<void> | undefined;
+  private isKeeping = false;
+  private isStopped = false;
+  /** Both are set while the group is open. */
   private group: GroupState | undefined;
   private state: FileService | undefined;
   private report: KeeperReport | undefined;
@@ -49,50 +49,28 @@ export class FileStoreServer implements RunningCapability {
       connections: { connectionsMax, connectionsPerAddressMax },
       passphrases: accessKeyPassphrases,
     };
-    const core = new MessageChannel();
-    const doors = new MessageChannel();
-    this.threadData = {
-      config,
-      floorBytes: host.config.diskFloorBytes,
-      corePort: core.port2,
-      doorPort: doors.port2,
-    };
-    this.calls = new ThreadCalls(core.port1, this.memberCalls());
-    new ThreadCalls(doors.port1, doorCalls(host, config));
-    core.port1.unref();
-    doors.port1.unref();
+    this.threadSettings = { config, floorBytes: host.config.diskFloorBytes };
+    this.served = { member: this.memberCalls(), doors: doorCalls(host, config) };
     host.calls.serve('files', (call) => this.administer(call));
     addStoreMetrics(host.metrics, host.service.memberId, () => this.report);
   }
 
   async listen(): Promise<void> {
-    const workerData = this.threadData;
-    const source = new URL(`./file-worker${extname(import.meta.filename)}`, import.meta.url);
-    // A thread has the compile cache only through its environment.
-    const cache = getCompileCacheDir();
-    this.worker = new Worker(source, {
-      env: { ...(cache !== undefined && { NODE_COMPILE_CACHE: dirname(cache) }), ...process.env },
-      workerData,
-      transferList: [workerData.corePort, workerData.doorPort],
-    });
-    this.worker.on('error', this.broken.reject);
-    const { s3Urls, webdavUrls } = workerData.config;
+    this.thread = new FileThread(this.threadSettings, this.served);
+    const { s3Urls, webdavUrls } = this.threadSettings.config;
     for (const [name, urls] of [
       ['s3', s3Urls],
       ['webdav', webdavUrls],
     ] as const)
       await this.host.listeners.add(name, urls, async () => ({
-        ports: await Promise.race([this.calls.remote.listen(name), this.broken.promise]),
+        ports: await this.calls.remote.listen(name),
         // The sockets end with the thread.
         close() {},
       }));
   }
 
   serve(): void {
-    Promise.race([this.keep(), this.broken.promise]).catch((error: Error) => {
-      const reason = error instanceof FileRefusal ? error.message : error.stack;
-      this.host.failed(`the file store, with its blobs in groups/${BLOBS}, cannot go on: ${reason}`);
-    });
+    void this.keepGroupOpen();
   }
 
   async health(without: readonly string[]): Promise<HealthFinding[]> {
@@ -113,33 +91,89 @@ export class FileStoreServer implements RunningCapability {
   }
 
   async shutDown(): Promise<void> {
-    if (this.worker !== undefined)
-      await Promise.race([this.calls.remote.shutDown(), this.broken.promise.catch(() => {})]);
+    await this.thread?.calls.remote.shutDown().catch(() => {});
   }
 
   async stop(): Promise<void> {
-    await this.worker?.terminate();
+    this.isStopped = true;
+    await this.thread?.end();
   }
 
-  private async keep(): Promise<void> {
+  private get calls(): ThreadCalls<FileThreadCalls> {
+    return present(this.thread, 'the thread is called after it has begun').calls;
+  }
+
+  private async keepGroupOpen(): Promise<void> {
+    while (!this.isStopped) {
+      const group = await this.host.groups.openState({
+        name: GROUP,
+        modules: [filesModule],
+        haveLastCopy: (members) => this.report === undefined || haveLastCopy(this.report.view, members),
+        needsMember: (member) => this.report === undefined || isMemberNeeded(this.report.view, member),
+      });
+      if (group === undefined || group.closing.aborted || this.isStopped) continue;
+      this.group = group;
+      this.state = new FileService(group.service, Date.now);
+      group.closing.addEventListener('abort', () => {
+        this.group = undefined;
+        this.state = undefined;
+      });
+      const closed = once(group.closing, 'abort');
+      if (!this.isKeeping) void this.runKeeper();
+      await closed;
+    }
+  }
+
+  /** The keeper outlives a fault of the group. When it fails, the group goes down with it, and another thread begins. */
+  private async runKeeper(): Promise<void> {
     const { groups, service } = this.host;
-    this.group = await groups.openState({
-      name: GROUP,
-      modules: [filesModule],
-      haveLastCopy: (members) => this.report === undefined || haveLastCopy(this.report.view, members),
-      needsMember: (member) => this.report === undefined || isMemberNeeded(this.report.view, member),
-    });
-    if (this.group === undefined) return;
-    this.state = new FileService(this.group.service, Date.now);
-    await this.calls.remote.keep({ member: service.memberId, directory: groups.directoryOf(BLOBS) });
+    this.isKeeping = true;
+    try {
+      await this.replacing;
+      await this.calls.remote.keep({ member: service.memberId, directory: groups.directoryOf(BLOBS) });
+    } catch (error) {
+      if (this.isStopped) return;
+      const { message, stack } = error as Error;
+      if (!(error instanceof FileRefusal))
+        this.host.log.error("the file store's thread has failed", { stack });
+      this.isKeeping = false;
+      this.replacing = this.replaceThread();
+      groups.takeDown(GROUP, `the file store, with its blobs in groups/${BLOBS}, cannot go on: ${message}`);
+    }
+  }
+
+  /** Its ports answer with an error until the group is open. If they cannot be opened, the next keeper fails at once. */
+  private async replaceThread(): Promise<void> {
+    await this.thread?.end();
+    if (this.isStopped) return;
+    this.thread = new FileThread(this.threadSettings, this.served);
+    const { calls } = this.thread;
+    const { s3Urls, webdavUrls } = this.threadSettings.config;
+    try {
+      if (s3Urls.length > 0) await calls.remote.listen('s3');
+      if (webdavUrls.length > 0) await calls.remote.listen('webdav');
+    } catch (error) {
+      calls.end(error as Error);
+    }
+  }
+
+  /** @throws FileRefusal while the group is not open */
+  private openState(): FileService {
+    if (this.state !== undefined) return this.state;
+    throw new FileRefusal('unavailable', '', this.whyDown());
+  }
+
+  private whyDown(): string | undefined {
+    const fault = this.host.groups.faultOf(GROUP);
+    return fault && `the file store is down at this member; use another one. The cause: ${fault}`;
   }
 
   private memberCalls(): MemberThreadCalls {
     const { host } = this;
-    const streams = new BlobStreams(host.streams, (request) =>
+    const streams = new BlobStreams(host.streams, async (request) =>
       this.calls.remote.serve(this.calls.move(request)),
     );
-    const state = (): FileService => present(this.state, 'the keeper begins after its group is open');
+    const state = (): FileService => this.openState();
     return {
       ask: (kind, question) => state().ask(kind, question),
       peek: (kind, question) => state().peek(kind, question),
@@ -168,6 +202,8 @@ export class FileStoreServer implements RunningCapability {
     if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
     if (refusal !== undefined)
       throw new OwnCallError(STATUS.permissionDenied, 'this needs a user with the role root');
+    const fault = this.whyDown();
+    if (fault !== undefined) throw new OwnCallError(STATUS.unavailable, fault);
     try {
       return await this.calls.remote.administer(action, input as object);
     } catch (error) {

@@ -30,8 +30,8 @@ export const POSTGRES_FLAGS = {
   'postgres-user': works('string', '', 'system user for PostgreSQL if the member runs as root'),
   'postgres-min-free-bytes': works(
     'count',
-    '536870912',
-    'with less free disk space, PostgreSQL becomes read-only',
+    '0',
+    'with less free disk space, PostgreSQL becomes read-only even above --min-free-bytes',
   ),
 };
 

@@ -1,47 +1,63 @@
 /** The metrics of a member's PostgreSQL (docs/use/postgres.md). */
 import type { MetricFamilies } from '../../metrics/families.ts';
+import { archiveBytes } from './log/archive-image.ts';
 import { ROLES } from './roles/peers.ts';
 import type { Supervisor } from './roles/supervisor.ts';
 
 export function addPostgresMetrics(
   metrics: MetricFamilies,
-  supervisor: Supervisor,
+  /** Undefined while the group is down. */
+  current: () => Supervisor | undefined,
   sessions: () => number,
 ): void {
-  const { archive } = supervisor.parts;
+  const add = (
+    kind: 'gauges' | 'counters',
+    name: string,
+    help: string,
+    read: (of: Supervisor) => number,
+  ): void =>
+    metrics[kind](name, help, () => {
+      const supervisor = current();
+      return supervisor === undefined ? [] : [[{}, read(supervisor)]];
+    });
   metrics.gauges('synod_postgres_role', "1 for the role that this member's PostgreSQL has.", () =>
-    ROLES.map((role) => [{ role }, Number(role === supervisor.role)]),
+    ROLES.map((role) => [{ role }, Number(role === current()?.role)]),
   );
   metrics.gauge('synod_postgres_sessions', "Clients' sessions through this member.", sessions);
-  metrics.counter(
+  add(
+    'counters',
     'synod_postgres_takeovers_total',
     'Takeovers since the database was created.',
-    () => archive.state.reign,
+    ({ parts }) => parts.archive.state.reign,
   );
-  metrics.counter(
+  add(
+    'counters',
     'synod_postgres_rebuilds_total',
     "Times this member has built PostgreSQL's files from its archive.",
-    () => supervisor.rebuilds,
+    (supervisor) => supervisor.rebuilds,
   );
-  metrics.gauge(
+  add(
+    'gauges',
     'synod_postgres_wal_position_bytes',
     'The end of the WAL that a quorum has.',
-    () => archive.state.endLsn,
+    ({ parts }) => parts.archive.state.endLsn,
   );
-  metrics.gauge('synod_postgres_replay_lag_bytes', "WAL that this member's standby has not replayed.", () =>
-    supervisor.role === 'standby' ? Math.max(0, archive.state.endLsn - supervisor.report().lsn) : 0,
+  add(
+    'gauges',
+    'synod_postgres_replay_lag_bytes',
+    "WAL that this member's standby has not replayed.",
+    (supervisor) => supervisor.unreplayedBytes,
   );
-  metrics.gauge(
+  add(
+    'gauges',
     'synod_postgres_archive_bytes',
     'The size of the base copy and the WAL that this member keeps.',
-    () => {
-      const { base, state, firstLsn } = archive.content;
-      return base === undefined ? 0 : base.bytes + state.endLsn - firstLsn;
-    },
+    ({ parts }) => archiveBytes(parts.archive.content),
   );
-  metrics.gauge(
+  add(
+    'gauges',
     'synod_postgres_disk_free_bytes',
     'Free space on the disk of the data directory.',
-    () => supervisor.disk.freeBytes,
+    (supervisor) => supervisor.disk.freeBytes,
   );
 }

@@ -1,6 +1,8 @@
 /** Replicated PostgreSQL as a member serves it (docs/use/postgres.md, docs/internals/spec/postgres.md). */
 
+import { once } from 'node:events';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
 import { present } from '@synod/coordination/state/present.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
@@ -10,7 +12,8 @@ import { degraded, failure, type HealthFinding, logFindings, membersOf } from '.
 import type { Host } from '../../host/host.ts';
 import type { RouteHandler } from '../../host/http/http-routes.ts';
 import { WalArchive } from './log/archive.ts';
-import { foundedDatabase } from './log/log-state.ts';
+import { archiveBytes } from './log/archive-image.ts';
+import { EMPTY_STATE, foundedDatabase } from './log/log-state.ts';
 import { addPostgresMetrics } from './postgres-metrics.ts';
 import { SqlPorts } from './proxy/client-ports.ts';
 import { ProxiedSession } from './proxy/client-session.ts';
@@ -18,6 +21,7 @@ import { OperatorDesk } from './proxy/operator.ts';
 import { OPERATOR_PARAMETER, type PostgresStatus } from './proxy/operator-requests.ts';
 import { hangUp, PrimaryRouter } from './proxy/router.ts';
 import { PostgresPeers, STREAM_NAME } from './roles/peers.ts';
+import type { RoleParts } from './roles/role-parts.ts';
 import { Supervisor } from './roles/supervisor.ts';
 import { checkFits, findPrograms } from './server/programs.ts';
 import { ServerDirectory } from './server/server-directory.ts';
@@ -25,30 +29,31 @@ import {
   DRAIN_MS,
   LOG_TRIMMING,
   PRIMARY_WAIT_MS,
+  RETRY_LAST_MS,
   SLOW_DISK_MS,
   THRIFTY_INTERVAL_MS,
 } from './settings/limits.ts';
-import { GROUP_NAME, type PostgresSettings } from './settings/settings.ts';
+import { GROUP_NAME, type PostgresSettings, walSizesFor } from './settings/settings.ts';
 import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';
 import { OPENING, readStartup } from './wire/messages.ts';
 
 export class Postgres implements RunningCapability {
   private readonly host: Host;
-  private readonly settings: PostgresSettings;
+  private settings: PostgresSettings;
   private readonly listeners: readonly [toPrimary: SqlPorts, toOwnCopy: SqlPorts];
   private readonly changes = new Changes();
   private readonly logListeners = new Set<() => void>();
   private readonly stopping = new AbortController();
   private readonly sessions = new Set<ProxiedSession>();
   /** From `prepare` on. */
-  private files:
-    | { readonly home: string; readonly archive: WalArchive; readonly directory: ServerDirectory }
-    | undefined;
-  /** Once the group is open. */
+  private files: { readonly home: string; readonly directory: ServerDirectory } | undefined;
+  /** While the group is open. */
   private running:
     | { readonly group: GroupLog; readonly router: PrimaryRouter; readonly desk: OperatorDesk }
     | undefined;
+  /** Of the last time that the group was open. */
+  private ended: Promise<void> | undefined;
   private isLeaving = false;
 
   constructor(host: Host, settings: PostgresSettings) {
@@ -76,17 +81,12 @@ export class Postgres implements RunningCapability {
     const { host, settings } = this;
     const programs = await findPrograms(settings);
     const home = host.groups.directoryOf(GROUP_NAME);
-    const archive = new WalArchive(join(home, 'archive'), {
-      changed: (isOnlyWal) => this.logChanged(isOnlyWal),
-      failed: ({ message }) =>
-        host.failed(
-          `PostgreSQL's archive in ${home} cannot be written (${message}). Free space or repair the disk, and start the member again`,
-        ),
-    });
     const directory = new ServerDirectory(join(home, 'server'), programs);
-    this.files = { home, archive, directory };
-    const database = foundedDatabase(archive.state);
+    this.files = { home, directory };
+    const database = foundedDatabase(this.openArchive(home)?.state ?? EMPTY_STATE);
     if (database !== undefined) checkFits(database, programs);
+    const { floorBytes } = host.disk.figures(GROUP_NAME);
+    this.settings = { ...settings, parameters: { ...walSizesFor(floorBytes), ...settings.parameters } };
     await directory.endOrphan();
     directory.configure(settings.parameters);
     await directory.run('postgres', ['-C', 'port', '-D', directory.inside]).catch(({ message }: Error) => {
@@ -106,7 +106,14 @@ export class Postgres implements RunningCapability {
   }
 
   serve(): void {
-    void this.openGroup();
+    const { streams, metrics } = this.host;
+    streams.serve(STREAM_NAME, (stream) => void (this.running?.router.accept(stream) ?? stream.destroy()));
+    addPostgresMetrics(
+      metrics,
+      () => this.running?.router.supervisor,
+      () => this.sessions.size,
+    );
+    void this.keepGroupOpen();
   }
 
   async health(without: readonly string[]): Promise<HealthFinding[]> {
@@ -148,8 +155,7 @@ export class Postgres implements RunningCapability {
     this.changes.notify();
     await this.shutDown();
     await this.running?.group.close();
-    await this.running?.router.supervisor.ended;
-    if (this.running !== undefined) await this.files?.archive.close();
+    await this.ended;
     this.files?.directory.close();
   }
 
@@ -160,12 +166,43 @@ export class Postgres implements RunningCapability {
       : this.running.router.supervisor.role;
   }
 
-  private async openGroup(): Promise<void> {
-    const { host, changes, settings } = this;
+  /** Undefined: it cannot be read, and the group is down. */
+  private openArchive(home: string): WalArchive | undefined {
+    const fail = (verb: string, { message }: Error): void =>
+      this.host.groups.takeDown(
+        GROUP_NAME,
+        `PostgreSQL's archive in ${home} cannot be ${verb} (${message}). Free space or repair the disk`,
+      );
+    try {
+      return new WalArchive(join(home, 'archive'), {
+        changed: (isOnlyWal) => this.logChanged(isOnlyWal),
+        failed: (error) => fail('written', error),
+      });
+    } catch (error) {
+      fail('read', error as Error);
+      return undefined;
+    }
+  }
+
+  /** After a fault, the archive and the journal are read anew. */
+  private async keepGroupOpen(): Promise<void> {
+    const { signal } = this.stopping;
     const files = present(this.files, 'a capability is prepared before it serves');
+    while (!signal.aborted) {
+      const archive = this.openArchive(files.home);
+      if (archive === undefined) await delay(RETRY_LAST_MS, undefined, { signal }).catch(() => {});
+      else await this.runGroup({ ...files, archive });
+    }
+  }
+
+  /** Resolves when the group has closed, and PostgreSQL has ended. */
+  private async runGroup(files: Pick<RoleParts, 'home' | 'directory' | 'archive'>): Promise<void> {
+    const { host, changes, settings } = this;
+    const { archive } = files;
     const group = await host.groups.openLog({
       name: GROUP_NAME,
-      machine: files.archive,
+      machine: archive,
+      stateBytes: () => archiveBytes(archive.content),
       trimming: LOG_TRIMMING,
       thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
       diskTimeoutMs: SLOW_DISK_MS,
@@ -173,7 +210,8 @@ export class Postgres implements RunningCapability {
         if (kind === 'roleChanged') changes.notify();
       },
     });
-    if (group === undefined || this.stopping.signal.aborted) return;
+    if (group === undefined || group.closing.aborted || this.stopping.signal.aborted)
+      return archive.abandon();
     const supervisor = new Supervisor({
       ...files,
       self: memberId(host.service.memberId),
@@ -181,14 +219,26 @@ export class Postgres implements RunningCapability {
       listeners: this.logListeners,
       peers: new PostgresPeers(host.streams),
       log: host.log,
-      stopped: this.stopping.signal,
+      disk: host.disk,
+      stopped: AbortSignal.any([this.stopping.signal, group.closing]),
       settings,
       changes,
     });
     const router = new PrimaryRouter(supervisor);
     this.running = { group, router, desk: new OperatorDesk(router, host.service) };
-    host.streams.serve(STREAM_NAME, (stream) => void router.accept(stream));
-    addPostgresMetrics(host.metrics, supervisor, () => this.sessions.size);
+    this.ended = this.afterClose(group, supervisor);
+    changes.notify();
+    await this.ended;
+  }
+
+  private async afterClose({ closing }: GroupLog, supervisor: Supervisor): Promise<void> {
+    const { archive } = supervisor.parts;
+    await once(closing, 'abort');
+    this.running = undefined;
+    this.changes.notify();
+    if (!this.stopping.signal.aborted) for (const session of this.sessions) session.abandon();
+    await supervisor.ended;
+    await (this.stopping.signal.aborted ? archive.close() : archive.abandon());
   }
 
   private logChanged(isOnlyWal: boolean): void {
@@ -200,7 +250,13 @@ export class Postgres implements RunningCapability {
 
   private async serveClient(client: MessageStream, opening: Buffer, isForReads: boolean): Promise<void> {
     const { stream } = client;
-    await this.changes.until(() => this.running !== undefined || stream.destroyed, PRIMARY_WAIT_MS);
+    const fault = () => this.host.groups.faultOf(GROUP_NAME);
+    await this.changes.until(
+      () => (this.running ?? fault()) !== undefined || stream.destroyed,
+      PRIMARY_WAIT_MS,
+    );
+    if (this.running === undefined && fault() !== undefined)
+      throw new Error(`the database is down at this member. Connect to another one. The cause: ${fault()}`);
     if (this.running === undefined)
       throw new Error('the database is not available: this member has not reached a quorum yet');
     const { router, desk } = this.running;

@@ -27,6 +27,8 @@ export class ThreadCalls<Calls> {
   private outbox: Letter[] = [];
   private moving: ArrayBuffer[] = [];
   private lastId = 0;
+  /** Why the other thread answers no more. */
+  private ending: Error | undefined;
 
   constructor(port: MessagePort, served: object) {
     this.port = port;
@@ -49,7 +51,15 @@ export class ThreadCalls<Calls> {
     return value;
   }
 
+  /** The other thread has ended. Rejects the calls that wait, and all later ones. */
+  end(reason: Error): void {
+    this.ending ??= reason;
+    for (const { reject } of this.waiting.values()) reject(this.ending);
+    this.waiting.clear();
+  }
+
   private call(name: string, input: unknown[]): Promise<unknown> {
+    if (this.ending !== undefined) return Promise.reject(this.ending);
     const answer = Promise.withResolvers<unknown>();
     this.waiting.set(++this.lastId, answer);
     this.send({ kind: 'call', id: this.lastId, name, input });
@@ -57,6 +67,7 @@ export class ThreadCalls<Calls> {
   }
 
   private receive(letter: Letter): void {
+    if (this.ending !== undefined) return;
     if (letter.kind === 'call') {
       void this.answer(letter);
       return;

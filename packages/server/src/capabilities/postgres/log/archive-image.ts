@@ -151,3 +151,8 @@ function partsOfNames(record: ImageRecord): number[] {
   const database = record.kind === 'state' ? record.state.database : undefined;
   return database === undefined ? [] : [database.founding, ...database.timelines.map(({ id }) => id)];
 }
+
+/** The size of the base copy and the WAL. */
+export function archiveBytes({ base, state, firstLsn }: ArchiveContent): number {
+  return base === undefined ? 0 : base.bytes + state.endLsn - firstLsn;
+}

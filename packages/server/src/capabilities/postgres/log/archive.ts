@@ -34,7 +34,7 @@ import { segmentStart } from './positions.ts';
 export interface ArchiveEvents {
   /** The state has changed. `isOnlyWal`: only its end has moved. */
   changed(isOnlyWal: boolean): void;
-  /** A file could not be used. The archive takes nothing more, and the member must end. */
+  /** A file could not be used. The archive takes nothing more, and its group must close. */
   failed(error: Error): void;
 }
 
@@ -112,13 +112,11 @@ export class WalArchive implements StateMachine {
   }
 
   /** Replaces the base copy by a durable file, whose WAL the log has accepted. */
-  async adoptBase(baseName: string, base: BaseCopy): Promise<void> {
+  async adoptBase(baseName: string, base: BaseCopy, keptWalBytes = KEPT_WAL_BYTES): Promise<void> {
     const { state, firstLsn } = this.content;
     // A snapshot has arrived since the copy began.
     if (base.startLsn < firstLsn) return;
-    const neededLsn = segmentStart(
-      Math.min(base.startLsn, Math.max(firstLsn, state.endLsn - KEPT_WAL_BYTES)),
-    );
+    const neededLsn = segmentStart(Math.min(base.startLsn, Math.max(firstLsn, state.endLsn - keptWalBytes)));
     this.content = { state, base, baseName, firstLsn: neededLsn };
     await this.save().catch((error) => this.fail(error));
   }
@@ -163,6 +161,11 @@ export class WalArchive implements StateMachine {
   /** Call it after the group is closed. Saving only shortens the next start, so it may fail. */
   async close(): Promise<void> {
     await this.save().catch(() => {});
+  }
+
+  /** For a fault: resolves when nothing more is written. The next archive begins at the last manifest. */
+  async abandon(): Promise<void> {
+    await Promise.allSettled([this.saving, this.files.written()]);
   }
 
   private save(): Promise<void> {

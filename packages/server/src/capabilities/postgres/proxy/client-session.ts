@@ -47,6 +47,11 @@ export class ProxiedSession {
     this.review();
   }
 
+  /** Ends the session now: this member no longer learns which primary counts. */
+  abandon(): void {
+    this.lost();
+  }
+
   /** Called when the log's state or the session's has changed. */
   review(): void {
     if (this.upstream === undefined) return;

@@ -17,10 +17,11 @@ export class GatedStream extends Duplex {
   private isLastRequestBegin = false;
   private isReaderFull = false;
 
-  constructor(socket: Duplex, gate: AnswerGate) {
+  constructor(socket: Duplex, gate: AnswerGate, rewrite = (chunk: Buffer): Buffer => chunk) {
     super({ allowHalfOpen: false });
     this.socket = socket;
-    socket.on('data', (chunk: Buffer) => {
+    socket.on('data', (received: Buffer) => {
+      const chunk = rewrite(received);
       const isHarmless = this.isLastRequestBegin && this.heldBytes === 0 && chunk.equals(BEGUN);
       this.isLastRequestBegin = false;
       this.heldBytes += chunk.length;

@@ -1,12 +1,25 @@
-/** Watches the free space, and takes new base copies so that the archive can drop old WAL. */
+/** Watches PostgreSQL's own limit of free space, and takes new base copies so that the archive can drop old WAL. */
 
 import { rm, statfs } from 'node:fs/promises';
-import { newBaseName } from '../log/archive-image.ts';
+import { NEAR_FACTOR } from '../../../disk/limits.ts';
+import { spaceIn } from '../../../disk/volume-space.ts';
+import { archiveBytes, newBaseName } from '../log/archive-image.ts';
 import { databaseOf, lastTimeline } from '../log/log-state.ts';
+import { SEGMENT_BYTES } from '../log/positions.ts';
 import { takeBaseCopy } from '../server/base-copy.ts';
-import type { ServerProcess } from '../server/server-process.ts';
-import { REBASE_RETRY_MS, REBASE_TIMELINES, REBASE_WAL_BYTES } from '../settings/limits.ts';
+import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
+import {
+  KEPT_WAL_BYTES,
+  REBASE_RETRY_MS,
+  REBASE_TIMELINES,
+  REBASE_WAL_BYTES,
+  RECLAIM_BYTES_MIN,
+  RECLAIM_CHECK_MS,
+} from '../settings/limits.ts';
+import { GROUP_NAME } from '../settings/settings.ts';
 import type { RoleParts } from './role-parts.ts';
+
+const SIZE = 'select sum(pg_database_size(oid)) from pg_database';
 
 export class DiskKeeper {
   private readonly parts: RoleParts;
@@ -21,22 +34,25 @@ export class DiskKeeper {
     this.parts = parts;
   }
 
-  /** Undefined: there is enough space. */
-  get shortage(): string | undefined {
+  /** This member's disk is below `--postgres-min-free-bytes`. The floor of all capabilities is `parts.disk`. */
+  get ownShortage(): string | undefined {
     const { home, settings } = this.parts;
     if (this.freeBytes >= settings.freeBytesMin) return undefined;
-    return `the disk of ${home} has less than ${settings.freeBytesMin} bytes free (--postgres-min-free-bytes)`;
+    return `the disk of ${home} has less than ${settings.freeBytesMin} bytes free (--postgres-min-free-bytes).`;
+  }
+
+  /** Below the floor no primary could write, because every member stores the WAL. */
+  get isBetterElsewhere(): boolean {
+    return this.ownShortage !== undefined && this.parts.disk.shortage(GROUP_NAME) === undefined;
   }
 
   async measure(): Promise<void> {
     const { home, log } = this.parts;
-    const before = this.shortage;
-    const { bavail, bsize } = await statfs(home);
-    this.freeBytes = bavail * bsize;
-    if (this.shortage === before) return;
-    if (this.shortage === undefined) log.info("PostgreSQL's disk has space again");
-    else
-      log.error(`${this.shortage}. Free some space: until then, transactions at this member are read-only`);
+    const before = this.ownShortage;
+    this.freeBytes = spaceIn(await statfs(home)).freeBytes;
+    if (this.ownShortage === before) return;
+    if (this.ownShortage === undefined) log.info("PostgreSQL's disk has space again");
+    else log.error(`${this.ownShortage} Until it has more, transactions at this member are read-only`);
   }
 
   /** @param isInLog asked after the copy: whether the log has all that the server has */
@@ -46,24 +62,44 @@ export class DiskKeeper {
     const walBytes = state.endLsn - Math.max(base.endLsn, this.copied.lsn);
     const timelines = lastTimeline(databaseOf(state)).id - Math.max(base.timeline, this.copied.timeline);
     const isDue = walBytes > Math.max(REBASE_WAL_BYTES, base.bytes) || timelines > REBASE_TIMELINES;
-    // A copy that fills the disk would stop the member.
-    if (!isDue || this.freeBytes < base.bytes + walBytes) return;
-    this.copying = this.copy(server, isInLog).finally(() => {
+    if (!isDue && !(this.isNearFloor && walBytes > 0)) return;
+    this.copying = this.copy(server, isInLog, isDue).finally(() => {
       this.copying = undefined;
     });
   }
 
-  private async copy(server: ServerProcess, isInLog: () => Promise<boolean>): Promise<void> {
+  private get isNearFloor(): boolean {
+    const { freeBytes, floorBytes } = this.parts.disk.figures(GROUP_NAME);
+    return freeBytes < NEAR_FACTOR * floorBytes;
+  }
+
+  /** A copy stays above the floor. Only one that gives room back, as after a DROP, may use the room below it. */
+  private async isWorthIt(server: ServerProcess, isDue: boolean): Promise<boolean> {
+    const { archive, disk } = this.parts;
+    const [size] = await server.withConnection((connection) => connection.row(SIZE), BEYOND_MAX_CONNECTIONS);
+    // The copy is compressed, so this is an upper bound.
+    const copyBytes = Number(size);
+    const { freeBytes, floorBytes } = disk.figures(GROUP_NAME);
+    const fitsAbove = freeBytes - copyBytes > floorBytes;
+    if (isDue && fitsAbove) return true;
+    const gainBytes = archiveBytes(archive.content) - copyBytes - SEGMENT_BYTES;
+    const isShort = disk.shortage(GROUP_NAME) !== undefined;
+    return gainBytes > RECLAIM_BYTES_MIN && (fitsAbove || (isShort && freeBytes > 1.5 * copyBytes));
+  }
+
+  private async copy(server: ServerProcess, isInLog: () => Promise<boolean>, isDue: boolean): Promise<void> {
     const { archive, log } = this.parts;
     const name = newBaseName();
     const unpin = archive.pin();
     try {
+      this.retryAtMs = performance.now() + RECLAIM_CHECK_MS;
+      if (!(await this.isWorthIt(server, isDue))) return unpin();
       const base = await takeBaseCopy(server, archive.files.pathOf(name));
       if (!(await isInLog())) throw new Error('the primary has changed');
       const { state } = archive;
       this.copied = { lsn: state.endLsn, timeline: lastTimeline(databaseOf(state)).id };
       unpin();
-      await archive.adoptBase(name, base);
+      await archive.adoptBase(name, base, this.isNearFloor ? 0 : KEPT_WAL_BYTES);
       log.info('took a new base copy of PostgreSQL', { bytes: base.bytes });
     } catch (error) {
       this.retryAtMs = performance.now() + REBASE_RETRY_MS;

@@ -18,11 +18,14 @@ import {
   STALL_MS,
 } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
+import { errorRewriter } from '../wire/error-rewriter.ts';
 import { SqlFailure, type StartupRequest } from '../wire/messages.ts';
 import { provenSecret } from '../wire/scram.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
+import type { DiskKeeper } from './disk-keeper.ts';
 import type { SqlSessionRequest } from './peers.ts';
 import type { RoleParts } from './role-parts.ts';
+import { WriteBrake } from './write-brake.ts';
 
 export class Primary {
   readonly reign: Reign;
@@ -44,9 +47,15 @@ export class Primary {
   /** When the server's files are next synced. */
   private syncAtMs = performance.now() + PRIMARY_SYNC_MS;
   private syncFailure: Error | undefined;
-  private isReadOnly = false;
+  private readonly brake: WriteBrake;
 
-  constructor(parts: RoleParts, server: ServerProcess, reign: Reign, timeline: WalTimeline) {
+  constructor(
+    parts: RoleParts,
+    server: ServerProcess,
+    reign: Reign,
+    timeline: WalTimeline,
+    keeper: DiskKeeper,
+  ) {
     this.parts = parts;
     this.server = server;
     this.reign = reign;
@@ -63,6 +72,7 @@ export class Primary {
       probedLsn: () => this.gate.lastProbe.lsn,
     });
     this.gate.hold(() => {});
+    this.brake = new WriteBrake(parts, { server, reign, keeper, gate: this.gate });
   }
 
   /** Call it regularly. @throws Error if the server has failed */
@@ -118,13 +128,6 @@ export class Primary {
     return this.syncFailure === undefined;
   }
 
-  setReadOnly(isReadOnly: boolean): void {
-    const name = 'default_transaction_read_only';
-    const usual = this.parts.settings.parameters[name] ?? 'off';
-    if (isReadOnly !== this.isReadOnly) this.server.reload({ [name]: isReadOnly ? 'on' : usual });
-    this.isReadOnly = isReadOnly;
-  }
-
   /** Resolves to whether the log has all that the server has flushed by now. */
   isInLog(): Promise<boolean> {
     return new Promise((resolve) => this.gate.hold(resolve));
@@ -134,7 +137,11 @@ export class Primary {
     if (reign !== this.reign.number || this.parts.archive.state.phase !== 'serving')
       throw new Error('the primary is changing');
     const socket = moved === undefined ? this.server.openSession(startup) : await this.resume(startup, moved);
-    const session = new GatedStream(socket, this.gate);
+    const session = new GatedStream(
+      socket,
+      this.gate,
+      errorRewriter((failure) => this.brake.explain(failure)),
+    );
     this.sessions.add(session);
     return session.once('close', () => this.sessions.delete(session));
   }
@@ -164,6 +171,7 @@ export class Primary {
   }
 
   close(): void {
+    this.brake.close();
     this.gate.close();
     for (const session of this.sessions) session.destroy();
   }

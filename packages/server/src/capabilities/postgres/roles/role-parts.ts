@@ -1,5 +1,6 @@
 /** What all roles of a member's PostgreSQL work with. */
 import type { MemberId } from '@synod/consensus';
+import type { HostDisk } from '../../../disk/disk-api.ts';
 import type { GroupLog } from '../../../groups/groups-api.ts';
 import type { Log } from '../../../log/log.ts';
 import type { WalArchive } from '../log/archive.ts';
@@ -16,6 +17,7 @@ export interface RoleParts extends ReignPorts {
   readonly home: string;
   readonly directory: ServerDirectory;
   readonly settings: PostgresSettings;
+  readonly disk: HostDisk;
   readonly peers: PostgresPeers;
   /** Notified when a role, the leader or the log's state changes, except by more WAL. */
   readonly changes: Changes;

@@ -35,6 +35,9 @@ import { reigns, steer } from './steering.ts';
 /** After this many failures in a row, the server's files are suspect. */
 const FAILURES_BEFORE_REBUILD = 3;
 
+/** WAL in the archive still has to reach a standby's own WAL, and its tables. */
+const REPLAY_AMPLIFICATION = 2;
+
 export class Supervisor {
   readonly parts: RoleParts;
   readonly disk: DiskKeeper;
@@ -58,7 +61,8 @@ export class Supervisor {
   constructor(parts: RoleParts) {
     this.parts = parts;
     this.disk = new DiskKeeper(parts);
-    this.ended = Promise.all([this.keepRunning(), this.keepSteering()]);
+    const release = parts.disk.expect(() => this.unreplayedBytes * REPLAY_AMPLIFICATION);
+    this.ended = Promise.all([this.keepRunning(), this.keepSteering()]).finally(release);
   }
 
   /** How long a client that connects now may wait for a server. */
@@ -68,10 +72,15 @@ export class Supervisor {
     return hasServed ? PRIMARY_WAIT_MS : FIRST_PRIMARY_WAIT_MS;
   }
 
+  get unreplayedBytes(): number {
+    if (this.role !== 'standby' || this.standby === undefined) return 0;
+    return Math.max(0, this.parts.archive.state.endLsn - this.standby.feed.replayedLsn);
+  }
+
   report(): PostgresReport {
     const { role, isStopping, disk, parts } = this;
     const lsn = this.primary?.reign.acceptedLsn ?? this.standby?.feed.replayedLsn ?? 0;
-    const problem = this.problem ?? disk.shortage;
+    const problem = this.problem ?? disk.ownShortage;
     const isClose = parts.archive.state.endLsn - lsn < TAKEOVER_LAG_BYTES_MAX;
     return {
       role,
@@ -243,7 +252,7 @@ export class Supervisor {
     const { parts, disk } = this;
     const timeline = await standby.promote(reign);
     parts.log.info('PostgreSQL is the primary', { timeline: timeline.id });
-    const primary = new Primary(parts, standby.server, reign, timeline);
+    const primary = new Primary(parts, standby.server, reign, timeline, disk);
     this.primary = primary;
     this.successor = undefined;
     this.problem = undefined;
@@ -253,9 +262,8 @@ export class Supervisor {
         parts.stopped.throwIfAborted();
         reign.check();
         primary.watch();
-        primary.setReadOnly(disk.shortage !== undefined);
         disk.copyIfDue(standby.server, async () => (await primary.syncFiles()) && primary.isInLog());
-        if (disk.shortage !== undefined && (await this.handOver())) break;
+        if (disk.isBetterElsewhere && (await this.handOver())) break;
         await Promise.all([
           inTime(disk.measure(), STALL_MS, 'a question to the disk'),
           parts.changes.next(WATCH_MS),

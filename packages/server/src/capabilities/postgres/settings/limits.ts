@@ -46,6 +46,16 @@ export const REBASE_TIMELINES = 8;
 export const REBASE_RETRY_MS = 30_000;
 /** WAL that is kept even if the base copy does not need it, for backups that follow the log. */
 export const KEPT_WAL_BYTES = 128 * MIB;
+/** Near the floor of free disk, a member looks this often whether a new base copy would give room back. */
+export const RECLAIM_CHECK_MS = 2_000;
+/** It takes one if the archive would shrink by this much. */
+export const RECLAIM_BYTES_MIN = 16 * MIB;
+/** What a byte of WAL takes on a standby's disk: the journal, the archive, PostgreSQL's WAL, and the table. */
+export const WAL_AMPLIFICATION = 4;
+/** How often a primary compares its WAL with the free space. */
+export const BRAKE_INTERVAL_MS = 50;
+/** Below the floor, running writes are cancelled again after this much WAL. */
+export const BRAKE_WAL_BYTES = MIB;
 /** A standby that has more to replay lets another one take over. */
 export const TAKEOVER_LAG_BYTES_MAX = 64 * MIB;
 

@@ -45,6 +45,13 @@ export const DEFAULT_PARAMETERS: ServerParameters = {
   max_standby_streaming_delay: '1s',
 };
 
+/** PostgreSQL keeps up to `max_wal_size` of WAL for reuse. Its default of 1 GB suits only a floor of that size. */
+export function walSizesFor(floorBytes: number): ServerParameters {
+  const floorMebibytes = floorBytes / 2 ** 20;
+  if (floorMebibytes === 0 || floorMebibytes >= 1024) return {};
+  return { min_wal_size: '32MB', max_wal_size: `${Math.max(32, Math.floor(floorMebibytes / 2))}MB` };
+}
+
 /** Replication and safety depend on these. They are given on the command line, which no SQL command overrides. */
 export const FIXED_PARAMETERS: ServerParameters = {
   listen_addresses: '',

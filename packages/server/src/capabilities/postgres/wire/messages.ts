@@ -49,10 +49,12 @@ export const SQL_STATE = {
   outcomeUnknown: '08007',
   protocolViolation: '08P01',
   notSupported: '0A000',
+  readOnly: '25006',
   notAuthorized: '28000',
   noPrivilege: '42501',
   diskFull: '53100',
   wrongState: '55000',
+  cancelled: '57014',
   shutdown: '57P01',
   cannotConnectNow: '57P03',
 } as const;
@@ -133,8 +135,12 @@ export function readStartup(body: Buffer): StartupRequest {
   return { version, parameters: Object.fromEntries(pairs) };
 }
 
-export function report(severity: 'FATAL' | 'WARNING' | 'NOTICE', code: string, text: string): Buffer {
-  const type = severity === 'FATAL' ? ANSWER.error : ANSWER.notice;
+export function report(
+  severity: 'FATAL' | 'ERROR' | 'WARNING' | 'NOTICE',
+  code: string,
+  text: string,
+): Buffer {
+  const type = severity === 'FATAL' || severity === 'ERROR' ? ANSWER.error : ANSWER.notice;
   return message(type, `S${severity}`, `V${severity}`, `C${code}`, `M${text}`, '');
 }
 

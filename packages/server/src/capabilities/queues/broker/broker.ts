@@ -131,7 +131,12 @@ export class QueueBroker {
   }
 
   group(number: number): QueueGroup | Promise<QueueGroup> {
-    return this.groups.get(number) ?? inTime(this.open(number));
+    const group = this.groups.get(number);
+    if (group !== undefined) return group;
+    // The upkeep opens a group that is down.
+    return this.host.groups.faultOf(`queues-${number}`) === undefined
+      ? inTime(this.open(number))
+      : Promise.reject(this.notOpen(number));
   }
 
   groupsOf({ definition }: DefinedQueue): Promise<QueueGroup[]> {
@@ -182,16 +187,34 @@ export class QueueBroker {
     const modules = [queuesModule as unknown as StateModule];
     const opened =
       number === 0
-        ? this.host
+        ? { service: this.service, closing: undefined }
         : await this.host.groups.openState({ name: `queues-${number}`, modules, trimming: TRIMMING });
-    if (opened === undefined) throw unavailable('stopped');
+    const forget = (): void => {
+      this.opening.delete(number);
+      this.groups.delete(number);
+    };
+    if (opened === undefined || opened.closing?.aborted) {
+      forget();
+      throw this.notOpen(number);
+    }
+    opened.closing?.addEventListener('abort', forget);
     const state = await new Promise<Queues>((take) => this.host.follow(queuesModule, take, opened.service));
+    if (opened.closing?.aborted) throw this.notOpen(number);
     const group = new QueueGroup(number, opened.service, state);
     group.state.listeners.add((queues) => {
       for (const listener of this.listeners) listener(group, queues);
     });
     this.groups.set(number, group);
     return group;
+  }
+
+  private notOpen(number: number): SqsError {
+    const fault = this.host.groups.faultOf(`queues-${number}`);
+    if (fault === undefined) return unavailable('stopped');
+    return new SqsError(
+      'ServiceUnavailable',
+      `The group queues-${number} is down at this member. Use another member, and see \`synod health\`. The cause: ${fault}`,
+    );
   }
 
   private existing(name: string): DefinedQueue {

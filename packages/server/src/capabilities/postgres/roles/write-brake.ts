@@ -1,0 +1,102 @@
+/**
+ * Stops a primary's writes at the floor of free disk. New transactions are read-only, and running ones are cancelled. A session
+ * may still ask for READ WRITE, because DROP and TRUNCATE need it. Those write little WAL, so only much WAL is stopped.
+ */
+import { AMPLE_BYTES } from '../../../disk/limits.ts';
+import type { AnswerGate } from '../replication/gate.ts';
+import type { Reign } from '../replication/reign.ts';
+import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
+import { BRAKE_INTERVAL_MS, BRAKE_WAL_BYTES, QUESTION_MS, WAL_AMPLIFICATION } from '../settings/limits.ts';
+import { GROUP_NAME } from '../settings/settings.ts';
+import { SQL_STATE, SqlFailure } from '../wire/messages.ts';
+import type { DiskKeeper } from './disk-keeper.ts';
+import type { RoleParts } from './role-parts.ts';
+
+const READ_ONLY = 'default_transaction_read_only';
+const CANCEL_WRITERS =
+  "select pg_cancel_backend(pid) from pg_stat_activity where backend_type = 'client backend' and backend_xid is not null";
+const HOW_TO_DELETE = 'To drop or truncate a table now, run BEGIN READ WRITE first.';
+
+interface BrakedPrimary {
+  readonly server: ServerProcess;
+  readonly gate: AnswerGate;
+  readonly reign: Reign;
+  readonly keeper: DiskKeeper;
+}
+
+export class WriteBrake {
+  private readonly parts: RoleParts;
+  private readonly primary: BrakedPrimary;
+  private readonly timer: NodeJS.Timeout;
+  /** Why writes were last refused, and when. Errors that this causes come a little later. */
+  private last: { readonly shortage: string; readonly atMs: number } | undefined;
+  /** The end of the WAL when writers were last cancelled. Undefined: there is room. */
+  private cancelledLsn: number | undefined;
+  private cancelledAtMs = Number.NEGATIVE_INFINITY;
+  private isCancelling = false;
+  private seenLsn = 0;
+
+  constructor(parts: RoleParts, primary: BrakedPrimary) {
+    this.parts = parts;
+    this.primary = primary;
+    this.timer = setInterval(() => this.review(), BRAKE_INTERVAL_MS).unref();
+    this.review();
+  }
+
+  /** The error that a client gets in the place of one that the brake has caused. */
+  explain({ code, message }: SqlFailure): SqlFailure | undefined {
+    const { last, cancelledAtMs } = this;
+    const nowMs = performance.now();
+    if (last === undefined || nowMs - last.atMs > QUESTION_MS) return undefined;
+    const isCancelled = code === SQL_STATE.cancelled && nowMs - cancelledAtMs < QUESTION_MS;
+    if (!isCancelled && code !== SQL_STATE.readOnly) return undefined;
+    const what = isCancelled ? 'the statement was cancelled' : message;
+    return new SqlFailure(SQL_STATE.diskFull, `${what}, because ${last.shortage} ${HOW_TO_DELETE}`);
+  }
+
+  close(): void {
+    clearInterval(this.timer);
+  }
+
+  private review(): void {
+    const { disk, settings } = this.parts;
+    const { server, gate, reign, keeper } = this.primary;
+    if (!server.isRunning) return;
+    // One statement writes WAL faster than the log takes it. A round of the gate shows how far it is ahead.
+    if (reign.proposedLsn !== this.seenLsn && disk.shortage(GROUP_NAME, AMPLE_BYTES) !== undefined)
+      gate.hold(() => {});
+    this.seenLsn = reign.proposedLsn;
+    const endLsn = Math.max(gate.lastProbe.lsn, reign.proposedLsn);
+    const aheadBytes = Math.max(0, gate.lastProbe.lsn - reign.acceptedLsn);
+    const shortage = disk.shortage(GROUP_NAME, aheadBytes * WAL_AMPLIFICATION) ?? keeper.ownShortage;
+    const wasShort = this.cancelledLsn !== undefined;
+    try {
+      if ((shortage !== undefined) !== wasShort)
+        server.reload({ [READ_ONLY]: wasShort ? (settings.parameters[READ_ONLY] ?? 'off') : 'on' });
+    } catch (error) {
+      this.parts.log.debug(`PostgreSQL's settings cannot be written yet: ${(error as Error).message}`);
+      return;
+    }
+    if (shortage === undefined) {
+      this.cancelledLsn = undefined;
+      return;
+    }
+    this.last = { shortage, atMs: performance.now() };
+    if (this.cancelledLsn === undefined || endLsn - this.cancelledLsn > BRAKE_WAL_BYTES) this.cancel(endLsn);
+  }
+
+  private cancel(endLsn: number): void {
+    this.cancelledLsn = endLsn;
+    if (this.isCancelling) return;
+    this.isCancelling = true;
+    this.primary.server
+      .withConnection((connection) => {
+        this.cancelledAtMs = performance.now();
+        return connection.query(CANCEL_WRITERS);
+      }, BEYOND_MAX_CONNECTIONS)
+      .catch(({ message }: Error) => this.parts.log.warn(`could not cancel PostgreSQL's writers: ${message}`))
+      .finally(() => {
+        this.isCancelling = false;
+      });
+  }
+}
