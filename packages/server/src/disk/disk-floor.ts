@@ -214,7 +214,9 @@ export class DiskFloor implements HostDisk {
       (volume) =>
         stores(volume, group) && volume.freeBytes - volume.dueBytes - bytes < keptBytes(volume.floorBytes),
     );
-    return full && `the disk of member ${full.member} is too full: ${describeFigures(full)}. ${DISK_REMEDY}`;
+    if (full === undefined) return undefined;
+    const rest = full.freeBytes > full.floorBytes ? ', so the writes under way do not fit' : '';
+    return `the disk of member ${full.member} is too full: ${describeFigures(full)}${rest}. ${DISK_REMEDY}`;
   }
 
   private logChange(short: Volume | undefined): void {

@@ -83,6 +83,8 @@ export class HostedGroups implements Groups {
   takeDown(name: string, reason: string): void {
     if (this.closing.signal.aborted) return;
     const last = this.faults.get(name);
+    // One cause often shows in several places at once.
+    if (last?.reason !== undefined && performance.now() < last.atMs + last.pauseMs / 2) return;
     const atMs = performance.now();
     const isRepeated = last !== undefined && atMs - last.atMs < 2 * REOPEN_LAST_MS;
     const pauseMs = isRepeated ? Math.min(2 * last.pauseMs, REOPEN_LAST_MS) : REOPEN_FIRST_MS;

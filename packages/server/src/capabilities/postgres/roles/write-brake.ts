@@ -3,10 +3,11 @@
  * may still ask for READ WRITE, because DROP and TRUNCATE need it. Those write little WAL, so only much WAL is stopped.
  */
 import { AMPLE_BYTES } from '../../../disk/limits.ts';
+import { SEGMENT_BYTES } from '../log/positions.ts';
 import type { AnswerGate } from '../replication/gate.ts';
 import type { Reign } from '../replication/reign.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
-import { BRAKE_INTERVAL_MS, BRAKE_WAL_BYTES, QUESTION_MS, WAL_AMPLIFICATION } from '../settings/limits.ts';
+import { BRAKE_INTERVAL_MS, BRAKE_LOOKBACK_MS, BRAKE_WAL_BYTES, QUESTION_MS, WAL_AMPLIFICATION } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import { SQL_STATE, SqlFailure } from '../wire/messages.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
@@ -35,6 +36,10 @@ export class WriteBrake {
   private cancelledAtMs = Number.NEGATIVE_INFINITY;
   private isCancelling = false;
   private seenLsn = 0;
+  /** What the log had accepted at the last reviews, oldest first. The measured free space may not show later WAL. */
+  private readonly acceptedLsns: number[] = [];
+  /** The end of the WAL when the last checkpoint was asked for. */
+  private checkpointLsn = 0;
 
   constructor(parts: RoleParts, primary: BrakedPrimary) {
     this.parts = parts;
@@ -67,7 +72,9 @@ export class WriteBrake {
       gate.hold(() => {});
     this.seenLsn = reign.proposedLsn;
     const endLsn = Math.max(gate.lastProbe.lsn, reign.proposedLsn);
-    const aheadBytes = Math.max(0, gate.lastProbe.lsn - reign.acceptedLsn);
+    if (reign.acceptedLsn > 0) this.acceptedLsns.push(reign.acceptedLsn);
+    if (this.acceptedLsns.length > BRAKE_LOOKBACK_MS / BRAKE_INTERVAL_MS) this.acceptedLsns.shift();
+    const aheadBytes = Math.max(0, endLsn - (this.acceptedLsns[0] ?? endLsn));
     const shortage = disk.shortage(GROUP_NAME, aheadBytes * WAL_AMPLIFICATION) ?? keeper.ownShortage;
     const wasShort = this.cancelledLsn !== undefined;
     try {
@@ -83,6 +90,15 @@ export class WriteBrake {
     }
     this.last = { shortage, atMs: performance.now() };
     if (this.cancelledLsn === undefined || endLsn - this.cancelledLsn > BRAKE_WAL_BYTES) this.cancel(endLsn);
+    else if (aheadBytes === 0 && endLsn - this.checkpointLsn > SEGMENT_BYTES) this.checkpoint(endLsn);
+  }
+
+  /** Lets every member's PostgreSQL remove the WAL that the writers have left. */
+  private checkpoint(endLsn: number): void {
+    this.checkpointLsn = endLsn;
+    this.primary.server
+      .withConnection((connection) => connection.query('checkpoint'), BEYOND_MAX_CONNECTIONS)
+      .catch(({ message }: Error) => this.parts.log.debug(`a checkpoint has failed: ${message}`));
   }
 
   private cancel(endLsn: number): void {

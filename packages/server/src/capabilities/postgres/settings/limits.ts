@@ -53,7 +53,9 @@ export const RECLAIM_BYTES_MIN = 16 * MIB;
 /** What a byte of WAL takes on a standby's disk: the journal, the archive, PostgreSQL's WAL, and the table. */
 export const WAL_AMPLIFICATION = 4;
 /** How often a primary compares its WAL with the free space. */
-export const BRAKE_INTERVAL_MS = 50;
+export const BRAKE_INTERVAL_MS = 25;
+/** WAL of this last span counts as not on the disks yet. So a fast writer is stopped earlier than a slow one. */
+export const BRAKE_LOOKBACK_MS = 400;
 /** Below the floor, running writes are cancelled again after this much WAL. */
 export const BRAKE_WAL_BYTES = MIB;
 /** A standby that has more to replay lets another one take over. */

@@ -1,0 +1,26 @@
+/** Errors that the floor of free disk causes are replaced in a server's answers, and nothing else is. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { errorRewriter } from '../../../src/capabilities/postgres/wire/error-rewriter.ts';
+import { message, report, SqlFailure } from '../../../src/capabilities/postgres/wire/messages.ts';
+
+const READ_ONLY = report('ERROR', '25006', 'read-only');
+const FULL = report('ERROR', '53100', 'the disk is full');
+const rewriter = () =>
+  errorRewriter(({ code }) => (code === '25006' ? new SqlFailure('53100', 'the disk is full') : undefined));
+
+test('errors are replaced among other answers, but not inside a row', () => {
+  const others = [message('D', READ_ONLY), report('ERROR', '42601', 'syntax'), report('FATAL', '25006', 'end')];
+  assert.deepEqual(
+    rewriter()(Buffer.concat([READ_ONLY, ...others, READ_ONLY])),
+    Buffer.concat([FULL, ...others, FULL]),
+  );
+});
+
+test('an error that is split between chunks passes whole', () => {
+  for (let at = 1; at < READ_ONLY.length; at++) {
+    const rewrite = rewriter();
+    const chunks = [READ_ONLY.subarray(0, at), Buffer.concat([READ_ONLY.subarray(at), READ_ONLY])];
+    assert.deepEqual(Buffer.concat(chunks.map(rewrite)), Buffer.concat([READ_ONLY, FULL]));
+  }
+});
