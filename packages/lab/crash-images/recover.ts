@@ -38,6 +38,7 @@ export async function recover(config: MemberConfig, inspect: (recovered: Recover
       transport: { send() {}, queuedBytes: () => 0 },
       electionTicks: 10,
       awaitsState: false,
+      stateBytes: () => 0,
       observe() {},
     });
     const { incarnation, trimmedIndex } = replica.status();

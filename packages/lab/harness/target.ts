@@ -23,7 +23,6 @@ export interface Target {
     /** … the data directory is not writable. */
     readonly unwritableDirectory: RegExp;
     /** … the disk is full. */
-    readonly fullDisk: RegExp;
     /** … a peer of another cluster connects. Either side may log it. */
     readonly foreignPeer: RegExp;
   };
@@ -38,7 +37,6 @@ const SYNOD: Target = {
   refusal: {
     damagedJournal: /damage|checksum|corrupt/i,
     unwritableDirectory: /permission denied|EACCES|EROFS|read-only|not writable|cannot be written/i,
-    fullDisk: /no space left|ENOSPC|disk is full/i,
     foreignPeer: /cluster.?id|another cluster|different cluster/i,
   },
 };
@@ -60,7 +58,6 @@ const TARGETS: Readonly<Record<TargetName, Target>> = {
     refusal: {
       damagedJournal: /crc mismatch|crc|unexpected EOF|walpb|proto/i,
       unwritableDirectory: /permission denied|read-only/i,
-      fullDisk: /no space left/i,
       foreignPeer: /cluster ID mismatch/i,
     },
   },

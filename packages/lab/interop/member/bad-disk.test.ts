@@ -1,15 +1,25 @@
 /**
- * Disks that are full, read-only or damaged: the member reports it and stops or refuses to start, the other two
+ * Disks that are full, read-only or damaged: the member refuses writes, stops or refuses to start, the other two
  * continue, and no acknowledged write is lost. Tests with small file systems need root, as in CI; otherwise they are
  * reported as skipped.
  */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import {
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { SHIPPED_MODULES } from '@synod/coordination';
+import { until } from '@synod/network/test/until.ts';
 import { Cluster } from '../../harness/cluster.ts';
 import type { MemberProcess } from '../../harness/member-process.ts';
 import { target } from '../../harness/target.ts';
@@ -68,56 +78,54 @@ function mountSmallDisk(directory: string, mebibytes: number): () => void {
 }
 
 describe('a full disk', { skip: needsRoot }, () => {
-  const DISK_MIB = 400;
+  const DISK_MIB = 200;
   const VALUE_BYTES = 512 * 1024;
-  /** Enough to run the disk over from any state. */
-  const VALUES = 120;
-  const FREE_MIB_LEFT = 30;
+  const PATIENCE = { withinMs: 60_000 };
+  const MAIN = join(import.meta.dirname, '../../../server/src/main.ts');
 
-  test('stops the member with a clear error; the others continue, and it returns once there is room', async () => {
+  test('stops bulk writes everywhere, and a member starts on it far enough to free it', async () => {
     const place = mkdtempSync(join(tmpdir(), 'full-disk-'));
     const disk = join(place, 'disk');
     const unmount = mountSmallDisk(disk, DISK_MIB);
     const cluster = await Cluster.prepare({ dataDirectories: { m3: join(disk, 'data') } });
+    const [first, , onSmallDisk] = cluster.members as [MemberProcess, MemberProcess, MemberProcess];
+    const freeMebibytes = (): number => (statfsSync(disk).bavail * statfsSync(disk).bsize) / 2 ** 20;
+    const synod = (...words: string[]): string =>
+      execFileSync(process.execPath, [MAIN, `--endpoints=${first.clientUrl}`, ...words], {
+        encoding: 'utf8',
+      });
     try {
       await cluster.startAll();
-      const [first, second, onSmallDisk] = cluster.members as [MemberProcess, MemberProcess, MemberProcess];
-      const others = [first, second];
       const before = await putMany([onSmallDisk], 'before/', 20, 1_000);
-      const filler = join(disk, 'filler');
-      fillUpTo(filler, disk, FREE_MIB_LEFT);
+      const reserve = join(disk, 'data', 'synod.reserve');
+      await until(
+        () => statSync(reserve, { throwIfNoEntry: false })?.size === (DISK_MIB / 10) * 2 ** 20,
+        PATIENCE,
+      );
 
-      const during = await putMany(others, 'during/', VALUES, VALUE_BYTES);
-      const { code } = await onSmallDisk.untilExit(EXIT_TIMEOUT_MS);
-      assert.notEqual(code, 0);
-      assert.match(onSmallDisk.logTail(), target.refusal.fullDisk);
-      const after = await putMany(others, 'after/', 20, 1_000);
-      for (const member of others) {
-        await expectAll(member, 'before/', before);
-        await expectAll(member, 'during/', during);
-      }
+      const channel = new GrpcChannel(first);
+      const putLarge = () => channel.unary(PUT, putRequest('large', Buffer.alloc(VALUE_BYTES)));
+      await until(async () => (await putLarge()).status === GRPC.resourceExhausted, PATIENCE);
+      const during = await putMany([first], 'during/', 20, 100);
+      await expectAll(onSmallDisk, 'during/', during);
 
-      rmSync(filler);
+      await onSmallDisk.kill();
+      spawnSync('dd', ['if=/dev/zero', `of=${join(disk, 'filler')}`, 'bs=1M']);
+      assert.equal(freeMebibytes(), 0);
       await onSmallDisk.start();
       await expectAll(onSmallDisk, 'before/', before);
+      const { revision } = JSON.parse(synod('del', 'large', '-w', 'json')).header;
+      synod('compaction', '--physical', String(revision));
+      await until(() => freeMebibytes() > DISK_MIB / 4, PATIENCE);
+      await until(async () => (await putLarge()).status === GRPC.ok, PATIENCE);
+      channel.close();
       await expectAll(onSmallDisk, 'during/', during);
-      await expectAll(onSmallDisk, 'after/', after);
     } finally {
       await cluster.destroy();
       unmount();
       rmSync(place, { recursive: true, force: true });
     }
   });
-
-  function fillUpTo(file: string, disk: string, freeMebibytesLeft: number): void {
-    const text = execFileSync('df', ['--output=avail', '--block-size=1M', disk], { encoding: 'utf8' });
-    const available = Number(text.trim().split('\n').at(-1));
-    assert.ok(
-      available > freeMebibytesLeft,
-      `only ${available} MiB are free: the disk is too small for this test`,
-    );
-    execFileSync('fallocate', ['--length', `${available - freeMebibytesLeft}MiB`, file]);
-  }
 });
 
 describe('a data directory that cannot be written', { skip: needsRoot }, () => {

@@ -259,7 +259,7 @@ test('a nearly full disk makes the database read-only, and a full one loses noth
         "begin read write; create table bulk with (autovacuum_enabled = off) as select repeat('x', 1000) from generate_series(1, 100000); commit",
       ),
     );
-    await eventually('the log says why', () => /no space left/i.test(member.log()));
+    await eventually('the log says why', () => /the disk is too full/.test(member.log()));
     await member.kill();
     rmSync(join(disk, 'filler'));
     await cluster.start();

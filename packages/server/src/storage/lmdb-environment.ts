@@ -2,7 +2,17 @@
  * One LMDB environment: a single file with all tables. Keys are prefixed with the number of their table. Every
  * transaction is synced; no setting trades durability for speed.
  */
-import { closeSync, fstatSync, fsync, fsyncSync, ftruncateSync, openSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  fstatSync,
+  fsync,
+  fsyncSync,
+  ftruncateSync,
+  openSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+} from 'node:fs';
 import { open as openFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { latin1Decode, useLatin1Decoder } from '@synod/consensus';

@@ -44,9 +44,10 @@ test('the default floor is a fifth of a volume, and at most 1 GiB', () => {
 test('large writes stop first, then small ones, and locks last', async (t) => {
   const { disk, leave } = member(t);
   const admitted = () =>
-    [disk.admit(undefined, 10, true), ...[100_000, 4_000, 400].map((n) => disk.admit(undefined, n, false))].map(
-      (refusal) => refusal === undefined,
-    );
+    [
+      disk.admit(undefined, 10, true),
+      ...[100_000, 4_000, 400].map((n) => disk.admit(undefined, n, false)),
+    ].map((refusal) => refusal === undefined);
   const steps = [
     [101, [true, true, true, true]],
     [99, [false, false, true, true]],
@@ -100,7 +101,8 @@ test("a backup on the member's file system leaves the floor free", async (t) => 
 });
 
 test('health warns near the floor and fails below it', () => {
-  const at = (free: number) => diskFindings([{ directory: '/d', freeBytes: free * MIB, floorBytes: 100 * MIB }]);
+  const at = (free: number) =>
+    diskFindings([{ directory: '/d', freeBytes: free * MIB, floorBytes: 100 * MIB }]);
   assert.deepEqual(
     [200, 199, 100, 99].map((free) => at(free)[0]?.severity),
     [undefined, 'warning', 'warning', 'failure'],

@@ -146,7 +146,7 @@ test(
   'GR2: a member whose journal of a group is an old copy or missing does not take part',
   LIMIT,
   async (t) => {
-    const { cluster, open } = await started(t, { size: 1 });
+    const { cluster, hostOf, open } = await started(t, { size: 1 });
     const member = cluster.members[0]!;
     await open(member);
     await cluster.stop(member);
@@ -157,9 +157,9 @@ test(
       await cluster.stop(member);
       rmSync(join(member.config.dataDirectory, 'groups'), { recursive: true });
       harm();
-      const { failed } = await cluster.start(member);
+      await cluster.start(member);
       assert.equal(await open(member), undefined);
-      return failed;
+      return hostOf(member).groups.list()[0]!.fault!;
     };
     const putBack = (): void => {
       for (const [path, bytes] of copies) writeFileSync(path, bytes);
@@ -167,9 +167,9 @@ test(
     const remove = (): void => {
       for (const path of journalFiles(member)) rmSync(path);
     };
-    assert.match(await refusal(putBack), /group counter .* an old copy/);
+    assert.match(await refusal(putBack), /cannot be opened.* an old copy/);
     assert.match(await refusal(() => {}), /an old copy/, 'starting again does not make the copy current');
-    assert.match(await refusal(remove), /group counter .* is missing/);
+    assert.match(await refusal(remove), /cannot be opened.* is missing/);
   },
 );
 

@@ -170,7 +170,7 @@ export class TestCluster {
   }
 
   /** Starts a member in this process. It serves clients when its `ready` resolves. */
-  async start(member: TestMember, paces = TEST_TUNING): Promise<RunningMember> {
+  async start(member: TestMember, paces: MemberTuning = TEST_TUNING): Promise<RunningMember> {
     const { onHost } = this.options;
     const tuning = onHost === undefined ? paces : { ...paces, onHost };
     const log = logInto(member.lines);

@@ -10,7 +10,11 @@ const rewriter = () =>
   errorRewriter(({ code }) => (code === '25006' ? new SqlFailure('53100', 'the disk is full') : undefined));
 
 test('errors are replaced among other answers, but not inside a row', () => {
-  const others = [message('D', READ_ONLY), report('ERROR', '42601', 'syntax'), report('FATAL', '25006', 'end')];
+  const others = [
+    message('D', READ_ONLY),
+    report('ERROR', '42601', 'syntax'),
+    report('FATAL', '25006', 'end'),
+  ];
   assert.deepEqual(
     rewriter()(Buffer.concat([READ_ONLY, ...others, READ_ONLY])),
     Buffer.concat([FULL, ...others, FULL]),

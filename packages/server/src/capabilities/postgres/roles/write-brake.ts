@@ -7,7 +7,13 @@ import { SEGMENT_BYTES } from '../log/positions.ts';
 import type { AnswerGate } from '../replication/gate.ts';
 import type { Reign } from '../replication/reign.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
-import { BRAKE_INTERVAL_MS, BRAKE_LOOKBACK_MS, BRAKE_WAL_BYTES, QUESTION_MS, WAL_AMPLIFICATION } from '../settings/limits.ts';
+import {
+  BRAKE_INTERVAL_MS,
+  BRAKE_LOOKBACK_MS,
+  BRAKE_WAL_BYTES,
+  QUESTION_MS,
+  WAL_AMPLIFICATION,
+} from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import { SQL_STATE, SqlFailure } from '../wire/messages.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
