@@ -22,7 +22,6 @@ export interface Target {
     readonly damagedJournal: RegExp;
     /** … the data directory is not writable. */
     readonly unwritableDirectory: RegExp;
-    /** … the disk is full. */
     /** … a peer of another cluster connects. Either side may log it. */
     readonly foreignPeer: RegExp;
   };
