@@ -94,7 +94,7 @@ export class HostedGroups implements Groups {
       reason,
       'pause-ms': pauseMs,
     });
-    // The next opening reports a failure to close.
+    // If the files cannot be released, the next opening rejects, and that ends the member.
     this.groups
       .get(name)
       ?.close()

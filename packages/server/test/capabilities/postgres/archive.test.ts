@@ -201,7 +201,7 @@ test('a step that no entry may make fails the invariant that forbids it', (conte
     assert.throws(() => assertStep(state, { ...state, ...step }), { message: `it must hold that ${fact}` });
 });
 
-test('a failed invariant stops the member, and is not reported as a fault of the disk', (context) => {
+test('a failed invariant is thrown, and is not reported as a fault of the disk', (context) => {
   const log = new TestLog(context).found('abc');
   Object.assign(log.archive.state, { database: undefined });
   assert.throws(() => log.add(1, { kind: 'wal', lsn: START + 3 }, 'd'), {
