@@ -30,6 +30,7 @@ const ENTRIES = {
   errors: ERRORS,
   ...Object.fromEntries(Object.entries(LIBRARIES).filter(([name]) => name !== 'index')),
   synod: 'packages/server/src/synod.js',
+  'backup-worker': 'packages/server/src/backup/taking/backup-worker.ts',
   'file-worker': 'packages/server/src/capabilities/files/file-worker.ts',
   'sim-worker': 'packages/server/src/cli/sim/worker.ts',
   'password-worker': 'packages/server/src/passwords/password-worker.ts',

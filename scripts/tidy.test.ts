@@ -8,7 +8,6 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { SHIPPED_MODULES, TABLE } from '@synod/coordination';
-import { CAPABILITY_MODULES } from '@synod/coordination/machine/registry.ts';
 import { CAPABILITIES } from '@synod/server/capabilities/list.ts';
 import { WORLDS } from '@synod/simulator';
 
@@ -290,7 +289,6 @@ test('a capability has one name: for its folder, state, world, view, tests and p
   );
   const names = CAPABILITY_NAMES.toSorted();
   assert.deepEqual(folders.sort(), names, 'capabilities/list.ts');
-  assert.deepEqual(Object.keys(CAPABILITY_MODULES).sort(), names, 'CAPABILITY_MODULES');
   // Locks are a recipe on keys. PostgreSQL needs the real server, which cannot be simulated.
   const worlds = Object.keys(WORLDS).filter((name) => name !== 'locks');
   assert.deepEqual([...worlds, 'postgres'].sort(), names, 'WORLDS');

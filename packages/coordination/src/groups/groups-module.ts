@@ -78,11 +78,7 @@ export class GroupRecords implements ModuleState<GroupCommand, GroupKnown> {
     const before = this.byName.get(command.name) ?? this.founded(command.name);
     const group = command.kind === 'enter' ? withHost(before, command.host) : before;
     this.byName.set(group.name, group);
-    this.backend.put(
-      GROUPS_TABLE,
-      Uint8Array.of(group.number >> 8, group.number & 0xff),
-      RECORD.encode(group),
-    );
+    putGroupRecord(this.backend, group);
     return { kind: 'groupKnown', group, revision: entry.current };
   }
 
@@ -96,6 +92,10 @@ export class GroupRecords implements ModuleState<GroupCommand, GroupKnown> {
     const voters = this.directory.list().filter((member) => !member.isLearner && member.name !== '');
     return { name, number: this.byName.size + 1, founders: voters.map(({ id }) => id), hosts: [] };
   }
+}
+
+export function putGroupRecord(backend: Pick<Backend, 'put'>, group: GroupRecord): void {
+  backend.put(GROUPS_TABLE, Uint8Array.of(group.number >> 8, group.number & 0xff), RECORD.encode(group));
 }
 
 function withHost(group: GroupRecord, host: GroupHost): GroupRecord {

@@ -5,7 +5,7 @@
 import { type BackendReplacement, TABLE, type Table } from '../backend/backend.ts';
 import { decodeMeta, encodeMeta } from '../state/meta-row.ts';
 import { ImageReader } from './image.ts';
-import { SHIPPED_MODULES } from './registry.ts';
+import { SHIPPED_MODULES, type StateModules } from './registry.ts';
 
 export interface BackupFacts {
   /** The log index of the last applied entry. */
@@ -22,24 +22,34 @@ export interface RevisionChange {
   readonly marksCompacted: boolean;
 }
 
-const UNCHANGED: RevisionChange = { bump: 0, marksCompacted: false };
+/** An image that is restored together with those of all other groups. */
+export interface WholeClusterImage {
+  readonly modules: StateModules;
+}
+
+export const UNCHANGED_REVISION: RevisionChange = { bump: 0, marksCompacted: false };
 
 /** Reads an image in pieces of any size. If there is a target, it gets the rows for a new cluster. */
 export class BackupImage {
   private readonly reader: ImageReader;
   private readonly target: Pick<BackendReplacement, 'put'> | undefined;
   private readonly change: RevisionChange;
+  private readonly modules: StateModules;
+  private readonly isWithGroups: boolean;
   private rows = 0;
   private appliedIndex = 0;
   private revision = 0;
 
-  constructor(target?: Pick<BackendReplacement, 'put'>, change: RevisionChange = UNCHANGED) {
+  constructor(
+    target?: Pick<BackendReplacement, 'put'>,
+    change = UNCHANGED_REVISION,
+    whole?: WholeClusterImage,
+  ) {
     this.target = target;
     this.change = change;
-    this.reader = new ImageReader(
-      { put: (table, key, value) => this.take(table, key, value) },
-      SHIPPED_MODULES,
-    );
+    this.modules = whole?.modules ?? SHIPPED_MODULES;
+    this.isWithGroups = whole !== undefined;
+    this.reader = new ImageReader({ put: (table, key, value) => this.take(table, key, value) }, this.modules);
   }
 
   /** @throws MalformedBytes */
@@ -62,9 +72,9 @@ export class BackupImage {
       this.target?.put(table, key, meta);
       return;
     }
-    const inNewCluster = SHIPPED_MODULES.tables.get(table)!.inNewCluster;
-    if (inNewCluster === 'dropped') return;
-    this.target?.put(table, key, inNewCluster === 'kept' ? value : inNewCluster(key, value));
+    const inNewCluster = this.modules.tables.get(table)!.inNewCluster;
+    if (inNewCluster === 'dropped' || (inNewCluster === 'keptWithGroups' && !this.isWithGroups)) return;
+    this.target?.put(table, key, typeof inNewCluster === 'string' ? value : inNewCluster(key, value));
   }
 
   private changedMeta(value: Uint8Array): Uint8Array {

@@ -41,16 +41,6 @@ export const MODULES = [
   queuesModule,
 ] as const;
 
-/** The modules of group 0 that hold each capability's data. All others are the member's own. */
-export const CAPABILITY_MODULES = {
-  keys: [keyspaceModule, leasesModule],
-  zookeeper: [treeModule],
-  consul: [keyspaceModule, sessionsModule, batchesModule, catalogueModule],
-  queues: [queueDirectoryModule, queuesModule],
-  files: [],
-  postgres: [],
-} as const;
-
 /** The machine's own tables: the meta row, and which proposals were applied. */
 const MACHINE_TABLES: readonly StateTable[] = [
   { number: TABLE.meta, inNewCluster: 'kept' },

@@ -118,9 +118,13 @@ export class QueueStore {
     return part;
   }
 
+  hasDropped(queue: number): boolean {
+    return this.backend.get(FACTS_TABLE, rowKey(SECTION.dropped, queue)) !== undefined;
+  }
+
   /** @returns false if the queue was deleted */
   configure(queue: number, settings: PartSettings): boolean {
-    if (this.backend.get(FACTS_TABLE, rowKey(SECTION.dropped, queue)) !== undefined) return false;
+    if (this.hasDropped(queue)) return false;
     const facts = this.edit(queue)?.facts;
     if (facts === undefined) this.openPart({ ...NEW_PART, queue, settings });
     else if (settings.version > facts.settings.version)

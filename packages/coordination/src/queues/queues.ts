@@ -17,8 +17,8 @@ export const QUEUE_TABLES: readonly StateTable[] = [
   { number: PAGES_TABLE, inNewCluster: 'kept' },
   { number: CONTENTS_TABLE, inNewCluster: 'kept' },
   { number: OUTBOX_TABLE, inNewCluster: 'kept' },
-  // The other groups of a new cluster number their letters from the start.
-  { number: ADOPTED_TABLE, inNewCluster: 'dropped' },
+  // Groups that are founded anew number their letters from the start.
+  { number: ADOPTED_TABLE, inNewCluster: 'keptWithGroups' },
 ];
 
 export class Queues implements ModuleState<QueueCommand, QueueResult> {

@@ -86,7 +86,7 @@ export interface MemberServiceParts {
   readonly sessions: Pick<AttendedSessions, 'connect'> | undefined;
   readonly memberChanges: Pick<MemberChanges, 'add' | 'remove' | 'update' | 'promote'>;
   readonly hashes: StateHashes;
-  readonly backups: Pick<StateBackups, 'begin'>;
+  readonly backups: Pick<StateBackups, 'begin' | 'refusal'>;
   readonly store: Pick<Backend, 'sizes' | 'defragment'>;
   readonly space: Pick<SpaceGuard, 'admits' | 'afterAlarm' | 'storeBytesMax'>;
   readonly admitToDisk?: DiskAdmission | undefined;
@@ -436,6 +436,11 @@ export class MemberService implements CoordinationService {
   backup(completion: Completion<StateBackup | ServiceFailure>): void {
     if (this.isCorrupt) completion.complete(failed('corrupt'));
     else this.parts.backups.begin(completion);
+  }
+
+  backupObstacle(): ReturnType<CoordinationService['backupObstacle']> {
+    if (this.isCorrupt) return 'corrupt';
+    return this.parts.machine.isAtRest ? this.parts.backups.refusal : 'busy';
   }
 
   moveLeader(to: string, completion: Completion<LeaderMoved | ServiceFailure>): void {

@@ -166,6 +166,8 @@ export interface StateBackup {
   /** The next piece, up to about 64 KiB plus one row. Undefined at the end. */
   next(): Uint8Array | undefined;
   close(): void;
+  /** A service that stops closes its backups, and `next` then ends early. */
+  isClosed(): boolean;
 }
 
 export interface LeaderMoved {
@@ -385,6 +387,8 @@ export interface CoordinationService {
   defragment(completion: Completion<Defragmented | DefragmentFailed>): void;
   /** Begins a backup of this member's state. The receiver closes it. */
   backup(completion: Completion<StateBackup | ServiceFailure>): void;
+  /** Undefined: `backup` succeeds before it returns. `busy`: an entry is partly applied. */
+  backupObstacle(): 'busy' | 'corrupt' | 'stopped' | 'tooManyRequests' | undefined;
   /** Transfers leadership to another voter, and answers once that one leads. Only the leader can do this. */
   moveLeader(to: string, completion: Completion<LeaderMoved | ServiceFailure>): void;
   /**

@@ -21,6 +21,11 @@ export class StateBackups {
     this.parts = parts;
   }
 
+  get refusal(): 'stopped' | 'tooManyRequests' | undefined {
+    if (this.stopped) return 'stopped';
+    return this.open.size >= BACKUPS_AT_ONCE_MAX ? 'tooManyRequests' : undefined;
+  }
+
   begin(completion: Completion<StateBackup | ServiceFailure>): void {
     this.parts.machine.atRest(() => completion.complete(this.beginAtRest()));
   }
@@ -32,8 +37,7 @@ export class StateBackups {
   }
 
   private beginAtRest(): StateBackup | ServiceFailure {
-    if (this.stopped) return { kind: 'serviceFailure', code: 'stopped' };
-    if (this.open.size >= BACKUPS_AT_ONCE_MAX) return { kind: 'serviceFailure', code: 'tooManyRequests' };
+    if (this.refusal !== undefined) return { kind: 'serviceFailure', code: this.refusal };
     const { machine, storedBytes } = this.parts;
     const image = machine.capture();
     const { open } = this;
@@ -46,6 +50,7 @@ export class StateBackups {
       close() {
         if (open.delete(backup)) image.close();
       },
+      isClosed: () => !open.has(backup),
     };
     open.add(backup);
     return backup;

@@ -28,8 +28,15 @@ export interface StateResult {
 export interface StateTable {
   /** Part of the format of stores, snapshots and backups. Never reuse a number for another table. */
   readonly number: Table;
-  /** What happens to the rows when a new cluster starts from a backup. A function converts each value. */
-  readonly inNewCluster: 'kept' | 'dropped' | ((key: Uint8Array, value: Uint8Array) => Uint8Array);
+  /**
+   * What happens to the rows when a new cluster starts from a backup. A function converts each value. `keptWithGroups`: dropped
+   * if the backup has only group 0.
+   */
+  readonly inNewCluster:
+    | 'kept'
+    | 'keptWithGroups'
+    | 'dropped'
+    | ((key: Uint8Array, value: Uint8Array) => Uint8Array);
 }
 
 export interface StateModule<

@@ -45,10 +45,10 @@ export function syncNames(directory: string): void {
 }
 
 /** As `writeWhole`, for a member that is serving and must not block. */
-export async function replaceFile(path: string, text: string): Promise<void> {
+export async function replaceFile(path: string, content: string | Uint8Array): Promise<void> {
   const aside = `${path}.new`;
   await rm(aside, { force: true });
-  await writeFile(aside, text, { flag: 'wx', mode: 0o600, flush: true });
+  await writeFile(aside, content, { flag: 'wx', mode: 0o600, flush: true });
   await rename(aside, path);
   await syncPath(dirname(path));
 }

@@ -52,10 +52,31 @@ export function signingKey(secret: string, scope: string): Buffer {
 }
 
 export function isSignedWith(key: Buffer, request: SignedRequest, signature: RequestSignature): boolean {
+  return timingSafeEqual(sign(key, request, signature), Buffer.from(signature.hex, 'hex'));
+}
+
+/** The header `authorization` for a request of our own. Signs all headers, which have `x-amz-date` and `x-amz-content-sha256`. */
+export function authorizationOf(
+  request: { readonly method: string; readonly target: string; readonly headers: Record<string, string> },
+  { keyId, secret, region, service }: Readonly<Record<'keyId' | 'secret' | 'region' | 'service', string>>,
+): string {
+  const { 'x-amz-date': time = '', 'x-amz-content-sha256': payloadHash = '' } = request.headers;
+  const scope = `${time.slice(0, 8)}/${region}/${service}/aws4_request`;
+  const signedHeaders = Object.keys(request.headers).sort();
+  const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name, [value]]));
+  const signed = { ...request, headers, payloadHash };
+  const hex = sign(signingKey(secret, scope), signed, { time, scope, service, signedHeaders }).toString(
+    'hex',
+  );
+  return `${ALGORITHM} Credential=${keyId}/${scope}, SignedHeaders=${signedHeaders.join(';')}, Signature=${hex}`;
+}
+
+type SignatureTerms = Pick<RequestSignature, 'time' | 'scope' | 'service' | 'signedHeaders'>;
+
+function sign(key: Buffer, request: SignedRequest, terms: SignatureTerms): Buffer {
   // Node reads the bytes of headers as latin1.
-  const digest = hash('sha256', Buffer.from(canonicalRequest(request, signature), 'latin1'));
-  const expected = hmac(key, [ALGORITHM, signature.time, signature.scope, digest].join('\n'));
-  return timingSafeEqual(expected, Buffer.from(signature.hex, 'hex'));
+  const digest = hash('sha256', Buffer.from(canonicalRequest(request, terms), 'latin1'));
+  return hmac(key, [ALGORITHM, terms.time, terms.scope, digest].join('\n'));
 }
 
 function fieldsOfHeaders({ headers }: SignedRequest): Map<string, string> | undefined {
@@ -81,7 +102,7 @@ function fieldsOfQuery({ target }: SignedRequest): Map<string, string> {
 
 function canonicalRequest(
   { method, target, headers, payloadHash }: SignedRequest,
-  { service, signedHeaders }: RequestSignature,
+  { service, signedHeaders }: SignatureTerms,
 ): string {
   const path = target.split('?', 1)[0]!;
   // No encoded name has a space, and it sorts before all of their characters.

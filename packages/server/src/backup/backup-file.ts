@@ -9,11 +9,9 @@ import {
   parseHead,
   parseTail,
 } from './backup-format.ts';
+import { BackupProblem } from './backup-problem.ts';
 
 const PIECE_BYTES = 1024 * 1024;
-
-/** An error for the user who named the file. */
-export class BackupProblem extends Error {}
 
 export class BackupFile {
   readonly path: string;

@@ -64,14 +64,25 @@ const CLIENT_COMMANDS = {
     'downgrade enable': ['downgradeEnable', 'start a downgrade to a version'],
     'downgrade cancel': ['downgradeCancel', 'cancel a downgrade'],
   }),
+  ...commandsOf(() => import('./client/commands/backup-create.ts'), {
+    'backup create': ['backupCreate', 'save everything that the cluster has to a directory or to S3'],
+  }),
+  ...commandsOf(() => import('./client/commands/backup.ts'), {
+    'backup list': ['backupList', 'list the backups in a target'],
+    'backup verify': ['backupVerify', 'check every piece of a backup'],
+    'backup prune': ['backupPrune', 'remove old backups'],
+  }),
+  ...commandsOf(() => import('./client/commands/backup-restore.ts'), {
+    'backup restore': ['backupRestore', 'create a data directory for a new cluster from a backup'],
+  }),
   ...commandsOf(() => import('./client/commands/snapshot-save.ts'), {
-    'snapshot save': ['snapshotSave', 'save a backup of a member’s data to a file'],
+    'snapshot save': ['snapshotSave', 'save the keys and the rest of the main log to a file'],
   }),
   ...commandsOf(() => import('./client/commands/snapshot-status.ts'), {
-    'snapshot status': ['snapshotStatus', 'check a backup, and show what it contains'],
+    'snapshot status': ['snapshotStatus', 'check a snapshot, and show what it contains'],
   }),
   ...commandsOf(() => import('./client/commands/snapshot-restore.ts'), {
-    'snapshot restore': ['snapshotRestore', 'create a data directory for a new cluster from a backup'],
+    'snapshot restore': ['snapshotRestore', 'create a data directory for a new cluster from a snapshot'],
   }),
   ...commandsOf(() => import('./client/commands/auth.ts'), {
     'auth enable': ['authEnable', 'turn authentication on'],

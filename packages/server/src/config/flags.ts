@@ -26,6 +26,19 @@ export const FLAGS = {
     '',
     'file with the passphrase that encrypts access keys, the same at every member',
   ),
+  'backup-target': works('string', '', 'directory or s3:// address for scheduled backups; empty: none'),
+  'backup-interval': works('duration', '24h', 'time between two scheduled backups'),
+  'backup-keep': works(
+    'string',
+    'last=7',
+    'which scheduled backups to keep, such as last=3,daily=7,weekly=4',
+  ),
+  'backup-key-file': works('string', '', 'file with the key that encrypts scheduled backups'),
+  'backup-warning-age': works(
+    'string',
+    '',
+    'age at which the last backup is overdue; empty: two intervals, or 168h without a schedule; 0: never',
+  ),
   'listen-dashboard-urls': works('urls', '', 'addresses to serve the dashboard on; empty: none'),
   'dashboard-allow': works('list', '', 'what the dashboard may do besides reading: edit, backup'),
   'dashboard-hosts': works(

@@ -8,8 +8,8 @@ import { ConfigFailure, type ConfigProblem, refuse } from '../flags/config-probl
 import type { GivenValue } from '../flags/flag-table.ts';
 import { booleanOf, countOf, durationMsOf, wholeNumberOf } from '../flags/flag-values.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { accessKeyPassphrases } from './access-key-file.ts';
 import { authConfig } from './auth-flags.ts';
+import { backupSettings } from './backup-flags.ts';
 import { clientLimits, webAccess } from './client-access-flags.ts';
 import { type ConfigSources, type GivenConfig, givenConfig } from './config-sources.ts';
 import { discoveryService } from './discovery-service.ts';
@@ -19,6 +19,7 @@ import { type Founding, foundingOf } from './founding.ts';
 import type { GivenFlags } from './given-flags.ts';
 import { logConfig } from './log-flags.ts';
 import { memberUrls } from './member-urls.ts';
+import { passphrasesIn } from './passphrase-file.ts';
 import { type TlsConfigs, tlsConfigs } from './tls-flags.ts';
 import { Values } from './values.ts';
 
@@ -143,7 +144,8 @@ function memberConfig(
     keepalive: keepalive(values),
     watchProgressIntervalMs: watchProgressIntervalMs(values),
     auth: authConfig(values, warn),
-    accessKeyPassphrases: accessKeyPassphrases(values, sources),
+    accessKeyPassphrases: passphrasesIn(values.of('access-key-file'), sources),
+    backups: backupSettings(values, sources),
     jsonGateway: booleanOf(values.of('enable-grpc-gateway')),
     webAccess: webAccess(flagValue),
     timesCalls: timesCalls(values, warn),

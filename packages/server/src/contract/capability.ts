@@ -10,6 +10,7 @@ import type { PageCall } from '../dashboard/calls/page-call.ts';
 import type { FlagReader, FlagTable } from '../flags/flag-table.ts';
 import type { HealthFinding } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
+import type { BackupShare, BackupUnderWay, RestoredPart, RestoreSite } from './backup.ts';
 
 /** Every member and many commands load this object, so its file imports little. The rest loads on demand. */
 export interface Capability<Settings = unknown> {
@@ -34,6 +35,8 @@ export interface Capability<Settings = unknown> {
    * everything were lost. Returns what the user should do; undefined if the directory holds no such data.
    */
   refuseDirectory?(directory: string): string | undefined;
+  /** Puts the parts of its `backup` into the directory of a new member. Rejects with BackupProblem or MalformedBytes. */
+  restore?(parts: readonly RestoredPart[], site: RestoreSite): Promise<void>;
   /**
    * Loads the code. The member calls the result before it applies its journal, so nothing is awaited in between. It must not
    * listen yet.
@@ -62,17 +65,8 @@ export interface Configured<Settings> {
 export interface RunningCapability extends Protocol {
   /** What is wrong now, or would be without the members that have these ids. Empty: nothing. Answers also without a leader. */
   health(without: readonly string[]): Promise<HealthFinding[]>;
-  /** Where it has data now. A backup of the whole cluster needs all of it. */
-  backup(): BackupNeeds;
-}
-
-export interface BackupNeeds {
-  /** The names of its state modules in group 0. */
-  readonly modules: readonly string[];
-  /** The names of its other groups. */
-  readonly groups: readonly string[];
-  /** Names for `Groups.directoryOf`, of directories with data that no snapshot of a group holds. */
-  readonly directories: readonly string[];
+  /** For data outside group 0. A backup is refused while the cluster has a group that no capability gives. */
+  backup?(underWay: BackupUnderWay): BackupShare;
 }
 
 /** What `synod dev --with NAME` does. */

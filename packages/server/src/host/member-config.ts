@@ -17,6 +17,24 @@ export interface Founder {
   readonly peerUrls: readonly string[];
 }
 
+export interface BackupSettings {
+  readonly schedule?: BackupPlan | undefined;
+  /** An older backup, or none, is a warning of health. Undefined: there is no such warning. */
+  readonly ageMsMax?: number | undefined;
+}
+
+export interface BackupPlan {
+  /** An absolute path, or an address of S3. */
+  readonly target: string;
+  /** Secret. Those of Amazon's clients. */
+  readonly variables: Readonly<Record<string, string | undefined>>;
+  readonly intervalMs: number;
+  /** As given, and checked. */
+  readonly retention: string;
+  /** Secret. Empty: the backups are not encrypted. */
+  readonly passphrases: readonly string[];
+}
+
 export interface MemberConfig {
   readonly name: string;
   /** An absolute path. */
@@ -37,6 +55,7 @@ export interface MemberConfig {
   readonly paces?: Partial<MemberPaces>;
   /** Secret. The first one encrypts new access keys. Empty: this member can neither make nor check any. */
   readonly accessKeyPassphrases: readonly string[];
+  readonly backups: BackupSettings;
   /** Undefined: do not serve the dashboard. */
   readonly dashboard?: DashboardSettings;
   readonly advertisePeerUrls: readonly string[];

@@ -6,8 +6,11 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import {
+  type Disk,
   describeJournalError,
   epoch,
+  GROUP_ZERO,
+  type GroupNumber,
   type Journal,
   logIndex,
   MalformedBytes,
@@ -17,8 +20,16 @@ import {
   clusterId as toClusterId,
   memberId as toMemberId,
 } from '@synod/consensus';
-import { type BackupFacts, BackupImage, type RevisionChange } from '@synod/coordination';
-import { type BackupFile, BackupProblem } from '../backup/backup-file.ts';
+import { DiskFailure } from '@synod/consensus/journal/journal-error.ts';
+import {
+  type Backend,
+  type BackendReplacement,
+  type BackupFacts,
+  BackupImage,
+  type RevisionChange,
+} from '@synod/coordination';
+import type { BackupFile } from '../backup/backup-file.ts';
+import { BackupProblem } from '../backup/backup-problem.ts';
 import type { FoundedCluster } from '../config/initial-cluster.ts';
 import { syncDirectory } from '../storage/lmdb-environment.ts';
 import { LOCK_FILE, PROCESS_ID_FILE } from '../storage/node-disk-lock.ts';
@@ -26,8 +37,11 @@ import { CLOCK } from './clock.ts';
 import { writeIdentityFile } from './identity-file.ts';
 import { type MemberStorage, openStorage } from './storage.ts';
 
-export interface Restoration {
+export interface Restoration extends RestoredMember {
   readonly file: BackupFile;
+}
+
+export interface RestoredMember {
   /** Absolute; must not exist, or be empty. */
   readonly dataDirectory: string;
   /** Likewise; undefined if the journal is in the data directory. */
@@ -44,12 +58,24 @@ export interface Restoration {
 /** Of the last entry in the backup: below every epoch of the new cluster, and above 0, which stands for none. */
 const EPOCH_BEFORE_ALL = epoch(1);
 
+/** From a file of `snapshot save`, which has only group 0. */
+export function restoreBackup(restoration: Restoration): Promise<BackupFacts> {
+  const { file, change, progress, interrupted } = restoration;
+  return createDataDirectory(restoration, file.path, (_, { backend }) =>
+    fillStore(backend, file.image(progress, interrupted), (store) => new BackupImage(store, change)),
+  );
+}
+
 /**
  * The directory gets its final name when all of it is durable, because a state without its journal must never be started. Leaves
  * nothing behind if it fails. @throws BackupProblem, StartFailure
  */
-export async function restoreBackup(restoration: Restoration): Promise<BackupFacts> {
-  const { dataDirectory, journalDirectory } = restoration;
+export async function createDataDirectory(
+  member: RestoredMember,
+  source: string,
+  fill: (directory: string, storage: MemberStorage) => Promise<BackupFacts>,
+): Promise<BackupFacts> {
+  const { dataDirectory, journalDirectory } = member;
   for (const [flag, directory] of [
     ['data-dir', dataDirectory],
     ['wal-dir', journalDirectory],
@@ -66,9 +92,9 @@ export async function restoreBackup(restoration: Restoration): Promise<BackupFac
   );
   let made = partial;
   try {
-    const facts = await fill(storage, restoration);
-    await beginJournal(storage, restoration, facts);
-    const { clusterId, founders, self } = restoration.cluster;
+    const facts = await fill(partial, storage);
+    await beginJournal(storage.disk, member, { ...facts, group: GROUP_ZERO });
+    const { clusterId, founders, self } = member.cluster;
     // With this file, the member can be started without the flags that found a cluster.
     writeIdentityFile(partial, { memberId: self.id, clusterId, founders, acquaintances: founders });
     // Everything is durable now. The lock is still held, so no other process can use it under either name.
@@ -87,7 +113,9 @@ export async function restoreBackup(restoration: Restoration): Promise<BackupFac
     if (journalDirectory !== undefined && existsSync(journalDirectory))
       for (const name of readdirSync(journalDirectory)) rmSync(join(journalDirectory, name));
     if (error instanceof MalformedBytes)
-      throw new BackupProblem(`${restoration.file.path} is damaged: ${error.message}. Take another backup.`);
+      throw new BackupProblem(`${source} is damaged: ${error.message}. Take another backup.`);
+    if (error instanceof DiskFailure || (error as NodeJS.ErrnoException).syscall !== undefined)
+      throw new BackupProblem(`could not write ${dataDirectory}: ${(error as Error).message}`);
     throw error;
   }
 }
@@ -107,11 +135,14 @@ function makeWay(directory: string): void {
   }
 }
 
-async function fill({ backend }: MemberStorage, restoration: Restoration): Promise<BackupFacts> {
-  const { file, change, progress, interrupted } = restoration;
+export async function fillStore(
+  backend: Backend,
+  pieces: AsyncIterable<Uint8Array>,
+  imageFor: (store: BackendReplacement) => Pick<BackupImage, 'write' | 'end'>,
+): Promise<BackupFacts> {
   const replacement = backend.beginReplace();
-  const image = new BackupImage(replacement, change);
-  for await (const piece of file.image(progress, interrupted)) image.write(piece);
+  const image = imageFor(replacement);
+  for await (const piece of pieces) image.write(piece);
   const facts = image.end();
   await new Promise<void>((resolve, reject) =>
     replacement.finish((error) => (error === undefined ? resolve() : reject(error))),
@@ -119,10 +150,10 @@ async function fill({ backend }: MemberStorage, restoration: Restoration): Promi
   return facts;
 }
 
-async function beginJournal(
-  { disk }: MemberStorage,
-  { protocol, cluster, journalSegmentBytes }: Restoration,
-  { appliedIndex }: BackupFacts,
+export async function beginJournal(
+  disk: Disk,
+  { protocol, cluster, journalSegmentBytes }: RestoredMember,
+  { appliedIndex, group }: { readonly appliedIndex: number; readonly group: GroupNumber },
 ): Promise<void> {
   const membership = simpleMembership({
     voters: cluster.founders.map(({ id }) => toMemberId(id)),
@@ -132,6 +163,7 @@ async function beginJournal(
     openJournal(
       {
         disk,
+        group,
         clock: CLOCK,
         identity: {
           protocol,

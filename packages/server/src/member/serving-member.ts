@@ -11,6 +11,7 @@ import {
   MEMBER_CALLER,
   SHIPPED_PACES,
 } from '@synod/coordination';
+import { MemberBackups } from '../backup/taking/member-backups.ts';
 import type { RunningCapability } from '../contract/capability.ts';
 import type { DiskFloor } from '../disk/disk-floor.ts';
 import { StoreShrinker } from '../disk/store-shrinker.ts';
@@ -136,7 +137,11 @@ export class ServingMember {
     parts.tuning.onHost?.(host);
     const { capabilities, dashboard } = parts.protocols;
     this.capabilities = new Map(capabilities.map(([name, open]) => [name, open(host)]));
-    this.protocols = [...this.capabilities.values(), ...(dashboard ? [dashboard(host)] : [])];
+    this.protocols = [
+      ...this.capabilities.values(),
+      new MemberBackups(host, this.capabilities),
+      ...(dashboard ? [dashboard(host)] : []),
+    ];
   }
 
   private host(): Host {

@@ -138,9 +138,10 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
   return {
     served: async () => [
       ...(await known('unknown call')).filter(
-        (service) => !['files', 'access-keys', 'queues'].includes(service),
+        (service) => !['files', 'access-keys', 'queues', 'backup'].includes(service),
       ),
       ...(await known('files unknown')).map((action) => `files ${action}`),
+      ...(await known('backup unknown')).map((action) => `backup ${action}`),
       ...namesInSource('access-keys/access-key-calls.ts', /case '(\w+)'/g).map(
         (action) => `access-keys ${action}`,
       ),

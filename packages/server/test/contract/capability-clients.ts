@@ -17,6 +17,8 @@ export interface CapabilityClient {
   /** May be repeated. */
   write(member: TestMember, name: string): Promise<unknown>;
   read(member: TestMember, name: string): Promise<unknown>;
+  /** Default: `read`. */
+  readRestored?(member: TestMember, name: string): Promise<unknown>;
   /** Its first write also founds a group, for which its clients retry. */
   readonly startsLate?: true;
 }
@@ -73,6 +75,10 @@ export const CAPABILITY_CLIENTS: Readonly<Record<string, CapabilityClient>> = {
       assert.match(await askConsul(member, '/v1/catalog/services'), /"consul"/);
       const metrics = await fetch(`http://127.0.0.1:${member.running!.clientPorts[0]}/metrics`);
       assert.match(await metrics.text(), /^consul_state_nodes 3$/m);
+    },
+    // Its check goes to a port of the old cluster.
+    async readRestored(member, name) {
+      await askConsul(member, `/v1/kv/consul/${name}`);
     },
   },
   queues: {

@@ -2,11 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
 import { connect } from 'node:net';
-import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { persistently } from '@synod/network/test/until.ts';
+import { backUp, restoredCluster, temporaryDirectory } from '../backup/test-backups.ts';
 import { type ClusterOptions, TestCluster, type TestMember } from '../member/test-cluster.ts';
 import type { CapabilityClient } from './capability-clients.ts';
 
@@ -64,12 +63,9 @@ export async function checkContract(
     await reports(first, /no majority: 1 of 3 voters without m[23], m[23]/, second, third);
   });
 
-  await t.test('every group and every directory of data is in the backup of one capability', () => {
-    const needs = [...first.running!.capabilities.values()].map((capability) => capability.backup());
-    assert.deepEqual(
-      needs.flatMap(({ groups, directories }) => [...groups, ...directories]).sort(),
-      readdirSync(join(first.config.dataDirectory, 'groups')).sort(),
-    );
+  const target = temporaryDirectory(t);
+  await t.test('a backup is taken with a quorum', async () => {
+    assert.deepEqual((await backUp(second, target)).withoutQuorum, []);
   });
 
   await t.test(
@@ -104,11 +100,15 @@ export async function checkContract(
   });
 
   await t.test(
-    'without a leader a write is refused and health says why; with one, it serves again',
+    'without a leader a write is refused, health says why, and a backup is given; with one, it serves again',
     async () => {
       await Promise.all([cluster.stop(second), cluster.stop(third)]);
       await persistently(() => reports(first, /no leader/));
-      await forEach(({ write }) => assert.rejects(write(first, 'refused')));
+      const [{ withoutQuorum }] = await Promise.all([
+        backUp(first, target),
+        forEach(({ write }) => assert.rejects(write(first, 'refused'))),
+      ]);
+      assert.ok(withoutQuorum.includes('group 0'));
       await Promise.all([second, third].map(async (member) => (await cluster.start(member)).ready));
       await serves(first, 'again');
     },
@@ -120,5 +120,15 @@ export async function checkContract(
     await cluster.stop(first);
     for (const port of ports)
       await assert.rejects(once(connect(port, '127.0.0.1'), 'connect'), { code: 'ECONNREFUSED' });
+  });
+
+  await t.test("the survivor's backup gives a healthy cluster of the other protocol", async () => {
+    await Promise.all([cluster.stop(second), cluster.stop(third)]);
+    const other = protocol === 'raft' ? 'paxos' : 'raft';
+    const { members } = await restoredCluster(t, { target }, { ...options, protocol: other });
+    const last = members.at(-1)!;
+    await forEach(({ read, readRestored = read }) => persistently(() => readRestored(last, 'missed')));
+    await serves(last, 'restored');
+    await isHealthy(last);
   });
 }

@@ -343,6 +343,7 @@ function configOf(
         ...options.sqs,
       },
     },
+    backups: {},
     accessKeyPassphrases: ['a passphrase that only the tests use'],
     ...tls,
     advertisePeerUrls: peerUrls,

@@ -32,7 +32,7 @@ test('its flag is also a variable and a key of the file, and is checked like the
   assert.match(refused('--listen-toy-urls=https://127.0.0.1:7').message, /--cert-file/);
 });
 
-test('a member opens and closes its port, and has its command, health and backup', async (t) => {
+test('a member opens and closes its port, and has its command and health', async (t) => {
   const cluster = await TestCluster.started(t, { size: 1, capabilities: { toy: ['http://127.0.0.1:0'] } });
   const member = cluster.members[0]!;
   const { capabilities, clientPorts, protocolPorts } = member.running!;
@@ -43,7 +43,6 @@ test('a member opens and closes its port, and has its command, health and backup
   assert.equal(await (await fetch(url)).text(), 'hi\n');
   assert.deepEqual(await toy.health([]), []);
   assert.partialDeepStrictEqual(await toy.health([member.config.memberId]), [{ severity: 'failure' }]);
-  assert.deepEqual(toy.backup().modules, ['keyspace']);
   await cluster.stop(member);
   await assert.rejects(fetch(url));
 });

@@ -4,7 +4,7 @@ import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts'
 import { keyQuery } from '@synod/coordination/recipes/ownership.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
-import type { BackupNeeds, RunningCapability } from '../../src/contract/capability.ts';
+import type { RunningCapability } from '../../src/contract/capability.ts';
 import { type HealthFinding, logFindings, warning } from '../../src/host/health.ts';
 import type { Host } from '../../src/host/host.ts';
 import { OwnCallError } from '../../src/host/own-calls.ts';
@@ -34,10 +34,6 @@ export class Toy implements RunningCapability {
     const findings = await logFindings(this.host, without);
     if (findings.length > 0 || (await this.greeting()) !== undefined) return findings;
     return [warning('the toy has no greeting', 'Run `synod toy greet`.')];
-  }
-
-  backup(): BackupNeeds {
-    return { modules: [keyspaceModule.name], groups: [], directories: [] };
   }
 
   stop(): void {}

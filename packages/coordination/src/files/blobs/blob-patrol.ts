@@ -97,6 +97,7 @@ export class BlobPatrol {
     return shelf.exclusively(blob, async () => {
       const [verdict] = await this.verdicts([blob]);
       if (verdict === 'garbage') {
+        if (ports.isHeld !== undefined && (await ports.isHeld())) return undefined;
         await shelf.remove(blob);
         ports.observe({ kind: 'collected', path: blobPath(blob) });
       }

@@ -65,5 +65,9 @@ async function identify(ports: KeeperPorts, shelf: BlobShelf): Promise<{ token: 
 }
 
 function writeIdentity(shelf: BlobShelf, token: string, life: number): Promise<void> {
-  return shelf.writeNote(IDENTITY, `synod blobs 1\ntoken ${token}\nlife ${life}\n`);
+  return shelf.writeNote(IDENTITY, identityText(token, life));
+}
+
+export function identityText(token: string, life: number): string {
+  return `synod blobs 1\ntoken ${token}\nlife ${life}\n`;
 }

@@ -55,6 +55,8 @@ export interface KeeperPorts {
   call(member: string, request: BlobRequest): Promise<BlobAnswer>;
   roster(isLinearizable: boolean): Promise<ClusterRoster>;
   isLeader(): Promise<boolean>;
+  /** Whether a backup reads the blobs of an earlier state, so that no garbage may be deleted. */
+  isHeld?(): Promise<boolean>;
   /** A checksum of 32 bits that continues from `seed`. */
   checksum(bytes: Uint8Array, seed: number): number;
   /** Printable ASCII that no other call returns, on any machine. */

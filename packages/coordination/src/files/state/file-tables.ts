@@ -1,5 +1,5 @@
 /** The tables of the file store: their numbers, keys and rows. All three are part of the format. */
-import type { Backend } from '../../backend/backend.ts';
+import { latin1Decode } from '@synod/consensus';
 import {
   COUNT,
   type FieldCodec,
@@ -9,6 +9,7 @@ import {
   listOf,
   oneOf,
   optional,
+  rowOf,
   TEXT,
 } from '../../state/field-codec.ts';
 import type { BlobFacts, BlobId, BlobJoin, BlobPlacement, DiskFacts } from '../model/blob-upkeep.ts';
@@ -22,8 +23,8 @@ import type {
   UploadedPart,
 } from '../model/file-values.ts';
 import { ATTRIBUTES } from './file-attributes.ts';
-import type { ByteText } from './row-keys.ts';
-import { TypedRows } from './typed-rows.ts';
+import { type ByteText, NUMBER_BYTES, numberIn } from './row-keys.ts';
+import { ROW_FORMAT, type RowStore, TypedRows } from './typed-rows.ts';
 
 /** Each row with a file holds one reference to each of its parts. */
 export interface FileRow extends Omit<StoredFile, 'inline' | 'versionId'> {
@@ -217,7 +218,22 @@ export type FileTables = {
   readonly [Name in keyof typeof TABLES]: TypedRows<ReturnType<(typeof TABLES)[Name][1]['read']>>;
 };
 
-export function openFileTables(backend: Backend): FileTables {
+export function fileTable(name: keyof typeof TABLES): number {
+  return TABLES[name][0];
+}
+
+/** For readers of an image. Undefined: the row is of another table. */
+export function blobInRow(table: number, key: Uint8Array, value: Uint8Array): BlobFacts | undefined {
+  if (table !== fileTable('blobs')) return undefined;
+  const id = latin1Decode(key);
+  return {
+    life: numberIn(id, 0),
+    number: numberIn(id, NUMBER_BYTES),
+    ...rowOf(ROW_FORMAT, BLOB).decode(value),
+  };
+}
+
+export function openFileTables(backend: RowStore): FileTables {
   const opened = Object.entries(TABLES).map(([name, [number, codec]]) => [
     name,
     new TypedRows<unknown>(backend, number, codec),

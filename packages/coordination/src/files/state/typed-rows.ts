@@ -6,7 +6,7 @@ import { type FieldCodec, type RowCodec, rowOf } from '../../state/field-codec.t
 import { present } from '../../state/present.ts';
 import { AFTER_ALL } from './row-keys.ts';
 
-const ROW_FORMAT = 1;
+export const ROW_FORMAT = 1;
 /** No row has a key this long, and stores refuse much longer ones. So a key to look for can be cut here. */
 const SOUGHT_BYTES_MAX = 1200;
 const SCAN_ROWS_MIN = 4;
@@ -15,12 +15,14 @@ const SCAN_ROWS_MAX = 256;
 /** The key without the prefix that was scanned, and the value. */
 export type TypedRow<Value> = readonly [key: string, value: Value];
 
+export type RowStore = Pick<Backend, 'get' | 'scan' | 'put' | 'remove'>;
+
 export class TypedRows<Value> {
-  private readonly backend: Backend;
+  private readonly backend: RowStore;
   private readonly table: Table;
   private readonly codec: RowCodec<Value>;
 
-  constructor(backend: Backend, table: Table, codec: FieldCodec<Value>) {
+  constructor(backend: RowStore, table: Table, codec: FieldCodec<Value>) {
     this.backend = backend;
     this.table = table;
     this.codec = rowOf(ROW_FORMAT, codec);

@@ -1,6 +1,5 @@
 /** Consul's HTTP API and DNS as a member serves them, on addresses of their own. */
-import { CAPABILITY_MODULES } from '@synod/coordination/machine/registry.ts';
-import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
+import type { RunningCapability } from '../../contract/capability.ts';
 import { type HealthFinding, logFindings } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { aclRoutes } from './acl/acl-routes.ts';
@@ -64,10 +63,6 @@ export class Consul implements RunningCapability {
 
   health(without: readonly string[]): Promise<HealthFinding[]> {
     return logFindings(this.host, without);
-  }
-
-  backup(): BackupNeeds {
-    return { modules: CAPABILITY_MODULES.consul.map(({ name }) => name), groups: [], directories: [] };
   }
 
   stop(): void {

@@ -8,11 +8,15 @@ import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
+import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
+import type { RunningCapability } from '../../contract/capability.ts';
 import type { GroupState } from '../../groups/groups-api.ts';
 import { degraded, failure, type HealthFinding, logFindings } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { type OwnCall, OwnCallError, StaleCaller } from '../../host/own-calls.ts';
+import { BlobHolds } from './backup/blob-holds.ts';
+import { BLOBS, GROUP } from './backup/blob-record.ts';
+import { FileBackup } from './backup/file-backup.ts';
 import { BlobStreams } from './core/blob-streams.ts';
 import type { FileThreadCalls, KeeperReport, MemberThreadCalls } from './core/core-calls.ts';
 import type { FilesHealth } from './core/health-report.ts';
@@ -22,14 +26,12 @@ import { type DoorCalls, doorCalls } from './doors/door-calls.ts';
 import type { FileSettings } from './doors/door-config.ts';
 import { FileThread, type FileThreadSettings } from './file-thread.ts';
 
-const GROUP = 'files';
-/** Beside the group's directory, so that it can be another disk. */
-const BLOBS = 'files-blobs';
-
 export class FileStoreServer implements RunningCapability {
   private readonly host: Host;
   private readonly threadSettings: FileThreadSettings;
   private readonly served: { readonly member: MemberThreadCalls; readonly doors: DoorCalls };
+  private readonly streams: BlobStreams;
+  private readonly holds: BlobHolds;
   /** From `listen` on. One that has failed is replaced. */
   private thread: FileThread | undefined;
   private replacing: Promise<void> | undefined;
@@ -50,6 +52,10 @@ export class FileStoreServer implements RunningCapability {
       passphrases: accessKeyPassphrases,
     };
     this.threadSettings = { config, floorBytes: host.config.diskFloorBytes };
+    this.holds = new BlobHolds(host);
+    this.streams = new BlobStreams(host.streams, async (request) =>
+      this.calls.remote.serve(this.calls.move(request)),
+    );
     this.served = { member: this.memberCalls(), doors: doorCalls(host, config) };
     host.calls.serve('files', (call) => this.administer(call));
     addStoreMetrics(host.metrics, host.service.memberId, () => this.report);
@@ -86,8 +92,9 @@ export class FileStoreServer implements RunningCapability {
     ];
   }
 
-  backup(): BackupNeeds {
-    return { modules: [], groups: [GROUP], directories: [BLOBS] };
+  backup(underWay: BackupUnderWay): BackupShare {
+    const { host, holds, streams } = this;
+    return new FileBackup({ host, holds, streams, group: () => this.group }, underWay);
   }
 
   async shutDown(): Promise<void> {
@@ -169,10 +176,7 @@ export class FileStoreServer implements RunningCapability {
   }
 
   private memberCalls(): MemberThreadCalls {
-    const { host } = this;
-    const streams = new BlobStreams(host.streams, async (request) =>
-      this.calls.remote.serve(this.calls.move(request)),
-    );
+    const { host, streams } = this;
     const state = (): FileService => this.openState();
     return {
       ask: (kind, question) => state().ask(kind, question),
@@ -181,6 +185,7 @@ export class FileStoreServer implements RunningCapability {
       call: async (member, request) => this.calls.move(await streams.call(member, request)),
       members: (isLinearizable) => this.members(isLinearizable),
       isLeader: () => this.group?.service.status().leader === host.service.memberId,
+      isHeld: () => this.holds.isHeld,
       log: (level, message, facts) => host.log[level](message, facts),
       report: (report) => {
         this.report = report;

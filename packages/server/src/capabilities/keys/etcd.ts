@@ -3,9 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
-import { CAPABILITY_MODULES } from '@synod/coordination/machine/registry.ts';
 import type { StatusCode } from '@synod/network/grpc/status.ts';
-import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
+import type { RunningCapability } from '../../contract/capability.ts';
 import { readPeerUrls } from '../../flags/urls.ts';
 import { type HealthFinding, logFindings } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
@@ -113,10 +112,6 @@ export class Etcd implements RunningCapability {
 
   health(without: readonly string[]): Promise<HealthFinding[]> {
     return logFindings(this.host, without);
-  }
-
-  backup(): BackupNeeds {
-    return { modules: CAPABILITY_MODULES.keys.map(({ name }) => name), groups: [], directories: [] };
   }
 
   acceptLocal(socket: Duplex): void {

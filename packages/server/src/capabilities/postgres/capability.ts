@@ -24,6 +24,7 @@ export const postgres: Capability<PostgresSettings> = {
   },
   dashboard: async (host, settings) =>
     settings === undefined ? {} : (await import('./dashboard-calls.ts')).dashboardPart(host),
+  restore: async (parts, site) => (await import('./backup/restore-archive.ts')).restoreArchive(parts, site),
   async load(settings) {
     const { Postgres } = await import('./postgres.ts');
     return (host) => new Postgres(host, settings);

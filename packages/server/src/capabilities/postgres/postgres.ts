@@ -6,11 +6,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
 import { present } from '@synod/coordination/state/present.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
-import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
+import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
+import type { RunningCapability } from '../../contract/capability.ts';
 import type { GroupLog } from '../../groups/groups-api.ts';
 import { degraded, failure, type HealthFinding, logFindings, membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import type { RouteHandler } from '../../host/http/http-routes.ts';
+import { ArchiveBackup } from './backup/archive-backup.ts';
 import { WalArchive } from './log/archive.ts';
 import { archiveBytes } from './log/archive-image.ts';
 import { EMPTY_STATE, foundedDatabase } from './log/log-state.ts';
@@ -130,9 +132,8 @@ export class Postgres implements RunningCapability {
     ];
   }
 
-  /** The group's state is the archive, from which every member builds its server's files. */
-  backup(): BackupNeeds {
-    return { modules: [], groups: [GROUP_NAME], directories: [] };
+  backup(underWay: BackupUnderWay): BackupShare {
+    return new ArchiveBackup(() => this.running?.router.supervisor.parts, underWay);
   }
 
   async handOver(): Promise<void> {

@@ -38,6 +38,10 @@ export const queues: Capability<SqsSettings> = {
     ],
   },
   dashboard: async (host) => (await import('./dashboard-calls.ts')).dashboardPart(host),
+  async restore(parts, site) {
+    const { queuesModule } = await import('@synod/coordination/queues/queues-module.ts');
+    for (const part of parts) await site.restoreStore(part, [queuesModule]);
+  },
   async load(settings) {
     const { QueuesOnDemand } = await import('./queues.ts');
     return (host) => new QueuesOnDemand(host, settings);

@@ -63,6 +63,11 @@ export class QueueServer implements SqsFrontParts {
     };
   }
 
+  /** Undefined until the member serves. */
+  get broker(): QueueBroker | undefined {
+    return this.started?.member.broker;
+  }
+
   async listen(): Promise<void> {
     const { listeners, config } = this.host;
     const front = new SqsFront(this, config.webAccess);

@@ -2,12 +2,14 @@
  * Queues, for clients of Amazon SQS and for Synod's own. A member loads the rest of this folder when it has a port for
  * them, gets a call for them, or sees that the cluster has a queue: every member keeps a copy of every queue.
  */
-import { CAPABILITY_MODULES } from '@synod/coordination/machine/registry.ts';
+
 import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
-import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
+import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
+import type { RunningCapability } from '../../contract/capability.ts';
 import { type HealthFinding, logFindings } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import type { SqsSettings } from './model/settings.ts';
+import { QueueBackup } from './queue-backup.ts';
 import type { QueueServer } from './queue-server.ts';
 
 export class QueuesOnDemand implements RunningCapability {
@@ -41,12 +43,8 @@ export class QueuesOnDemand implements RunningCapability {
     return logFindings(this.host, without, this.groupNames);
   }
 
-  backup(): BackupNeeds {
-    return {
-      modules: CAPABILITY_MODULES.queues.map(({ name }) => name),
-      groups: this.groupNames,
-      directories: [],
-    };
+  backup(underWay: BackupUnderWay): BackupShare {
+    return new QueueBackup(() => this.server?.broker, underWay);
   }
 
   async shutDown(): Promise<void> {

@@ -1,14 +1,13 @@
 /** ZooKeeper's client protocol as a member serves it. */
 
 import type { Socket } from 'node:net';
-import { CAPABILITY_MODULES } from '@synod/coordination/machine/registry.ts';
 import type { LeaderListener } from '@synod/coordination/service/service-api.ts';
 import type { TreeChange } from '@synod/coordination/tree/tree-commands.ts';
 import { treeModule } from '@synod/coordination/tree/tree-module.ts';
 import { TurnFlusher } from '@synod/network/http2/connection-output.ts';
 import { sourceOf } from '@synod/network/sockets/connection-budget.ts';
 import { isSecureUrl } from '@synod/network/sockets/socket-url.ts';
-import type { BackupNeeds, RunningCapability } from '../../contract/capability.ts';
+import type { RunningCapability } from '../../contract/capability.ts';
 import { type HealthFinding, logFindings } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { HttpRoutes } from '../../host/http/http-routes.ts';
@@ -102,10 +101,6 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
 
   health(without: readonly string[]): Promise<HealthFinding[]> {
     return logFindings(this.host, without);
-  }
-
-  backup(): BackupNeeds {
-    return { modules: CAPABILITY_MODULES.zookeeper.map(({ name }) => name), groups: [], directories: [] };
   }
 
   /** Clients that may only read look for a member with a leader, which this one is again. */

@@ -201,6 +201,7 @@ export class FakeService implements CoordinationService {
   backup(completion: Completion<StateBackup | ServiceFailure>): void {
     completion.complete(this.backups.shift() ?? { kind: 'serviceFailure', code: 'tooManyRequests' });
   }
+  backupObstacle(): undefined {}
   activeAlarms(): readonly Alarm[] {
     return this.raised;
   }

@@ -30,6 +30,10 @@ class FakeBackup implements StateBackup {
   close(): void {
     this.closed++;
   }
+
+  isClosed(): boolean {
+    return this.closed > 0;
+  }
 }
 
 function begin(setup: Setup): OpenStream {

@@ -21,6 +21,7 @@ export interface KeeperReport {
 export interface MemberThreadCalls extends FileStatePort, Pick<KeeperPorts, 'call'> {
   members(isLinearizable: boolean): Promise<readonly MemberFacts[]>;
   isLeader(): boolean;
+  isHeld(): boolean;
   log(level: keyof Log, message: string, facts?: LogFacts): void;
   report(report: KeeperReport): void;
 }

@@ -97,6 +97,7 @@ export class ThreadKeeper {
         return { members: members.map(({ id }) => id), voters };
       },
       isLeader: remote.isLeader,
+      isHeld: remote.isHeld,
       checksum: crc32,
       uniqueText: () => randomUUID(),
       nowMs: () => performance.now(),

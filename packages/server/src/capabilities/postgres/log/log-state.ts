@@ -30,6 +30,8 @@ export interface DatabaseFacts {
   /** The founding is complete when the log reaches this position. */
   readonly foundedLsn: number;
   readonly isRestored: boolean;
+  /** Set by `synod backup restore`. From there on the WAL differs from that of the old cluster. */
+  readonly lineage?: string | undefined;
   /** The password that the founder made up, if it was given none. */
   readonly initialPassword?: string | undefined;
   /** The highest values that a primary has had. */

@@ -159,7 +159,7 @@ export class OperatorDesk {
     const database = { ...founded, initialPassword: undefined };
     const state = { ...content.state, database };
     const position = {
-      database: `${database.systemId}/${database.foundedLsn}`,
+      database: `${database.systemId}/${database.foundedLsn}${database.lineage ?? ''}`,
       timeline: lastTimeline(database).id,
       lsn: state.endLsn,
       earliestMs: since?.earliestMs ?? content.base.takenAtMs,

@@ -4,7 +4,7 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { chmod, open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { constants, createGunzip, createGzip } from 'node:zlib';
+import { constants, createGunzip, createGzip, type Gzip } from 'node:zlib';
 import { assert } from '@synod/consensus';
 import type { ArchiveFiles } from '../log/archive-files.ts';
 import type { ArchiveContent } from '../log/archive-image.ts';
@@ -39,11 +39,7 @@ export function takeBaseCopy(server: ServerProcess, path: string): Promise<BaseC
   return server.withConnection(async (connection) => {
     const rows: string[][] = [];
     const file = createWriteStream(path, { mode: 0o600, flush: true });
-    await pipeline(
-      tarPieces(connection, rows),
-      createGzip({ level: constants.Z_BEST_SPEED, chunkSize: PIECE_BYTES }),
-      file,
-    );
+    await pipeline(tarPieces(connection, rows), baseCompressor(), file);
     const [start, timeline] = rows[0] ?? [];
     const [end] = rows.at(-1) ?? [];
     if (start === undefined || end === undefined)
@@ -56,6 +52,10 @@ export function takeBaseCopy(server: ServerProcess, path: string): Promise<BaseC
       takenAtMs: Date.now(),
     };
   }, REPLICATION);
+}
+
+export function baseCompressor(): Gzip {
+  return createGzip({ level: constants.Z_BEST_SPEED, chunkSize: PIECE_BYTES });
 }
 
 /** `rows` gets the position of the start, a row for each tablespace, and the position of the end. */

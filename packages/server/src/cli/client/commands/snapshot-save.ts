@@ -4,6 +4,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
+import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { streamedAnswers } from '@synod/client/streamed-answers.ts';
 import { EXIT_ABORTED, EXIT_OK } from '../../process/exit-codes.ts';
@@ -19,7 +20,7 @@ const SECTOR_BYTES = 512;
 
 export const snapshotSave = clientCommand({
   usage: '<file>',
-  description: `Saves the state of the cluster's main log: keys, leases, users, sessions, services and all else in it. Data in other logs is not saved: stored files, the SQL database, and most messages. --endpoints must name exactly one member. The file appears only when it is complete.`,
+  description: `Saves the state of the cluster's main log: keys, leases, users, sessions, services and all else in it. Data in other logs is not saved: stored files, the SQL database, and most messages. "synod backup create" saves everything. --endpoints must name exactly one member. The file appears only when it is complete.`,
   flags: {},
   places: ['file'],
   examples: ['synod --endpoints 10.0.0.1:2379 snapshot save backup.db'],
@@ -52,9 +53,21 @@ export const snapshotSave = clientCommand({
     }
     say(`Snapshot saved at ${path}\n`);
     if (version !== '') say(`Server version ${version}\n`);
+    const groups = await otherGroups(client);
+    if (groups.length > 0)
+      terminal.error(
+        `Warning: the snapshot has only the main log. It lacks all data in ${groups.join(', ')}. \`synod backup create\` saves everything.\n`,
+      );
     return EXIT_OK;
   },
 });
+
+/** None for a server that does not tell. */
+async function otherGroups(client: EtcdClient): Promise<string[]> {
+  const request = { service: 'backup', action: 'groups', input: '{}' };
+  const answer = await client.call(OWN_CALL, request, { isLocal: true }).catch(() => undefined);
+  return answer === undefined ? [] : JSON.parse(answer.output).groups;
+}
 
 /** Replaces an existing file, which could have another owner or mode. */
 async function openNew(path: string): Promise<FileHandle> {

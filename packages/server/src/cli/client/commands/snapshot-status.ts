@@ -1,8 +1,9 @@
 /** `synod snapshot status`: checks a backup file and describes it. Needs no server. */
 import { MalformedBytes } from '@synod/consensus';
 import { BackupImage } from '@synod/coordination';
-import { BackupFile, BackupProblem } from '../../../backup/backup-file.ts';
+import { BackupFile } from '../../../backup/backup-file.ts';
 import { BACKUP_VERSION } from '../../../backup/backup-format.ts';
+import { BackupProblem } from '../../../backup/backup-problem.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
 import type { Terminal } from '../../process/terminal.ts';
 import { clientCommand } from '../client-command.ts';

@@ -1,19 +1,19 @@
-/** Reads `--access-key-file`: one passphrase a line, however the editor saved it. */
+/** Reads a file with a key: one passphrase a line, however the editor saved it. */
 
 import { resolve } from 'node:path';
 import { textOfFile } from '@synod/network/files/file-text.ts';
+import type { GivenValue } from '../flags/flag-table.ts';
 import { invalid } from '../flags/flag-values.ts';
 import type { ConfigSources } from './config-sources.ts';
-import type { Values } from './values.ts';
 
 /** The key is derived without stretching, so a passphrase must be too long to guess. */
 const PASSPHRASE_LENGTH_MIN = 32;
 
-export function accessKeyPassphrases(
-  values: Values,
-  { readFile, workingDirectory }: ConfigSources,
+/** None if no file is given. @throws ConfigFailure */
+export function passphrasesIn(
+  given: GivenValue,
+  { readFile, workingDirectory }: Pick<ConfigSources, 'readFile' | 'workingDirectory'>,
 ): string[] {
-  const given = values.of('access-key-file');
   if (given.text === '') return [];
   let text: string;
   try {

@@ -1,0 +1,3 @@
+/** An error for the operator who takes, reads or restores a backup. */
+
+export class BackupProblem extends Error {}

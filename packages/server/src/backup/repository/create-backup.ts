@@ -1,0 +1,191 @@
+/** Takes one backup from a member into a repository. The command and the schedule both do it this way. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { BackupProblem } from '../backup-problem.ts';
+import { DirectoryTarget } from '../targets/directory-target.ts';
+import { type BackupActions, type BegunBackup, SESSION_LEASE_MS } from './backup-feed.ts';
+import { Chunker } from './chunker.ts';
+import { KnownChunks } from './known-chunks.ts';
+import { LOCK_POLL_MS, RECIPE_PAGE_CHUNKS } from './limits.ts';
+import {
+  type BackupManifest,
+  type BackupSummary,
+  newBackupId,
+  type StoredChunk,
+  type StoredPart,
+  summaryOf,
+} from './manifest.ts';
+import { PackWriter } from './pack-writer.ts';
+import { type BackupRepository, DamagedFile } from './repository.ts';
+import { RepositoryLock } from './repository-lock.ts';
+
+export interface BackupOrder {
+  readonly repository: BackupRepository;
+  readonly member: BackupActions;
+  readonly isScheduled: boolean;
+  readonly allowsGaps: boolean;
+  readonly temporaryDirectory: string;
+  readonly progress: (progress: BackupProgress) => void;
+  readonly interrupted: AbortSignal;
+}
+
+export interface BackupProgress {
+  /** The part that is being read, or what the backup waits for. */
+  readonly doing: string;
+  /** From 0 to 1, by the member's estimates. */
+  readonly share: number;
+  readonly bytes: number;
+  readonly writtenBytes: number;
+}
+
+/** Leaves the earlier backups as they were if it fails. */
+export async function createBackup(order: BackupOrder): Promise<BackupSummary> {
+  const { repository, member, allowsGaps, interrupted } = order;
+  const lock = await RepositoryLock.take(repository.target, 'create');
+  try {
+    while (await lock.meets('prune')) {
+      order.progress({ doing: 'waiting for a pruning', share: 0, bytes: 0, writtenBytes: 0 });
+      await delay(LOCK_POLL_MS, undefined, { signal: interrupted });
+    }
+    const begun = await member.begin({ allowsGaps });
+    const { session } = begun;
+    const renewals = setInterval(() => member.renew({ session }).catch(() => {}), SESSION_LEASE_MS / 6);
+    try {
+      return await write(order, begun, lock);
+    } finally {
+      clearInterval(renewals);
+      await member.end({ session }).catch(() => {});
+    }
+  } finally {
+    await lock.release();
+  }
+}
+
+async function write(order: BackupOrder, begun: BegunBackup, lock: RepositoryLock): Promise<BackupSummary> {
+  const { repository, isScheduled } = order;
+  const { session, keptFree, parts: heads, ...facts } = begun;
+  if (repository.target instanceof DirectoryTarget) repository.target.keptFree = keptFree;
+  const sizes = await repository.packSizes();
+  const known = new KnownChunks(order.temporaryDirectory);
+  const packs = new PackWriter(repository, known, sizes);
+  const copier = new PartCopier(order, begun, { known, packs });
+  const parts: StoredPart[] = [];
+  try {
+    const last = await lastBackup(repository, begun.clusterId);
+    if (last !== undefined) await known.learn(repository, last, sizes);
+    for (const head of heads) parts.push(await copier.copy(head));
+    await packs.flush();
+    const [broken] = repository.brokenPacks(packs, await repository.packSizes());
+    if (broken !== undefined) throw new BackupProblem(`${broken.message}. Try again`);
+    lock.check();
+  } catch (error) {
+    await packs.discard().catch(() => {});
+    throw error;
+  } finally {
+    await known.close();
+  }
+  const { gaps, bytes } = copier;
+  const summary = { id: newBackupId(facts.takenAtMs), ...facts, isScheduled, gaps, bytes };
+  const manifest = { ...summary, writtenBytes: packs.writtenBytes, parts, packs: packs.packs };
+  await repository.add(manifest);
+  return summaryOf(manifest);
+}
+
+/** The newest one of this cluster. A restored cluster has none, and much in common with the newest of all. */
+async function lastBackup(
+  repository: BackupRepository,
+  clusterId: string,
+): Promise<BackupManifest | undefined> {
+  let newest: BackupManifest | undefined;
+  for (const id of (await repository.ids()).reverse()) {
+    const manifest = await repository.manifest(id).catch((error) => {
+      if (!(error instanceof DamagedFile)) throw error;
+    });
+    if (manifest?.clusterId === clusterId) return manifest;
+    newest ??= manifest ?? undefined;
+  }
+  return newest;
+}
+
+interface ChunkStores {
+  readonly known: KnownChunks;
+  readonly packs: PackWriter;
+}
+
+class PartCopier {
+  bytes = 0;
+  gaps: readonly string[] = [];
+  private readonly order: BackupOrder;
+  private readonly begun: BegunBackup;
+  private readonly stores: ChunkStores;
+  /** The estimates of the parts that are complete. */
+  private estimatedBytes = 0;
+  /** Of the part that is being copied. */
+  private page: StoredChunk[] = [];
+  private recipe: StoredChunk[] = [];
+
+  constructor(order: BackupOrder, begun: BegunBackup, stores: ChunkStores) {
+    this.order = order;
+    this.begun = begun;
+    this.stores = stores;
+  }
+
+  async copy(head: BegunBackup['parts'][number]): Promise<StoredPart> {
+    const { member, repository, interrupted } = this.order;
+    const { known, packs } = this.stores;
+    const bytesBefore = this.bytes;
+    const chunker = new Chunker(head.chunkBytes);
+    let stamp: string | undefined;
+    for (let skips = false; ; ) {
+      interrupted.throwIfAborted();
+      this.tell(head, this.bytes - bytesBefore);
+      const step = await member.next({ session: this.begun.session, skips });
+      skips = false;
+      const contents =
+        step.kind === 'bytes' ? chunker.add(Buffer.from(step.base64, 'base64')) : chunker.end();
+      for (const chunk of await packs.store(contents)) await this.list(stamped(chunk, stamp));
+      if (step.kind === 'partEnd') {
+        this.gaps = step.gaps;
+        break;
+      }
+      if (step.kind !== 'run') continue;
+      stamp = step.stamp && repository.seal.idOf(step.stamp);
+      for (const chunk of stamp === undefined ? [] : known.runOf(stamp)) {
+        skips = true;
+        await this.list(packs.use(chunk));
+      }
+    }
+    if (this.page.length > 0) await this.endPage();
+    this.estimatedBytes += head.estimatedBytes;
+    const { capability, name, facts } = head;
+    return { capability, name, facts, bytes: this.bytes - bytesBefore, recipe: this.recipe.splice(0) };
+  }
+
+  /** Pages end at places that depend on their content, so that unchanged ones are stored once. */
+  private async list(chunk: StoredChunk): Promise<void> {
+    this.bytes += chunk[4];
+    this.page.push(chunk);
+    const isEnd = Buffer.from(chunk[0], 'base64url').readUInt16BE() % RECIPE_PAGE_CHUNKS === 0;
+    const { length } = this.page;
+    if ((isEnd && length > RECIPE_PAGE_CHUNKS / 8) || length === 4 * RECIPE_PAGE_CHUNKS) await this.endPage();
+  }
+
+  private async endPage(): Promise<void> {
+    this.recipe.push(...(await this.stores.packs.store([Buffer.from(JSON.stringify(this.page.splice(0)))])));
+  }
+
+  private tell({ name, estimatedBytes }: BegunBackup['parts'][number], bytesOfPart: number): void {
+    const total = this.begun.parts.reduce((sum, part) => sum + part.estimatedBytes, 1);
+    const share = (this.estimatedBytes + Math.min(bytesOfPart, estimatedBytes)) / total;
+    this.order.progress({
+      doing: name,
+      share,
+      bytes: this.bytes,
+      writtenBytes: this.stores.packs.writtenBytes,
+    });
+  }
+}
+
+function stamped(chunk: StoredChunk, stamp: string | undefined): StoredChunk {
+  const [id, pack, offset, length, bytes] = chunk;
+  return stamp === undefined ? chunk : [id, pack, offset, length, bytes, stamp];
+}

@@ -1,0 +1,13 @@
+/** Sizes and times of the repository of backups. None is part of its format. */
+
+/** A pack is written when it has this many bytes. A reader holds about as much. */
+export const PACK_BYTES = 8 * 1024 * 1024;
+/** A page of a recipe lists this many chunks on average, and at most four times as many. */
+export const RECIPE_PAGE_CHUNKS = 1024;
+/** A new backup takes no chunk from a pack of which the last one used less than this, so that the pack can expire. */
+export const PACK_USE_MIN = 0.25;
+
+export const LOCK_RENEWAL_MS = 60_000;
+/** A lock that was not renewed for this long is of a process that has ended. */
+export const LOCK_STALE_MS = 10 * 60_000;
+export const LOCK_POLL_MS = 500;

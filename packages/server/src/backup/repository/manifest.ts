@@ -1,0 +1,66 @@
+/** What describes one backup. It is written last, so a backup is whole or not there (docs/internals/spec/backup.md). */
+import { randomBytes } from 'node:crypto';
+
+/** What `synod backup list` shows. */
+export interface BackupSummary {
+  /** Begins with the time, so ids sort by age. */
+  readonly id: string;
+  /** Everything that was acknowledged before this time is in the backup, unless a group had no quorum. */
+  readonly takenAtMs: number;
+  readonly clusterId: string;
+  /** The name of the member that gave the data. */
+  readonly member: string;
+  readonly revision: number;
+  readonly isScheduled: boolean;
+  /** The groups that the member gave as it had them. */
+  readonly withoutQuorum: readonly string[];
+  /** What the operator has allowed the backup to lack. */
+  readonly gaps: readonly string[];
+  /** Of the data, and of the packs that this backup has added. */
+  readonly bytes: number;
+  readonly writtenBytes: number;
+}
+
+export interface BackupManifest extends BackupSummary {
+  readonly parts: readonly StoredPart[];
+  /** By name: each pack that the backup needs. */
+  readonly packs: Readonly<Record<string, PackUse>>;
+}
+
+export interface PackUse {
+  bytes: number;
+  usedBytes: number;
+}
+
+export interface StoredPart {
+  /** Empty for group 0. */
+  readonly capability: string;
+  readonly name: string;
+  readonly facts?: unknown;
+  readonly bytes: number;
+  /** Each of these chunks is a list of the part's chunks, as JSON. */
+  readonly recipe: readonly StoredChunk[];
+}
+
+/** `length` is that in the pack, `bytes` that of the content. All chunks of a run with a stamp have it. */
+export type StoredChunk = readonly [
+  id: string,
+  pack: string,
+  offset: number,
+  length: number,
+  bytes: number,
+  stamp?: string,
+];
+
+/** The name of the first part of every backup. */
+export const MAIN_GROUP = 'group 0';
+
+export const BACKUP_ID = /^\d{8}T\d{6}\.\d{3}Z-[\da-f]{12}$/;
+
+export function newBackupId(takenAtMs: number): string {
+  return `${new Date(takenAtMs).toISOString().replace(/[-:]/g, '')}-${randomBytes(6).toString('hex')}`;
+}
+
+export function summaryOf({ parts, packs, ...summary }: BackupManifest): BackupSummary {
+  return summary;
+}

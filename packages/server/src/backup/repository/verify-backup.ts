@@ -1,0 +1,33 @@
+/** Reads everything that a restore would read, and names each file that is not as it was written. */
+import { type BackupRepository, DamagedFile, packPath } from './repository.ts';
+
+/** Resolves to one finding for each damaged file. */
+export async function verifyBackup(
+  repository: BackupRepository,
+  id: string,
+  progress: (share: number) => void,
+): Promise<DamagedFile[]> {
+  const damaged = new Map<string, DamagedFile>();
+  const note = (error: unknown): undefined => {
+    if (!(error instanceof DamagedFile)) throw error;
+    if (!damaged.has(error.path)) damaged.set(error.path, error);
+  };
+  const manifest = await repository.manifest(id).catch(note);
+  if (manifest === undefined) return [...damaged.values()];
+  repository.brokenPacks(manifest, await repository.packSizes()).forEach(note);
+  let bytes = 0;
+  for (const page of manifest.parts.flatMap(({ recipe }) => recipe)) {
+    const chunks = (await repository.page(page).catch(note)) ?? [];
+    for (const [pack, ofPack] of Map.groupBy(chunks, ([, pack]) => pack))
+      try {
+        if (damaged.has(packPath(pack))) continue;
+        for await (const { length } of repository.contents(ofPack)) {
+          bytes += length;
+          progress(bytes / manifest.bytes);
+        }
+      } catch (error) {
+        note(error);
+      }
+  }
+  return [...damaged.values()];
+}

@@ -1,0 +1,115 @@
+/** The backups that a member is giving. A session's name says which member has it, and the others pass its calls on. */
+import { randomUUID } from 'node:crypto';
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { RunningCapability } from '../../contract/capability.ts';
+import { membersOf } from '../../host/health.ts';
+import type { Host } from '../../host/host.ts';
+import { BackupProblem } from '../backup-problem.ts';
+import { type BegunBackup, SESSION_LEASE_MS } from '../repository/backup-feed.ts';
+import type { KeptFree } from '../targets/directory-target.ts';
+import { type CaptureTerms, ClusterCapture } from './cluster-capture.ts';
+import { BEGIN_MS_MAX, SESSION_QUESTION, STEP_MS_MAX } from './limits.ts';
+
+export type SessionCall =
+  | { readonly action: 'begin'; readonly allowsGaps: boolean }
+  | { readonly action: 'next' | 'renew' | 'end'; readonly session: string; readonly skips?: boolean };
+
+interface OpenSession {
+  readonly capture: ClusterCapture;
+  readonly ending: AbortController;
+  /** Set when the capture has begun. */
+  lease?: NodeJS.Timeout;
+}
+
+export class BackupSessions {
+  private readonly host: Host;
+  private readonly capabilities: ReadonlyMap<string, RunningCapability>;
+  private readonly open = new Map<string, OpenSession>();
+
+  constructor(host: Host, capabilities: ReadonlyMap<string, RunningCapability>) {
+    this.host = host;
+    this.capabilities = capabilities;
+  }
+
+  /** For a client. Rejects with a message for the operator. */
+  async call(call: SessionCall): Promise<object> {
+    if (call.action === 'begin')
+      return { ...(await this.beginAnywhere(call.allowsGaps === true)), keptFree: keptFree(this.host) };
+    const [member = ''] = String(call.session).split('/');
+    if (member === this.host.service.memberId) return await this.answer(call);
+    if (!/^[\da-f]{16}$/.test(member)) throw new BackupProblem('the call needs the session that begin gave');
+    return await this.host.members.ask(member, SESSION_QUESTION, call, STEP_MS_MAX);
+  }
+
+  /** For this member's own sessions. */
+  async answer(call: SessionCall): Promise<object> {
+    if (call.action === 'begin') return await this.begin({ ...call, needsAllGroups: true });
+    const session = this.open.get(call.session);
+    if (call.action === 'end') this.end(call.session);
+    else if (session === undefined)
+      throw new BackupProblem(`${this.host.config.name} has restarted, or has waited too long. Try again`);
+    else session.lease?.refresh();
+    return call.action === 'next' ? await session!.capture.next(call.skips === true) : {};
+  }
+
+  stop(): void {
+    for (const session of this.open.keys()) this.end(session);
+  }
+
+  /** One member gives all groups, because the groups of different members would not be of one moment. */
+  private async beginAnywhere(allowsGaps: boolean): Promise<object> {
+    const { host } = this;
+    try {
+      return await this.begin({ allowsGaps, needsAllGroups: true });
+    } catch (error) {
+      if (!(error instanceof BackupProblem)) throw error;
+      for (const { id, isLearner } of await membersOf(host.service)) {
+        if (id === host.service.memberId || isLearner || !host.reaches(id)) continue;
+        const begun = await host.members
+          .ask<object>(id, SESSION_QUESTION, { action: 'begin', allowsGaps }, BEGIN_MS_MAX)
+          .catch(() => undefined);
+        if (begun !== undefined) return begun;
+      }
+      if (!allowsGaps) throw error;
+      return await this.begin({ allowsGaps, needsAllGroups: false });
+    }
+  }
+
+  private async begin(terms: CaptureTerms): Promise<Omit<BegunBackup, 'keptFree'>> {
+    const session = `${this.host.service.memberId}/${randomUUID()}`;
+    const ending = new AbortController();
+    const capture = new ClusterCapture(this.host, terms, ending.signal);
+    const open: OpenSession = { capture, ending };
+    this.open.set(session, open);
+    try {
+      const begun = await capture.begin(this.capabilities);
+      open.lease = setTimeout(() => this.end(session), SESSION_LEASE_MS).unref();
+      return { ...begun, session };
+    } catch (error) {
+      this.end(session);
+      throw error;
+    }
+  }
+
+  private end(name: string): void {
+    const session = this.open.get(name);
+    this.open.delete(name);
+    clearTimeout(session?.lease);
+    session?.ending.abort(new BackupProblem('the member has ended the backup. Try again'));
+    session?.capture.close();
+  }
+}
+
+/** Twice the floor, so that a backup does not keep clients from writing. */
+function keptFree({ config, disk }: Host): KeptFree {
+  const { dataDirectory, journalDirectory = dataDirectory } = config;
+  const groups = join(dataDirectory, 'groups');
+  const others = existsSync(groups) ? readdirSync(groups).map((name) => join(groups, name)) : [];
+  return {
+    devices: [dataDirectory, journalDirectory, ...others].flatMap(
+      (path) => statSync(path, { throwIfNoEntry: false })?.dev ?? [],
+    ),
+    bytes: 2 * disk.figures(undefined).floorBytes,
+  };
+}

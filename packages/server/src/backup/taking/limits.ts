@@ -1,0 +1,30 @@
+/** Limits and times of backups at a member. */
+
+/** The names of the questions between members. */
+export const SESSION_QUESTION = 'backup-session';
+export const HISTORY_QUESTION = 'backup-history';
+
+/** A backup waits this long for groups that are being opened, and then for a moment that suits all groups. */
+export const OPENING_WAIT_MS = 8_000;
+export const MOMENT_WAIT_MS = 15_000;
+export const CAPTURE_POLL_MS = 5;
+/** The longest that a member may take to begin a backup, and to give a step of it. */
+export const BEGIN_MS_MAX = 60_000;
+export const STEP_MS_MAX = 60_000;
+/** A step has at least this many bytes, unless its run ends. */
+export const STEP_BYTES = 512 * 1024;
+/** Stores change in small places. */
+export const STORE_CHUNK_BYTES = 8 * 1024;
+
+/** Successes, and failures, that the cluster remembers. */
+export const HISTORY_ENTRIES_MAX = 20;
+/** Members compare their histories this often, and whenever one changes. */
+export const HISTORY_EXCHANGE_MS = 60_000;
+export const HISTORY_QUESTION_MS = 3_000;
+
+export const SCHEDULE_POLL_MS = 1_000;
+/** The pause after a scheduled backup has failed doubles from the first to the last value. */
+export const FAILURE_PAUSE_FIRST_MS = 10_000;
+export const FAILURE_PAUSE_LAST_MS = 3_600_000;
+/** A stopping member gives a scheduled backup this long to clean up. */
+export const CLEAN_UP_MS = 2_000;

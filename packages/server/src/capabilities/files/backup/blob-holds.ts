@@ -1,0 +1,52 @@
+/** Keeps all members from deleting blobs while a backup reads them (B3). A hold ends by itself if its member does. */
+import { randomUUID } from 'node:crypto';
+import { membersOf } from '../../../host/health.ts';
+import type { Host } from '../../../host/host.ts';
+
+const QUESTION = 'hold-blobs';
+const QUESTION_MS = 5_000;
+const HOLD_MS = 60_000;
+
+interface BlobHold {
+  readonly id: string;
+  /** 0 ends it. */
+  readonly forMs: number;
+}
+
+export class BlobHolds {
+  private readonly host: Host;
+  /** By id: when it ends. */
+  private readonly endsMs = new Map<string, number>();
+
+  constructor(host: Host) {
+    this.host = host;
+    host.members.serve(
+      QUESTION,
+      ({ id, forMs }: BlobHold) => void this.endsMs.set(id, performance.now() + forMs),
+    );
+  }
+
+  get isHeld(): boolean {
+    for (const [id, endMs] of this.endsMs) if (endMs <= performance.now()) this.endsMs.delete(id);
+    return this.endsMs.size > 0;
+  }
+
+  /** Resolves when the members that answer have the hold. */
+  async holdUntil(ended: AbortSignal): Promise<void> {
+    ended.throwIfAborted();
+    const { members, service, reaches } = this.host;
+    const id = randomUUID();
+    const tell = async (forMs: number): Promise<unknown> => {
+      const reached = (await membersOf(service)).filter((member) => reaches(member.id));
+      return Promise.allSettled(
+        reached.map((member) => members.ask(member.id, QUESTION, { id, forMs }, QUESTION_MS)),
+      );
+    };
+    const timer = setInterval(tell, HOLD_MS / 6, HOLD_MS).unref();
+    ended.addEventListener('abort', () => {
+      clearInterval(timer);
+      void tell(0);
+    });
+    await tell(HOLD_MS);
+  }
+}

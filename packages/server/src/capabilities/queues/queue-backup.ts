@@ -1,0 +1,109 @@
+/**
+ * The groups of queues in a backup. This member's copies lag by different amounts, so they are captured in a turn in which
+ * none shows the effect of a step that another lacks (B2).
+ */
+
+import { QUEUE_GROUPS_MAX } from '@synod/coordination/queues/limits.ts';
+import type { QueueDirectory } from '@synod/coordination/queues/queue-directory.ts';
+import type { QueueStore } from '@synod/coordination/queues/queue-store.ts';
+import { catchUpWith, storeObstacle, storePart } from '../../backup/taking/store-part.ts';
+import type { BackupShare, BackupUnderWay, CapturedPart } from '../../contract/backup.ts';
+import type { QueueBroker } from './broker/broker.ts';
+import type { QueueGroup } from './broker/queue-group.ts';
+
+/** One group shows the effect of a step that this member's copy of another group lacks. */
+export interface GroupSkew {
+  readonly behind: number;
+  /** Has the numbers of both sides. */
+  readonly text: string;
+}
+
+const nameOf = ({ number }: QueueGroup): string => `queues-${number}`;
+
+export class QueueBackup implements BackupShare {
+  private readonly broker: () => QueueBroker | undefined;
+  private readonly ended: AbortSignal;
+  /** The texts of skews that catching up has not ended. A recovery leaves such, and so does a lost quorum. */
+  private readonly lasting = new Set<string>();
+  private withoutQuorum: readonly QueueGroup[] = [];
+  private isCatchingUp = false;
+
+  constructor(broker: () => QueueBroker | undefined, { ended }: BackupUnderWay) {
+    this.broker = broker;
+    this.ended = ended;
+  }
+
+  groups(): string[] {
+    return this.own.map(nameOf);
+  }
+
+  async prepare(): Promise<string[]> {
+    const { open } = this;
+    const haveQuorum = await Promise.all(open.map(({ service }) => catchUpWith(service)));
+    this.withoutQuorum = open.filter((_, at) => !haveQuorum[at]);
+    return this.withoutQuorum.filter(({ number }) => number !== 0).map(nameOf);
+  }
+
+  obstacle(): string | undefined {
+    const broker = this.broker();
+    const obstacle = this.own.map((group) => storeObstacle(nameOf(group), group.service)).find(Boolean);
+    if (obstacle !== undefined || broker === undefined) return obstacle;
+    const stores = new Map(this.open.map(({ number, state }) => [number, state.store]));
+    const skews = skewsOf(stores, broker.directory).filter(({ text }) => !this.lasting.has(text));
+    if (skews.length > 0 && !this.isCatchingUp) void this.catchUp(broker, skews);
+    return skews[0]?.text;
+  }
+
+  capture(): CapturedPart[] {
+    return this.own.map((group) => storePart(nameOf(group), group.service, this.ended));
+  }
+
+  private get open(): QueueGroup[] {
+    const groups = [...(this.broker()?.groups.values() ?? [])];
+    return groups.filter(({ service }) => service.backupObstacle() !== 'stopped');
+  }
+
+  /** Without group 0. */
+  private get own(): QueueGroup[] {
+    return this.open.filter(({ number }) => number !== 0).sort((one, other) => one.number - other.number);
+  }
+
+  /** A skew that is still the same afterwards does not come from lag. */
+  private async catchUp(broker: QueueBroker, skews: readonly GroupSkew[]): Promise<void> {
+    this.isCatchingUp = true;
+    for (const [behind, ofGroup] of Map.groupBy(skews, (skew) => skew.behind)) {
+      // Group 0 tells whether a group that is not open here exists.
+      const { service } = this.open.find(({ number }) => number === behind) ?? broker;
+      const isHopeless = this.withoutQuorum.some((group) => group.service === service);
+      if (isHopeless || (await catchUpWith(service))) for (const { text } of ofGroup) this.lasting.add(text);
+    }
+    this.isCatchingUp = false;
+  }
+}
+
+/** @param stores by the number of their group */
+export function skewsOf(
+  stores: ReadonlyMap<number, QueueStore>,
+  directory: Pick<QueueDirectory, 'facts' | 'byId'>,
+): GroupSkew[] {
+  const skews: GroupSkew[] = [];
+  for (const [from, store] of stores) {
+    for (let to = 0; to <= QUEUE_GROUPS_MAX; to++) {
+      const posted = store.outbox.postedTo(to);
+      const handedOver = (store.outbox.lettersTo(to, 0)[0]?.sequence ?? posted + 1) - 1;
+      const adopted = stores.get(to)?.outbox.adoptedFrom(from).last ?? 0;
+      const route = `of the letters from group ${from} to ${to}, ${adopted} have arrived`;
+      if (handedOver > adopted) skews.push({ behind: to, text: `${route} and ${handedOver} have left` });
+      if (adopted > posted) skews.push({ behind: from, text: `${route} and ${posted} were posted` });
+    }
+    const { lastId } = directory.facts;
+    if (store.highestQueue > lastId)
+      skews.push({
+        behind: 0,
+        text: `group ${from} has queue ${store.highestQueue}, the directory ${lastId}`,
+      });
+    for (const id of directory.byId.keys())
+      if (store.hasDropped(id)) skews.push({ behind: 0, text: `only group ${from} has deleted queue ${id}` });
+  }
+  return skews;
+}

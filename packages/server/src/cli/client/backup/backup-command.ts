@@ -1,0 +1,71 @@
+/** What the commands `synod backup` share: their target, their progress and their errors. */
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { BackupProblem } from '../../../backup/backup-problem.ts';
+import type { BackupSummary } from '../../../backup/repository/manifest.ts';
+import { BackupRepository } from '../../../backup/repository/repository.ts';
+import { openTarget } from '../../../backup/targets/open-target.ts';
+import { passphrasesIn } from '../../../config/passphrase-file.ts';
+import { ConfigFailure } from '../../../flags/config-problem.ts';
+import { StartFailure } from '../../../member/start-failure.ts';
+import { EXIT_FAILED } from '../../process/exit-codes.ts';
+import type { Terminal } from '../../process/terminal.ts';
+import type { CommandContext } from '../client-command.ts';
+import { badArguments, CommandFailure } from '../command-failure.ts';
+import { textFlag } from '../flags.ts';
+import { checkFormat, firstWord } from '../own-commands.ts';
+
+export const KEY_FLAG = { 'backup-key-file': textFlag('file with the key of an encrypted target') };
+
+/** Where nobody watches a terminal, progress is a new line this often. */
+const LOGGED_PROGRESS_MS = 10_000;
+const SHOWN_PROGRESS_MS = 100;
+
+export type ShowProgress = (share: number, detail?: string) => void;
+
+/** Opens the target that the command's argument names, and turns the problems of `work` into the command's failure. */
+export async function withRepository(
+  context: CommandContext<typeof KEY_FLAG>,
+  options: { readonly creates?: boolean },
+  work: (repository: BackupRepository, progress: ShowProgress) => Promise<number>,
+): Promise<number> {
+  const { flags, environment, terminal } = context;
+  checkFormat(context);
+  const address = firstWord(context, 'a target: a directory, or s3://BUCKET/PREFIX');
+  if (address === '') throw badArguments('the target must not be empty');
+  try {
+    const passphrases = passphrasesIn(
+      { text: flags['backup-key-file'], origin: '--backup-key-file' },
+      { readFile: (path) => readFileSync(path), workingDirectory: resolve() },
+    );
+    terminal.giveWay();
+    const repository = await BackupRepository.open(openTarget(address, environment), passphrases, options);
+    return await work(repository, progressOn(terminal));
+  } catch (error) {
+    const isExpected = [BackupProblem, ConfigFailure, StartFailure].some((kind) => error instanceof kind);
+    throw isExpected ? new CommandFailure(EXIT_FAILED, (error as Error).message) : error;
+  } finally {
+    terminal.progress('');
+  }
+}
+
+function progressOn(terminal: Terminal): ShowProgress {
+  const isWatched = process.stderr.isTTY === true;
+  let shownMs = performance.now();
+  return (share, detail) => {
+    if (performance.now() - shownMs < (isWatched ? SHOWN_PROGRESS_MS : LOGGED_PROGRESS_MS)) return;
+    shownMs = performance.now();
+    const text = `${Math.floor(100 * share)} %${detail === undefined ? '' : `: ${detail}`}`;
+    if (isWatched) terminal.progress(text);
+    else terminal.error(`${text}\n`);
+  };
+}
+
+/** Warns of what a backup may lack. */
+export function warnOfGaps(terminal: Terminal, { gaps, withoutQuorum, member }: BackupSummary): void {
+  for (const gap of gaps) terminal.error(`Warning: the backup lacks ${gap}.\n`);
+  if (withoutQuorum.length > 0)
+    terminal.error(
+      `Warning: no quorum answered in ${withoutQuorum.join(', ')}. The backup has what ${member} had, and may lack the last writes.\n`,
+    );
+}

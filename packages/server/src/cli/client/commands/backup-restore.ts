@@ -1,0 +1,57 @@
+/** `synod backup restore`: creates the data directory of a new cluster's member from a backup. Needs no server. */
+
+import { BackupProblem } from '../../../backup/backup-problem.ts';
+import { summaryOf } from '../../../backup/repository/manifest.ts';
+import { listBackups } from '../../../backup/repository/prune.ts';
+import { restoreCluster } from '../../../member/restore-cluster.ts';
+import { KEY_FLAG, warnOfGaps, withRepository } from '../backup/backup-command.ts';
+import { RESTORE_FLAGS, restoredMemberOf } from '../backup/restore-flags.ts';
+import { clientCommand } from '../client-command.ts';
+import { booleanFlag } from '../flags.ts';
+import { report } from '../own-commands.ts';
+import { BACKUP_FLAG } from './backup.ts';
+
+export const backupRestore = clientCommand({
+  usage: '<target> [options]',
+  description: `Run it once for each member of the new cluster, with the same backup, --initial-cluster and --initial-cluster-token. Then
+start the members with the same flags, and with those of the capabilities that the old cluster had.`,
+  flags: {
+    ...RESTORE_FLAGS,
+    'skip-hash-check': booleanFlag('without effect: every piece is checked'),
+    ...BACKUP_FLAG,
+    ...KEY_FLAG,
+  },
+  places: ['file'],
+  examples: [
+    'synod backup restore /mnt/backups --data-dir ./data',
+    `synod backup restore s3://backups/synod --name m1 --data-dir ./m1 --initial-cluster-token restored-1 \\
+    --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380 \\
+    --initial-advertise-peer-urls http://10.0.0.1:2380 --bump-revision 1000000000 --mark-compacted`,
+  ],
+  run: (context) =>
+    withRepository(context, {}, async (repository, progress) => {
+      const { flags, terminal } = context;
+      const member = restoredMemberOf(flags);
+      const manifest = await repository.manifest(await repository.find(flags.backup));
+      const { id } = manifest;
+      if (flags.backup === '' && manifest.gaps.length > 0)
+        throw new BackupProblem(
+          `the newest backup lacks ${manifest.gaps.join('; ')}. Choose it with --backup ${id}, or an older one from \`synod backup list\``,
+        );
+      if (
+        flags.backup === '' &&
+        (await listBackups(repository)).backups.some((other) => other.clusterId !== manifest.clusterId)
+      )
+        terminal.error(
+          `Warning: the target has backups of several clusters. The newest is of ${manifest.clusterId}.\n`,
+        );
+      const { interrupted } = terminal;
+      const { revision } = await restoreCluster({ ...member, repository, manifest, progress, interrupted });
+      warnOfGaps(terminal, manifest);
+      const { dataDirectory } = member;
+      return report(context, { backup: summaryOf(manifest), dataDirectory, revision }, [
+        `Restored backup ${id} into ${dataDirectory}, at revision ${revision}`,
+        `It has ${manifest.parts.map(({ name }) => name).join(', ')}`,
+      ]);
+    }),
+});

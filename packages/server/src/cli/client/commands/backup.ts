@@ -1,0 +1,109 @@
+/** `synod backup list|verify|prune`. They need no server. */
+import { listBackups, type Pruned, prune } from '../../../backup/repository/prune.ts';
+import {
+  type BackupRetention,
+  expiredOf,
+  parseRetention,
+  RETENTION_FORM,
+} from '../../../backup/repository/retention.ts';
+import { verifyBackup } from '../../../backup/repository/verify-backup.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
+import { KEY_FLAG, withRepository } from '../backup/backup-command.ts';
+import { clientCommand } from '../client-command.ts';
+import { badArguments } from '../command-failure.ts';
+import { booleanFlag, textFlag } from '../flags.ts';
+import { columns, report } from '../own-commands.ts';
+import { sizeText } from '../writers/go-formats.ts';
+
+export const KEEP_FLAG = { keep: textFlag('which backups to keep, such as 7 or last=3,daily=7; empty: all') };
+export const BACKUP_FLAG = { backup: textFlag('the id of a backup, or its beginning; empty: the newest') };
+
+export const backupList = clientCommand({
+  usage: '<target> [options]',
+  description: '',
+  flags: KEY_FLAG,
+  places: ['file'],
+  examples: ['synod backup list /mnt/backups', 'synod backup list s3://backups/synod -w json'],
+  run: (context) =>
+    withRepository(context, {}, async (repository) => {
+      const { backups, damaged } = await listBackups(repository);
+      const rows = backups.map((backup) => [
+        backup.id,
+        backup.clusterId,
+        `${backup.revision}`,
+        sizeText(backup.bytes),
+        sizeText(backup.writtenBytes),
+        [
+          backup.isScheduled ? 'scheduled' : 'by hand',
+          ...(backup.withoutQuorum.length > 0 ? ['without a quorum'] : []),
+          ...(backup.gaps.length > 0 ? ['incomplete'] : []),
+        ].join(', '),
+      ]);
+      const titles = ['ID', 'Cluster', 'Revision', 'Size', 'Written', 'Taken'];
+      report(context, { backups, damaged: damaged.map(({ path }) => path) }, columns(context, titles, rows));
+      for (const { message } of damaged) context.terminal.error(`Error: ${message}\n`);
+      return damaged.length === 0 ? EXIT_OK : EXIT_FAILED;
+    }),
+});
+
+export const backupVerify = clientCommand({
+  usage: '<target> [options]',
+  description: 'Reads everything that a restore would read, and names each file that is missing or damaged.',
+  flags: { ...KEY_FLAG, ...BACKUP_FLAG, all: booleanFlag('check every backup in the target') },
+  places: ['file'],
+  examples: ['synod backup verify /mnt/backups', 'synod backup verify /mnt/backups --all'],
+  run(context) {
+    const { flags, terminal } = context;
+    if (flags.all && flags.backup !== '') throw badArguments('give --all or --backup, not both');
+    return withRepository(context, {}, async (repository, progress) => {
+      const chosen = await repository.find(flags.backup);
+      const backups = [];
+      for (const id of flags.all ? await repository.ids() : [chosen]) {
+        const found = await verifyBackup(repository, id, (share) => progress(share, id));
+        backups.push({ id, damaged: found.map(({ path, message }) => ({ path, message })) });
+      }
+      const lines = backups.flatMap(({ id, damaged }) => [
+        `Backup ${id} ${damaged.length === 0 ? 'is sound' : 'cannot be restored:'}`,
+        ...damaged.map(({ message }) => `  ${message}`),
+      ]);
+      report(context, { backups }, lines);
+      if (backups.every(({ damaged }) => damaged.length === 0)) return EXIT_OK;
+      terminal.error('Error: delete the damaged files, and take a new backup. It writes their data again.\n');
+      return EXIT_FAILED;
+    });
+  },
+});
+
+export const backupPrune = clientCommand({
+  usage: '<target> [options]',
+  description:
+    'Removes backups, and frees the space that no other backup needs. --keep counts for each cluster alone.',
+  flags: { ...KEY_FLAG, ...KEEP_FLAG, backup: textFlag('remove the backup with this id') },
+  places: ['file'],
+  examples: ['synod backup prune /mnt/backups --keep last=3,monthly=12'],
+  run(context) {
+    const { keep, backup } = context.flags;
+    const retention = retentionOf(keep);
+    if (keep !== '' && backup !== '') throw badArguments('give --keep or --backup, not both');
+    return withRepository(context, {}, async (repository) => {
+      const named = backup === '' ? [] : [await repository.find(backup)];
+      const ids = retention ? expiredOf((await listBackups(repository)).backups, retention) : named;
+      const pruned = await prune(repository, ids);
+      return report(context, pruned, prunedLines(pruned));
+    });
+  },
+});
+
+export function retentionOf(text: string): BackupRetention | undefined {
+  const retention = parseRetention(text);
+  if (retention === undefined && text !== '')
+    throw badArguments(`--keep must be ${RETENTION_FORM} (it is ${JSON.stringify(text)})`);
+  return retention;
+}
+
+export function prunedLines({ removed, freedBytes, hindrance }: Pruned): string[] {
+  return [
+    ...removed.map((id) => `Removed backup ${id}`),
+    hindrance === undefined ? `Freed ${sizeText(freedBytes)}` : `Freed no space: ${hindrance}`,
+  ];
+}

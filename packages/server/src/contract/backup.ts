@@ -1,0 +1,64 @@
+/** How a capability gives a backup its data outside group 0, and takes it back (docs/internals/spec/backup.md). */
+import type { BackendReplacement, StateModule } from '@synod/coordination';
+
+/** A capability's share of one backup. Its methods are called in the order in which they stand here. */
+export interface BackupShare {
+  /** The names of its groups that are open at this member now. */
+  groups(): readonly string[];
+  /** Catches up with its groups. Resolves to the names of those in which no quorum answers. */
+  prepare(): Promise<readonly string[]>;
+  /** Why this moment does not suit. It is asked again until there is no reason. */
+  obstacle(): string | undefined;
+  /** Called in the turn of `obstacle`, and of the capture of all other groups. */
+  capture(): readonly CapturedPart[];
+}
+
+export interface BackupUnderWay {
+  /** Aborts when the backup ends, in whatever way. Release everything then. */
+  readonly ended: AbortSignal;
+  /** Notes that the backup lacks something. @throws BackupProblem unless the operator has allowed that */
+  lacks(what: string, remedy: string): void;
+}
+
+export interface PartHead {
+  readonly name: string;
+  /** For `restore`, as JSON. */
+  readonly facts?: unknown;
+  /** For the progress. */
+  readonly estimatedBytes: number;
+  /** About how much a small change costs in the next backup. A power of two. */
+  readonly chunkBytes: number;
+}
+
+/** A stream of bytes, as it was at the capture. Parts are read and restored in their order. */
+export interface CapturedPart extends PartHead {
+  runs(): AsyncIterable<PartRun> | Iterable<PartRun>;
+}
+
+export interface PartRun {
+  /** Equal only for equal bytes. A run that the target has already is not read. */
+  readonly stamp?: string | undefined;
+  /** In pieces of at most about 1 MiB. */
+  read(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+}
+
+export interface RestoredPart extends Pick<PartHead, 'name' | 'facts'> {
+  read(): AsyncIterable<Uint8Array>;
+}
+
+/** One member of the new cluster. All members must come to the same replicated state. */
+export interface RestoreSite {
+  readonly clusterId: string;
+  /** The ids of all members, in ascending order. */
+  readonly members: readonly string[];
+  readonly self: string;
+  /** As `Groups.directoryOf`. What is written there must be durable when the restore resolves. */
+  directoryOf(name: string): string;
+  /** Founds a group whose state is in its directory, as of this entry. */
+  foundGroup(name: string, appliedIndex: number): Promise<void>;
+  /** Founds the group of the part's name with the store in that part. `rewrite` gets the rows on their way. */
+  restoreStore(part: RestoredPart, modules: readonly StateModule[], rewrite?: RowRewrite): Promise<void>;
+}
+
+export type RowRewrite = (store: RowSink) => RowSink & { end(): void };
+export type RowSink = Pick<BackendReplacement, 'put'>;
