@@ -49,12 +49,13 @@ export function openJournal(options: JournalOptions, done: (result: JournalOpenR
   const segmentBytes = options.segmentBytes ?? SEGMENT_BYTES_DEFAULT;
   assert(segmentBytes >= SEGMENT_BYTES_MIN, `a segment has at least ${SEGMENT_BYTES_MIN} bytes`);
   assert(segmentBytes <= SEGMENT_BYTES_MAX, `a segment has at most ${SEGMENT_BYTES_MAX} bytes`);
-  const recovery = readBack(options);
+  const recovery = readJournal(options);
   if (recovery.ok) new JournalOpening(options, recovery.journal, segmentBytes, done).run();
   else done(recovery);
 }
 
-function readBack({ disk, group, identity, knownLife, check }: JournalOptions): RecoveryResult {
+/** Reads and checks a journal as `openJournal` does, and writes nothing. */
+export function readJournal({ disk, group, identity, knownLife, check }: JournalOptions): RecoveryResult {
   try {
     const recovery = recoverJournal(disk, group);
     if (!recovery.ok) return recovery;

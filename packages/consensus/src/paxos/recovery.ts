@@ -7,10 +7,11 @@ import type { RecoveredLog } from '../core/core.ts';
 import type { LogRecord } from '../core/effects.ts';
 import { decodeMembership, encodeMembership } from '../core/membership-codec.ts';
 import { type MembershipAt, Memberships } from '../core/memberships.ts';
+import type { OtherSurvivors } from '../core/survivors.ts';
 import { assert } from '../vocabulary/assert.ts';
 import type { Entry } from '../vocabulary/entry.ts';
 import { simpleMembership } from '../vocabulary/membership.ts';
-import { type LogIndex, logIndex, type MemberId, NO_INDEX } from '../vocabulary/numbers.ts';
+import { epoch, type LogIndex, logIndex, type MemberId, NO_INDEX } from '../vocabulary/numbers.ts';
 import type { SlotRange } from './messages.ts';
 import { AcceptedSlots } from './slots.ts';
 import { decodeHardState, encodeHardState, type PaxosHardState, type RecoveredPaxos } from './state.ts';
@@ -78,33 +79,33 @@ function pendingMembership(slots: AcceptedSlots, commitIndex: LogIndex): Members
 
 const NOTHING = new Uint8Array(0);
 
-/**
- * The records that force a membership of this member alone. Empty if the journal never decided anything.
- * @throws MalformedBytes if the hard state has an unknown version
- */
-export function forcedMembership(
-  { hardState, snapshot, entries }: RecoveredLog,
-  self: MemberId,
-): LogRecord[] {
-  if (hardState === undefined) return [];
-  const { promised, owner, chosenUpTo } = decodeHardState(hardState);
-  const known = Math.max(snapshot.index, chosenUpTo);
-  const slots = new Map<number, Entry>();
-  let top = known;
-  // The last value written to a slot counts.
-  for (const entry of entries) {
-    slots.set(entry.index, entry);
-    if (entry.index > top) top = entry.index;
-  }
+/** See `ForcedMembership`. Everything that a survivor has accepted counts as chosen, except for a membership. */
+export function forcedMembership(log: RecoveredLog, self: MemberId, others?: OtherSurvivors): LogRecord[] {
+  if (log.hardState === undefined && others === undefined) return [];
+  const { slots, recordedCommit, ...own } = recover(log, []);
+  // Another survivor keeps its own value of a slot if the ballots are equal. So what is written here has a new one.
+  const highest = log.entries.reduce(
+    (ballot, entry) => Math.max(ballot, entry.epoch),
+    own.promised as number,
+  );
+  const promised = others === undefined ? own.promised : epoch(Math.max(highest, others.epoch) + 1);
+  const owner = others === undefined ? own.owner : self;
+  const taken = new Set<Entry>();
+  for (const entry of others?.entries ?? [])
+    if (entry.index > recordedCommit && entry.epoch > (slots.at(entry.index)?.epoch ?? NO_BALLOT)) {
+      slots.put(entry);
+      taken.add(entry);
+    }
   const records: LogRecord[] = [];
   const put = (slot: number, kind: Entry['kind'], payload: Uint8Array): void => {
     records.push({ kind: 'entry', entry: { index: logIndex(slot), epoch: promised, kind, payload } });
   };
-  for (let slot = known + 1; slot <= top; slot++) {
-    const accepted = slots.get(slot);
+  for (let slot = recordedCommit + 1; slot <= slots.lastIndex; slot++) {
+    const accepted = slots.at(slot);
     if (accepted === undefined || accepted.kind === 'membership') put(slot, 'noop', NOTHING);
+    else if (taken.has(accepted)) put(slot, accepted.kind, accepted.payload);
   }
-  const last = logIndex(top + 1);
+  const last = logIndex(slots.lastIndex + 1);
   put(last, 'membership', encodeMembership(simpleMembership({ voters: [self], learners: [] })));
   records.push({ kind: 'hardState', state: encodeHardState({ promised, owner, chosenUpTo: last }) });
   return records;

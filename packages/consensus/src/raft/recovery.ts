@@ -7,6 +7,7 @@ import type { RecoveredLog } from '../core/core.ts';
 import type { LogRecord } from '../core/effects.ts';
 import { decodeMembership, encodeMembership } from '../core/membership-codec.ts';
 import { Memberships } from '../core/memberships.ts';
+import type { OtherSurvivors } from '../core/survivors.ts';
 import { assert } from '../vocabulary/assert.ts';
 import { simpleMembership } from '../vocabulary/membership.ts';
 import { epoch, logIndex, type MemberId } from '../vocabulary/numbers.ts';
@@ -38,17 +39,16 @@ export function recover(recovered: RecoveredLog): RecoveredRaft {
   return { ...hardState, log, writes: new LogWrites(log.lastIndex), memberships, stateIndex };
 }
 
-/**
- * The records that force a membership of this member alone. Empty if the journal never decided anything.
- * @throws MalformedBytes if the hard state has an unknown version
- */
+/** See `ForcedMembership`. */
 export function forcedMembership(
   { hardState, snapshot, entries }: RecoveredLog,
   self: MemberId,
+  others?: OtherSurvivors,
 ): LogRecord[] {
-  if (hardState === undefined) return [];
-  // A term in which no other member led, so that no other log has another entry with this identity.
-  const term = epoch(decodeHardState(hardState).term + 1);
+  if (hardState === undefined && others === undefined) return [];
+  const own = hardState === undefined ? snapshot.epoch : decodeHardState(hardState).term;
+  // A term in which no survivor led, so that no other log has another entry with this identity.
+  const term = epoch(Math.max(own, others?.epoch ?? 0) + 1);
   const index = logIndex((entries.at(-1)?.index ?? snapshot.index) + 1);
   const payload = encodeMembership(simpleMembership({ voters: [self], learners: [] }));
   return [

@@ -3,18 +3,14 @@
  * the other members are lost. Everything that only those members held is lost too. If one of them runs again, it forms
  * a second cluster with the same name.
  */
-import type { RecoveredLog } from '../core/core.ts';
-import type { LogRecord } from '../core/effects.ts';
+import type { ForcedMembership } from '../core/survivors.ts';
 import type { JournalError } from '../journal/journal-error.ts';
 import { type JournalOptions, openJournal } from '../journal/open.ts';
-import { type MemberId, NO_TICKET, ticket } from '../vocabulary/numbers.ts';
+import { NO_TICKET, ticket } from '../vocabulary/numbers.ts';
 
 export type ForceResult =
   /** `entries` is the number of entries after the snapshot. 0 means that there was nothing to force. */
   { readonly ok: true; readonly entries: number } | { readonly ok: false; readonly error: JournalError };
-
-/** Makes the records by the rules of one protocol. Empty if the journal never decided anything. @throws MalformedBytes */
-export type ForcedMembership = (recovered: RecoveredLog, self: MemberId) => LogRecord[];
 
 /**
  * The change is durable when `done` is called.

@@ -102,6 +102,16 @@ export const FLAGS = {
     'false',
     'continue alone with this member’s data; only if the other members are lost for good',
   ),
+  'give-up-groups': works(
+    'list',
+    '',
+    'with --force-new-cluster: groups that may begin empty if this member lacks their data',
+  ),
+  'update-peer-urls': works(
+    'boolean',
+    'false',
+    'the members have moved to the addresses in --initial-cluster',
+  ),
   'auto-repair': works('boolean', 'true', 'repair a damaged journal or store from the other members'),
   'max-learners': works('count', '1', 'maximum number of learners'),
   'initial-cluster-token': works('string', 'etcd-cluster', 'makes clusters with the same addresses distinct'),

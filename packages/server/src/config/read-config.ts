@@ -6,7 +6,7 @@ import { CAPABILITIES } from '../capabilities/list.ts';
 import type { ConfigureContext } from '../contract/capability.ts';
 import { ConfigFailure, type ConfigProblem, refuse } from '../flags/config-problem.ts';
 import type { GivenValue } from '../flags/flag-table.ts';
-import { booleanOf, countOf, durationMsOf, wholeNumberOf } from '../flags/flag-values.ts';
+import { booleanOf, countOf, durationMsOf, listOf, wholeNumberOf } from '../flags/flag-values.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { authConfig } from './auth-flags.ts';
 import { backupSettings } from './backup-flags.ts';
@@ -123,6 +123,7 @@ function memberConfig(
     ...founding,
     initialClusterState: values.choice('initial-cluster-state', ['new', 'existing']),
     forceNewCluster: booleanOf(values.of('force-new-cluster')),
+    ...recoveryFlags(values, founding),
     autoRepair: booleanOf(values.of('auto-repair')),
     strictReconfiguration: booleanOf(values.of('strict-reconfig-check')),
     learnersMax: countOf(values.of('max-learners'), 0),
@@ -299,4 +300,21 @@ function timesCalls(values: Values, warn: (message: string) => void): boolean {
   if (text !== 'basic' && text !== 'extensive')
     warn(`${origin} must be basic or extensive: using basic, not "${text}"`);
   return text === 'extensive';
+}
+
+function recoveryFlags(
+  values: Values,
+  { founders }: Pick<MemberConfig, 'founders'>,
+): Pick<MemberConfig, 'givenUpGroups' | 'updatesPeerUrls'> {
+  const givenUpGroups = listOf(values.of('give-up-groups')).filter((name) => name !== '');
+  const updatesPeerUrls = booleanOf(values.of('update-peer-urls'));
+  if (givenUpGroups.length > 0 && !booleanOf(values.of('force-new-cluster')))
+    refuse(
+      '--give-up-groups needs --force-new-cluster. While the survivors run, use synod recover --give-up-groups.',
+    );
+  if (updatesPeerUrls && (founders.length === 0 || values.of('initial-cluster').text === ''))
+    refuse(
+      '--update-peer-urls needs --initial-cluster with the new addresses of all members, and --initial-advertise-peer-urls with those of this one.',
+    );
+  return { ...(givenUpGroups.length > 0 && { givenUpGroups }), ...(updatesPeerUrls && { updatesPeerUrls }) };
 }

@@ -123,6 +123,11 @@ export class HostedGroups implements Groups {
     }));
   }
 
+  /** Undefined: this member does not host the group. */
+  partsOf(name: string): Pick<HostedGroup, 'replica'> | undefined {
+    return this.groups.get(name);
+  }
+
   get replicas(): Replica[] {
     return [...this.groups.values()].flatMap(({ replica }) => replica ?? []);
   }

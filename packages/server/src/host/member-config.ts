@@ -67,6 +67,10 @@ export interface MemberConfig {
   readonly initialClusterState: 'new' | 'existing';
   /** Continue alone with this member's data, because the other members are lost. */
   readonly forceNewCluster: boolean;
+  /** For `forceNewCluster`: the groups that may begin empty. */
+  readonly givenUpGroups?: readonly string[];
+  /** The members have moved to the addresses that `founders` has for their names. */
+  readonly updatesPeerUrls?: boolean;
   /** Repair a damaged journal or store from the other members. */
   readonly autoRepair: boolean;
   /** Refuse membership changes that endanger the quorum. */

@@ -31,7 +31,6 @@ export function hostGroups(
 ): HostedGroups {
   const { config, log, metrics, transport } = parts;
   const react = { onMalformed: (from: string) => metrics.peers.receiveFailed(from) };
-  const opened = new Set<number>();
   const groups = new HostedGroups({
     cluster,
     settings,
@@ -40,12 +39,7 @@ export function hostGroups(
     dataDirectory: config.dataDirectory,
     journalDirectory: config.journalDirectory ?? join(config.dataDirectory, JOURNAL_DIRECTORY),
     log,
-    openReplica(request) {
-      // When a group is opened again, members may have joined since it was forced.
-      const isForced = config.forceNewCluster && !opened.has(request.group);
-      opened.add(request.group);
-      return openGroupReplica(parts, request, isForced);
-    },
+    openReplica: (request) => openGroupReplica(parts, request),
     openBackend: (directory) =>
       openBackend({ directory, acceptsWrongRows: config.forceNewCluster }, (warning) => log.warn(warning)),
     reportReplica: (to, onFatal) =>

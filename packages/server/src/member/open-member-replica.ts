@@ -8,14 +8,8 @@ import {
   createRaftCore,
   type Disk,
   decodeMembership,
-  describeJournalError,
   type Entry,
-  type ForcedMembership,
-  forceAlone,
-  forcedPaxosMembership,
-  forcedRaftMembership,
   GROUP_ZERO,
-  JOURNAL_DIRECTORY,
   type JournalOptions,
   openReplica,
   type ProtocolName,
@@ -32,13 +26,11 @@ import { type CoordinationMachine, isNamedCorrupt } from '@synod/coordination';
 import { fitsSnapshot, logBytesMaxIn, segmentBytesIn } from '../disk/log-sizes.ts';
 import type { GroupReplicaRequest } from '../groups/group-surroundings.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import type { Log } from '../log/log.ts';
 import { findLostEnd } from '../storage/journal-end.ts';
 import { CLOCK } from './clock.ts';
 import { findMissingEntry, journalFailure } from './damage.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import type { MemberTuning } from './running-member.ts';
-import { ConfigurationFault, StartFailure } from './start-failure.ts';
 
 /** What all replicas of a member have in common. */
 export interface ReplicaOwner {
@@ -49,7 +41,6 @@ export interface ReplicaOwner {
 }
 
 export interface MemberReplicaParts extends ReplicaOwner {
-  readonly log: Log;
   readonly disk: Disk;
   readonly transport: Transport;
   readonly machine: CoordinationMachine;
@@ -66,7 +57,7 @@ export interface OpenedReplica {
 }
 
 /** Opens the replica of group 0. @throws StartFailure (as a rejection) */
-export async function openMemberReplica(parts: MemberReplicaParts): Promise<OpenedReplica> {
+export function openMemberReplica(parts: MemberReplicaParts): Promise<OpenedReplica> {
   const { config, identity, disk, transport, machine, awaitsState, observe } = parts;
   const request: GroupReplicaRequest = {
     group: GROUP_ZERO,
@@ -79,17 +70,11 @@ export async function openMemberReplica(parts: MemberReplicaParts): Promise<Open
     hasRoomForSnapshot: () => fitsSnapshot(config.dataDirectory, parts.stateBytes()),
     mayGiveState: () => !isNamedCorrupt(machine, identity.memberId),
   };
-  if (config.forceNewCluster) await forceNewCluster(parts, journalOptions(parts, request));
   return open(parts, request);
 }
 
-/** Opens the replica of another group. `isForced` makes this member its only one. @throws StartFailure (as a rejection) */
-export async function openGroupReplica(
-  owner: ReplicaOwner,
-  request: GroupReplicaRequest,
-  isForced: boolean,
-): Promise<Replica> {
-  if (isForced) await force(journalOptions(owner, request));
+/** Opens the replica of another group. @throws StartFailure (as a rejection) */
+export async function openGroupReplica(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<Replica> {
   return (await open(owner, request)).replica;
 }
 
@@ -116,12 +101,6 @@ function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<Opened
     );
   });
 }
-
-/** With `makeCore`, the only place in the server that knows the consensus protocols by name. */
-const FORCED_MEMBERSHIP: Readonly<Record<ProtocolName, ForcedMembership>> = {
-  raft: forcedRaftMembership,
-  paxos: forcedPaxosMembership,
-};
 
 function isOnlyMember({ snapshot, entries }: RecoveredLog): boolean {
   const newest = entries.findLast(({ kind }) => kind === 'membership');
@@ -158,9 +137,17 @@ function makeCore(
   return makers[config.protocol]();
 }
 
-function journalOptions(
+export function journalOptions(
   { config, identity, tuning }: ReplicaOwner,
-  { group, founders, knownLife, disk, machine }: GroupReplicaRequest,
+  {
+    group,
+    founders,
+    knownLife,
+    disk,
+    machine,
+  }: Pick<GroupReplicaRequest, 'group' | 'founders' | 'knownLife' | 'disk'> & {
+    readonly machine: { readonly appliedIndex: number };
+  },
 ): JournalOptions & { clock: Clock } {
   const { journalSegmentBytes } = tuning;
   return {
@@ -185,42 +172,4 @@ function journalOptions(
     },
     salt: randomBytes(4).readUInt32LE(),
   };
-}
-
-/**
- * `--force-new-cluster`: makes this member the only one of its cluster, after the others were lost for good. Does nothing for a
- * member without data, which founds a cluster as its flags say. @throws StartFailure (as a rejection)
- */
-async function forceNewCluster(
-  { identity, machine, awaitsState, log }: MemberReplicaParts,
-  journal: JournalOptions,
-): Promise<void> {
-  if (journal.disk.list(JOURNAL_DIRECTORY).length === 0) return;
-  const member = machine.directory.member(identity.memberId);
-  const obstacle = awaitsState
-    ? 'its state was set aside and is still to come from the others'
-    : member === undefined
-      ? 'it was removed from the cluster, or has never got its state'
-      : member.isLearner
-        ? 'it is a learner'
-        : undefined;
-  if (obstacle !== undefined)
-    throw new ConfigurationFault(
-      `--force-new-cluster cannot make a cluster of this member: ${obstacle}. Take another member, or restore a backup.`,
-    );
-  const entries = await force(journal);
-  log.warn('forced a new cluster of this member alone: what only the others had is lost', {
-    'member-id': identity.memberId,
-    entries,
-  });
-}
-
-/** @returns the number of entries after the snapshot @throws StartFailure (as a rejection) */
-function force(journal: JournalOptions): Promise<number> {
-  return new Promise((resolve, reject) => {
-    forceAlone(journal, FORCED_MEMBERSHIP[journal.identity.protocol], (result) => {
-      if (result.ok) resolve(result.entries);
-      else reject(new StartFailure(describeJournalError(result.error)));
-    });
-  });
 }

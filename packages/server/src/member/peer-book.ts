@@ -15,6 +15,8 @@ export class PeerBook {
   private readonly self: string;
   private readonly directory: DirectoryFacts;
   private readonly acquaintances: ReadonlyMap<string, ListedMember>;
+  private readonly isLost: (id: string) => boolean;
+  private readonly moved: readonly Pick<ListedMember, 'name' | 'peerUrls'>[];
   /** Peer URLs, by id, of peers that are in neither list. */
   private readonly introduced = new Map<string, readonly string[]>();
 
@@ -22,7 +24,13 @@ export class PeerBook {
     readonly self: string;
     readonly directory: DirectoryFacts;
     readonly acquaintances: readonly ListedMember[];
+    /** By a recovery, which may not be in the list yet. */
+    readonly isLost?: (id: string) => boolean;
+    /** New addresses, which may not be in the list yet. */
+    readonly moved?: PeerBook['moved'];
   }) {
+    this.isLost = parts.isLost ?? (() => false);
+    this.moved = parts.moved ?? [];
     this.self = parts.self;
     this.directory = parts.directory;
     this.acquaintances = new Map(parts.acquaintances.map((member) => [member.id, member]));
@@ -34,15 +42,17 @@ export class PeerBook {
     for (const [id, peerUrls] of this.introduced) urls.set(id, peerUrls);
     for (const [id, { peerUrls }] of this.acquaintances) urls.set(id, peerUrls);
     for (const id of [...urls.keys()]) if (this.directory.standing(id) !== undefined) urls.delete(id);
-    for (const { id, peerUrls } of [...this.directory.list(), ...this.directory.leaving()])
-      urls.set(id, peerUrls);
-    urls.delete(this.self);
+    for (const { id, name, peerUrls } of [...this.directory.list(), ...this.directory.leaving()]) {
+      const moved = this.moved.find((member) => member.name === name)?.peerUrls ?? [];
+      urls.set(id, [...new Set([...moved, ...peerUrls])]);
+    }
+    for (const id of urls.keys()) if (id === this.self || this.isLost(id)) urls.delete(id);
     return new Map([...urls].map(([id, peerUrls]) => [toMemberId(id), peerUrls.map(addressOf)]));
   }
 
   standing(id: string): PeerStanding {
     const standing = this.directory.standing(id);
-    if (standing === 'gone') return 'removed';
+    if (standing === 'gone' || this.isLost(id)) return 'removed';
     if (standing !== undefined || this.acquaintances.has(id) || this.introduced.has(id)) return 'member';
     return this.introduced.size < INTRODUCED_PEERS_MAX ? 'member' : 'unknown';
   }

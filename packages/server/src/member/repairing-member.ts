@@ -1,4 +1,4 @@
-/** Runs a member. When that finds damage, stops it, repairs it, and starts it again (docs/internals/spec/repair.md). */
+/** Runs a member. Starts it again after a repair (docs/internals/spec/repair.md), or when a recovery has given it orders. */
 import type { Duplex } from 'node:stream';
 import { AssertionFailure } from '@synod/consensus';
 import type { MemberConfig } from '../host/member-config.ts';
@@ -13,8 +13,8 @@ import type { MemberTuning, RunningMember } from './running-member.ts';
 /** One start of a member. */
 export interface MemberLife extends RunningMember {
   readonly identity: MemberIdentity;
-  /** Resolves when the member has found damage, and ignores its peers. */
-  readonly damaged: Promise<Damage>;
+  /** Resolves when the member must start again. With a damage that it has found, it ignores its peers. */
+  readonly interrupted: Promise<Damage | undefined>;
   /** A peer knows more about this member than its data directory does. */
   disowned(reason: string): void;
 }
@@ -22,6 +22,8 @@ export interface MemberLife extends RunningMember {
 /** What outlasts the lives in one process. */
 export interface RepairHistory {
   readonly repaired: Damage[];
+  /** `--force-new-cluster` counts only until a life has started. */
+  hasStarted: boolean;
   /** Reads the list of members of the last life that could load its state. Written by that life. */
   members: () => readonly ListedMember[];
 }
@@ -36,7 +38,7 @@ export interface RepairingMemberParts {
 
 export class RepairingMember implements RunningMember {
   private readonly parts: RepairingMemberParts;
-  private readonly history: RepairHistory = { repaired: [], members: () => [] };
+  private readonly history: RepairHistory = { repaired: [], hasStarted: false, members: () => [] };
   private readonly stopping = new AbortController();
   private readonly readiness = Promise.withResolvers<void>();
   private readonly failure = Promise.withResolvers<string>();
@@ -93,6 +95,7 @@ export class RepairingMember implements RunningMember {
       if (!(error instanceof Damage)) throw error;
       return this.repairAndStart(error);
     }
+    this.history.hasStarted = true;
     void this.follow(this.life);
   }
 
@@ -115,15 +118,15 @@ export class RepairingMember implements RunningMember {
           'this member has already been bootstrapped: a repair gave it another id, so its data directory is new or an old copy',
         );
     });
-    const damage = await life.damaged;
+    const damage = await life.interrupted;
     isOver = true;
     if (!this.stopping.signal.aborted) this.restarting = this.restart(damage);
   }
 
-  private async restart(damage: Damage): Promise<void> {
+  private async restart(damage: Damage | undefined): Promise<void> {
     try {
       await this.life.stop();
-      await this.repairAndStart(damage);
+      await (damage === undefined ? this.start() : this.repairAndStart(damage));
     } catch (error) {
       if (error instanceof AssertionFailure) throw error;
       if (!this.stopping.signal.aborted) this.failure.resolve((error as Error).message);

@@ -8,7 +8,6 @@ import {
   type CoordinationMachine,
   CoordinationMember,
   type CoordinationMemberParts,
-  MEMBER_CALLER,
   SHIPPED_PACES,
 } from '@synod/coordination';
 import { MemberBackups } from '../backup/taking/member-backups.ts';
@@ -27,6 +26,7 @@ import { follower } from '../host/service-calls.ts';
 import type { Log } from '../log/log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import { PasswordHasher } from '../passwords/password-hasher.ts';
+import type { MemberRecovery } from '../recovery/member-recovery.ts';
 import { SimpleTokenKind } from '../tokens/simple-token-kind.ts';
 import { type WebTokenKeys, WebTokenKind } from '../tokens/web-token-kind.ts';
 import type { PeerTransport } from '../transport/peer-transport.ts';
@@ -71,6 +71,9 @@ export interface ServingMemberParts {
   readonly failed: (reason: string) => void;
   readonly damaged: (damage: Damage) => void;
   readonly ticked: () => void;
+  readonly recovery: MemberRecovery;
+  /** Stops the member, and starts it again in this process. */
+  readonly restart: () => void;
 }
 
 export class ServingMember {
@@ -134,6 +137,13 @@ export class ServingMember {
     });
     const host = this.host();
     host.checks.ofMember.push(() => diskFindings(this.disk.ownFigures));
+    parts.recovery.serve(host.calls, {
+      cluster: this.member,
+      members: host.members,
+      replicaOf: (name) => this.groups.partsOf(name)?.replica,
+      connectedPeers: () => transport.connectedPeers,
+      restart: parts.restart,
+    });
     parts.tuning.onHost?.(host);
     const { capabilities, dashboard } = parts.protocols;
     this.capabilities = new Map(capabilities.map(([name, open]) => [name, open(host)]));
@@ -242,28 +252,6 @@ export class ServingMember {
       for (const protocol of this.protocols) protocol.serve?.();
       done();
     });
-  }
-
-  /** For `--force-new-cluster`: removes all other members from the list, one after the other. */
-  removeOthers(done: () => void): void {
-    const { machine, log, config } = this.parts;
-    const other = machine.directory.list().find(({ id }) => id !== this.id);
-    if (other === undefined) {
-      done();
-      return;
-    }
-    const complete = ({ kind }: { readonly kind: string }): void => {
-      if (kind === 'serviceFailure') setTimeout(() => this.removeOthers(done), config.heartbeatMs).unref();
-      else {
-        log.warn('removed a member that is gone for good', { 'member-id': other.id, name: other.name });
-        this.removeOthers(done);
-      }
-    };
-    this.member.service.submit(
-      { module: 'members', kind: 'remove', id: other.id },
-      { complete },
-      MEMBER_CALLER,
-    );
   }
 
   peerUnreachable(peer: MemberId): void {

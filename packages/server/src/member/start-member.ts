@@ -23,6 +23,7 @@ import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import { SlowRequests } from '../log/slow-requests.ts';
 import { MemberMetrics } from '../metrics/member-metrics.ts';
+import type { MemberRecovery } from '../recovery/member-recovery.ts';
 import { forgetAwaitedState, isStateAwaited } from '../storage/replaced-state.ts';
 import type { WebTokenKeys } from '../tokens/web-token-kind.ts';
 import type { ClusterFacts } from '../transport/cluster-question.ts';
@@ -37,6 +38,7 @@ import { type LoadedProtocols, loadProtocols } from './load-protocols.ts';
 import { DISK_GROUP } from './member-disk.ts';
 import { OldCopyCheck, REPORTS_GROUP } from './old-copy-check.ts';
 import { type OpenedReplica, openMemberReplica } from './open-member-replica.ts';
+import { failStart, openRecovery, recoverAtStart } from './open-recovery.ts';
 import { PeerBook } from './peer-book.ts';
 import { RepairProgress } from './repair-progress.ts';
 import { type MemberLife, type RepairHistory, RepairingMember } from './repairing-member.ts';
@@ -58,7 +60,8 @@ export async function startMember(
     config,
     log,
     tuning,
-    startLife: (history) => startLife(config, log, tuning, history),
+    startLife: (history) =>
+      startLife(history.hasStarted ? { ...config, forceNewCluster: false } : config, log, tuning, history),
   });
   await member.start();
   return member;
@@ -168,8 +171,9 @@ class Member implements MemberLife {
   private isDamaged = false;
   private hasKnownLeader = false;
   private readonly repairProgress: RepairProgress;
-  private readonly damage = Promise.withResolvers<Damage>();
-  readonly damaged = this.damage.promise;
+  private readonly recovery: MemberRecovery;
+  private readonly interruption = Promise.withResolvers<Damage | undefined>();
+  readonly interrupted = this.interruption.promise;
   private announceState: () => void = () => {};
   private stopping: Promise<void> | undefined;
   private announceFailure: (reason: string) => void = () => {};
@@ -206,19 +210,30 @@ class Member implements MemberLife {
     const { directory } = this.machine;
     history.members = () => directory.list();
     this.repairProgress = new RepairProgress(identity, history.repaired, log, metrics.repairs);
-    this.peers = new PeerBook({ self: this.id, directory, acquaintances: identity.acquaintances });
+    const { machine, electionTicks } = this;
+    this.recovery = openRecovery({ config, identity, tuning, electionTicks }, machine, log);
+    this.peers = new PeerBook({
+      self: this.id,
+      directory,
+      acquaintances: identity.acquaintances,
+      isLost: (id) => this.recovery.file.isLost(id),
+      moved: config.updatesPeerUrls ? config.founders : [],
+    });
     this.transport = this.makeTransport();
     this.agreedTransport = new AgreedTransport(this.transport);
   }
 
   private makeTransport(): PeerTransport {
-    const { config, identity, log, metrics, tuning } = this;
+    const { config, identity, log, metrics, tuning, peers } = this;
     const observer = transportObserver(log, (peer) => this.peers.nameOf(peer), metrics.peers);
     return new PeerTransport({
       ...(config.peerTls === undefined ? {} : { tls: config.peerTls }),
       id: this.id,
       clusterId: identity.clusterId,
-      peers: this.peers.addresses(),
+      // A forced start declares members lost before it connects.
+      get peers() {
+        return peers.addresses();
+      },
       ownUrls: config.advertisePeerUrls,
       standing: (peer) => this.peers.standing(peer),
       onIntroduced: (peer, urls) => {
@@ -260,7 +275,7 @@ class Member implements MemberLife {
 
   private receive(from: MemberId, lane: Lane, bytes: Uint8Array, group: GroupNumber): void {
     const { oldCopyCheck } = this;
-    if (this.isDamaged || oldCopyCheck === undefined) return;
+    if (this.isDamaged || oldCopyCheck === undefined || this.recovery.ignores(from, group)) return;
     if (group === REPORTS_GROUP) {
       oldCopyCheck.receive(from, bytes);
       return;
@@ -287,7 +302,7 @@ class Member implements MemberLife {
 
   private announceDamage(damage: Damage): void {
     this.isDamaged = true;
-    this.damage.resolve(damage);
+    this.interruption.resolve(damage);
   }
 
   get clientPorts(): readonly number[] {
@@ -342,6 +357,13 @@ class Member implements MemberLife {
       this.transport.listen(config.listenPeerUrls.map(addressOf)),
     );
     const webTokenKeys = await readWebTokenKeys(config.auth.tokens);
+    await recoverAtStart(this.recovery, {
+      config,
+      identity,
+      machine: this.machine,
+      disk: this.storage.disk,
+      awaitsState,
+    });
     const { replica, entries } = await this.openReplica(awaitsState);
     keepIdentity(config.dataDirectory, identity);
     this.wasEmpty = replica.status().lastIndex === 0;
@@ -418,6 +440,8 @@ class Member implements MemberLife {
       webTokenKeys,
       failed: (reason) => this.announceFailure(reason),
       damaged: (damage) => this.announceDamage(damage),
+      recovery: this.recovery,
+      restart: () => this.interruption.resolve(undefined),
       ticked: () => {
         this.oldCopyCheck?.tick();
         this.repairProgress.tick(replica, serving);
@@ -475,10 +499,11 @@ class Member implements MemberLife {
       this.repairProgress.isServing = true;
       this.announceReady();
     };
-    serving.publish(() => {
-      if (config.forceNewCluster) serving.removeOthers(ready);
-      else ready();
-    });
+    serving.publish(() =>
+      this.inBackground(
+        this.recovery.beforeServing(serving.member).then(() => this.stopping ?? ready(), failStart),
+      ),
+    );
   }
 
   stop(): Promise<void> {
@@ -525,7 +550,6 @@ class Member implements MemberLife {
       config: this.config,
       identity: this.identity,
       tuning: this.tuning,
-      log: this.log,
       disk: this.storage.disk,
       transport: this.agreedTransport,
       machine: this.machine,

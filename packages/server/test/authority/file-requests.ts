@@ -138,10 +138,11 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
   return {
     served: async () => [
       ...(await known('unknown call')).filter(
-        (service) => !['files', 'access-keys', 'queues', 'backup'].includes(service),
+        (service) => !['files', 'access-keys', 'queues', 'backup', 'recover'].includes(service),
       ),
       ...(await known('files unknown')).map((action) => `files ${action}`),
       ...(await known('backup unknown')).map((action) => `backup ${action}`),
+      ...namesInSource('recovery/coordinator.ts', /case '(\w+)'/g).map((action) => `recover ${action}`),
       ...namesInSource('access-keys/access-key-calls.ts', /case '(\w+)'/g).map(
         (action) => `access-keys ${action}`,
       ),

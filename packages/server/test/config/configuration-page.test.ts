@@ -88,6 +88,8 @@ test('lists the flags that etcd’s table lacks', () => {
       'dns-recursors',
       'dns-node-ttl',
       'dns-service-ttls',
+      'give-up-groups',
+      'update-peer-urls',
       'auto-repair',
       'backup-target',
       'backup-interval',

@@ -109,6 +109,12 @@ export class TestMember {
     this.connected = new EtcdClient(ports.clientPort);
   }
 
+  /** After a restart in this process that has kept the port. */
+  reconnect(): void {
+    this.connected?.close();
+    this.connected = new EtcdClient(this.clientPort!);
+  }
+
   isGone(): void {
     this.running = undefined;
     this.process = undefined;

@@ -1,0 +1,73 @@
+/** Connects recovery to a starting member's journals, and turns its errors into failures of the start. */
+import { join } from 'node:path';
+import { AssertionFailure, type Disk, groupNumber, JOURNAL_DIRECTORY } from '@synod/consensus';
+import type { CoordinationMachine } from '@synod/coordination';
+import type { Log } from '../log/log.ts';
+import { MemberRecovery } from '../recovery/member-recovery.ts';
+import { EndRecordingDisk } from '../storage/journal-end.ts';
+import { journalOptions, type ReplicaOwner } from './open-member-replica.ts';
+import { ConfigurationFault, StartFailure } from './start-failure.ts';
+
+/** @throws StartFailure */
+export function openRecovery(owner: ReplicaOwner, machine: CoordinationMachine, log: Log): MemberRecovery {
+  const { config, identity } = owner;
+  const journals = {
+    [JOURNAL_DIRECTORY]: config.journalDirectory ?? join(config.dataDirectory, JOURNAL_DIRECTORY),
+  };
+  try {
+    return new MemberRecovery({
+      self: identity.memberId,
+      config,
+      machine,
+      founders: identity.founders.map(({ id }) => id),
+      log,
+      journalOf({ number, founders }, directory, knownLife) {
+        const disk = new EndRecordingDisk(directory, journals);
+        // The state of another group is compared with its journal when that group opens.
+        const state = number === 0 ? machine : { appliedIndex: 0 };
+        return {
+          ...journalOptions(owner, { group: groupNumber(number), founders, knownLife, disk, machine: state }),
+          disk,
+        };
+      },
+    });
+  } catch (error) {
+    failStart(error as Error);
+  }
+}
+
+export interface RecoveringMember extends Pick<ReplicaOwner, 'config' | 'identity'> {
+  readonly machine: CoordinationMachine;
+  readonly disk: Disk;
+  readonly awaitsState: boolean;
+}
+
+/** Carries out `--force-new-cluster`, and the orders of a recovery. @throws StartFailure (as a rejection) */
+export async function recoverAtStart(recovery: MemberRecovery, member: RecoveringMember): Promise<void> {
+  try {
+    // A member without data founds a cluster as its flags say.
+    if (member.config.forceNewCluster && member.disk.list(JOURNAL_DIRECTORY).length > 0) {
+      const obstacle = obstacleOf(member) ?? recovery.forceAlone();
+      if (obstacle !== undefined)
+        throw new ConfigurationFault(`--force-new-cluster cannot make a cluster of this member: ${obstacle}`);
+    }
+    await recovery.beforeOpening();
+  } catch (error) {
+    failStart(error as Error);
+  }
+}
+
+export function failStart(cause: Error): never {
+  if (cause instanceof StartFailure || cause instanceof AssertionFailure) throw cause;
+  throw new StartFailure(cause.message, { cause });
+}
+
+function obstacleOf({ identity, machine, awaitsState }: RecoveringMember): string | undefined {
+  const remedy = 'Take another member, or restore a backup.';
+  const member = machine.directory.member(identity.memberId);
+  if (awaitsState) return `its state was set aside and is still to come from the others. ${remedy}`;
+  if (member === undefined) return `it was removed from the cluster, or has never got its state. ${remedy}`;
+  return member.isLearner
+    ? `it is a learner. ${remedy} Or start it without the flag, and run synod recover.`
+    : undefined;
+}
