@@ -1,14 +1,16 @@
 /** Each trouble of a cluster gets its sentence, and the load follows from the metrics. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { diagnose } from '../src/glance/diagnosis.ts';
-import type { DatabaseVitals, MemberVitals } from '../src/glance/glance.ts';
+import type { MemberVitals } from '../src/glance/glance.ts';
 import {
   GLANCE_METRICS,
   loadBetween,
   type MemberLoad,
   type MetricReading,
 } from '../src/glance/member-load.ts';
+import type { HealthFinding, HealthVerdict } from '../src/glance/verdict.ts';
 
 const HEALTHY: MemberVitals = {
   leader: 'm1',
@@ -23,12 +25,10 @@ const HEALTHY: MemberVitals = {
   load: undefined,
 };
 const LOST = { leader: undefined };
-const ALONE = { ...LOST, connectedTo: [] };
 const WITHOUT_M3 = { connectedTo: ['m1', 'm2'] };
 const SLOW = { load: { syncMs: 900 } as MemberLoad };
-const FOLLOWER = { leads: false, term: 1, commitIndex: 0, appliedIndex: 0 };
 
-/** How m1, m2 and m3 differ from healthy members, and the first finding. */
+/** How m1, m2 and m3 differ from healthy members, and the findings if no member gives a verdict. */
 const CASES: readonly (readonly [
   members: readonly (Partial<MemberVitals> | 'down' | 'mute')[],
   finding: RegExp,
@@ -36,39 +36,45 @@ const CASES: readonly (readonly [
   [[{}, {}, {}], /^good .*m1 leads.*loss of 1 member/],
   [['mute', {}, 'mute'], /^good .*m1 leads/],
   [[WITHOUT_M3, WITHOUT_M3, 'down'], /^warn m3 cannot be reached.*stops if.*Start m3/],
-  [['down', {}, 'down'], /^warn m1 and m3 cannot be reached from here, but other members are connected/],
+  [['down', {}, 'down'], /^warn m1 and m3 cannot be reached from here, but other members are connected/m],
   [['down', 'down', 'down'], /^bad No member answers/],
-  [[{ connectedTo: [] }, 'down', 'down'], /^bad .*no leader.*needs 2 of 3 voters. Start m2 and m3/],
-  [['down', { connectedTo: ['m3'] }, { connectedTo: ['m2'] }], /^bad .*election is under way/],
-  [[ALONE, ALONE, ALONE], /^bad .*cannot reach each other/],
-  [[LOST, LOST, { ...LOST, ...SLOW }], /^bad .*slow disk on m3/],
+  [[{ connectedTo: [] }, 'down', 'down'], /^bad There is no leader.*\nwarn m2 and m3 cannot be reached/],
+  [['down', { connectedTo: ['m3'] }, { connectedTo: ['m2'] }], /^bad There is no leader/],
+  [[LOST, LOST, { ...LOST, ...SLOW }], /^bad There is no leader.*\nwarn The disk of m3 takes 900 ms/],
   [[{}, { leader: 'm2', term: 3 }, { leader: 'm2', term: 3 }], /m2 leads/],
-  [[{}, {}, LOST], /^warn m3 does not hear the leader/],
-  [[{}, { appliedIndex: 1_000 }, {}], /^warn m2 is 8,000 entries behind/],
-  [[{}, { storeBytesUsed: 90 }, {}], /^warn .*m2 is at 90 % of its quota/],
-  [[{}, { diskBytesFree: 2 ** 20 }, {}], /^warn .*m2 has 1 MiB left/],
-  [[{ database: { role: 'promoting' } as DatabaseVitals }, {}, {}], /^bad PostgreSQL has no primary/],
-  [[SLOW, {}, {}], /^warn .*m1 takes 900 ms/],
-  [[{}, {}, { version: '2' }], /^warn .*versions: 1 and 2/],
-  [
-    [{ groups: [{ name: 'q', replica: FOLLOWER }] }, {}, {}],
-    /^bad The group q has no leader.*Start m2 and m3/,
-  ],
 ];
 
+function diagnosisOf(states: (typeof CASES)[number][0], health?: HealthVerdict): string {
+  const members = states.map((state, at) => ({
+    id: `m${at + 1}`,
+    name: `m${at + 1}`,
+    isLearner: false,
+    peerUrls: [],
+    isReachable: state !== 'down',
+    vitals: typeof state === 'string' ? undefined : { ...HEALTHY, ...state },
+  }));
+  return diagnose({ members, alarms: [], health })
+    .map(({ tone, fact, advice }) => `${tone} ${fact} ${advice}`)
+    .join('\n');
+}
+
 for (const [states, expected] of CASES)
-  test(`diagnosis ${expected.source}`, () => {
-    const members = states.map((state, at) => ({
-      id: `m${at + 1}`,
-      name: `m${at + 1}`,
-      isLearner: false,
-      peerUrls: [],
-      isReachable: state !== 'down',
-      vitals: typeof state === 'string' ? undefined : { ...HEALTHY, ...state },
-    }));
-    const { tone, fact, advice } = diagnose({ members, alarms: [] })[0]!;
-    assert.match(`${tone} ${fact} ${advice}`, expected);
-  });
+  test(`diagnosis ${expected.source}`, () => assert.match(diagnosisOf(states), expected));
+
+test('the verdict of the members comes first, although all of them look well', () => {
+  const withFinding = (severity: HealthFinding['severity']): string =>
+    diagnosisOf([{}, {}, {}], {
+      version: 1,
+      isOk: severity === 'warning',
+      without: [],
+      findings: [{ severity, problem: 'Problem.', remedy: 'Remedy.' }],
+      spare: 0,
+      groups: [],
+    });
+  assert.equal(withFinding('failure'), 'bad Problem. Remedy.');
+  assert.equal(withFinding('degraded'), 'warn Problem. Remedy.');
+  assert.match(withFinding('warning'), /^good .*stops if a voting member fails.\nwarn Problem/);
+});
 
 test('the load counts only what happened between two readings', () => {
   const { requests } = GLANCE_METRICS;

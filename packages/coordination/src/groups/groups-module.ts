@@ -8,7 +8,7 @@ import type { MemberDirectory } from '../members/member-directory.ts';
 import { membersModule } from '../members/members-module.ts';
 import { COUNT, fieldsOf, listOf, rowOf, TEXT } from '../state/field-codec.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
-import type { Revision } from '../state/values.ts';
+import type { MemberFacts, Revision } from '../state/values.ts';
 
 export interface GroupRecord {
   readonly name: string;
@@ -88,14 +88,18 @@ export class GroupRecords implements ModuleState<GroupCommand, GroupKnown> {
   }
 
   private founded(name: string): GroupRecord {
-    // A member without a name was added and has never started.
-    const voters = this.directory.list().filter((member) => !member.isLearner && member.name !== '');
+    const voters = foundersAmong(this.directory.list());
     return { name, number: this.byName.size + 1, founders: voters.map(({ id }) => id), hosts: [] };
   }
 }
 
 export function putGroupRecord(backend: Pick<Backend, 'put'>, group: GroupRecord): void {
   backend.put(GROUPS_TABLE, Uint8Array.of(group.number >> 8, group.number & 0xff), RECORD.encode(group));
+}
+
+/** The voters, except those that were added and have never started. These have no name. */
+export function foundersAmong(members: readonly MemberFacts[]): MemberFacts[] {
+  return members.filter(({ isLearner, name }) => !isLearner && name !== '');
 }
 
 function withHost(group: GroupRecord, host: GroupHost): GroupRecord {

@@ -1,4 +1,5 @@
 /** What a member needs, and the events that it reports to its owner. */
+
 import type { Clock, MemberId, Replica, Transport } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
@@ -6,6 +7,7 @@ import type { AutoCompactionPlan } from '../service/auto-compaction.ts';
 import type { DiskAdmission } from '../service/command-submissions.ts';
 import type { CorruptionCheckPlan } from '../service/corruption-checks/corruption-checks.ts';
 import type { CorruptionEvent } from '../service/corruption-checks/corruption-event.ts';
+import type { OtherGroups } from '../service/member-changes.ts';
 import type { MemberMeasurements } from '../service/member-measurements.ts';
 import type { Reachable } from '../service/quorum-care.ts';
 import type { AgreedTransport } from '../service/version-agreement.ts';
@@ -47,8 +49,7 @@ export interface CoordinationMemberParts {
   /** How long a simple token is kept after its last use. */
   readonly simpleTokenTtlMs: number;
   readonly paces: MemberPaces;
-  /** Whether another group still needs a removed member, which then keeps running. Default: false. */
-  readonly isNeededElsewhere?: (member: string) => boolean;
+  readonly otherGroups?: OtherGroups;
   /** The list of members or an address in it changed. */
   readonly membersChanged: () => void;
   readonly observe: (event: MemberEvent) => void;

@@ -310,6 +310,7 @@ export class CoordinationMember implements OutputReceivers {
       submit: (command, completion, caller) => this.service.submit(command, completion, caller),
       isStrict: strictReconfiguration,
       learnersMax,
+      otherGroups: this.parts.otherGroups,
       timeoutTicks,
     });
   }

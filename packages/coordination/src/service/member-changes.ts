@@ -3,10 +3,12 @@
  * others, and answers once the consensus has adopted the change where the client depends on that.
  */
 import {
+  allMembers,
   ByteReader,
   ByteWriter,
   MalformedBytes,
   type MemberId,
+  memberId,
   type ReplicaApi,
   readHexId,
   writeHexId,
@@ -28,6 +30,16 @@ import type {
 
 export type MemberChangeCompletion = Completion<MembersChanged | Failure | ServiceFailure>;
 
+/** The groups beside this one that follow its list of members. Members are given by id. */
+export interface OtherGroups {
+  /** Whether one has use for a removed member, which then keeps running. */
+  need(member: string): boolean;
+  /** Whether one would lose its quorum or data if a removed member were destroyed now. */
+  dependOn(member: string): boolean;
+  /** `done` gets why the member must not be removed now, if there is a reason. */
+  objectToRemoval(member: string, done: (objection: string | undefined) => void): void;
+}
+
 export interface MemberChangesParts {
   readonly self: MemberId;
   readonly machine: Pick<Machine, 'directory' | 'revision'>;
@@ -43,6 +55,7 @@ export interface MemberChangesParts {
   /** Whether changes that endanger the quorum are refused. */
   readonly isStrict: boolean;
   readonly learnersMax: number;
+  readonly otherGroups?: OtherGroups | undefined;
   /** How long a request waits until the consensus has adopted the change. */
   readonly timeoutTicks: number;
 }
@@ -87,15 +100,24 @@ export class MemberChanges {
     }
   }
 
-  /** Answered once no quorum needs the member. A member that removes itself answers at once. */
+  /** Answered once the member may be destroyed. A member that removes itself answers at once. */
   remove(id: string, completion: MemberChangeCompletion, caller?: Caller): void {
-    const { directory } = this.parts.machine;
-    const danger = directory.member(id) && this.danger((care) => care.removing(id));
+    const { self, machine, isStrict, otherGroups } = this.parts;
+    const isKnown = machine.directory.member(id) !== undefined;
+    const danger = isKnown ? this.danger((care) => care.removing(id)) : undefined;
+    const proceed = (objection?: string): void => {
+      if (objection !== undefined) completion.complete({ ...failure('unhealthy'), detail: objection });
+      else
+        this.submit(
+          { module: 'members', kind: 'remove', id },
+          completion,
+          caller,
+          () => id === self || this.mayGo(id),
+        );
+    };
     if (danger !== undefined) completion.complete(failure(danger));
-    else {
-      const isDone = (): boolean => id === this.parts.self || directory.standing(id) === 'gone';
-      this.submit({ module: 'members', kind: 'remove', id }, completion, caller, isDone);
-    }
+    else if (isKnown && isStrict && otherGroups !== undefined) otherGroups.objectToRemoval(id, proceed);
+    else proceed();
   }
 
   update(id: string, peerUrls: readonly string[], completion: MemberChangeCompletion, caller?: Caller): void {
@@ -146,6 +168,19 @@ export class MemberChanges {
       }
     };
     this.parts.submit(command, { complete }, caller);
+  }
+
+  /** Other groups may keep a removed member for long: one that runs hands over its data, and one that is down is waited for. */
+  private mayGo(id: string): boolean {
+    const { machine, replica, peers, otherGroups } = this.parts;
+    if (machine.directory.standing(id) === 'gone') return true;
+    const { membership, changingMembership } = replica.status();
+    if (changingMembership || allMembers(membership).includes(memberId(id)) || !otherGroups?.need(id))
+      return false;
+    const isLinked = peers().some(
+      ({ peer, connectedSinceMs }) => peer === id && connectedSinceMs !== undefined,
+    );
+    return !(isLinked && otherGroups.dependOn(id));
   }
 
   private danger<Found>(look: (care: QuorumCare) => Found): Found | undefined {

@@ -5,6 +5,7 @@
  * A new voter first catches up as a learner. A voter that lags behind would only make quorums harder to reach
  * (Ongaro's thesis, 4.2.1).
  */
+
 import {
   allMembers,
   isJoint,
@@ -21,12 +22,13 @@ import type { Machine } from '../machine/machine-api.ts';
 import type { MemberCommand } from '../members/member-commands.ts';
 import { replacementIn } from '../members/replacement-id.ts';
 import type { MemberFacts } from '../state/values.ts';
+import type { OtherGroups } from './member-changes.ts';
 
 export interface MembershipKeeperParts {
   readonly machine: Pick<Machine, 'directory' | 'appliedIndex'>;
   readonly replica: Pick<ReplicaApi, 'status' | 'changeMembership'>;
   readonly electionTimeoutTicks: number;
-  readonly isNeededElsewhere?: (member: string) => boolean;
+  readonly otherGroups?: Pick<OtherGroups, 'need'>;
   /** Submits a command of the member itself. `done` is called whatever the result. */
   readonly submit: (command: MemberCommand, done: () => void) => void;
 }
@@ -55,11 +57,9 @@ export class MembershipKeeper {
 
   private retire({ membership }: ReplicaStatus): void {
     if (this.isAsking || isJoint(membership)) return;
-    const { machine, isNeededElsewhere, submit } = this.parts;
+    const { machine, otherGroups, submit } = this.parts;
     const takesPart = new Set<string>(allMembers(membership));
-    const leaver = machine.directory
-      .leaving()
-      .find(({ id }) => !takesPart.has(id) && !isNeededElsewhere?.(id));
+    const leaver = machine.directory.leaving().find(({ id }) => !takesPart.has(id) && !otherGroups?.need(id));
     if (leaver === undefined) return;
     this.isAsking = true;
     submit({ module: 'members', kind: 'retire', id: leaver.id }, () => {

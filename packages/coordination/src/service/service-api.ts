@@ -76,6 +76,8 @@ export interface ServiceFailure {
   readonly code: ServiceErrorCode;
   /** With `noSpace`: which disk is too full, and what to do. Undefined: the quota is the cause. */
   readonly diskShortage?: string;
+  /** The cause and the remedy, where the code alone does not give them. */
+  readonly detail?: string;
 }
 
 /** The rights that a request needs, if they do not depend on keys. */

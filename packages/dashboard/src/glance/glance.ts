@@ -1,9 +1,13 @@
 /** The cluster at a glance, as the dashboard and `synod top` gather it. */
+
 import type { MemberLoad } from './member-load.ts';
+import type { HealthVerdict } from './verdict.ts';
 
 export interface ClusterGlance {
   readonly members: readonly GlanceMember[];
   readonly alarms: readonly { readonly member: string; readonly kind: 'noSpace' | 'corrupt' }[];
+  /** Undefined: no member gave one. */
+  readonly health?: HealthVerdict | undefined;
 }
 
 export interface GlanceMember {

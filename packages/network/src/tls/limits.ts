@@ -11,6 +11,3 @@ export const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 /** Concurrent handshakes on one listening address. The next connection is closed. */
 export const HANDSHAKES_MAX = 512;
-
-/** The interval between log lines about an outdated revocation list. */
-export const REVOCATION_REMINDER_INTERVAL_MS = 60 * 60 * 1_000;

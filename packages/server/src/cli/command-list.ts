@@ -43,6 +43,9 @@ const CLIENT_COMMANDS = {
     'endpoint status': ['endpointStatus', 'show version, size, role and log position of members'],
     'endpoint hashkv': ['endpointHash', 'show a hash of each member’s data, to compare them'],
   }),
+  ...commandsOf(() => import('./client/commands/health.ts'), {
+    health: ['health', 'say whether everything is served, and who may be stopped'],
+  }),
   ...commandsOf(() => import('./client/commands/recover.ts'), {
     recover: ['recover', 'go on from the survivors, after a majority is lost for good'],
   }),

@@ -44,6 +44,18 @@ export function readConfig(sources: ConfigSources): ConfigResult {
   }
 }
 
+/** Members that differ in these behave differently as leaders, or refuse what the others take. */
+const SHARED_FLAGS: readonly WorkingFlagName[] = [
+  'heartbeat-interval',
+  'election-timeout',
+  'quota-backend-bytes',
+  'max-request-bytes',
+  'max-txn-ops',
+  'auto-compaction-mode',
+  'auto-compaction-retention',
+  'corrupt-check-time',
+];
+
 /** etcd's limit. */
 const ELECTION_TIMEOUT_MS_MAX = 50_000;
 const HEARTBEATS_PER_ELECTION_MIN = 5;
@@ -159,9 +171,11 @@ function memberConfig(
 }
 
 function configureCapabilities(values: Values, context: ConfigureContext) {
-  const all = CAPABILITIES.map(({ name, configure }) => ({ name, ...configure(values, context) }));
+  const all = CAPABILITIES.map((capability) => ({ ...capability, ...capability.configure(values, context) }));
   const on = all.filter(({ settings }) => settings !== undefined);
+  const shared = [...SHARED_FLAGS, ...on.flatMap(({ sharedFlags = [] }) => sharedFlags as WorkingFlagName[])];
   return {
+    sharedFlags: Object.fromEntries(shared.map((name) => [name, values.of(name).text])),
     capabilities: Object.fromEntries(on.map(({ name, settings }) => [name, settings])),
     paces: Object.assign({}, ...all.map(({ paces }) => paces)),
     capabilityUrls: all.flatMap(({ urls }) => urls),

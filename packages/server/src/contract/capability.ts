@@ -18,6 +18,8 @@ export interface Capability<Settings = unknown> {
   readonly name: string;
   /** Flags of `synod start`. Each is also a variable, and a key of the configuration file. */
   readonly flags: FlagTable;
+  /** Those that all members should agree on. `synod health` shows their values if they differ, so none may be a secret. */
+  readonly sharedFlags?: readonly string[];
   /** @throws ConfigFailure */
   configure(flags: FlagReader, context: ConfigureContext): Configured<Settings>;
   /** Commands that talk to the addresses for clients, with the options of `synod get`. */
@@ -63,8 +65,11 @@ export interface Configured<Settings> {
 
 /** A capability in a running member. */
 export interface RunningCapability extends Protocol {
-  /** What is wrong now, or would be without the members that have these ids. Empty: nothing. Answers also without a leader. */
-  health(without: readonly string[]): Promise<HealthFinding[]>;
+  /**
+   * What is wrong in the whole cluster, or would be without the members that have these ids. The quorums and quotas of its groups
+   * are judged already. One member is asked, also without a leader.
+   */
+  health?(without: readonly string[]): Promise<HealthFinding[]>;
   /** For data outside group 0. A backup is refused while the cluster has a group that no capability gives. */
   backup?(underWay: BackupUnderWay): BackupShare;
 }

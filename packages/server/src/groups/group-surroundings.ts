@@ -16,6 +16,8 @@ export interface GroupSurroundings {
   /** The directory of all journals. */
   readonly journalDirectory: string;
   readonly log: Log;
+  /** Whether a member runs, and has the group open or is opening it. */
+  readonly hosts: (member: string, group: string) => Promise<boolean>;
   /** Rejects with a message for the operator. */
   readonly openReplica: (request: GroupReplicaRequest) => Promise<Replica>;
   /** @throws with a message for the operator */

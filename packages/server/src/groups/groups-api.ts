@@ -12,8 +12,8 @@ import type { Machine, StateModule } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 
 /**
- * A group is founded when the first member opens it, and works while a majority of its members have it open. Opening
- * waits until the member serves and group 0 has a leader. It gives undefined if the member stops first, or if the
+ * A group is founded when a majority of the voters open it, and works while a majority of its members have it open. Opening
+ * waits for that, and until the member serves and group 0 has a leader. It gives undefined if the member stops first, or if the
  * group's files cannot be used.
  *
  * A fault takes a group down at this member alone. Its capability then opens it again, which first waits for a back-off.
@@ -94,6 +94,9 @@ export interface GroupReport {
   /** Names of the members that have never opened the group. */
   readonly missingAt: readonly string[];
 }
+
+/** The member took the connection, and does not know the stream's name. */
+export class StreamNotServed extends Error {}
 
 /**
  * Connections between members for bytes that need back-pressure, on the peers' addresses and with their TLS. A stream

@@ -4,6 +4,7 @@ import {
   assert,
   type GroupNumber,
   groupNumber,
+  majoritySize,
   type Replica,
   type ReplicaApi,
   successorOf,
@@ -12,8 +13,10 @@ import {
 import {
   type Command,
   type CommandResult,
+  foundersAmong,
   type GroupCommand,
   type GroupRecord,
+  groupsModule,
   MEMBER_CALLER,
   MembershipSteps,
 } from '@synod/coordination';
@@ -40,6 +43,9 @@ export function driverOf(replica: Replica, hear: GroupLogOptions['hear']): Group
 
 /** After this many election timeouts without a leader in group 0, a member gives up the lead of other groups. */
 const CUT_OFF_ELECTIONS = 10;
+/** Members that open a group together do so within moments. */
+const FIRST_PAUSE_MS = 10;
+const LAST_PAUSE_MS = 1_000;
 /** A command that has failed for this long is reported. */
 const REPORT_AFTER_MS = 10_000;
 
@@ -52,6 +58,8 @@ export class HostedGroup {
   /** Undefined until the group is founded. */
   number: GroupNumber | undefined;
   replica: Replica | undefined;
+  /** Defined if the group has a store, once that is open. */
+  service: CoordinationService | undefined;
   /** Defined while this member takes part. */
   driver: GroupDriver | undefined;
   needsMember: ((member: string) => boolean) | undefined;
@@ -96,6 +104,7 @@ export class HostedGroup {
   ): Promise<Replica> {
     const { around } = this;
     const member = around.settings.id;
+    await this.untilMajorityHosts();
     const record = await this.tellCluster({ module: 'groups', kind: 'found', name });
     const group = groupNumber(record.number);
     this.number = group;
@@ -202,6 +211,31 @@ export class HostedGroup {
     this.replica = undefined;
     if (running !== undefined) await new Promise<void>((resolve) => running.stop(resolve));
     for (const release of this.releases) await release();
+  }
+
+  /** A group that was founded with a majority that never opens it could not even follow their removal (GR4). */
+  private async untilMajorityHosts(): Promise<void> {
+    const { cluster, hosts } = this.around;
+    const isFounded = (): boolean =>
+      cluster.machine
+        .state(groupsModule)
+        .list()
+        .some(({ name }) => name === this.name);
+    let reportAtMs = performance.now() + REPORT_AFTER_MS;
+    for (let pauseMs = FIRST_PAUSE_MS; !isFounded(); pauseMs = Math.min(2 * pauseMs, LAST_PAUSE_MS)) {
+      const voters = foundersAmong(cluster.machine.directory.list());
+      const answers = await Promise.all(voters.map(({ id }) => hosts(id, this.name)));
+      const missing = voters.filter((_, at) => !answers[at]).map(({ name }) => name);
+      if (voters.length - missing.length >= majoritySize(voters.length)) return;
+      if (performance.now() > reportAtMs) {
+        reportAtMs = Number.POSITIVE_INFINITY;
+        this.log.warn(
+          'a group is not founded, because most members do not host it: start all members with the same --listen-…-urls flags',
+          { members: missing },
+        );
+      }
+      await delay(pauseMs, undefined, { signal: this.signal });
+    }
   }
 
   private async tellCluster(command: GroupCommand): Promise<GroupRecord> {

@@ -4,6 +4,7 @@ import {
   allMembers,
   assert,
   type GroupNumber,
+  isVoter,
   type Lane,
   type MemberId,
   type Replica,
@@ -123,9 +124,18 @@ export class HostedGroups implements Groups {
     }));
   }
 
+  records(): GroupRecord[] {
+    return this.around.cluster.machine.state(groupsModule).list();
+  }
+
   /** Undefined: this member does not host the group. */
-  partsOf(name: string): Pick<HostedGroup, 'replica'> | undefined {
+  partsOf(name: string): Pick<HostedGroup, 'replica' | 'service'> | undefined {
     return this.groups.get(name);
+  }
+
+  /** The names of the groups that this member has been told to open, also if they are not founded yet. */
+  get hosted(): string[] {
+    return [...new Set([...this.groups.keys(), ...this.faults.keys()])];
   }
 
   get replicas(): Replica[] {
@@ -161,6 +171,18 @@ export class HostedGroups implements Groups {
       if (status === undefined) return performance.now() - sinceMs < UNSEEN_LEAVING_MS;
       return status.changingMembership || allMembers(status.membership).includes(toMemberId(member));
     });
+  }
+
+  /** Whether a group would lose its quorum or data if this removed member were destroyed now. */
+  dependOn(member: string): boolean {
+    const id = toMemberId(member);
+    return (
+      this.hasLastCopy(member) ||
+      this.replicas.some((replica) => {
+        const { membership, changingMembership } = replica.status();
+        return changingMembership || isVoter(membership, id);
+      })
+    );
   }
 
   /** The name of a group that a member has hosted, and in which no quorum confirms a read now. */
@@ -230,10 +252,6 @@ export class HostedGroups implements Groups {
     await this.groups.get(name)?.close();
     const leftMs = Math.max(0, fault.atMs + fault.pauseMs - performance.now());
     await delay(leftMs, undefined, { signal: this.closing.signal }).catch(() => {});
-  }
-
-  private records(): GroupRecord[] {
-    return this.around.cluster.machine.state(groupsModule).list();
   }
 
   private reportMissing(): void {

@@ -70,6 +70,7 @@ export async function openStateGroup(
     observe: around.reportMember(group.log, group.failed),
   });
   outputs.connect(member);
+  group.service = member.service;
   events.on('roleChanged', () => member.roleChanged());
   group.run(memberDriver(member, around.cluster));
   const shrinker = new StoreShrinker(backend, group.log);

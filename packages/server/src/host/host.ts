@@ -10,7 +10,7 @@ import type { MetricFamilies } from '../metrics/families.ts';
 import type { MetricsPage } from '../metrics/metrics-page.ts';
 import type { PasswordHasher } from '../passwords/password-hasher.ts';
 import type { Tokens } from '../tokens/tokens.ts';
-import type { HealthChecks } from './health.ts';
+import type { ClusterHealth, HealthChecks } from './health.ts';
 import type { HttpRoutes } from './http/http-routes.ts';
 import type { Listeners } from './listeners.ts';
 import type { MemberCalls } from './member-calls.ts';
@@ -35,6 +35,7 @@ export interface Host {
   readonly members: MemberCalls;
   readonly checks: HealthChecks;
   readonly disk: HostDisk;
+  readonly health: ClusterHealth;
   readonly log: Log;
   /** For the capability's own metrics, which appear on the member's metrics page. */
   readonly metrics: MetricFamilies;

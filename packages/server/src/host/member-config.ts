@@ -53,6 +53,8 @@ export interface MemberConfig {
   readonly listenExtraUrls?: readonly string[];
   /** What the capabilities change of the shipped paces. */
   readonly paces?: Partial<MemberPaces>;
+  /** The text of the flags that all members should agree on, for `synod health`. */
+  readonly sharedFlags?: Readonly<Record<string, string>>;
   /** Secret. The first one encrypts new access keys. Empty: this member can neither make nor check any. */
   readonly accessKeyPassphrases: readonly string[];
   readonly backups: BackupSettings;

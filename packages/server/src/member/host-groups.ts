@@ -1,11 +1,14 @@
 /** Connects a member's other groups to its files, links, log and metrics. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { JOURNAL_DIRECTORY, type ReplicaStatus, type Transport } from '@synod/consensus';
 import type { CoordinationMember, CoordinationMemberParts } from '@synod/coordination';
 import type { DiskFloor } from '../disk/disk-floor.ts';
 import { groupDirectory } from '../groups/group-directory.ts';
+import { StreamNotServed } from '../groups/groups-api.ts';
 import { HostedGroups } from '../groups/hosted-groups.ts';
+import type { MemberCalls } from '../host/member-calls.ts';
 import type { Log } from '../log/log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import { STATE_FILE } from '../storage/lmdb-backend.ts';
@@ -15,12 +18,15 @@ import { openGroupReplica, type ReplicaOwner } from './open-member-replica.ts';
 import type { PeerBook } from './peer-book.ts';
 import { openBackend } from './storage.ts';
 
+const HOSTS_QUESTION = 'hosts-group';
+
 export interface GroupHostParts extends ReplicaOwner {
   readonly peers: PeerBook;
   readonly log: Log;
   readonly disk: DiskFloor;
   readonly metrics: MemberMetrics;
   readonly transport: Transport;
+  readonly members: MemberCalls;
   readonly damaged: (damage: Damage) => void;
 }
 
@@ -31,6 +37,8 @@ export function hostGroups(
 ): HostedGroups {
   const { config, log, metrics, transport } = parts;
   const react = { onMalformed: (from: string) => metrics.peers.receiveFailed(from) };
+  const isLinked = (member: string): boolean =>
+    settings.peers().some(({ peer, connectedSinceMs }) => peer === member && connectedSinceMs !== undefined);
   const groups = new HostedGroups({
     cluster,
     settings,
@@ -39,6 +47,11 @@ export function hostGroups(
     dataDirectory: config.dataDirectory,
     journalDirectory: config.journalDirectory ?? join(config.dataDirectory, JOURNAL_DIRECTORY),
     log,
+    // An older release cannot be asked, and founds groups without asking.
+    hosts: (member, group) =>
+      parts.members
+        .ask<boolean>(member, HOSTS_QUESTION, group, config.electionTimeoutMs)
+        .catch((error) => error instanceof StreamNotServed && isLinked(member)),
     openReplica: (request) => openGroupReplica(parts, request),
     openBackend: (directory) =>
       openBackend({ directory, acceptsWrongRows: config.forceNewCluster }, (warning) => log.warn(warning)),
@@ -54,6 +67,7 @@ export function hostGroups(
       parts.damaged(new Damage(hasStore ? error.part : 'journal', message, group));
     },
   });
+  parts.members.serve<string>(HOSTS_QUESTION, (group) => groups.partsOf(group) !== undefined);
   const gauge = (name: string, help: string, read: (status: ReplicaStatus) => number | boolean): void =>
     metrics.families.gauges(name, help, () =>
       groups

@@ -15,11 +15,12 @@ import type { RunningCapability } from '../contract/capability.ts';
 import type { DiskFloor } from '../disk/disk-floor.ts';
 import { StoreShrinker } from '../disk/store-shrinker.ts';
 import type { HostedGroups } from '../groups/hosted-groups.ts';
+import { HealthDesk } from '../health/health-desk.ts';
 import { HealthChecks } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import { HttpRoutes } from '../host/http/http-routes.ts';
 import { Listeners } from '../host/listeners.ts';
-import { MemberCalls } from '../host/member-calls.ts';
+import type { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
@@ -30,6 +31,7 @@ import type { MemberRecovery } from '../recovery/member-recovery.ts';
 import { SimpleTokenKind } from '../tokens/simple-token-kind.ts';
 import { type WebTokenKeys, WebTokenKind } from '../tokens/web-token-kind.ts';
 import type { PeerTransport } from '../transport/peer-transport.ts';
+import { remindOfCertificates } from './certificate-reminder.ts';
 import { CLOCK } from './clock.ts';
 import type { Damage } from './damage.ts';
 import { memberObserver } from './events.ts';
@@ -45,7 +47,6 @@ import {
 import type { LoadedProtocols } from './load-protocols.ts';
 import { diskFindings, openDiskFloor } from './member-disk.ts';
 import type { PeerBook } from './peer-book.ts';
-import { remindOfRevocations } from './revocation-reminder.ts';
 import type { MemberTuning } from './running-member.ts';
 import { StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
@@ -64,6 +65,7 @@ export interface ServingMemberParts {
   readonly transport: PeerTransport;
   /** The replica sends through it. */
   readonly agreedTransport: AgreedTransport;
+  readonly members: MemberCalls;
   readonly storage: MemberStorage;
   readonly electionTicks: number;
   /** Undefined: tokens are simple ones. */
@@ -85,6 +87,7 @@ export class ServingMember {
   private readonly parts: ServingMemberParts;
   private readonly id: MemberId;
   private readonly passwords: PasswordHasher;
+  private readonly health: HealthDesk;
   private readonly protocols: readonly Protocol[];
   private readonly serving = Promise.withResolvers<void>();
   private readonly stopped = new AbortController();
@@ -126,7 +129,14 @@ export class ServingMember {
       }),
       measurements: parts.metrics.requests,
     };
-    this.member = new CoordinationMember({ ...settings, isNeededElsewhere: (id) => this.groups.needs(id) });
+    this.member = new CoordinationMember({
+      ...settings,
+      otherGroups: {
+        need: (id) => this.groups.needs(id),
+        dependOn: (id) => this.groups.dependOn(id),
+        objectToRemoval: (id, done) => this.health.objectToRemoval(id, done),
+      },
+    });
     this.groups = hostGroups({ ...parts, disk: this.disk }, this.member, settings);
     this.passwords = new PasswordHasher({ cost: config.auth.bcryptCost });
     this.listeners = new Listeners({
@@ -135,7 +145,14 @@ export class ServingMember {
       limits: config,
       explain: (urls, error) => cannotListen('clients', urls, error),
     });
-    const host = this.host();
+    const calls = new OwnCalls();
+    this.health = new HealthDesk({ calls, members: parts.members, metrics: parts.metrics.families }, () => ({
+      host,
+      cluster: this.member,
+      groups: this.groups,
+      capabilities: this.capabilities,
+    }));
+    const host: Host = this.host(calls);
     host.checks.ofMember.push(() => diskFindings(this.disk.ownFigures));
     parts.recovery.serve(host.calls, {
       cluster: this.member,
@@ -154,10 +171,9 @@ export class ServingMember {
     ];
   }
 
-  private host(): Host {
+  private host(calls: OwnCalls): Host {
     const { config, log, metrics, webTokenKeys } = this.parts;
     const { service, simpleTokens } = this.member;
-    const calls = new OwnCalls();
     calls.serve('access-keys', async (call) => {
       const { answerAccessKeyCall } = await import('../access-keys/access-key-calls.ts');
       return await answerAccessKeyCall(service, config.accessKeyPassphrases, call);
@@ -172,8 +188,9 @@ export class ServingMember {
         member === this.id || this.parts.transport.connectedPeers.includes(toMemberId(member)),
       groups: this.groups,
       streams: this.parts.transport.streams,
-      members: new MemberCalls(this.id, this.parts.transport.streams),
+      members: this.parts.members,
       checks: new HealthChecks(),
+      health: this.health,
       log,
       disk: this.disk,
       metrics: metrics.families,
@@ -222,7 +239,7 @@ export class ServingMember {
     this.member.begin();
     this.startTicks();
     const { config, log } = this.parts;
-    this.endReminders = remindOfRevocations([config.clientTls, config.peerTls], log);
+    this.endReminders = remindOfCertificates([config.clientTls, config.peerTls], log);
   }
 
   private startTicks(): void {

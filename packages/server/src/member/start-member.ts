@@ -19,6 +19,7 @@ import {
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
 import type { FeatureGates } from '../config/feature-gates.ts';
+import { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import { SlowRequests } from '../log/slow-requests.ts';
@@ -159,6 +160,8 @@ class Member implements MemberLife {
   private readonly peers: PeerBook;
   private readonly transport: PeerTransport;
   private readonly agreedTransport: AgreedTransport;
+  /** Answers from the start, so that the others can tell a member that is not ready from one of an older release. */
+  private readonly members: MemberCalls;
   private readonly electionTicks: number;
   /** Undefined until the replica is open and the state is there. */
   private serving: ServingMember | undefined;
@@ -221,6 +224,7 @@ class Member implements MemberLife {
     });
     this.transport = this.makeTransport();
     this.agreedTransport = new AgreedTransport(this.transport);
+    this.members = new MemberCalls(this.id, this.transport.streams);
   }
 
   private makeTransport(): PeerTransport {
@@ -435,6 +439,7 @@ class Member implements MemberLife {
       replica,
       transport: this.transport,
       agreedTransport: this.agreedTransport,
+      members: this.members,
       storage: this.storage,
       electionTicks: this.electionTicks,
       webTokenKeys,

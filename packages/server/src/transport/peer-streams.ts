@@ -4,11 +4,13 @@
  *
  *     "SYNODSTREAM1\n" · name, filled with spaces to 16 bytes · hello
  */
+
 import type { Socket } from 'node:net';
 import { assert, type MemberId } from '@synod/consensus';
 import { firstSuccess } from '@synod/network/sockets/first-success.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
+import { StreamNotServed } from '../groups/groups-api.ts';
 import { dialPeer } from './dial-peer.ts';
 import { decodedOr } from './frames.ts';
 import {
@@ -87,10 +89,12 @@ export class PeerStreams {
     );
     const answer = await answerOn(socket, handshakeTimeoutMs);
     if (answer?.kind === 'welcome') return socket;
+    if (answer === undefined && socket.destroyed)
+      throw new StreamNotServed(`member ${peer} does not serve ${name}`);
     socket.destroy();
     throw new Error(
       answer === undefined
-        ? `member ${peer} does not serve ${name}, or does not answer`
+        ? `member ${peer} does not answer`
         : describeRefusal(answer, route.hello.clusterId),
     );
   }

@@ -137,8 +137,9 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
   await seedBucket(member, [], member.newName() + SECRET);
   return {
     served: async () => [
+      'health judge',
       ...(await known('unknown call')).filter(
-        (service) => !['files', 'access-keys', 'queues', 'backup', 'recover'].includes(service),
+        (service) => !['files', 'access-keys', 'queues', 'backup', 'health', 'recover'].includes(service),
       ),
       ...(await known('files unknown')).map((action) => `files ${action}`),
       ...(await known('backup unknown')).map((action) => `backup ${action}`),

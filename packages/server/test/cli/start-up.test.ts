@@ -111,5 +111,5 @@ test('synod dev loads only a small part of a member’s code', async (context) =
   cluster.child.kill('SIGINT');
   assert.equal((await cluster.ended).code, 0);
   const files = ownFiles(reports.last());
-  assert.ok(files <= 70, `${files} files of ours`);
+  assert.ok(files <= 75, `${files} files of ours`);
 });

@@ -6,6 +6,7 @@ import { connect } from 'node:net';
 import type { TestContext } from 'node:test';
 import { persistently } from '@synod/network/test/until.ts';
 import { backUp, restoredCluster, temporaryDirectory } from '../backup/test-backups.ts';
+import { run } from '../cli/client/recorded-terminal.ts';
 import { type ClusterOptions, TestCluster, type TestMember } from '../member/test-cluster.ts';
 import type { CapabilityClient } from './capability-clients.ts';
 
@@ -37,30 +38,28 @@ export async function checkContract(
       await persistently(() => write(member, thing));
       await persistently(() => read(member, thing));
     });
-  const healthAt = (member: TestMember, name: string, ...without: TestMember[]) =>
-    member.running!.capabilities.get(name)!.health(without.map(({ config }) => config.memberId));
-  const reports = async (member: TestMember, problem: RegExp, ...without: TestMember[]) =>
-    forEach(async (_, name) => {
-      const failures = (await healthAt(member, name, ...without)).filter(
-        ({ severity }) => severity === 'failure',
-      );
-      assert.match(failures.map((finding) => finding.problem).join('\n'), problem);
+  const health = (member: TestMember, ...flags: string[]) =>
+    run([`--endpoints=127.0.0.1:${member.running!.clientPorts[0]}`, 'health', ...flags]);
+  const reports = async (member: TestMember, problem: RegExp, ...flags: string[]) => {
+    const { code, stdout } = await health(member, ...flags);
+    assert.match(stdout.match(/^failure: .*/gm)?.join('\n') ?? stdout, problem);
+    assert.equal(code, 1);
+  };
+  const isHealthy = (member: TestMember, ...flags: string[]) =>
+    persistently(async () => {
+      const { code, stdout } = await health(member, ...flags);
+      assert.equal(code, 0, stdout);
     });
-  const isHealthy = (member: TestMember) =>
-    forEach((_, name) => persistently(async () => assert.deepEqual(await healthAt(member, name), [])));
 
   await t.test('the first request to a new cluster waits for its version', async () => {
     await forEach(async ({ write, startsLate }) => startsLate || write(first, 'first'));
     await serves(first, 'first');
   });
 
-  await t.test('health has no finding, a warning without one member, and a failure without two', async () => {
+  await t.test('health can do without any one member, and not without two', async () => {
     await isHealthy(first);
-    await forEach(async (_, name) => {
-      const severities = (await healthAt(first, name, second)).map(({ severity }) => severity);
-      assert.deepEqual([...new Set(severities)], ['degraded']);
-    });
-    await reports(first, /no majority: 1 of 3 voters without m[23], m[23]/, second, third);
+    for (const name of ['m1', 'm2', 'm3']) await isHealthy(first, `--without=${name}`);
+    await reports(first, /no majority would be left without m2 and m3/, '--without=m2,m3');
   });
 
   const target = temporaryDirectory(t);

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
+import { until } from '@synod/network/test/until.ts';
 import { counterModule } from '../../../simulator/test/toy-module/counter-module.ts';
 import { rebuild } from '../../src/cli/rebuild.ts';
 import type { GroupState } from '../../src/groups/groups-api.ts';
@@ -177,7 +178,9 @@ test('a member stops while it waits for a group', LIMIT, async (t) => {
   const { cluster, hostOf, open } = await started(t, {});
   const member = cluster.members[0]!;
   const opening = open(member);
-  while (hostOf(member).groups.list()[0]?.status === undefined) await delay(10);
+  await until(() =>
+    hostOf(cluster.members[1]!).members.ask(member.config.memberId, 'hosts-group', 'counter', 5_000),
+  );
   await cluster.stop(member);
   assert.equal(await opening, undefined);
 });

@@ -35,14 +35,14 @@ test('its flag is also a variable and a key of the file, and is checked like the
 test('a member opens and closes its port, and has its command and health', async (t) => {
   const cluster = await TestCluster.started(t, { size: 1, capabilities: { toy: ['http://127.0.0.1:0'] } });
   const member = cluster.members[0]!;
-  const { capabilities, clientPorts, protocolPorts } = member.running!;
-  const toy = capabilities.get('toy')!;
-  assert.partialDeepStrictEqual(await toy.health([]), [{ problem: 'the toy has no greeting' }]);
-  assert.equal((await run([`--endpoints=127.0.0.1:${clientPorts[0]}`, 'toy', 'greet', 'hi'])).stdout, 'OK\n');
+  const { clientPorts, protocolPorts } = member.running!;
+  const output = async (...line: string[]) =>
+    (await run([`--endpoints=127.0.0.1:${clientPorts[0]}`, ...line])).stdout;
+  assert.match(await output('health'), /warning: the toy has no greeting/);
+  assert.equal(await output('toy', 'greet', 'hi'), 'OK\n');
   const url = `http://127.0.0.1:${protocolPorts['toy']![0]}`;
   assert.equal(await (await fetch(url)).text(), 'hi\n');
-  assert.deepEqual(await toy.health([]), []);
-  assert.partialDeepStrictEqual(await toy.health([member.config.memberId]), [{ severity: 'failure' }]);
+  assert.doesNotMatch(await output('health'), /greeting/);
   await cluster.stop(member);
   await assert.rejects(fetch(url));
 });

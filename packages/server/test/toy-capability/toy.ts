@@ -5,7 +5,7 @@ import { keyQuery } from '@synod/coordination/recipes/ownership.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import type { RunningCapability } from '../../src/contract/capability.ts';
-import { type HealthFinding, logFindings, warning } from '../../src/host/health.ts';
+import { type HealthFinding, warning } from '../../src/host/health.ts';
 import type { Host } from '../../src/host/host.ts';
 import { OwnCallError } from '../../src/host/own-calls.ts';
 import { submit } from '../../src/host/service-calls.ts';
@@ -30,9 +30,8 @@ export class Toy implements RunningCapability {
     });
   }
 
-  async health(without: readonly string[]): Promise<HealthFinding[]> {
-    const findings = await logFindings(this.host, without);
-    if (findings.length > 0 || (await this.greeting()) !== undefined) return findings;
+  async health(): Promise<HealthFinding[]> {
+    if ((await this.greeting()) !== undefined) return [];
     return [warning('the toy has no greeting', 'Run `synod toy greet`.')];
   }
 

@@ -6,6 +6,7 @@ import { CONSUL_FLAGS, configureConsul } from './flags.ts';
 export const consul: Capability<ConsulSettings> = {
   name: 'consul',
   flags: CONSUL_FLAGS,
+  sharedFlags: ['consul-datacenter', 'consul-kv-prefix'],
   configure: configureConsul,
   tools: {
     names: ['import-consul', 'services', 'check-health'],

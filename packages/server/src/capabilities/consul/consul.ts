@@ -1,6 +1,5 @@
 /** Consul's HTTP API and DNS as a member serves them, on addresses of their own. */
 import type { RunningCapability } from '../../contract/capability.ts';
-import { type HealthFinding, logFindings } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { aclRoutes } from './acl/acl-routes.ts';
 import type { ConsulMember } from './calls/consul-member.ts';
@@ -59,10 +58,6 @@ export class Consul implements RunningCapability {
 
   serve(): void {
     this.agent?.start();
-  }
-
-  health(without: readonly string[]): Promise<HealthFinding[]> {
-    return logFindings(this.host, without);
   }
 
   stop(): void {

@@ -8,6 +8,7 @@ import { configureFiles, FILE_FLAGS } from './flags.ts';
 export const files: Capability<FileSettings> = {
   name: 'files',
   flags: FILE_FLAGS,
+  sharedFlags: ['s3-region', 'files-allow-anonymous'],
   configure: configureFiles,
   commands: {
     ...commandsOf(() => import('./commands/files.ts'), {

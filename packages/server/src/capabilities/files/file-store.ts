@@ -11,7 +11,7 @@ import { STATUS } from '@synod/network/grpc/status.ts';
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import type { GroupState } from '../../groups/groups-api.ts';
-import { degraded, failure, type HealthFinding, logFindings } from '../../host/health.ts';
+import { failure, type HealthFinding } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { type OwnCall, OwnCallError, StaleCaller } from '../../host/own-calls.ts';
 import { BlobHolds } from './backup/blob-holds.ts';
@@ -19,7 +19,6 @@ import { BLOBS, GROUP } from './backup/blob-record.ts';
 import { FileBackup } from './backup/file-backup.ts';
 import { BlobStreams } from './core/blob-streams.ts';
 import type { FileThreadCalls, KeeperReport, MemberThreadCalls } from './core/core-calls.ts';
-import type { FilesHealth } from './core/health-report.ts';
 import { addStoreMetrics } from './core/store-metrics.ts';
 import type { ThreadCalls } from './core/thread-calls.ts';
 import { type DoorCalls, doorCalls } from './doors/door-calls.ts';
@@ -80,16 +79,10 @@ export class FileStoreServer implements RunningCapability {
   }
 
   async health(without: readonly string[]): Promise<HealthFinding[]> {
-    const findings = await logFindings(this.host, without, [GROUP]);
-    // Without its group the thread would not answer.
-    if (this.state === undefined) return findings;
-    const { problems, warnings } = (await this.calls.remote.administer('health', { without })) as FilesHealth;
-    const remedy = 'See `synod files health` for the disks and the copies.';
-    return [
-      ...findings,
-      ...problems.map((problem) => failure(problem, remedy)),
-      ...warnings.map((problem) => degraded(problem, remedy)),
-    ];
+    // The thread would not answer. With a quorum this is brief, and without one the group has a finding.
+    if (this.report === undefined)
+      return [failure('The file store has not opened yet.', 'If that lasts, read the log of the member.')];
+    return await this.calls.remote.findings(without);
   }
 
   backup(underWay: BackupUnderWay): BackupShare {
@@ -184,6 +177,7 @@ export class FileStoreServer implements RunningCapability {
       change: (kind, change) => state().change(kind, change),
       call: async (member, request) => this.calls.move(await streams.call(member, request)),
       members: (isLinearizable) => this.members(isLinearizable),
+      isFull: () => this.group?.machine.hasAlarm('noSpace') === true,
       isLeader: () => this.group?.service.status().leader === host.service.memberId,
       isHeld: () => this.holds.isHeld,
       log: (level, message, facts) => host.log[level](message, facts),

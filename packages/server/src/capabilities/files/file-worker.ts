@@ -1,9 +1,11 @@
 /** The file store's thread. HTTP, hashing and blob files run here, so that consensus never waits for them. */
+
 import { flushCompileCache } from 'node:module';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import type { Log, LogFacts } from '../../log/log.ts';
 import { adminActions, administer } from './core/admin-actions.ts';
 import type { FileThreadCalls, MemberThreadCalls } from './core/core-calls.ts';
+import { blobFindings } from './core/health-report.ts';
 import { ThreadCalls } from './core/thread-calls.ts';
 import { ThreadKeeper } from './core/thread-keeper.ts';
 import type { DoorCalls } from './doors/door-calls.ts';
@@ -30,6 +32,12 @@ const served: FileThreadCalls = {
     keeper.keep(member, { directory, floorBytes, reserveBytes: config.reserveBytes }),
   serve: (request) => keeper.serve(request),
   administer: (action, input) => administer(actions, action, input),
+  findings: async (without) =>
+    blobFindings({
+      life: (await keeper.whenOpen()).life,
+      members: await calls.remote.members(false),
+      without,
+    }),
   shutDown: () => doors.shutDown(),
 };
 
@@ -38,6 +46,6 @@ const logAt = (level: keyof Log) => (message: string, facts?: LogFacts) =>
   void calls.remote.log(level, message, facts);
 const log: Log = { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') };
 const keeper = new ThreadKeeper(calls, log);
-const actions = adminActions(keeper, calls.remote.members);
+const actions = adminActions(keeper, calls.remote);
 const member = new ThreadCalls<DoorCalls>(doorPort, {}).remote;
 const doors = openDoors({ files: keeper.files, member, log, isLeader: calls.remote.isLeader }, config);

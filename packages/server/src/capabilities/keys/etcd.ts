@@ -6,7 +6,6 @@ import { OWN_CALL } from '@synod/client/own-calls.ts';
 import type { StatusCode } from '@synod/network/grpc/status.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import { readPeerUrls } from '../../flags/urls.ts';
-import { type HealthFinding, logFindings } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { HttpRoutes } from '../../host/http/http-routes.ts';
 import { ETCD_DEFAULTS } from './calls/limits.ts';
@@ -60,6 +59,7 @@ export class Etcd implements RunningCapability {
     this.startGate = new StartGate(host.service, config);
     this.methods = this.startGate.guard(this.calls.methods);
     host.routes.add(
+      host.health.route,
       ...etcdRoutes(host.service, {
         ...ETCD_DEFAULTS,
         requestBytesMax: config.requestBytesMax,
@@ -103,15 +103,14 @@ export class Etcd implements RunningCapability {
     });
     await listeners.http('http', config.listenClientHttpUrls, pages, { endpoint: 'client' });
     const health = new HttpRoutes();
-    health.add(...healthRoutes(service, { metrics: metricsPage, etcdObserver: this.metrics }));
+    health.add(
+      this.host.health.route,
+      ...healthRoutes(service, { metrics: metricsPage, etcdObserver: this.metrics }),
+    );
     await listeners.http('metrics', config.listenMetricsUrls, health.handler(), {
       endpoint: 'client',
       staysOpen: true,
     });
-  }
-
-  health(without: readonly string[]): Promise<HealthFinding[]> {
-    return logFindings(this.host, without);
   }
 
   acceptLocal(socket: Duplex): void {

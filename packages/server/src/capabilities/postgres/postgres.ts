@@ -9,7 +9,7 @@ import { sendText } from '@synod/network/http1/text-answers.ts';
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import type { GroupLog } from '../../groups/groups-api.ts';
-import { degraded, failure, type HealthFinding, logFindings, membersOf } from '../../host/health.ts';
+import { degraded, failure, type HealthFinding, membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import type { RouteHandler } from '../../host/http/http-routes.ts';
 import { ArchiveBackup } from './backup/archive-backup.ts';
@@ -119,17 +119,12 @@ export class Postgres implements RunningCapability {
   }
 
   async health(without: readonly string[]): Promise<HealthFinding[]> {
-    const findings = await logFindings(this.host, without, [GROUP_NAME]);
-    if (this.running === undefined) return findings;
+    if (this.running === undefined) return [];
     const off = (await membersOf(this.host.service)).filter(({ id }) => without.includes(id));
-    const status = await this.running.desk.status();
-    return [
-      ...findings,
-      ...databaseFindings(
-        status,
-        off.map(({ name }) => name),
-      ),
-    ];
+    return databaseFindings(
+      await this.running.desk.status(),
+      off.map(({ name }) => name),
+    );
   }
 
   backup(underWay: BackupUnderWay): BackupShare {
@@ -286,16 +281,17 @@ export class Postgres implements RunningCapability {
 
 /** @param without names of members */
 function databaseFindings({ primary, members }: PostgresStatus, without: readonly string[]): HealthFinding[] {
-  const remedy = "See `synod postgres status`, and the members' logs.";
+  const remedy =
+    "A start or a takeover needs some seconds, and a new copy longer. If it lasts, see `synod postgres status` and the member's log.";
   const left = members.filter(({ name }) => !without.includes(name));
   const findings = left.flatMap(({ name, role, problem }) => {
-    if (problem !== undefined) return degraded(`PostgreSQL at ${name}: ${problem}`, remedy);
+    if (problem !== undefined) return degraded(`PostgreSQL at ${name}: ${problem}.`, remedy);
     return role === 'primary' || role === 'standby'
       ? []
-      : degraded(`PostgreSQL at ${name} is ${role}`, remedy);
+      : degraded(`PostgreSQL at ${name} is ${role}.`, remedy);
   });
-  if (primary === undefined) return [failure('no primary of PostgreSQL serves', remedy), ...findings];
+  if (primary === undefined) return [failure('PostgreSQL has no primary.', remedy), ...findings];
   if (without.includes(primary) && !left.some(({ role }) => role === 'standby'))
-    return [failure(`no standby is ready to take over from ${primary}`, remedy), ...findings];
+    return [failure(`No standby of PostgreSQL is ready to take over from ${primary}.`, remedy), ...findings];
   return findings;
 }

@@ -8,6 +8,7 @@ import type { SqsSettings } from './model/settings.ts';
 export const queues: Capability<SqsSettings> = {
   name: 'queues',
   flags: QUEUE_FLAGS,
+  sharedFlags: ['sqs-region', 'sqs-account', 'queue-groups'],
   configure: configureQueues,
   commands: {
     ...commandsOf(() => import('./commands/queue.ts'), {

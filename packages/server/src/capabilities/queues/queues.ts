@@ -6,7 +6,6 @@
 import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
-import { type HealthFinding, logFindings } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import type { SqsSettings } from './model/settings.ts';
 import { QueueBackup } from './queue-backup.ts';
@@ -39,10 +38,6 @@ export class QueuesOnDemand implements RunningCapability {
     });
   }
 
-  health(without: readonly string[]): Promise<HealthFinding[]> {
-    return logFindings(this.host, without, this.groupNames);
-  }
-
   backup(underWay: BackupUnderWay): BackupShare {
     return new QueueBackup(() => this.server?.broker, underWay);
   }
@@ -54,10 +49,6 @@ export class QueuesOnDemand implements RunningCapability {
   stop(): void {
     this.isStopping = true;
     this.server?.shutDown();
-  }
-
-  private get groupNames(): string[] {
-    return this.host.groups.list().flatMap(({ name }) => (/^queues-\d+$/.test(name) ? name : []));
   }
 
   private load(): Promise<QueueServer> {

@@ -8,7 +8,6 @@ import { TurnFlusher } from '@synod/network/http2/connection-output.ts';
 import { sourceOf } from '@synod/network/sockets/connection-budget.ts';
 import { isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
-import { type HealthFinding, logFindings } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { HttpRoutes } from '../../host/http/http-routes.ts';
 import type { RefusalLog } from '../../log/refusal-log.ts';
@@ -97,10 +96,6 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
       tree.listen((change) => this.changed(change));
       this.isServing = true;
     });
-  }
-
-  health(without: readonly string[]): Promise<HealthFinding[]> {
-    return logFindings(this.host, without);
   }
 
   /** Clients that may only read look for a member with a leader, which this one is again. */

@@ -1,9 +1,11 @@
 /** The cluster at a glance, as lines for a terminal. They have colours if standard output shows them. */
+
 import { styleText } from 'node:util';
 import { diagnose } from '@synod/dashboard/glance/diagnosis.ts';
 import { type ClusterGlance, roleOf } from '@synod/dashboard/glance/glance.ts';
 import { clusterFigures, MEMBER_FIGURES } from '@synod/dashboard/glance/glance-figures.ts';
 import { countText, decimalText, UNKNOWN } from '@synod/dashboard/text/quantities.ts';
+import { printable } from '../process/help-layout.ts';
 
 const TONE_STYLES = { good: 'green', warn: 'yellow', bad: 'red' } as const;
 const ROLE_STYLES = { leader: 'bold', follower: 'reset', learner: 'reset', unreachable: 'red' } as const;
@@ -50,9 +52,4 @@ function filled(words: readonly string[], gap: string, width: number): string[] 
     lines.push(fits ? lines.pop() + gap + word : word);
   }
   return lines;
-}
-
-/** A member's name must not control the terminal. */
-function printable(text: string): string {
-  return text.replace(/\p{C}/gu, '?');
 }

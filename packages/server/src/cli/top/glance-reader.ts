@@ -1,4 +1,5 @@
 /** Gathers the glance as a client: the list of members, and the status and metrics of each. None of them needs a leader. */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { type Endpoint, parseEndpoint } from '@synod/client/endpoint.ts';
@@ -8,6 +9,7 @@ import { RPC } from '@synod/client/rpc.ts';
 import { byName, type ClusterGlance, type MemberVitals } from '@synod/dashboard/glance/glance.ts';
 import { connectedPeers, loadBetween, type MetricReading } from '@synod/dashboard/glance/member-load.ts';
 import { timerMs } from '@synod/network/timers/timer-ms.ts';
+import { askHealth } from '../client/ask-health.ts';
 import { scrapeMetrics } from './scrape-metrics.ts';
 
 interface Source {
@@ -57,6 +59,9 @@ export class GlanceReader {
 
   async read(interrupted?: AbortSignal): Promise<ClusterGlance> {
     const answers = await this.askAll(this.endpoints(), interrupted);
+    const { id: leader } = answers.find(({ id, vitals }) => vitals.leader === id) ?? answers[0] ?? {};
+    const judge = [...this.sources.values()].find(({ id }) => leader !== undefined && id === leader);
+    const health = judge && (await askHealth(judge.client, [], interrupted).catch(ignoreFailedCall));
     const members = this.members.map(({ ID: id, name, isLearner, peerURLs }) => {
       const vitals = answers.find((answer) => answer.id === id)?.vitals;
       return {
@@ -68,7 +73,11 @@ export class GlanceReader {
         vitals,
       };
     });
-    return { members: members.sort(byName), alarms: alarmsIn(answers.flatMap(({ errors }) => errors)) };
+    return {
+      members: members.sort(byName),
+      health,
+      alarms: alarmsIn(answers.flatMap(({ errors }) => errors)),
+    };
   }
 
   close(): void {

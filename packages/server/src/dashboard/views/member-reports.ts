@@ -56,6 +56,7 @@ export class MemberReports {
       consensus: this.host.config.protocol,
       clusterVersion: clusterVersion?.value,
       alarms: service.activeAlarms(),
+      health: await this.host.health.recent(),
       members: members
         .map(({ id, name, isLearner, peerUrls }, at) => {
           const { isReachable, vitals } = reports[at]!;

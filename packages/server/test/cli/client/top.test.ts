@@ -28,7 +28,7 @@ test('top shows the leader with its load, and fails during an alarm', async (t) 
   });
   const alarmed = await run([...line, '-w', 'json']);
   assert.equal(alarmed.code, 1);
-  assert.match(JSON.parse(alarmed.stdout).findings[0].fact, /NOSPACE: the store of m1 is full/);
+  assert.match(JSON.parse(alarmed.stdout).findings[0].fact, /NOSPACE: the store of group 0 is full at m1/);
 });
 
 test('top refuses what it cannot do, and leaves the abbreviation t to txn', async () => {

@@ -1,4 +1,5 @@
 /** What `synod files` asks of a member, as JSON. Only root may call these. */
+
 import type { BucketSettings, CopyFiles, FileChanges } from '@synod/coordination/files/model/file-changes.ts';
 import type { FileLookup, FileQuestions } from '@synod/coordination/files/model/file-questions.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
@@ -7,6 +8,7 @@ import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
 import type { MemberThreadCalls } from './core-calls.ts';
 import { reportHealth } from './health-report.ts';
 import { PiecewiseUploads, type UploadPiece } from './piecewise-uploads.ts';
+import type { ThreadCalls } from './thread-calls.ts';
 import type { ThreadKeeper } from './thread-keeper.ts';
 
 type Question<Kind extends keyof FileQuestions> = Parameters<FileQuestions[Kind]>[0];
@@ -22,7 +24,7 @@ export interface AdminEntry {
   readonly modifiedMs?: number;
 }
 
-export function adminActions(keeper: ThreadKeeper, members: MemberThreadCalls['members']) {
+export function adminActions(keeper: ThreadKeeper, member: ThreadCalls<MemberThreadCalls>['remote']) {
   const { files } = keeper;
   const uploads = new PiecewiseUploads(files);
   const done = () => ({});
@@ -74,7 +76,10 @@ export function adminActions(keeper: ThreadKeeper, members: MemberThreadCalls['m
     createSnapshot: (change: Change<'createSnapshot'>) => files.change('createSnapshot', change),
     deleteSnapshot: (change: Change<'deleteSnapshot'>) => files.change('deleteSnapshot', change).then(done),
     health: async ({ without = [] }: { without?: readonly string[] }) =>
-      reportHealth((await keeper.whenOpen()).life, await members(false), without),
+      reportHealth(
+        { life: (await keeper.whenOpen()).life, members: await member.members(false), without },
+        await member.isFull(),
+      ),
   };
 }
 

@@ -9,6 +9,7 @@ import type {
   KeeperPorts,
 } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.ts';
+import type { HealthFinding } from '../../../host/health.ts';
 import type { Log, LogFacts } from '../../../log/log.ts';
 import type { OpenDoors } from '../api/door-api.ts';
 
@@ -22,6 +23,8 @@ export interface MemberThreadCalls extends FileStatePort, Pick<KeeperPorts, 'cal
   members(isLinearizable: boolean): Promise<readonly MemberFacts[]>;
   isLeader(): boolean;
   isHeld(): boolean;
+  /** Whether the group's store has reached its quota. */
+  isFull(): boolean;
   log(level: keyof Log, message: string, facts?: LogFacts): void;
   report(report: KeeperReport): void;
 }
@@ -33,5 +36,7 @@ export interface FileThreadCalls {
   serve(request: BlobRequest): Promise<BlobAnswer>;
   /** An action of `synod files`. */
   administer(action: string, input: object): Promise<object>;
+  /** @param without ids of members */
+  findings(without: readonly string[]): Promise<HealthFinding[]>;
   shutDown(): Promise<void>;
 }

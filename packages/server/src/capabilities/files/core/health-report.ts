@@ -1,4 +1,5 @@
 /** Answers "how safe are the files?" and "may I switch these machines off?" from the state and from fresh probes. */
+
 import type { MemberFacts } from '@synod/coordination';
 import { blobName } from '@synod/coordination/files/blobs/blob-format.ts';
 import type { DiskView, StoreView } from '@synod/coordination/files/blobs/disk-watch.ts';
@@ -7,6 +8,8 @@ import { blobsBelow, type CopyCount, countCopies } from '@synod/coordination/fil
 import type { QuestionOutput } from '@synod/coordination/files/model/blob-upkeep.ts';
 import { FileRefusal, ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { BATCH_MAX, BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
+import { counted, listText } from '@synod/dashboard/text/quantities.ts';
+import { degraded, failure, type HealthFinding } from '../../../host/health.ts';
 
 const ARRIVAL_ROUNDS = 4;
 const NAMED_FILES_MAX = 20;
@@ -31,13 +34,59 @@ export interface FilesHealth {
   readonly unreadable: readonly string[];
 }
 
-/** @param without names or ids of members */
-export async function reportHealth(
-  life: KeeperLife,
-  members: readonly MemberFacts[],
-  without: readonly string[],
-): Promise<FilesHealth> {
+export interface HealthQuestion {
+  readonly life: KeeperLife;
+  readonly members: readonly MemberFacts[];
+  /** Names or ids of members. */
+  readonly without: readonly string[];
+}
+
+/** For `synod files health`. */
+export async function reportHealth(question: HealthQuestion, isFull: boolean): Promise<FilesHealth> {
+  const { life, members } = question;
   const hasQuorum = (await life.ports.state.ask('layout', {}).catch(ignoreRefusal)) !== undefined;
+  const { listed, view, running, copies, lost, thin } = await assess(question);
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const voting = voters.filter(({ id }) => running.some(({ member }) => member === id)).length;
+  const problems = [
+    !hasQuorum && 'this member reaches no quorum, so its figures may be old',
+    2 * voting <= voters.length
+      ? `${voting} of ${voters.length} voting members is no majority`
+      : lackOfRoom(view, running),
+    isFull && 'the store of names and small files has reached --quota-backend-bytes, so writes fail',
+    lost > 0 && `blobs without a copy on a running member: ${lost}`,
+  ].filter((problem) => typeof problem === 'string');
+  const warnings = listed.filter(({ state }) => state !== 'up').map(({ name, state }) => `${name}: ${state}`);
+  if (thin > 0) warnings.push(`blobs with fewer than ${view.copiesWanted} copies: ${thin}`);
+  const unreadable = lost > 0 ? await unreadableFiles(life, running) : [];
+  return { members: listed, copiesWanted: view.copiesWanted, copies, problems, warnings, unreadable };
+}
+
+/** For `synod health`, which judges the quorum and the quota of the group itself. It names no file, because every user may ask. */
+export async function blobFindings(question: HealthQuestion): Promise<HealthFinding[]> {
+  const { listed, view, running, lost, thin } = await assess(question);
+  const wait = '`synod files health` shows the copies, and `synod health --wait` waits for them.';
+  const room = lackOfRoom(view, running);
+  const idle = listed.filter(({ state }) => state === 'no files' || state === 'down').map(({ name }) => name);
+  const have = question.without.length > 0 ? 'would have' : 'have';
+  return [
+    lost > 0 &&
+      failure(
+        `Files: ${counted(lost, 'blob')} ${have} no copy on a running member.`,
+        'Start the members that are down, or wait until new ones have their copies. `synod files health` names the files.',
+      ),
+    room !== undefined &&
+      failure(
+        `Files cannot be written (${room}).`,
+        'Start the members that are down, empty the trash, or add space.',
+      ),
+    idle.length > 0 && degraded(`Files have no working disk at ${listText(idle)}.`, wait),
+    thin > 0 &&
+      degraded(`Files: ${counted(thin, 'blob')} ${have} fewer than ${view.copiesWanted} copies.`, wait),
+  ].filter((finding) => finding !== false);
+}
+
+async function assess({ life, members, without }: HealthQuestion) {
   const view = await life.watch.probeAll();
   const ids = [...new Set([...members.map(({ id }) => id), ...view.disks.map(({ member }) => member)])];
   const nameOf = (id: string) => members.find((member) => member.id === id)?.name || id;
@@ -62,15 +111,9 @@ export async function reportHealth(
   listed.sort((a, b) => a.name.localeCompare(b.name));
   const lost = blobsBelow(copies, 1);
   const thin = blobsBelow(copies, view.copiesWanted) - lost;
-  const problems = writeProblems(view, running, members);
-  if (!hasQuorum) problems.unshift('this member reaches no quorum, so its figures may be old');
-  if (lost > 0) problems.push(`blobs without a copy on a running member: ${lost}`);
-  const warnings = listed.filter(({ state }) => state !== 'up').map(({ name, state }) => `${name}: ${state}`);
-  const isCalm = off.length + problems.length + warnings.length === 0;
-  if (thin > 0 && !(isCalm && thin <= BATCH_MAX && (await copiesArrive(life))))
-    warnings.push(`blobs with fewer than ${view.copiesWanted} copies: ${thin}`);
-  const unreadable = lost > 0 ? await unreadableFiles(life, running) : [];
-  return { members: listed, copiesWanted: view.copiesWanted, copies, problems, warnings, unreadable };
+  const isCalm = off.length + lost === 0 && listed.every(({ state }) => state === 'up');
+  const isPassing = thin > 0 && isCalm && thin <= BATCH_MAX && (await copiesArrive(life));
+  return { listed, view, running, copies, lost, thin: isPassing ? 0 : thin };
 }
 
 /** In a busy store the newest blobs always lack a copy. That is healthy if those that lack one now get it soon. */
@@ -94,18 +137,13 @@ function stateOf(disk: DiskView | undefined): FilesHealth['members'][number]['st
   return disk.isReachable ? 'up' : 'down';
 }
 
-function writeProblems(
-  { receiptsNeeded }: StoreView,
-  running: readonly DiskView[],
-  members: readonly MemberFacts[],
-): string[] {
-  const voters = members.filter(({ isLearner }) => !isLearner);
-  const voting = voters.filter(({ id }) => running.some(({ member }) => member === id)).length;
-  if (2 * voting <= voters.length) return [`${voting} of ${voters.length} voting members is no majority`];
+function lackOfRoom({ receiptsNeeded }: StoreView, running: readonly DiskView[]): string | undefined {
   const roomy = running.filter(
     ({ status, freeBytes }) => status === 'in' && freeBytes >= BLOB_TUNING.blobBytes,
   ).length;
-  return roomy < receiptsNeeded ? [`members with room: ${roomy}, and a write needs ${receiptsNeeded}`] : [];
+  return roomy < receiptsNeeded
+    ? `members with room: ${roomy}, and a write needs ${receiptsNeeded}`
+    : undefined;
 }
 
 async function unreadableFiles({ ports }: KeeperLife, running: readonly DiskView[]): Promise<string[]> {

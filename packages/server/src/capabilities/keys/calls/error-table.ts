@@ -172,9 +172,8 @@ export const ETCD_ERRORS: Readonly<Record<EtcdErrorCode, WireError>> = {
 export function wireErrorOf(failure: Failure | ServiceFailure): WireError {
   if (failure.kind === 'failure') return ETCD_ERRORS[failure.reason.code];
   const error = ETCD_ERRORS[failure.code];
-  return failure.diskShortage === undefined
-    ? error
-    : { ...error, text: `${error.text}: ${failure.diskShortage}` };
+  const detail = failure.detail ?? failure.diskShortage;
+  return detail === undefined ? error : { ...error, text: `${error.text}: ${detail}` };
 }
 
 /**

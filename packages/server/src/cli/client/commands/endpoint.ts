@@ -1,11 +1,14 @@
 /** `synod endpoint health|status|hashkv`. */
+
 import { CallFailure } from '@synod/client/call-failure.ts';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import { ALARM_GET, ALARM_NAMES } from '@synod/client/etcd-messages.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
+import { printable } from '../../process/help-layout.ts';
 import type { Terminal } from '../../process/terminal.ts';
+import { askHealth } from '../ask-health.ts';
 import { clientCommand } from '../client-command.ts';
 import { CommandFailure } from '../command-failure.ts';
 import { type Asked, askEach, CLUSTER_FLAG, endpointsToAsk } from '../every-endpoint.ts';
@@ -13,7 +16,8 @@ import { numberFlag } from '../flags.ts';
 
 export const endpointHealth = clientCommand({
   usage: '[options]',
-  description: 'A member is healthy if it answers a linearizable read and has no active alarm.',
+  description:
+    'A member is healthy if it answers a linearizable read and has no active alarm. With --cluster, `synod health` must agree too.',
   flags: CLUSTER_FLAG,
   examples: ['synod endpoint health --cluster', 'synod endpoint health --cluster -w table'],
   async run({ flags, globals, client, terminal, print }) {
@@ -35,6 +39,12 @@ export const endpointHealth = clientCommand({
       if (isSimple && error !== '')
         terminal.error(`${endpoint} is unhealthy: failed to commit proposal: ${error}\n`);
     if (rows.some(({ error }) => error !== '')) throw new CommandFailure(EXIT_FAILED, 'unhealthy cluster');
+    const verdict = flags.cluster ? await askHealth(client) : undefined;
+    if (verdict?.isOk === false)
+      throw new CommandFailure(
+        EXIT_FAILED,
+        `unhealthy cluster: ${printable(verdict.findings[0]!.problem)} See \`synod health\`.`,
+      );
     return EXIT_OK;
   },
 });

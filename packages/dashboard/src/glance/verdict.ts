@@ -1,0 +1,38 @@
+/** The answer of `synod health`, as `-w json` prints it. `synod top` and the dashboard show the same. */
+
+export interface HealthFinding {
+  /**
+   * `failure`: some requests fail. `degraded`: they succeed, but a copy or a vote is missing. `warning`: nothing is missing
+   * yet, and the operator should act.
+   */
+  readonly severity: 'failure' | 'degraded' | 'warning';
+  /** Both are sentences. Commands and flags stand between backticks. */
+  readonly problem: string;
+  readonly remedy: string;
+}
+
+export interface HealthVerdict {
+  readonly version: 1;
+  /** Everything is served with all its copies. With `without`: everything would still be served. */
+  readonly isOk: boolean;
+  /** Names of members. */
+  readonly without: readonly string[];
+  /** The worst come first. */
+  readonly findings: readonly HealthFinding[];
+  /** How many more members may fail before some group loses its majority. */
+  readonly spare: number;
+  /** Group 0 comes first. */
+  readonly groups: readonly GroupVerdict[];
+}
+
+/** Members are given by name. */
+export interface GroupVerdict {
+  readonly name: string;
+  /** Undefined: the member that answers sees none. */
+  readonly leader: string | undefined;
+  /** The members that run, vote and keep up. */
+  readonly voting: readonly string[];
+  readonly voterCount: number;
+  /** Committed entries that each member has yet to apply. */
+  readonly lag: Readonly<Record<string, number>>;
+}

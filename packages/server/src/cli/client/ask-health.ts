@@ -1,0 +1,53 @@
+/** Gets the verdict on the cluster for the commands that show it. */
+import { CallFailure } from '@synod/client/call-failure.ts';
+import { parseEndpoint } from '@synod/client/endpoint.ts';
+import type { EtcdClient } from '@synod/client/etcd-client.ts';
+import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { RPC } from '@synod/client/rpc.ts';
+import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+
+/** The member waits for the others, and for the capabilities. */
+const JUDGING_MS = 20_000;
+
+/**
+ * A member that is cut off cannot judge the others. So unless the first answer names a leader, all members are asked.
+ * Undefined: none that answers has this call, as etcd and older releases.
+ * @throws CallFailure if no endpoint answers, or the user or a name in `without` is refused
+ */
+export async function askHealth(
+  client: EtcdClient,
+  without: readonly string[] = [],
+  signal?: AbortSignal,
+): Promise<HealthVerdict | undefined> {
+  const ask = async (asked: EtcdClient): Promise<HealthVerdict> => {
+    const request = { service: 'health', action: 'judge', input: JSON.stringify({ without }) };
+    const options = { isLocal: true, waitMs: JUDGING_MS, signal };
+    return JSON.parse((await asked.call({ ...OWN_CALL, isRepeatable: true }, request, options)).output);
+  };
+  const first = await ask(client).catch((error: unknown) => {
+    // A learner refuses with the second code.
+    const codes: readonly number[] = [STATUS.unimplemented, STATUS.failedPrecondition];
+    if (!(error instanceof CallFailure && codes.includes(error.status.code))) throw error;
+    return undefined;
+  });
+  if (seesLeader(first)) return first;
+  const urls = await client.call(RPC.memberList, {}, { isLocal: true, signal }).then(
+    ({ members }) => members.flatMap(({ clientURLs }) => clientURLs),
+    () => [],
+  );
+  const endpoints = [...client.options.endpoints, ...urls.flatMap((url) => parseEndpoint(url) ?? [])];
+  const others = await Promise.all(
+    [...new Map(endpoints.map((endpoint) => [endpoint.text, endpoint])).values()].map((endpoint) => {
+      const only = client.only(endpoint);
+      return ask(only)
+        .catch(() => undefined)
+        .finally(() => only.close());
+    }),
+  );
+  return others.find(seesLeader) ?? first ?? others.find((verdict) => verdict !== undefined);
+}
+
+function seesLeader(verdict: HealthVerdict | undefined): boolean {
+  return verdict?.groups[0]?.leader !== undefined;
+}

@@ -1,0 +1,115 @@
+/** `synod health`. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { CallFailure } from '@synod/client/call-failure.ts';
+import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
+import { counted, countText, listText } from '@synod/dashboard/text/quantities.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
+import { printable } from '../../process/help-layout.ts';
+import { askHealth } from '../ask-health.ts';
+import { type CommandContext, clientCommand } from '../client-command.ts';
+import { badArguments, CommandFailure } from '../command-failure.ts';
+import { booleanFlag, durationFlag, textFlag } from '../flags.ts';
+import { checkFormat, columns, firstWord, type OwnContext, report } from '../own-commands.ts';
+
+const PAUSE_MS = 1_000;
+/** `--wait` outlasts these, because members restart meanwhile. */
+const PASSING: readonly number[] = [STATUS.unavailable, STATUS.deadlineExceeded];
+
+export const health = clientCommand({
+  usage: '[options]',
+  description:
+    'The exit code is 0 if everything is served with all its copies. With --without it is 0 if everything would still be served.',
+  flags: {
+    without: textFlag('ask whether these members may be stopped or destroyed', { isList: true }),
+    wait: booleanFlag('ask again until the exit code is 0'),
+    'wait-timeout': durationFlag('give up waiting after this time; 0: never', { default: 0 }),
+  },
+  examples: ['synod health', 'synod health --without m2 --wait && ssh m2 reboot', 'synod health -w json'],
+  async run(context) {
+    const { flags } = context;
+    firstWord(context, 'no argument; name members with --without', { min: 0, max: 0 });
+    checkFormat(context);
+    if (flags['wait-timeout'] !== 0 && !flags.wait) throw badArguments('--wait-timeout needs --wait');
+    const without = flags.without === '' ? [] : flags.without.split(',').map((name) => name.trim());
+    const verdict = flags.wait
+      ? await awaited(context, without, flags['wait-timeout'] || Number.POSITIVE_INFINITY)
+      : await asked(context, without);
+    report(context, verdict, linesOf(context, verdict).map(printable));
+    return verdict.isOk ? EXIT_OK : EXIT_FAILED;
+  },
+});
+
+type HealthContext = Pick<CommandContext, 'client' | 'terminal'>;
+
+async function asked(
+  { client, terminal }: HealthContext,
+  without: readonly string[],
+): Promise<HealthVerdict> {
+  const verdict = await askHealth(client, without, terminal.interrupted);
+  if (verdict !== undefined) return verdict;
+  throw new CommandFailure(
+    EXIT_FAILED,
+    'no voting member that answers runs a release with `synod health`. Until one does, use `synod endpoint health --cluster` and `synod files health`',
+  );
+}
+
+/** Says on standard error what it waits for, whenever that changes. */
+async function awaited(
+  context: HealthContext,
+  without: readonly string[],
+  timeoutMs: number,
+): Promise<HealthVerdict> {
+  const { terminal } = context;
+  const endMs = performance.now() + timeoutMs;
+  const isOver = (): boolean => performance.now() >= endMs || terminal.interrupted.aborted;
+  for (let told = ''; ; await delay(PAUSE_MS)) {
+    let reason: string;
+    try {
+      const verdict = await asked(context, without);
+      if (verdict.isOk || isOver()) return verdict;
+      reason = verdict.findings[0]!.problem;
+    } catch (error) {
+      // A member of an older release answers while the first one of this release starts.
+      const mayPass =
+        error instanceof CallFailure ? PASSING.includes(error.status.code) : error instanceof CommandFailure;
+      if (!mayPass || isOver()) throw error;
+      reason = (error as Error).message;
+    }
+    if (reason !== told) terminal.error(`Waiting: ${printable(reason)}\n`);
+    told = reason;
+  }
+}
+
+function linesOf(context: OwnContext, verdict: HealthVerdict): string[] {
+  const rows = verdict.groups.map(({ name, leader = 'none', voting, voterCount, lag }) => [
+    name,
+    leader,
+    `${voting.length} of ${voterCount}: ${voting.join(' ')}`,
+    countText(Math.max(0, ...Object.values(lag))),
+  ]);
+  return [
+    headline(verdict),
+    ...verdict.findings.flatMap(({ severity, problem, remedy }) => [
+      '',
+      `${severity}: ${problem}`,
+      `  ${remedy}`,
+    ]),
+    '',
+    ...columns(context, ['Group', 'Leader', 'Voting', 'Lag'], rows).flatMap((text) => text.split('\n')),
+  ];
+}
+
+function headline({ isOk, without, findings, spare }: HealthVerdict): string {
+  if (without.length > 0)
+    return isOk
+      ? `Yes: everything would still be served without ${listText(without)}.`
+      : `No: not everything would be served without ${listText(without)}.`;
+  if (!isOk)
+    return findings[0]?.severity === 'failure'
+      ? 'Failing: not everything is served.'
+      : 'Degraded: everything is served, but a copy or a vote is missing.';
+  const margin =
+    spare > 0 ? `It survives the loss of ${counted(spare, 'member')}.` : 'It stops if a voting member fails.';
+  return `Healthy: the cluster serves everything with all its copies. ${margin}`;
+}

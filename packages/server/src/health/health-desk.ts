@@ -1,0 +1,118 @@
+/** Offers the verdict to commands, pages, Prometheus and other members. The code that finds it is loaded when one first asks. */
+import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { JSON_TYPE, sendText, sendWhole } from '@synod/network/http1/text-answers.ts';
+import type { ClusterHealth } from '../host/health.ts';
+import type { Host } from '../host/host.ts';
+import type { HttpRoute, RouteHandler } from '../host/http/http-routes.ts';
+import { OwnCallError } from '../host/own-calls.ts';
+import type { HealthSources } from './member-report.ts';
+import { QUESTION } from './questions.ts';
+
+/** `recent` and the metrics start a new verdict when the last one is this old. */
+const REFRESH_MS = 1_000;
+/** `recent` waits for the new one when the last one is this old. */
+const OUTDATED_MS = 10_000;
+/** The route needs no rights, and each verdict asks all members. */
+const ROUTE_REQUESTS_MAX = 8;
+
+export class HealthDesk implements ClusterHealth {
+  readonly route: HttpRoute = {
+    method: 'GET',
+    path: '/health/cluster',
+    handler: (...request) => void this.answerRoute(...request),
+  };
+  private readonly sources: () => HealthSources;
+  private last: { readonly verdict: HealthVerdict; readonly atMs: number } | undefined;
+  private refreshing: Promise<HealthVerdict> | undefined;
+  private routeRequests = 0;
+
+  constructor(host: Pick<Host, 'calls' | 'members' | 'metrics'>, sources: () => HealthSources) {
+    this.sources = sources;
+    host.calls.serve('health', async ({ input }) => this.judge(namesIn(input)));
+    host.members.serve(QUESTION.report, async () => (await import('./judge.ts')).reportOf(sources()));
+    host.members.serve<{ name: string; without: string[] }>(
+      QUESTION.capability,
+      ({ name, without }) => sources().capabilities.get(name)?.health?.(without) ?? [],
+    );
+    // A scrape must not wait for other members. So it shows the verdict that the scrape before it started.
+    host.metrics.gauges('synod_health_findings', 'Findings of `synod health`, by severity.', () => {
+      this.refreshIfDue();
+      const findings = this.last?.verdict.findings;
+      if (findings === undefined) return [];
+      return ['failure', 'degraded', 'warning'].map((severity) => [
+        { severity },
+        findings.filter((one) => one.severity === severity).length,
+      ]);
+    });
+  }
+
+  async recent(): Promise<HealthVerdict> {
+    this.refreshIfDue();
+    return this.last !== undefined && this.ageMs < OUTDATED_MS ? this.last.verdict : await this.refresh();
+  }
+
+  /** `done` gets why the member with this id must not be removed now, if there is a reason. */
+  objectToRemoval(id: string, done: (objection: string | undefined) => void): void {
+    const sources = this.sources();
+    // Group 0 alone has etcd's rules, with etcd's messages.
+    if (sources.groups.records().length === 0) done(undefined);
+    else
+      import('./judge.ts')
+        .then(({ judgeRemoval }) => judgeRemoval(sources, id))
+        .then(done, ({ message }: Error) => done(`the groups could not be checked: ${message}`));
+  }
+
+  private get ageMs(): number {
+    return performance.now() - (this.last?.atMs ?? Number.NEGATIVE_INFINITY);
+  }
+
+  private refreshIfDue(): void {
+    if (this.ageMs > REFRESH_MS)
+      this.refresh().catch(({ message }: Error) =>
+        this.sources().host.log.warn('the health of the cluster could not be judged', { error: message }),
+      );
+  }
+
+  private refresh(): Promise<HealthVerdict> {
+    this.refreshing ??= this.judge([]).finally(() => {
+      this.refreshing = undefined;
+    });
+    return this.refreshing;
+  }
+
+  private async judge(without: readonly string[]): Promise<HealthVerdict> {
+    const verdict = await (await import('./judge.ts')).judge(this.sources(), without);
+    if (without.length === 0) this.last = { verdict, atMs: performance.now() };
+    return verdict;
+  }
+
+  private async answerRoute(...[, response, { query }]: Parameters<RouteHandler>): Promise<void> {
+    if (this.routeRequests >= ROUTE_REQUESTS_MAX)
+      return sendText(response, 429, 'too many ask at once: try again\n');
+    const parameters = new URLSearchParams(query);
+    const unknown = [...parameters.keys()].find((name) => name !== 'without' && name !== 'without-self');
+    if (unknown !== undefined)
+      return sendText(response, 400, 'the parameters are without and without-self\n');
+    const without = parameters.getAll('without').flatMap((list) => list.split(','));
+    if (parameters.has('without-self')) without.push(this.sources().host.service.memberId);
+    this.routeRequests++;
+    try {
+      const verdict = await this.judge(without);
+      const { version, isOk } = verdict;
+      // Findings name addresses and directories.
+      const shown = this.sources().host.service.authEnabled ? { version, isOk } : verdict;
+      sendWhole(response, isOk ? 200 : 503, { 'content-type': JSON_TYPE }, JSON.stringify(shown));
+    } catch (error) {
+      sendText(response, error instanceof OwnCallError ? 400 : 500, `${(error as Error).message}\n`);
+    } finally {
+      this.routeRequests--;
+    }
+  }
+}
+
+function namesIn(input: unknown): string[] {
+  const { without = [] } = (input ?? {}) as { without?: unknown };
+  if (Array.isArray(without) && without.every((name) => typeof name === 'string')) return without;
+  throw new OwnCallError(STATUS.invalidArgument, '`without` is a list of names of members');
+}

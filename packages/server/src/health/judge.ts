@@ -1,0 +1,138 @@
+/** Asks all members and capabilities, and gives the one verdict on the cluster (docs/operate/health.md). */
+import type { MemberFacts } from '@synod/coordination';
+import type { GroupVerdict, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
+import { listText } from '@synod/dashboard/text/quantities.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { StreamNotServed } from '../groups/groups-api.ts';
+import { failure, type HealthFinding } from '../host/health.ts';
+import { OwnCallError } from '../host/own-calls.ts';
+import { groupFindings, isOutOfUse } from './group-findings.ts';
+import { lagIn, memberFindings, reportedFindings } from './member-findings.ts';
+import { type HealthSources, KEEPS_UP_MS, type MemberReport } from './member-report.ts';
+import { findingsOf } from './own-findings.ts';
+import { QUESTION } from './questions.ts';
+import { objectionToRemoval } from './removal.ts';
+import { among, Survey, type SurveyedGroup, type SurveyedMember, spareOf } from './survey.ts';
+
+export { reportOf } from './member-report.ts';
+
+const REPORT_TIMEOUT_MS = KEEPS_UP_MS + 2_000;
+const CAPABILITY_TIMEOUT_MS = 15_000;
+const WORST_FIRST = ['failure', 'degraded', 'warning'];
+
+/** @param given names or ids of members. Rejects with OwnCallError if one is not known. */
+export async function judge(sources: HealthSources, given: readonly string[]): Promise<HealthVerdict> {
+  const without = [...new Set(given.map((one) => idOf(sources.cluster.machine.directory.list(), one)))];
+  const survey = await takeSurvey(sources);
+  const [ofCapabilities, ofCluster] = await Promise.all([
+    capabilityFindings(sources, survey, without),
+    findingsOf(sources.host.checks.ofCluster),
+  ]);
+  const findings = [
+    ...reportedFindings(survey, without),
+    ...groupFindings(survey, without),
+    ...memberFindings(survey),
+    ...ofCapabilities,
+    ...ofCluster,
+  ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
+  const worst = findings[0]?.severity;
+  const used = survey.groups.filter((group) => !isOutOfUse(survey, group));
+  const spares = used.map(({ current, voterSets }) =>
+    spareOf(
+      current.filter(({ id }) => !without.includes(id)),
+      voterSets,
+    ),
+  );
+  return {
+    version: 1,
+    isOk: worst !== 'failure' && (without.length > 0 || worst !== 'degraded'),
+    without: without.map((id) => survey.nameOf(id)),
+    findings,
+    spare: Math.max(0, Math.min(...spares)),
+    groups: used.map((group) => groupVerdict(survey, group)),
+  };
+}
+
+export async function judgeRemoval(sources: HealthSources, id: string): Promise<string | undefined> {
+  return objectionToRemoval(await takeSurvey(sources), id);
+}
+
+function idOf(members: readonly MemberFacts[], given: string): string {
+  const found = members.filter(({ id, name }) => name === given || id === given.padStart(16, '0'));
+  if (found.length === 1) return found[0]!.id;
+  const names = listText(members.map(({ id, name }) => name || id).sort());
+  throw new OwnCallError(
+    STATUS.invalidArgument,
+    found.length === 0
+      ? `there is no member ${JSON.stringify(given)}. The members are ${names}`
+      : `several members are named ${given}. Give the ID that \`synod member list\` shows`,
+  );
+}
+
+async function takeSurvey({ host, cluster, groups }: HealthSources): Promise<Survey> {
+  const ask = async ({ id }: MemberFacts): Promise<Pick<SurveyedMember, 'state' | 'report'>> => {
+    if (!host.reaches(id)) return { state: 'down' };
+    try {
+      const report = await host.members.ask<MemberReport>(id, QUESTION.report, {}, REPORT_TIMEOUT_MS);
+      return { state: 'reporting', report };
+    } catch (error) {
+      if (!host.reaches(id)) return { state: 'down' };
+      return { state: error instanceof StreamNotServed ? 'older' : 'silent' };
+    }
+  };
+  const { directory } = cluster.machine;
+  const leaving = directory.leaving();
+  const members = await Promise.all(
+    [...directory.list(), ...leaving].map(async (member) => ({
+      ...member,
+      isLeaving: leaving.includes(member),
+      ...(await ask(member)),
+    })),
+  );
+  members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  const records = groups
+    .records()
+    .map(({ name, hosts }) => ({ name, hosts: hosts.map(({ member }) => member) }));
+  return new Survey({ members, records });
+}
+
+/** Each capability is asked at one member: this one, unless it has the capability off or another keeps up with more groups. */
+async function capabilityFindings(
+  { host }: HealthSources,
+  survey: Survey,
+  without: readonly string[],
+): Promise<HealthFinding[]> {
+  const rank = (member: SurveyedMember): number =>
+    2 * survey.groups.filter(({ current }) => current.includes(member)).length +
+    Number(member.id === host.service.memberId);
+  const askedAt = new Map<string, string>();
+  for (const { id, report } of survey.listed.sort((a, b) => rank(a) - rank(b)))
+    for (const name of report?.capabilities ?? []) askedAt.set(name, id);
+  const found = [...askedAt].map(([name, id]) =>
+    host.members
+      .ask<HealthFinding[]>(id, QUESTION.capability, { name, without }, CAPABILITY_TIMEOUT_MS)
+      .catch(({ message }: Error) =>
+        failure(
+          `The capability ${name} gives no account at ${survey.nameOf(id)}: ${message}.`,
+          'Read its log.',
+        ),
+      ),
+  );
+  return (await Promise.all(found)).flat();
+}
+
+function groupVerdict(survey: Survey, group: SurveyedGroup): GroupVerdict {
+  const { name, newest, isServed, current, voterSets } = group;
+  const voters = [...new Set(voterSets.flat())];
+  const lags = survey.listed.flatMap(({ id, report }) => {
+    const lag = lagIn(group, report);
+    return lag === undefined ? [] : [[survey.nameOf(id), lag] as const];
+  });
+  return {
+    name,
+    leader: isServed && newest?.leader !== undefined ? survey.nameOf(newest.leader) : undefined,
+    voting: among(current, voters).map(({ id }) => survey.nameOf(id)),
+    voterCount: voters.length,
+    lag: Object.fromEntries(lags),
+  };
+}

@@ -1,0 +1,135 @@
+/** Whether each member does its part, and has the same release and flags as the others. */
+import { countText, listText } from '@synod/dashboard/text/quantities.ts';
+import { degraded, type HealthFinding, warning } from '../host/health.ts';
+import { isOutOfUse } from './group-findings.ts';
+import type { MemberReport } from './member-report.ts';
+import { groupsText, idsOf, type Survey, type SurveyedGroup, type SurveyedMember } from './survey.ts';
+
+const WAIT = '`synod health --wait` waits for it. If it lasts, read its log, and check its disk and network.';
+const SAME_FLAGS = 'Start all members with the same flags.';
+
+export function memberFindings(survey: Survey): HealthFinding[] {
+  return [
+    ...survey.members.flatMap((member) => [...partOf(survey, member)]),
+    ...differingReleases(survey),
+    ...differingFlags(survey),
+  ];
+}
+
+/** What the members found out about themselves. It no longer matters at those with the ids in `without`. */
+export function reportedFindings({ listed }: Survey, without: readonly string[]): HealthFinding[] {
+  return listed
+    .filter(({ id }) => !without.includes(id))
+    .flatMap(({ name, report }) =>
+      (report?.findings ?? []).map((one) => ({ ...one, problem: `${name}: ${one.problem}` })),
+    );
+}
+
+function* partOf(survey: Survey, member: SurveyedMember): Generator<HealthFinding> {
+  const { id, state, isLeaving } = member;
+  const name = survey.nameOf(id);
+  const addresses = listText(member.peerUrls);
+  if (isLeaving) {
+    if (state !== 'down')
+      yield degraded(
+        `${name} was removed, and still hands over its data.`,
+        'It stops by itself when it is done.',
+      );
+  } else if (member.name === '')
+    yield degraded(
+      `The member at ${addresses} was added, and has not joined yet.`,
+      `Start it, and wait while it copies the data. Or run \`synod member remove ${id}\`.`,
+    );
+  else if (state === 'down')
+    yield degraded(`${name} cannot be reached.`, `Start ${name}, or repair the network to ${addresses}.`);
+  else if (state === 'silent')
+    yield degraded(
+      `${name} has a link, but does not answer.`,
+      `It may be starting, stalled, or refusing new connections at ${addresses}. Read its log.`,
+    );
+  else yield* partInGroups(survey, member);
+}
+
+function* partInGroups(survey: Survey, member: SurveyedMember): Generator<HealthFinding> {
+  const { id, name, isLearner, report } = member;
+  for (const [group, fault] of Object.entries(report?.faults ?? {}))
+    yield degraded(
+      `${name} has taken group ${group} down: ${fault}`,
+      'Remove the cause. The member opens the group again by itself.',
+    );
+  const troubleIn = (group: SurveyedGroup) => {
+    if (isOutOfUse(survey, group) || report?.faults[group.name] !== undefined) return undefined;
+    const isOpen = report === undefined ? group.hosts.includes(id) : group.name in report.replicas;
+    if (!isOpen) return report?.opening.includes(group.name) ? 'behind' : 'closed';
+    // Then the group has a finding of its own.
+    if (!group.isServed) return undefined;
+    if (!idsOf(group.current).includes(id)) return 'behind';
+    return isLearner || group.voterSets.every((voters) => voters.includes(id)) ? undefined : 'noVote';
+  };
+  const { closed, behind, noVote } = Object.groupBy(survey.groups, (group) => troubleIn(group) ?? 'none');
+  if (closed)
+    yield degraded(
+      `${name} does not host ${groupsText(closed)}, and counts as failed there.`,
+      `Start ${name} with the same \`--listen-…-urls\` flags as the others.`,
+    );
+  if (behind)
+    yield degraded(`${name} has not caught up with ${groupsText(behind)}${lagText(report, behind)}.`, WAIT);
+  if (noVote) yield degraded(`${name} does not vote yet in ${groupsText(noVote)}.`, WAIT);
+  const unlinked = survey.listed.filter(
+    (other) => other.state === 'reporting' && report?.reaches.includes(other.id) === false,
+  );
+  if (unlinked.length > 0)
+    yield degraded(
+      `${name} has no link to ${survey.namesOf(idsOf(unlinked))}.`,
+      `Check the network and the certificates from ${name} to ${listText(unlinked.flatMap(({ peerUrls }) => peerUrls))}.`,
+    );
+}
+
+/** Committed entries that a member has yet to apply. Undefined: not known. */
+export function lagIn({ name, newest }: SurveyedGroup, report: MemberReport | undefined): number | undefined {
+  const replica = report?.replicas[name];
+  return replica && newest && Math.max(0, newest.commitIndex - replica.appliedIndex);
+}
+
+function lagText(report: MemberReport | undefined, groups: readonly SurveyedGroup[]): string {
+  const lag = groups.reduce((sum, group) => sum + (lagIn(group, report) ?? 0), 0);
+  return lag > 1 ? `: it is ${countText(lag)} entries behind` : '';
+}
+
+function differingReleases(survey: Survey): HealthFinding[] {
+  const releases = valuesText(survey, ({ state, report }) =>
+    state === 'older' ? 'an older one' : report?.release,
+  );
+  if (releases === undefined) return [];
+  return [
+    warning(`The members run different releases: ${releases}.`, 'Finish the upgrade, one member at a time.'),
+  ];
+}
+
+function* differingFlags(survey: Survey): Generator<HealthFinding> {
+  const reports = survey.listed.flatMap(({ report }) => report ?? []);
+  for (const name of new Set(reports.flatMap(({ capabilities }) => capabilities))) {
+    const values = valuesText(
+      survey,
+      ({ report }) => report && (report.capabilities.includes(name) ? 'on' : 'off'),
+    );
+    if (values !== undefined) yield warning(`The capability ${name} is ${values}.`, SAME_FLAGS);
+  }
+  for (const flag of new Set(reports.flatMap(({ flags }) => Object.keys(flags)))) {
+    const values = valuesText(survey, ({ report }) => report?.flags[flag]);
+    if (values !== undefined) yield warning(`\`--${flag}\` is ${values}.`, SAME_FLAGS);
+  }
+}
+
+/** Such as `on at m1 and m2; off at m3`. Undefined: the members that have a value agree. */
+function valuesText(
+  survey: Survey,
+  read: (member: SurveyedMember) => string | undefined,
+): string | undefined {
+  const byValue = Map.groupBy(survey.listed, read);
+  byValue.delete(undefined);
+  if (byValue.size < 2) return undefined;
+  return [...byValue]
+    .map(([value, members]) => `${value || 'empty'} at ${survey.namesOf(idsOf(members))}`)
+    .join('; ');
+}

@@ -1,0 +1,124 @@
+/** What a member says about itself when another one asks. Fields may be added, but none may change its meaning. */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Membership, Replica } from '@synod/consensus';
+import type { AlarmKind, CoordinationMember } from '@synod/coordination';
+import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { RunningCapability } from '../contract/capability.ts';
+import type { HostedGroups } from '../groups/hosted-groups.ts';
+import type { HealthFinding } from '../host/health.ts';
+import type { Host } from '../host/host.ts';
+import { releaseVersion } from '../release/release-version.ts';
+import { ownFindings } from './own-findings.ts';
+
+/** The name of group 0 in reports. */
+export const FIRST_GROUP = '0';
+/** A member keeps up with a group if a linearizable read takes less than this. */
+export const KEEPS_UP_MS = 3_000;
+
+export interface HealthSources {
+  readonly host: Host;
+  readonly cluster: CoordinationMember;
+  readonly groups: HostedGroups;
+  readonly capabilities: ReadonlyMap<string, RunningCapability>;
+}
+
+export interface MemberReport {
+  readonly release: string;
+  readonly capabilities: readonly string[];
+  /** The values of the flags that all members should agree on. */
+  readonly flags: Readonly<Record<string, string>>;
+  /** Ids of the members that it has a link to, and its own. */
+  readonly reaches: readonly string[];
+  /** By group. One that the member has not opened is missing. */
+  readonly replicas: Readonly<Record<string, ReplicaReport>>;
+  /** The groups that it hosts and has no replica of now. */
+  readonly opening: readonly string[];
+  /** By group: why the member has taken it down. */
+  readonly faults: Readonly<Record<string, string>>;
+  /** Ids of the members that have data of which no reachable member has a copy. */
+  readonly lastCopiesAt: readonly string[];
+  readonly findings: readonly HealthFinding[];
+}
+
+export interface ReplicaReport {
+  readonly leader: string | undefined;
+  readonly epoch: number;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  readonly membership: Pick<Membership, 'voters' | 'outgoingVoters'>;
+  /** A quorum has confirmed the leader just now, and this member has applied everything that was committed then. */
+  readonly isCurrent: boolean;
+  /** At the leader: the members that answer it, and get entries as they come. */
+  readonly followers: readonly string[];
+  /** Undefined: the group has no store. */
+  readonly store?: StoreReport | undefined;
+}
+
+export interface StoreReport {
+  readonly usedBytes: number;
+  /** 0: no quota. */
+  readonly quotaBytes: number;
+  readonly alarms: readonly { readonly member: string; readonly kind: AlarmKind }[];
+}
+
+export async function reportOf(sources: HealthSources): Promise<MemberReport> {
+  const { host, cluster, groups, capabilities } = sources;
+  const open = [
+    { name: FIRST_GROUP, replica: cluster.replica, service: cluster.service },
+    ...groups.hosted.map((name) => ({ name, ...groups.partsOf(name) })),
+  ];
+  const { directory } = cluster.machine;
+  const ids = [...directory.list(), ...directory.leaving()].map(({ id }) => id);
+  const [findings, replicas] = await Promise.all([
+    ownFindings(host),
+    Promise.all(
+      open.map(async ({ name, replica, service }) =>
+        replica === undefined ? [] : [[name, await replicaReport(replica, service)] as const],
+      ),
+    ),
+  ]);
+  const faults = groups.hosted.flatMap((name) => {
+    const fault = groups.faultOf(name);
+    return fault === undefined ? [] : [[name, fault] as const];
+  });
+  return {
+    release: releaseVersion(),
+    capabilities: [...capabilities.keys()],
+    flags: host.config.sharedFlags ?? {},
+    reaches: ids.filter((id) => host.reaches(id)),
+    replicas: Object.fromEntries(replicas.flat()),
+    opening: groups.hosted.filter((name) => groups.partsOf(name)?.replica === undefined),
+    faults: Object.fromEntries(faults),
+    lastCopiesAt: ids.filter((id) => groups.hasLastCopy(id)),
+    findings,
+  };
+}
+
+async function replicaReport(
+  replica: Replica,
+  service: CoordinationService | undefined,
+): Promise<ReplicaReport> {
+  const isCurrent =
+    replica.status().leader !== undefined &&
+    (await Promise.race([
+      new Promise<boolean>((resolve) => replica.read((failure) => resolve(failure === undefined))),
+      delay(KEEPS_UP_MS, false, { ref: false }),
+    ]));
+  const { leader, epoch, commitIndex, appliedIndex, membership, progress } = replica.status();
+  const followers = progress.filter(({ recentlyActive, state }) => recentlyActive && state === 'replicate');
+  return {
+    leader,
+    epoch,
+    commitIndex,
+    appliedIndex,
+    membership,
+    isCurrent,
+    followers: followers.map(({ id }) => id),
+    store: service && storeReport(service),
+  };
+}
+
+function storeReport(service: CoordinationService): StoreReport {
+  const { storeBytesUsed, storeBytesMax } = service.status();
+  return { usedBytes: storeBytesUsed, quotaBytes: storeBytesMax, alarms: service.activeAlarms() };
+}

@@ -1,0 +1,20 @@
+/** Logs every hour what `synod health` would say about this member's certificates. */
+import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
+import { certificateFindings } from '../health/certificate-findings.ts';
+import type { Log } from '../log/log.ts';
+
+const INTERVAL_MS = 3_600_000;
+
+/** Checks now, and then at an interval. @returns a function that stops it */
+export function remindOfCertificates(
+  configs: readonly (TlsConfig | undefined)[],
+  log: Pick<Log, 'warn'>,
+): () => void {
+  const check = (): void => {
+    for (const { problem, remedy } of certificateFindings(configs, Date.now()))
+      log.warn(`${problem[0]!.toLowerCase()}${problem.slice(1)} ${remedy}`);
+  };
+  check();
+  const timer = setInterval(check, INTERVAL_MS).unref();
+  return () => clearInterval(timer);
+}

@@ -1,0 +1,191 @@
+/** Each state of a cluster gets its finding, and each dangerous removal its objection. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { groupFindings } from '../../src/health/group-findings.ts';
+import { memberFindings } from '../../src/health/member-findings.ts';
+import type { MemberReport, ReplicaReport } from '../../src/health/member-report.ts';
+import { objectionToRemoval } from '../../src/health/removal.ts';
+import { Survey, type SurveyedMember } from '../../src/health/survey.ts';
+
+interface Sketch extends Partial<Pick<SurveyedMember, 'state' | 'isLearner' | 'isLeaving' | 'name'>> {
+  readonly report?: Partial<MemberReport>;
+  /** Its replica of the group `q`. */
+  readonly q?: Partial<ReplicaReport> | 'closed';
+}
+
+/** Members m1, m2 and so on, with group 0 and the group `q`. m1 leads both. */
+function surveyOf(
+  sketches: readonly Sketch[],
+  q: { voters?: string; outgoing?: string; hosts?: string } = {},
+): Survey {
+  const ids = sketches.map((_, at) => `m${at + 1}`);
+  const listed = (text: string | undefined, otherwise: string[]) => text?.split(' ') ?? otherwise;
+  const voters = ids.filter((_, at) => !sketches[at]!.isLearner && !sketches[at]!.isLeaving);
+  const replica = (membership: object, changes = {}) => ({
+    ...{ leader: 'm1', epoch: 1, commitIndex: 9_000, appliedIndex: 9_000, isCurrent: true, followers: ids },
+    membership: { voters, outgoingVoters: [], ...membership },
+    ...changes,
+  });
+  const membership = { voters: listed(q.voters, voters), outgoingVoters: listed(q.outgoing, []) };
+  const members = sketches.map(({ report, q: ofQ, state = 'reporting', ...rest }, at) => ({
+    ...{ id: ids[at], name: ids[at], peerUrls: [`http://${ids[at]}`], clientUrls: [], state },
+    ...{ isLearner: false, isLeaving: false, ...rest },
+    report:
+      state !== 'reporting'
+        ? undefined
+        : {
+            ...{
+              release: '1',
+              capabilities: ['keys'],
+              flags: {},
+              reaches: ids,
+              opening: [],
+              faults: {},
+              lastCopiesAt: [],
+              findings: [],
+            },
+            replicas: { 0: replica({}), ...(ofQ !== 'closed' && { q: replica(membership, ofQ) }) },
+            ...report,
+          },
+  }));
+  return new Survey({
+    members: members as SurveyedMember[],
+    records: [{ name: 'q', hosts: listed(q.hosts, ids) }],
+  });
+}
+
+const DOWN: Sketch = { state: 'down' };
+const OLDER: Sketch = { state: 'older' };
+const CLOSED: Sketch = { q: 'closed' };
+const BEHIND: Sketch = { q: { isCurrent: false, appliedIndex: 1_000 } };
+const LEADERLESS: Sketch = { q: { isCurrent: false, leader: undefined } };
+const reaching = (...reaches: string[]): Sketch => ({ report: { reaches } });
+const storing = (usedBytes: number, alarms: object[] = []) =>
+  ({ q: { store: { usedBytes, quotaBytes: 100, alarms } } }) as Sketch;
+const ALL = surveyOf([{}, {}, {}]);
+const COPYING = surveyOf([{}, {}, BEHIND], { voters: 'm1 m2' });
+
+/** The cluster, the members to do without, and all findings. */
+const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]])[] = [
+  [ALL, ''],
+  [ALL, 'm1'],
+  [ALL, 'm1 m2', /^failure In groups 0 and q, no majority .* m1 and m2: 1 of 3 voters.*Leave more/],
+  [surveyOf([{}, {}, DOWN]), '', /^degraded m3 cannot be reached. Start m3/],
+  [surveyOf([{}, {}, DOWN]), 'm3', /^degraded m3 cannot/],
+  [surveyOf([{}, {}, DOWN]), 'm2', /^failure In groups 0 and q, .*First m3 must/, /^degraded/],
+  [surveyOf([{}, {}, { state: 'silent' }]), 'm2', /^failure/, /^degraded m3 has a link, but does not answer/],
+  [COPYING, '', /^degraded m3 has not caught up with group q: it is 8,000 entries behind/],
+  [COPYING, 'm2', /^failure In group q, .*1 of 2 voters.*First m3 must/, /^degraded/],
+  [surveyOf([{}, {}, BEHIND]), 'm2', /^failure In group q, .*1 of 3 voters/, /^degraded/],
+  [surveyOf([{}, {}, {}], { voters: 'm1 m2' }), '', /^degraded m3 does not vote yet in group q/],
+  [surveyOf([{}, {}, {}], { outgoing: 'm1 m2' }), 'm2', /^failure In group q/, /m3 does not vote yet/],
+  [surveyOf([{}, {}, {}, { isLearner: true }]), ''],
+  [surveyOf([{}, {}, {}, { isLearner: true }]), 'm1 m2', /^failure/],
+  [
+    surveyOf([{}, {}, {}, { ...DOWN, name: '' }], { voters: 'm1 m2 m3' }),
+    '',
+    /at http:..m4 was added, and has not joined/,
+  ],
+  [surveyOf([{}, {}, { isLeaving: true }]), '', /^degraded m3 was removed, and still hands over/],
+  [surveyOf([{}, {}, { ...DOWN, isLeaving: true }]), ''],
+  [surveyOf([{}, {}, CLOSED]), '', /^degraded m3 does not host group q.*same `--listen/],
+  [
+    surveyOf([LEADERLESS, CLOSED, CLOSED]),
+    '',
+    /^failure In group q, .*needs 2 of 3 voters.*findings on m2 and m3/,
+    /m2 does not host/,
+    /m3 does not host/,
+  ],
+  [
+    surveyOf([LEADERLESS, DOWN, DOWN]),
+    '',
+    /^failure In group q, .*m2 and m3 are missing.*`synod recover`/,
+    /m2 cannot/,
+    /m3 cannot/,
+  ],
+  [
+    surveyOf([LEADERLESS, LEADERLESS, LEADERLESS]),
+    '',
+    /^failure In group q, there is no leader that answers in time/,
+  ],
+  [
+    surveyOf(['m1', 'm2', 'm3'].map((id) => ({ ...LEADERLESS, ...reaching(id) }))),
+    '',
+    /^failure .*cannot reach each other.*firewall/,
+    /link/,
+    /link/,
+    /link/,
+  ],
+  [
+    surveyOf([{}, reaching('m1', 'm2'), reaching('m1', 'm3')]),
+    'm1',
+    /^failure/,
+    /m2 has no link to m3/,
+    /m3 has no link to m2/,
+  ],
+  [
+    surveyOf([{}, {}, { q: 'closed', report: { faults: { q: 'EIO' } } }]),
+    '',
+    /^degraded m3 has taken group q down: EIO/,
+  ],
+  [surveyOf([CLOSED, CLOSED, CLOSED]), 'm1', /^warning In group q, there is data that no member serves/],
+  [
+    surveyOf([CLOSED, CLOSED, CLOSED], { hosts: 'm1 m2' }),
+    'm1',
+    /^failure .*too few would have it without m1/,
+  ],
+  [surveyOf([{}, storing(90), {}]), '', /^warning The store of group q is at 90 % of its quota at m2/],
+  [
+    surveyOf([storing(100, [{ member: 'm1', kind: 'noSpace' }]), {}, {}]),
+    '',
+    /^failure Alarm NOSPACE: the store of group q is full at m1/,
+  ],
+  [surveyOf([{}, OLDER, OLDER]), 'm2', /^warning .*releases: 1 at m1; an older one at m2 and m3/],
+  [
+    surveyOf([{ q: { followers: ['m2'] } }, OLDER, OLDER]),
+    'm2',
+    /^failure In group q/,
+    /m3 has not caught up/,
+    /releases/,
+  ],
+  [
+    surveyOf([{ report: { flags: { a: '1' } } }, { report: { flags: { a: '' } } }, {}]),
+    '',
+    /^warning `--a` is 1 at m1; empty at m2\./,
+  ],
+  [
+    surveyOf([{}, { report: { capabilities: ['keys', 'toy'] } }, {}]),
+    '',
+    /^warning The capability toy is off at m1 and m3; on at m2/,
+  ],
+];
+
+for (const [at, [survey, without, ...expected]] of CASES.entries())
+  test(`findings ${at}: ${expected[0]?.source ?? 'none'}`, () => {
+    const lines = [
+      ...groupFindings(survey, without.split(' ').filter(Boolean)),
+      ...memberFindings(survey),
+    ].map(({ severity, problem, remedy }) => `${severity} ${problem} ${remedy}`);
+    assert.equal(lines.length, expected.length, lines.join('\n'));
+    for (const [row, line] of lines.entries()) assert.match(line, expected[row]!);
+  });
+
+const REMOVALS: readonly (readonly [Survey, member: string, objection?: RegExp])[] = [
+  [ALL, 'm1'],
+  [surveyOf([{}, {}]), 'm2'],
+  [COPYING, 'm3'],
+  [COPYING, 'm2', /without m2, group q would have no majority. First m3 must/],
+  [surveyOf([{}, {}, {}], { voters: 'm1 m2' }), 'm2', /First m3 must/],
+  [surveyOf([{}, {}, CLOSED]), 'm3'],
+  [surveyOf([{}, {}, CLOSED]), 'm2', /First m3 must run with the same capabilities/],
+  [surveyOf([CLOSED, LEADERLESS]), 'm1', /group q would have no majority/],
+  [surveyOf([LEADERLESS, DOWN, CLOSED]), 'm2'],
+  [surveyOf([{ report: { lastCopiesAt: ['m2'] } }, {}, {}]), 'm2', /m2 has the only copy/],
+  [surveyOf([{ report: { lastCopiesAt: ['m2'] } }, DOWN, {}]), 'm2'],
+  [surveyOf([CLOSED, CLOSED, CLOSED]), 'm2', /which no member serves.*stop m2 first/],
+];
+
+for (const [at, [survey, member, expected]] of REMOVALS.entries())
+  test(`removal ${at}: ${expected?.source ?? 'is allowed'}`, () => {
+    assert.match(objectionToRemoval(survey, member) ?? 'none', expected ?? /^none$/);
+  });
