@@ -56,6 +56,7 @@ export {
   NO_CORRUPTION_CHECKS,
 } from './service/corruption-checks/corruption-checks.ts';
 export * from './service/corruption-checks/corruption-event.ts';
+export { verdictOf } from './service/corruption-checks/judgement.ts';
 export * from './service/machine-outputs.ts';
 export * from './service/member-measurements.ts';
 export * from './service/member-service.ts';

@@ -1,9 +1,11 @@
 /** What a member gives to the groups that it hosts. */
+
 import type { GroupNumber, Replica, ReplicaEvent, ReplicaOptions, Transport } from '@synod/consensus';
 import type { CoordinationMember, CoordinationMemberParts, MemberEvent } from '@synod/coordination';
 import type { DiskFloor } from '../disk/disk-floor.ts';
 import type { Log } from '../log/log.ts';
 import type { LmdbBackend } from '../storage/lmdb-backend.ts';
+import type { StateCheckPlan } from './state-check.ts';
 
 export interface GroupSurroundings {
   /** Group 0, which has the lists of members and groups. */
@@ -16,6 +18,8 @@ export interface GroupSurroundings {
   /** The directory of all journals. */
   readonly journalDirectory: string;
   readonly log: Log;
+  /** Undefined: the corruption checks are off. */
+  readonly stateChecks: StateCheckPlan | undefined;
   /** Whether a member runs, and has the group open or is opening it. */
   readonly hosts: (member: string, group: string) => Promise<boolean>;
   /** Rejects with a message for the operator. */

@@ -1,4 +1,5 @@
 /** One group at one member: gets it founded, opens its replica, and makes its membership follow the cluster's. */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import {
   assert,
@@ -27,6 +28,7 @@ import { GroupDisk } from './group-disk.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type { GroupLogOptions, GroupStateOptions } from './groups-api.ts';
 import { guardedMachine } from './guarded-machine.ts';
+import type { StateCheck } from './state-check.ts';
 
 /** What gets a group's ticks and messages: its replica, or something around it. */
 export type GroupDriver = Pick<ReplicaApi, 'tick' | 'receive' | 'peerUnreachable' | 'stop'>;
@@ -60,6 +62,7 @@ export class HostedGroup {
   replica: Replica | undefined;
   /** Defined if the group has a store, once that is open. */
   service: CoordinationService | undefined;
+  check: StateCheck | undefined;
   /** Defined while this member takes part. */
   driver: GroupDriver | undefined;
   needsMember: ((member: string) => boolean) | undefined;

@@ -129,7 +129,7 @@ export class HostedGroups implements Groups {
   }
 
   /** Undefined: this member does not host the group. */
-  partsOf(name: string): Pick<HostedGroup, 'replica' | 'service'> | undefined {
+  partsOf(name: string): Pick<HostedGroup, 'replica' | 'service' | 'check'> | undefined {
     return this.groups.get(name);
   }
 

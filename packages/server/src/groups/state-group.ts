@@ -1,4 +1,5 @@
 /** Runs state modules in a group: a store, a state machine and a service of the same kind as those of group 0. */
+
 import { EventEmitter, once } from 'node:events';
 import {
   AgreedTransport,
@@ -17,6 +18,7 @@ import { forgetAwaitedState, isStateAwaited } from '../storage/replaced-state.ts
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type { GroupState, GroupStateOptions } from './groups-api.ts';
 import { driverOf, type GroupDriver, type HostedGroup } from './hosted-group.ts';
+import { StateCheck } from './state-check.ts';
 
 export async function openStateGroup(
   group: HostedGroup,
@@ -31,7 +33,14 @@ export async function openStateGroup(
   group.atClose(around.disk.expect(() => backend.pendingBytes));
   const modules = new StateModules([...BASE_MODULES, ...options.modules]);
   const outputs = new ConnectedOutputs();
-  const machine = createMachine({ backend, outputs, modules, founders: [] });
+  const check = around.stateChecks && new StateCheck(name, around.stateChecks, group.log);
+  const machine = createMachine({
+    backend,
+    outputs,
+    modules,
+    founders: [],
+    ...(check && { observer: check }),
+  });
   const awaitsState = isStateAwaited(directory) && machine.appliedIndex === 0;
   const agreedTransport = new AgreedTransport(transport);
   const events = new EventEmitter();
@@ -71,15 +80,21 @@ export async function openStateGroup(
   });
   outputs.connect(member);
   group.service = member.service;
+  group.check = check;
+  check?.begin(member);
   events.on('roleChanged', () => member.roleChanged());
   group.run(memberDriver(member, around.cluster));
   const shrinker = new StoreShrinker(backend, group.log);
-  group.atTick = () => shrinker.tick(around.disk.figures(name));
+  group.atTick = () => {
+    shrinker.tick(around.disk.figures(name));
+    check?.tick();
+  };
   member.begin();
   // All members understand the version of group 0, so a new group need not wait for one that is down. With this entry
   // applied, the member also has everything that was committed before.
   const version = Math.min(modules.version, around.cluster.machine.clusterVersion);
   await group.insist(member.service, { module: 'versions', kind: 'raise', version });
+  if (around.stateChecks?.atStart) await check?.latest;
   return { service: member.service, machine, closing: signal };
 }
 

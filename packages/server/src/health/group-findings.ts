@@ -108,6 +108,11 @@ function whyNotServed(survey: Survey, { name, voterSets, hosts }: SurveyedGroup)
 
 function* storeFindings(survey: Survey, { name, newest }: SurveyedGroup): Generator<HealthFinding> {
   const free = `${name === FIRST_GROUP ? 'Delete keys and run `synod compaction`' : 'Delete data'}, or raise \`--quota-backend-bytes\`.`;
+  if (survey.listed.some(({ report }) => report?.disputed.includes(name)))
+    yield failure(
+      `The stores of group ${name} differ, and no majority agrees on one.`,
+      `Start the members that are down. Or choose a wrong member by the hashes in the log, stop it, and run \`synod rebuild --group ${name}\` there.`,
+    );
   const alarms = newest?.store?.alarms ?? [];
   for (const { member, kind } of alarms) {
     const who = survey.nameOf(member);

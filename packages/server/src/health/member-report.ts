@@ -35,6 +35,8 @@ export interface MemberReport {
   readonly opening: readonly string[];
   /** By group: why the member has taken it down. */
   readonly faults: Readonly<Record<string, string>>;
+  /** The groups whose stores differed at the last comparison, without a majority for one. */
+  readonly disputed: readonly string[];
   /** Ids of the members that have data of which no reachable member has a copy. */
   readonly lastCopiesAt: readonly string[];
   readonly findings: readonly HealthFinding[];
@@ -89,6 +91,7 @@ export async function reportOf(sources: HealthSources): Promise<MemberReport> {
     replicas: Object.fromEntries(replicas.flat()),
     opening: groups.hosted.filter((name) => groups.partsOf(name)?.replica === undefined),
     faults: Object.fromEntries(faults),
+    disputed: groups.hosted.filter((name) => groups.partsOf(name)?.check?.isUndecided),
     lastCopiesAt: ids.filter((id) => groups.hasLastCopy(id)),
     findings,
   };

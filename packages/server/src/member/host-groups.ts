@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { JOURNAL_DIRECTORY, type ReplicaStatus, type Transport } from '@synod/consensus';
 import type { CoordinationMember, CoordinationMemberParts } from '@synod/coordination';
+import { HASH_ANSWER_MAX_MS } from '@synod/coordination/limits.ts';
 import type { DiskFloor } from '../disk/disk-floor.ts';
 import { groupDirectory } from '../groups/group-directory.ts';
 import { StreamNotServed } from '../groups/groups-api.ts';
@@ -19,6 +20,7 @@ import type { PeerBook } from './peer-book.ts';
 import { openBackend } from './storage.ts';
 
 const HOSTS_QUESTION = 'hosts-group';
+const HASH_QUESTION = 'hash-of-group';
 
 export interface GroupHostParts extends ReplicaOwner {
   readonly peers: PeerBook;
@@ -39,7 +41,12 @@ export function hostGroups(
   const react = { onMalformed: (from: string) => metrics.peers.receiveFailed(from) };
   const isLinked = (member: string): boolean =>
     settings.peers().some(({ peer, connectedSinceMs }) => peer === member && connectedSinceMs !== undefined);
-  const groups = new HostedGroups({
+  const repair = (damage: Damage): void => {
+    const isAlone = cluster.machine.directory.list().length < 2;
+    if (config.autoRepair && !config.forceNewCluster && !isAlone) parts.damaged(damage);
+  };
+  const { periodMs, atStart } = config.corruptionChecks;
+  const groups: HostedGroups = new HostedGroups({
     cluster,
     settings,
     transport,
@@ -59,15 +66,43 @@ export function hostGroups(
       replicaObserver(to, { ...react, onFatal, onSynced: () => {}, onSnapshot: () => {} }).observe,
     reportMember: (to, onFatal) => memberObserver(to, parts.peers, { ...react, onFatal }),
     cannotOpen(group, error) {
-      const isAlone = cluster.machine.directory.list().length < 2;
-      if (!(error instanceof Damage) || !config.autoRepair || config.forceNewCluster || isAlone) return;
-      const message = `the group ${group} cannot be opened: ${error.message}`;
+      if (!(error instanceof Damage)) return;
       // Only a store can be fetched alone. Any other state comes anew with the journal.
       const hasStore = existsSync(join(groupDirectory(config.dataDirectory, group), STATE_FILE));
-      parts.damaged(new Damage(hasStore ? error.part : 'journal', message, group));
+      repair(
+        new Damage(
+          hasStore ? error.part : 'journal',
+          `the group ${group} cannot be opened: ${error.message}`,
+          group,
+        ),
+      );
     },
+    stateChecks:
+      periodMs === undefined && !atStart
+        ? undefined
+        : {
+            periodMs,
+            // A store that is not repaired must not serve each time that the group is opened again.
+            atStart: atStart || !config.autoRepair,
+            ask: (member, group, index) =>
+              parts.members
+                .ask<number | undefined>(member, HASH_QUESTION, { group, index }, HASH_ANSWER_MAX_MS)
+                .catch(() => undefined),
+            differs(group, reason) {
+              groups.takeDown(group, reason);
+              repair(new Damage('state', `the group ${group} is damaged: ${reason}`, group));
+            },
+          },
   });
   parts.members.serve<string>(HOSTS_QUESTION, (group) => groups.partsOf(group) !== undefined);
+  parts.members.serve<{ group: string; index: number }>(HASH_QUESTION, ({ group, index }) =>
+    groups.partsOf(group)?.check?.sumAt(index),
+  );
+  addMetrics(metrics, groups);
+  return groups;
+}
+
+function addMetrics(metrics: MemberMetrics, groups: HostedGroups): void {
   const gauge = (name: string, help: string, read: (status: ReplicaStatus) => number | boolean): void =>
     metrics.families.gauges(name, help, () =>
       groups
@@ -93,5 +128,4 @@ export function hostGroups(
     'Whether a fault has taken a group down at this member.',
     () => groups.list().map(({ name: group, fault }) => [{ group }, Number(fault !== undefined)]),
   );
-  return groups;
 }

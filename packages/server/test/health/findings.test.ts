@@ -41,6 +41,7 @@ function surveyOf(
               reaches: ids,
               opening: [],
               faults: {},
+              disputed: [],
               lastCopiesAt: [],
               findings: [],
             },
