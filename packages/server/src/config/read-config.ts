@@ -326,7 +326,7 @@ function recoveryFlags(
     refuse(
       '--give-up-groups needs --force-new-cluster. While the survivors run, use synod recover --give-up-groups.',
     );
-  if (updatesPeerUrls && (founders.length === 0 || values.of('initial-cluster').text === ''))
+  if (updatesPeerUrls && (founders.length === 0 || !values.isGiven('initial-cluster')))
     refuse(
       '--update-peer-urls needs --initial-cluster with the new addresses of all members, and --initial-advertise-peer-urls with those of this one.',
     );

@@ -1,6 +1,7 @@
 /** `synod recover`: goes on without members that are lost for good (docs/operate/recovery.md). */
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
+import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
@@ -28,6 +29,8 @@ import { inputLines } from '../input-lines.ts';
 import { checkFormat, columns, report } from '../own-commands.ts';
 
 const POLL_MS = 250;
+/** How long a member that seems lost gets to answer. */
+const PROBE_MS = 5_000;
 /** For restarts, which read and apply whole journals. */
 const RECOVERY_MS = 600_000;
 /** A member that serves opens its groups at once, unless their flags are off. */
@@ -86,9 +89,18 @@ async function call<Action extends keyof RecoverActions>(
 
 /** The survivors may only be cut off. Asks no address but those that the operator has given. */
 async function runningElsewhere({ client }: Context, { survivors }: RecoveryPlan): Promise<string[]> {
-  const asked = await askEach(client, client.options.endpoints, (only) => only.call(RPC.status));
+  const prober = new EtcdClient({ ...client.options, commandTimeoutMs: PROBE_MS });
+  const asked = await askEach(prober, client.options.endpoints, (only) =>
+    only.call(RPC.status).then(
+      ({ header }) => header?.member_id,
+      (error: CallFailure) => {
+        // A member that refuses the survivors' password runs too.
+        if (error.kind !== 'unauthenticated' || error.status.code !== STATUS.invalidArgument) throw error;
+      },
+    ),
+  );
   return asked.flatMap((one) =>
-    one.kind === 'answer' && !survivors.some(({ id }) => id === one.answer.header?.member_id)
+    one.kind === 'answer' && !survivors.some(({ id }) => id === one.answer)
       ? `The member at ${one.endpoint.text} runs, but the survivors do not reach it. Mend the network, or stop that member.`
       : [],
   );
