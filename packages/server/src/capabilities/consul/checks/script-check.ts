@@ -1,5 +1,5 @@
 /** Runs a program on this machine, if the member's operator allows it. */
-import { spawn } from 'node:child_process';
+import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import type { CheckResult, RunTools } from './check-result.ts';
 
 export function checkScript(
@@ -10,15 +10,15 @@ export function checkScript(
   const [program = '', ...rest] = args;
   return new Promise((resolve) => {
     // A group of its own, so that what the program starts ends with it.
-    const child = spawn(program, rest, { detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawnWithoutFiles(program, rest, { detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
     let output = Buffer.alloc(0);
     let bytes = 0;
     const collect = (chunk: Buffer): void => {
       bytes += chunk.length;
       output = Buffer.concat([output, chunk]).subarray(-outputBytesMax);
     };
-    child.stdout.on('data', collect);
-    child.stderr.on('data', collect);
+    child.stdout?.on('data', collect);
+    child.stderr?.on('data', collect);
     const giveUp = (): void => {
       if (child.pid !== undefined)
         try {

@@ -5,7 +5,8 @@
  * On Linux both sides name the directory by a descriptor. So a server that runs as another user needs no access to
  * the directories above, and the path of a socket is always short enough.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import {
   chmodSync,
@@ -25,6 +26,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { replaceFile, syncPath } from '@synod/network/files/durable-files.ts';
 import { SOCKET_PATH_BYTES_MAX } from '@synod/network/sockets/socket-address.ts';
+import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import { SEGMENT_BYTES } from '../log/positions.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
@@ -142,7 +144,7 @@ export class ServerDirectory {
   /** The program gets none of the member's environment, and no signal from its terminal. */
   spawn(program: string, args: readonly string[]): ChildProcess {
     const { directory, account } = this.programs;
-    return spawn(join(directory, program), args, {
+    return spawnWithoutFiles(join(directory, program), args, {
       cwd: '/',
       env: { LC_ALL: 'C', PATH: '/usr/bin:/bin', LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'] },
       stdio: ['ignore', 'ignore', 'pipe', this.descriptor],
