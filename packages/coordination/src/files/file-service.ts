@@ -56,7 +56,7 @@ export class FileService implements FileStatePort {
           else if (result.kind === 'filesRefused') reject(result.refusal);
           else {
             const { code } = result.kind === 'failure' ? result.reason : result;
-            const shortage = result.kind === 'failure' ? undefined : result.diskShortage;
+            const shortage = result.kind === 'failure' ? undefined : result.detail;
             reject(new FileRefusal(WITHOUT_EFFECT[code] ?? 'outcomeUnknown', '', shortage));
           }
         },

@@ -88,8 +88,8 @@ export class CommandSubmissions {
     if (body.length > commandBytesMax) return failed('requestTooLarge');
     if (this.pendingBytes + body.length > PENDING_COMMAND_BYTES_MAX) return failed('tooManyRequests');
     const bytes = module.spaceOf(command);
-    const diskShortage = bytes === 0 ? undefined : admitToDisk?.(bytes, module.isBulk?.(command) === true);
-    if (diskShortage !== undefined) return { ...failed('noSpace'), diskShortage };
+    const detail = bytes === 0 ? undefined : admitToDisk?.(bytes, module.isBulk?.(command) === true);
+    if (detail !== undefined) return { ...failed('noSpace'), detail };
     if (!space.admits(command)) return failed('noSpace');
     this.pendingBytes += body.length;
     return { command, body, startedMs: nowMs(), completion };

@@ -74,9 +74,7 @@ export type ServiceErrorCode =
 export interface ServiceFailure {
   readonly kind: 'serviceFailure';
   readonly code: ServiceErrorCode;
-  /** With `noSpace`: which disk is too full, and what to do. Undefined: the quota is the cause. */
-  readonly diskShortage?: string;
-  /** The cause and the remedy, where the code alone does not give them. */
+  /** The cause and the remedy, where the code alone does not give them. `noSpace` has one if a disk is too full. */
   readonly detail?: string;
 }
 

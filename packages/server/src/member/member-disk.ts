@@ -41,12 +41,12 @@ export function diskFindings(disks: readonly DiskFigures[]): HealthFinding[] {
   return disks.flatMap((disk) => {
     if (disk.freeBytes < disk.floorBytes)
       return failure(
-        `the disk is too full, so bulk writes are refused: ${describeFigures(disk)}`,
+        `The disk is too full, so bulk writes are refused: ${describeFigures(disk)}.`,
         DISK_REMEDY,
       );
     if (disk.freeBytes >= NEAR_FACTOR * disk.floorBytes) return [];
     return warning(
-      `the disk is nearly full: ${describeFigures(disk)}`,
+      `The disk is nearly full: ${describeFigures(disk)}.`,
       'Delete data or enlarge the disk, before bulk writes are refused.',
     );
   });

@@ -26,9 +26,7 @@ export async function askHealth(
     return JSON.parse((await asked.call({ ...OWN_CALL, isRepeatable: true }, request, options)).output);
   };
   const first = await ask(client).catch((error: unknown) => {
-    // A learner refuses with the second code.
-    const codes: readonly number[] = [STATUS.unimplemented, STATUS.failedPrecondition];
-    if (!(error instanceof CallFailure && codes.includes(error.status.code))) throw error;
+    if (!(error instanceof CallFailure && error.status.code === STATUS.unimplemented)) throw error;
     return undefined;
   });
   if (seesLeader(first)) return first;

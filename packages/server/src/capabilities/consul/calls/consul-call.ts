@@ -180,6 +180,6 @@ export async function promised<Result>(
 }
 
 function served<Result>(result: Result | ServiceFailure): Result {
-  if (isServiceFailure(result)) throw serviceError(result.code, result.diskShortage);
+  if (isServiceFailure(result)) throw serviceError(result.code, result.detail);
   return result;
 }

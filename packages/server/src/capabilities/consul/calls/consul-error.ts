@@ -54,6 +54,6 @@ function outcomeUnknown(cause: string): ConsulError {
   return new ConsulError(500, `rpc error making call: ${cause}; a write may or may not have taken effect`);
 }
 
-export function serviceError(code: ServiceErrorCode, diskShortage?: string): ConsulError {
-  return diskShortage !== undefined ? new ConsulError(500, diskShortage) : SERVICE_ERRORS[code];
+export function serviceError(code: ServiceErrorCode, detail?: string): ConsulError {
+  return detail !== undefined ? new ConsulError(500, detail) : SERVICE_ERRORS[code];
 }

@@ -172,7 +172,7 @@ export const ETCD_ERRORS: Readonly<Record<EtcdErrorCode, WireError>> = {
 export function wireErrorOf(failure: Failure | ServiceFailure): WireError {
   if (failure.kind === 'failure') return ETCD_ERRORS[failure.reason.code];
   const error = ETCD_ERRORS[failure.code];
-  const detail = failure.detail ?? failure.diskShortage;
+  const { detail } = failure;
   return detail === undefined ? error : { ...error, text: `${error.text}: ${detail}` };
 }
 

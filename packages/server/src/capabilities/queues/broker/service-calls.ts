@@ -56,8 +56,8 @@ export function errorOf(failure: Failure | ServiceFailure): SqsError {
     case 'noSpace':
       return new SqsError(
         'RequestThrottled',
-        failure.kind === 'serviceFailure' && failure.diskShortage !== undefined
-          ? `Nothing was stored, because ${failure.diskShortage}`
+        failure.kind === 'serviceFailure' && failure.detail !== undefined
+          ? `Nothing was stored, because ${failure.detail}`
           : 'The store is full. Delete messages, or raise --quota-backend-bytes.',
       );
     case 'requestTooLarge':

@@ -50,7 +50,7 @@ async function asked(
   if (verdict !== undefined) return verdict;
   throw new CommandFailure(
     EXIT_FAILED,
-    'no voting member that answers runs a release with `synod health`. Until one does, use `synod endpoint health --cluster` and `synod files health`',
+    'no member that answers runs a release with `synod health`. Until one does, use `synod endpoint health --cluster` and `synod files health`',
   );
 }
 
