@@ -1,0 +1,173 @@
+/** Keeps writing to every store through all members in turn, and compares the stores with what was acknowledged. */
+import { randomBytes, randomInt } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { eventually, until } from '@synod/network/test/until.ts';
+import { inTime } from '../../../server/src/capabilities/postgres/waiting/changes.ts';
+import type { Access, Addresses } from '../everything-on.ts';
+import { CONSUL_KEYS } from './consul.ts';
+import { FILES } from './files.ts';
+import { KEYS } from './keys.ts';
+import { type AllowedLoss, type Comparison, Ledger } from './ledger.ts';
+import { DEAD_LETTERS, MESSAGES } from './messages.ts';
+import { ROWS } from './rows.ts';
+import type { Store, StoreClient } from './store.ts';
+import { ZNODES } from './znodes.ts';
+
+export const STORES: readonly Store[] = [KEYS, ZNODES, CONSUL_KEYS, MESSAGES, DEAD_LETTERS, FILES, ROWS];
+
+export interface LoadOptions {
+  /** The members that clients use now. */
+  readonly members: () => readonly Addresses[];
+  readonly access: Access;
+  /** Default: all. */
+  readonly stores?: readonly Store[];
+  /** After each write of a store's writer. Default: 20. */
+  readonly pauseMs?: number;
+}
+
+const SPACE = 'load';
+const WRITES_PER_CONNECTION = 25;
+const WRITE_TIMEOUT_MS = 10_000;
+const READ_TIMEOUT_MS = 90_000;
+const PATIENCE = { withinMs: 120_000, everyMs: 200 };
+
+export class Load {
+  readonly writers: readonly Writer[];
+
+  constructor(options: LoadOptions) {
+    this.writers = (options.stores ?? STORES).map((store) => new Writer(store, options));
+  }
+
+  /** Creates the queues, the bucket and so on. One after the other, because the order decides the groups of the queues. */
+  async prepare(): Promise<void> {
+    for (const writer of this.writers)
+      await writer.persistently('prepared', async (client) => client.prepare?.());
+  }
+
+  start(): void {
+    for (const writer of this.writers) writer.start();
+  }
+
+  /** Waits for the writes under way. */
+  async stop(): Promise<void> {
+    await Promise.all(this.writers.map((writer) => writer.stop()));
+  }
+
+  /** Waits until each of these stores has acknowledged so many more writes. */
+  async progress(count: number, writers = this.writers): Promise<void> {
+    await Promise.all(writers.map((writer) => writer.progress(count)));
+  }
+
+  /** Reads every store at one member, by default any. The load must be stopped. */
+  compare(
+    lossOf: (store: Store) => AllowedLoss | undefined = () => undefined,
+    at?: Addresses,
+  ): Promise<(Comparison & { readonly store: Store })[]> {
+    return Promise.all(
+      this.writers.map(async (writer) => {
+        const { store, ledger } = writer;
+        const found = await writer.persistently('read', (client) => client.readAll(), at);
+        return { store, ...ledger.compare(found, lossOf(store)) };
+      }),
+    );
+  }
+}
+
+/** Has one write under way: it creates, replaces or deletes an item. */
+export class Writer {
+  readonly store: Store;
+  readonly ledger = new Ledger();
+  /** The longest time between two acknowledgements while it ran. */
+  pauseMsMax = 0;
+  private readonly options: LoadOptions;
+  /** Only items that are certainly there are written again. */
+  private names: string[] = [];
+  private nameCount = 0;
+  private turn = randomInt(60);
+  private lastError: unknown;
+  private isStopped = true;
+  private running = Promise.resolve();
+
+  constructor(store: Store, options: LoadOptions) {
+    this.store = store;
+    this.options = options;
+  }
+
+  start(): void {
+    if (!this.isStopped) return;
+    this.isStopped = false;
+    this.names = this.ledger.certainNames();
+    this.running = this.run();
+  }
+
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    await this.running;
+  }
+
+  async progress(count: number): Promise<void> {
+    const wanted = this.ledger.acknowledgedCount + count;
+    await until(() => this.ledger.acknowledgedCount >= wanted, PATIENCE).catch(() => {
+      throw new Error(`${this.store.name} are not written`, { cause: this.lastError });
+    });
+  }
+
+  /** Repeats `use` on new connections until it succeeds. */
+  async persistently<Result>(
+    what: string,
+    use: (client: StoreClient) => Promise<Result>,
+    at?: Addresses,
+  ): Promise<Result> {
+    const attempt = async () => ({
+      result: await this.connected((client) => inTime(use(client), READ_TIMEOUT_MS, what), at),
+    });
+    return (await eventually(`${this.store.name} are ${what}`, attempt, PATIENCE)).result;
+  }
+
+  private async connected<Result>(
+    use: (client: StoreClient) => Promise<Result>,
+    at?: Addresses,
+  ): Promise<Result> {
+    const members = this.options.members();
+    const member = at ?? members[this.turn++ % members.length];
+    if (member === undefined) throw new Error('no member runs');
+    const client = this.store.open(member, this.options.access, SPACE);
+    return use(client).finally(() => client.close());
+  }
+
+  private async run(): Promise<void> {
+    let lastMs = performance.now();
+    while (!this.isStopped)
+      await this.connected(async (client) => {
+        for (let count = 0; count < WRITES_PER_CONNECTION && !this.isStopped; count++) {
+          await this.write(client);
+          this.pauseMsMax = Math.max(this.pauseMsMax, performance.now() - lastMs);
+          lastMs = performance.now();
+          await sleep(this.options.pauseMs ?? 20);
+        }
+      }).catch((error) => {
+        this.lastError = error;
+        return sleep(100);
+      });
+  }
+
+  private async write(client: StoreClient): Promise<void> {
+    const timely = <Result>(call: Promise<Result>) => inTime(call, WRITE_TIMEOUT_MS, 'a write');
+    const anyItem = () => this.names.splice(randomInt(this.names.length || 1), 1)[0];
+    const dice = randomInt(4);
+    if (dice === 0) {
+      const name = client.take === undefined ? anyItem() : await timely(client.take());
+      if (name !== undefined) await this.ledger.record(name, undefined, () => timely(client.delete(name)));
+      return;
+    }
+    const old = dice === 1 && client.replace !== undefined ? anyItem() : undefined;
+    const name = old ?? `item-${++this.nameCount}`;
+    const value = randomBytes(8 + Math.floor((Math.random() ** 3 * this.store.valueBytesMax) / 2)).toString(
+      'hex',
+    );
+    await this.ledger.record(name, value, () =>
+      timely(old === undefined ? client.create(name, value) : client.replace!(name, value)),
+    );
+    this.names.push(name);
+  }
+}
