@@ -62,6 +62,8 @@ test('the image gets a member that starts, and no types or source maps', (contex
   assert.match(run(parent, command, 'version'), /^synod \d/);
   assert.match(run(parent, command, 'start', '--help'), /--initial-cluster/);
   const home = dirname(dirname(command));
+  const programs = /ETCD_POSTGRES_BIN=(\S+)/.exec(textOf('deploy/containers/Containerfile'))![1]!;
+  assert.match(run(parent, join(image, programs, 'postgres'), '--version'), /PostgreSQL/);
   assert.deepEqual(
     globSync('dist/**', { cwd: home }).filter((path) => !/^dist$|^dist\/dashboard|\.js$/.test(path)),
     [],
@@ -98,7 +100,10 @@ function copy(rest: string, { build, parent, workingDirectory }: Places): void {
     for (const source of sources) {
       // A directory's contents go into the target, a file goes below it.
       const name = statSync(join(from, source)).isDirectory() ? '' : basename(source);
-      cpSync(join(from, source), join(workingDirectory, target, name), { recursive: true });
+      cpSync(join(from, source), join(workingDirectory, target, name), {
+        recursive: true,
+        verbatimSymlinks: true,
+      });
     }
   }
 }

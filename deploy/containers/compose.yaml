@@ -1,6 +1,7 @@
-# Three members on one machine, for tests. A cluster that must survive the loss of a machine needs one machine per member.
+# Three members with every capability on one machine, for tests. A cluster that must survive the loss of a machine needs one machine per member.
 #   docker compose -f deploy/containers/compose.yaml up --build --detach
 # Clients on this machine connect to 127.0.0.1:2379, :2389 and :2399; clients in this network to http://m1:2379 and so on.
+# The ports of the other capabilities lead to m1. Nothing but PostgreSQL asks for a password.
 
 name: synod
 
@@ -9,7 +10,10 @@ x-member: &member
   build:
     context: ../..
     dockerfile: deploy/containers/Containerfile
-  restart: on-failure
+  # Unlike on-failure, this also starts a member after a reboot.
+  restart: unless-stopped
+  # For PostgreSQL's parallel queries.
+  shm_size: 256m
   stop_grace_period: 30s
   read_only: true
   tmpfs: [/tmp]
@@ -38,6 +42,15 @@ x-environment: &environment
   ETCD_INITIAL_CLUSTER_STATE: new
   # Hours of history to keep.
   ETCD_AUTO_COMPACTION_RETENTION: "24"
+  ETCD_LISTEN_ZOOKEEPER_URLS: tcp://0.0.0.0:2181
+  ETCD_LISTEN_CONSUL_URLS: http://0.0.0.0:8500
+  ETCD_LISTEN_DNS_URLS: dns://0.0.0.0:8600
+  ETCD_LISTEN_SQS_URLS: http://0.0.0.0:9324
+  ETCD_SQS_ALLOW_UNSIGNED: "true"
+  ETCD_LISTEN_S3_URLS: http://0.0.0.0:9000
+  ETCD_LISTEN_WEBDAV_URLS: http://0.0.0.0:9080
+  ETCD_FILES_ALLOW_ANONYMOUS: "true"
+  ETCD_LISTEN_POSTGRES_URLS: tcp://0.0.0.0:5432
 
 services:
   m1:
@@ -47,7 +60,15 @@ services:
       ETCD_NAME: m1
       ETCD_INITIAL_ADVERTISE_PEER_URLS: http://m1:2380
       ETCD_ADVERTISE_CLIENT_URLS: http://m1:2379
-    ports: ["127.0.0.1:2379:2379"]
+    ports:
+      - 127.0.0.1:2379:2379
+      - 127.0.0.1:2181:2181
+      - 127.0.0.1:5432:5432
+      - 127.0.0.1:8500:8500
+      - 127.0.0.1:8600:8600/udp
+      - 127.0.0.1:9000:9000
+      - 127.0.0.1:9080:9080
+      - 127.0.0.1:9324:9324
     volumes: ["m1:/var/lib/synod"]
 
   m2:

@@ -1,5 +1,6 @@
-# Three members in one namespace: kubectl apply --namespace NAMESPACE --filename deploy/kubernetes/synod.yaml
-# Set the image and, where the cluster has no default, the storage class. docs/operate/operations.md explains how to add and repair members.
+# Three members with every capability in one namespace: kubectl apply --namespace NAMESPACE --filename deploy/kubernetes/synod.yaml
+# Set the image and, where the cluster has no default, the storage class. Delete the flags and ports of capabilities that you do not need.
+# docs/operate/operations.md says how to make the Secret.
 
 # Settings that pods read when they start. Running members do not notice changes.
 apiVersion: v1
@@ -13,6 +14,8 @@ data:
   ETCD_INITIAL_CLUSTER_STATE: new
   # Hours of history to keep.
   ETCD_AUTO_COMPACTION_RETENTION: "24"
+  # For a backup of everything each day, name a store outside this cluster, and put its credentials into the Secret synod-backup.
+  # ETCD_BACKUP_TARGET: s3://backups/synod
 ---
 # A DNS name for each member. It must exist before the member is ready, because members need each other to become ready.
 apiVersion: v1
@@ -38,6 +41,14 @@ spec:
   selector: { app.kubernetes.io/name: synod }
   ports:
     - { name: clients, port: 2379, targetPort: clients }
+    - { name: zookeeper, port: 2181, targetPort: zookeeper }
+    - { name: consul, port: 8500, targetPort: consul }
+    - { name: dns, port: 8600, targetPort: dns, protocol: UDP }
+    - { name: sqs, port: 9324, targetPort: sqs }
+    - { name: s3, port: 9000, targetPort: s3 }
+    - { name: webdav, port: 9080, targetPort: webdav }
+    - { name: postgres, port: 5432, targetPort: postgres }
+    - { name: dns-tcp, port: 8600 }
 ---
 # Two of three members are a majority, so only one node may be drained at a time.
 apiVersion: policy/v1
@@ -75,7 +86,8 @@ spec:
       # Not needed. Also, the variables for a Service named etcd would look like flags of the member.
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
+      # For the hook below, and then for the member's hand-over.
+      terminationGracePeriodSeconds: 660
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -93,6 +105,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
           envFrom:
             - configMapRef: { name: synod }
+            - secretRef: { name: synod-backup, optional: true }
           args:
             - --name=$(POD_NAME)
             # A subdirectory, because the volume itself may contain lost+found.
@@ -103,10 +116,41 @@ spec:
             - --advertise-client-urls=http://$(POD_NAME).synod-peers.$(POD_NAMESPACE).svc:2379
             # For probes and metrics, without TLS even if clients need a certificate.
             - --listen-metrics-urls=http://0.0.0.0:2381
+            - --listen-zookeeper-urls=tcp://0.0.0.0:2181
+            - --listen-consul-urls=http://0.0.0.0:8500
+            - --listen-dns-urls=dns://0.0.0.0:8600
+            - --listen-sqs-urls=http://0.0.0.0:9324
+            - --listen-s3-urls=http://0.0.0.0:9000
+            - --listen-webdav-urls=http://0.0.0.0:9080
+            - --listen-postgres-urls=tcp://0.0.0.0:5432
+            - --access-key-file=/etc/synod/secrets/access-keys
+            - --postgres-password-file=/etc/synod/secrets/postgres-password
           ports:
             - { name: clients, containerPort: 2379 }
             - { name: peers, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
+            - { name: zookeeper, containerPort: 2181 }
+            - { name: consul, containerPort: 8500 }
+            - { name: dns, containerPort: 8600, protocol: UDP }
+            - { name: sqs, containerPort: 9324 }
+            - { name: s3, containerPort: 9000 }
+            - { name: webdav, containerPort: 9080 }
+            - { name: postgres, containerPort: 5432 }
+          # A pod is ready when it serves keys, which may be long before it has all its copies. So in a rolling update or a drain,
+          # the next member goes on running until the others can do without it, for at most ten minutes.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - node
+                  - --eval
+                  - |
+                    const endMs = Date.now() + 600_000;
+                    const ask = () => fetch('http://127.0.0.1:2381/health/cluster?without-self').then(({ status }) => {
+                      if (status === 200 || Date.now() > endMs) process.exit();
+                      setTimeout(ask, 1_000);
+                    }, () => process.exit());
+                    ask();
           # A member listens only after it has read its journal and its store.
           startupProbe:
             httpGet: { path: /livez, port: metrics }
@@ -132,6 +176,14 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/synod }
+            - { name: secrets, mountPath: /etc/synod/secrets, readOnly: true }
+            - { name: shared-memory, mountPath: /dev/shm }
+      volumes:
+        - name: secrets
+          secret: { secretName: synod }
+        # For PostgreSQL's parallel queries.
+        - name: shared-memory
+          emptyDir: { medium: Memory, sizeLimit: 256Mi }
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -139,4 +191,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests:
-            storage: 10Gi
+            storage: 50Gi

@@ -34,7 +34,6 @@ export async function recover(config: MemberConfig, inspect: (recovered: Recover
       machine,
       disk: storage.disk,
       tuning: TUNING,
-      log: NO_LOG,
       transport: { send() {}, queuedBytes: () => 0 },
       electionTicks: 10,
       awaitsState: false,

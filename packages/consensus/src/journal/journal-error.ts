@@ -62,7 +62,9 @@ export function describeDiskError(error: DiskError): string {
     case 'full':
       return `no space is left for ${error.path} (${error.detail}). Free some and start again: nothing acknowledged is lost.`;
     case 'denied':
-      return `${error.path} may not be read or written (${error.detail}). Make the data directory belong to the user that runs this member.`;
+      return error.detail.startsWith('EROFS')
+        ? `${error.path} is on a file system that is read-only for this member. Under systemd, add the directory to ReadWritePaths. In a container, mount a volume there. Otherwise check the disk.`
+        : `${error.path} may not be read or written (${error.detail}). Make the data directory belong to the user that runs this member.`;
     case 'exists':
       return `${error.path} exists already (${error.detail}).`;
     case 'failed':

@@ -1,14 +1,22 @@
 /** What the suites of the member need, and when they run. */
+
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { buildEtcdPrograms } from '../../harness/etcd-releases.ts';
-import { installDebianPackages, isOnPath } from '../../harness/install.ts';
+import { installDebianPackages, isOnPath, unpackDebianProgram } from '../../harness/install.ts';
 import { installNpmClients } from '../../harness/npm-clients.ts';
+import { CACHE } from '../../harness/paths.ts';
 import type { SuiteFolder } from '../suite-list.ts';
 
 export const SUITES: SuiteFolder = {
   install: () => buildEtcdPrograms('etcd', 'etcdctl'),
   suites: {
     'bad-disk': { isSample: true },
+    deploy: {
+      isSample: true,
+      install: () =>
+        void unpackDebianProgram(join(CACHE, 'prometheus'), { name: 'promtool', from: 'prometheus' }),
+    },
     revocations: { isConfirmedOnEtcd: true },
     snapshot: { isSample: true },
     systemd: {

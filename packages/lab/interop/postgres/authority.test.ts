@@ -1,7 +1,7 @@
 /** PostgreSQL's addresses and the calls of `synod postgres` answer every caller as docs/internals/spec/authority.md says. */
 import { describe } from 'node:test';
 import { connect } from 'node:tls';
-import { installBundle } from '../../../server/src/capabilities/postgres/commands/prepare-dev.ts';
+import { installBundle } from '../../../server/src/capabilities/postgres/commands/install.ts';
 import {
   OPERATOR_PARAMETER,
   OPERATOR_VERSION,

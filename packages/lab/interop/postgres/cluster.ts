@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { eventually as withPatience } from '@synod/network/test/until.ts';
 import { connectTo, databaseUrl } from '../../../server/src/capabilities/postgres/commands/database-url.ts';
-import { installBundle } from '../../../server/src/capabilities/postgres/commands/prepare-dev.ts';
+import { installBundle } from '../../../server/src/capabilities/postgres/commands/install.ts';
 import type { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';
 import { Cluster, type ClusterOptions } from '../../harness/cluster.ts';
 import { MemberProcess } from '../../harness/member-process.ts';

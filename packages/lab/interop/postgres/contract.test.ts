@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connectTo, databaseUrl } from '../../../server/src/capabilities/postgres/commands/database-url.ts';
-import { installBundle } from '../../../server/src/capabilities/postgres/commands/prepare-dev.ts';
+import { installBundle } from '../../../server/src/capabilities/postgres/commands/install.ts';
 import type { PostgresSettings } from '../../../server/src/capabilities/postgres/settings/settings.ts';
 import type { CapabilityClient } from '../../../server/test/contract/capability-clients.ts';
 import { checkContract } from '../../../server/test/contract/contract.ts';

@@ -1,9 +1,11 @@
 /** The files in deploy/, which people copy: all flags and variables exist, and the members of each example form one cluster. */
+
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import { parse, parseAllDocuments } from 'yaml';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import { FLAGS, flagNamed } from '../../src/config/flags.ts';
 import { readConfig } from '../../src/config/read-config.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
@@ -26,7 +28,7 @@ function memberConfig(environment: Environment, givenArguments: readonly string[
   const result = readConfig({
     arguments: givenArguments,
     environment,
-    readFile: () => assert.fail('no file is named'),
+    readFile: () => 'x'.repeat(32),
     workingDirectory: '/',
   });
   assert.ok(result.ok, result.ok ? '' : result.problem.message);
@@ -41,6 +43,13 @@ function assertOneCluster(members: readonly MemberConfig[]): void {
   assert.deepEqual(
     founders.map(({ id, name, peerUrls }) => [id, name, peerUrls]),
     members.map(({ memberId, name, advertisePeerUrls }) => [memberId, name, advertisePeerUrls]),
+  );
+}
+
+function assertHasEverything({ capabilities }: MemberConfig): void {
+  assert.deepEqual(
+    Object.keys(capabilities),
+    CAPABILITIES.map(({ name }) => name),
   );
 }
 
@@ -90,7 +99,11 @@ test('systemd: the three environments form one cluster', () => {
     const config = memberConfig(parseEnv(text) as Environment);
     assert.equal(config.name, name);
     // The commented-out lines are valid too.
-    memberConfig(parseEnv(text.replace(/^#(?=ETCD_)/gm, '').replaceAll('http:', 'https:')) as Environment);
+    const secure = text
+      .replace(/^#(?=ETCD_)/gm, '')
+      .replaceAll('http:', 'https:')
+      .replaceAll('tcp:', 'tls:');
+    assertHasEverything(memberConfig(parseEnv(secure) as Environment));
     return config;
   });
   assertOneCluster(members);
@@ -106,6 +119,8 @@ test('systemd: the unit starts a member in its own directory, and does not resta
     `NODE_COMPILE_CACHE=%C/${settingOf(UNIT, 'CacheDirectory')[0]}`,
   ]);
   assert.deepEqual(settingOf(UNIT, 'Restart'), ['on-failure']);
+  assert.deepEqual(settingOf(UNIT, 'OOMPolicy'), ['continue']);
+  assert.ok(existsSync(new URL(settingOf(UNIT, 'Documentation')[0]!.replace('file:/opt/synod/', ''), root)));
   // systemd-notify is another process, and a founding member waits for members that start later.
   assert.deepEqual(settingOf(UNIT, 'Type'), ['notify']);
   assert.deepEqual(settingOf(UNIT, 'NotifyAccess'), ['all']);
@@ -128,6 +143,8 @@ test('compose: the three services form one cluster, each with its own volume and
   const members = services.map(([name, service]) => {
     const config = memberConfig(at(service, 'environment'));
     assert.equal(config.name, name);
+    assertHasEverything(config);
+    assert.equal(at(service, 'restart'), 'unless-stopped');
     for (const url of [...config.advertisePeerUrls, ...config.advertiseClientUrls])
       assert.equal(new URL(url).hostname, name);
     assert.deepEqual(at(service, 'volumes'), [`${name}:/var/lib/synod`]);
@@ -159,10 +176,17 @@ test('Kubernetes: the three pods form one cluster', () => {
   assertOneCluster(members);
   const [{ listenClientUrls, listenPeerUrls, listenMetricsUrls }] = members as [MemberConfig];
   const listened = { clients: listenClientUrls, peers: listenPeerUrls, metrics: listenMetricsUrls };
+  const ports = at<{ name: string; containerPort: number }[]>(container, 'ports');
   assert.deepEqual(
-    at(container, 'ports'),
+    ports.slice(0, 3),
     Object.entries(listened).map(([name, urls]) => ({ name, containerPort: portOf(urls[0]) })),
   );
+  for (const { name, containerPort } of ports.slice(3))
+    assert.match(
+      at<string[]>(container, 'args').join('\n'),
+      new RegExp(`^--listen-${name}-urls=.*:${containerPort}$`, 'm'),
+    );
+  assertHasEverything(members[0]!);
   for (const probe of ['startupProbe', 'livenessProbe', 'readinessProbe'])
     assert.equal(at(container, `${probe}.httpGet.port`), 'metrics');
 });

@@ -1,0 +1,29 @@
+# For `promtool test rules`: the alerts that must wake someone do, and a rolling restart wakes no one.
+rule_files: [../../../../deploy/monitoring/alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="synod",instance="m1"}', values: 1x30 0x10 }
+      - { series: 'synod_health_findings{job="synod",instance="m1",severity="degraded"}', values: 0 1x5 0x30 }
+      - {
+          series: 'synod_health_findings{job="synod",instance="m1",severity="failure"}',
+          values: 0 1 0x10 2x10,
+        }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: SynodDegraded, exp_alerts: [] }
+      - { eval_time: 2m, alertname: SynodFailing, exp_alerts: [] }
+      - { eval_time: 20m, alertname: SynodAllMembersDown, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: SynodFailing
+        exp_alerts:
+          - exp_labels: { job: synod, severity: critical }
+            exp_annotations:
+              summary: Not everything is served.
+              description: Run `synod health`. Each finding says what to do.
+      - eval_time: 35m
+        alertname: SynodAllMembersDown
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: No member answers.
+              description: Start the members, or repair the network.
