@@ -102,6 +102,11 @@ export function foundersAmong(members: readonly MemberFacts[]): MemberFacts[] {
   return members.filter(({ isLearner, name }) => !isLearner && name !== '');
 }
 
+/** The ids of the members that may have data of the group. A restore gives it to the founders before any of them opens the group. */
+export function holdersOf({ hosts, founders }: GroupRecord): readonly string[] {
+  return hosts.length === 0 ? founders : hosts.map(({ member }) => member);
+}
+
 function withHost(group: GroupRecord, host: GroupHost): GroupRecord {
   const known = group.hosts.find(({ member }) => member === host.member);
   if (known !== undefined && !continuesLife(host.life, known.life)) return group;

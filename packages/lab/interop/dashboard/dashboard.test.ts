@@ -403,6 +403,6 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     for (const member of shown.cluster.members.slice(1)) await member.kill();
     await open('');
     await signIn('root');
-    await see(/There is no leader, because m2 and m3 cannot be reached.*Start m2 and m3/);
+    await see(/there is no leader: .* m2 and m3 are missing.*Start m2 and m3/);
   });
 });

@@ -1,5 +1,5 @@
 /** Asks all members and capabilities, and gives the one verdict on the cluster (docs/operate/health.md). */
-import type { MemberFacts } from '@synod/coordination';
+import { holdersOf, type MemberFacts } from '@synod/coordination';
 import type { GroupVerdict, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { listText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
@@ -90,9 +90,7 @@ async function takeSurvey({ host, cluster, groups }: HealthSources): Promise<Sur
     })),
   );
   members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
-  const records = groups
-    .records()
-    .map(({ name, hosts }) => ({ name, hosts: hosts.map(({ member }) => member) }));
+  const records = groups.records().map((record) => ({ name: record.name, hosts: holdersOf(record) }));
   return new Survey({ members, records });
 }
 

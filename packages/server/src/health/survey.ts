@@ -15,7 +15,7 @@ export interface SurveyedMember extends MemberFacts {
 export interface SurveyFacts {
   /** Sorted by name. */
   readonly members: readonly SurveyedMember[];
-  /** The groups beside group 0, with the ids of the members that have ever opened them. */
+  /** The groups beside group 0, with the ids of the members that may have their data. */
   readonly records: readonly { readonly name: string; readonly hosts: readonly string[] }[];
 }
 

@@ -6,7 +6,7 @@ import {
   type SurvivorPosition,
   type SurvivorRules,
 } from '@synod/consensus';
-import type { GroupRecord } from '@synod/coordination';
+import { type GroupRecord, holdersOf } from '@synod/coordination';
 
 export interface NamedMember {
   readonly id: string;
@@ -138,8 +138,8 @@ function planGroup(
   if (host === undefined)
     return refused(`No survivor can use its journal of ${title}. Put the files back, or restore a backup.`);
   // The first entry needs a founder, and group 0 records a host before it sends anything (GR2).
-  const mayHaveHadData = group.hosts.some(
-    ({ member }) => group.founders.includes(member) && !ids.includes(member),
+  const mayHaveHadData = holdersOf(group).some(
+    (member) => group.founders.includes(member) && !ids.includes(member),
   );
   if (!mayHaveHadData) return planned('founded', host.from);
   if (givenUp.includes(group.name)) return planned('givenUp', host.from);

@@ -179,7 +179,7 @@ const REMOVALS: readonly (readonly [Survey, member: string, objection?: RegExp])
   [surveyOf([{}, {}, {}], { voters: 'm1 m2' }), 'm2', /First m3 must/],
   [surveyOf([{}, {}, CLOSED]), 'm3'],
   [surveyOf([{}, {}, CLOSED]), 'm2', /First m3 must run with the same capabilities/],
-  [surveyOf([CLOSED, LEADERLESS]), 'm1', /group q would have no majority/],
+  [surveyOf([CLOSED, LEADERLESS]), 'm1', /m1 is a voter of group q, where there is no quorum/],
   [surveyOf([LEADERLESS, DOWN, CLOSED]), 'm2'],
   [surveyOf([{ report: { lastCopiesAt: ['m2'] } }, {}, {}]), 'm2', /m2 has the only copy/],
   [surveyOf([{ report: { lastCopiesAt: ['m2'] } }, DOWN, {}]), 'm2'],

@@ -22,6 +22,7 @@ test('RC6 a group begins empty only if no lost founder has hosted it, or if it i
   assert.equal(outcome('xy', 'y'), 'founded');
   assert.equal(outcome('x', 'yz'), 'founded');
   assert.equal(outcome('xy', 'xy'), 'refused');
+  assert.equal(outcome('xy', ''), 'refused', 'a restore gives the founders data');
   assert.equal(outcome('xy', 'xy', {}, ['g']), 'givenUp');
   assert.equal(outcome('y', 'y', { problem: 'the journal is missing' }, ['g']), 'refused');
 });
