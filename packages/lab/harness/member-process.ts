@@ -226,3 +226,16 @@ function environment(): NodeJS.ProcessEnv {
   );
   return Object.fromEntries(kept);
 }
+
+/** The flags of `synod backup restore` for a founding member. */
+export function restoreFlags(options: MemberOptions): string[] {
+  const url = ({ peerPort }: MemberAddress): string => `http://127.0.0.1:${peerPort}`;
+  return [
+    `--consensus=${options.target.name === 'synod-paxos' ? 'paxos' : 'raft'}`,
+    `--name=${options.name}`,
+    `--data-dir=${options.dataDir}`,
+    `--initial-cluster=${options.initialMembers.map((member) => `${member.name}=${url(member)}`)}`,
+    `--initial-cluster-token=${options.clusterToken}`,
+    `--initial-advertise-peer-urls=${url(options)}`,
+  ];
+}

@@ -26,7 +26,7 @@ import type {
   RecordName,
 } from './catalogue-commands.ts';
 import { CHECK, CHECK_STATUS, NODE, SERVICE } from './catalogue-records.ts';
-import { CATALOGUE_TABLE } from './catalogue-rows.ts';
+import { CATALOGUE_TABLE, catalogueRowOfNewCluster } from './catalogue-rows.ts';
 import { superviseChecks } from './check-supervision.ts';
 
 /** Part of every log: a number keeps its meaning. */
@@ -44,7 +44,7 @@ const ROW_BYTES = 64;
 
 export const catalogueModule: StateModule<CatalogueCommand, CatalogueResult, Catalogue> = {
   name: 'catalogue',
-  tables: [{ number: CATALOGUE_TABLE, inNewCluster: 'kept' }],
+  tables: [{ number: CATALOGUE_TABLE, inNewCluster: catalogueRowOfNewCluster }],
   tags: Object.values(TAG),
   since: 2,
   write: writeCommand,

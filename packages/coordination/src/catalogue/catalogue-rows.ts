@@ -116,6 +116,11 @@ export function decodeCounters(value: Uint8Array): CatalogueCounters {
   return decode(value, (reader) => COUNTERS.read(reader));
 }
 
+/** A new cluster counts its epochs from the start. Its leaders would pass for outdated ones, and no check would expire. */
+export function catalogueRowOfNewCluster(key: Uint8Array, value: Uint8Array): Uint8Array {
+  return key[0] === ROW_KIND.counters ? encodeCounters({ ...decodeCounters(value), epoch: 0 }) : value;
+}
+
 /** Whether two records would have the same bytes, whatever their indexes. */
 export function isSame(kind: RecordKind, one: unknown, other: unknown): boolean {
   const bytesOf = (facts: unknown): Uint8Array =>

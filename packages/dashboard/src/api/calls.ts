@@ -41,6 +41,7 @@ export interface DashboardCalls {
   folder(request: { bucket: string; prefix: string; after: string }): ShownFolder;
   accounts(request: Nothing): ShownAccounts;
   backups(request: Nothing): readonly ShownBackup[];
+  backupHistory(request: Nothing): ShownBackupHistory;
   /** A browser's download cannot send a token. The ticket is good for one GET of `api/v1/backup?TICKET`. */
   backupTicket(request: Nothing): { readonly ticket: string };
 }
@@ -267,6 +268,24 @@ export interface ShownPermission {
   readonly extent: 'key' | 'prefix' | 'range' | 'from' | 'all';
   readonly from: ByteString;
   readonly to: ByteString;
+}
+
+export interface ShownBackupHistory {
+  /** Of the schedule, if the member has one. */
+  readonly target?: string;
+  readonly intervalMs?: number;
+  readonly running?: { readonly member: string; readonly doing: string; readonly share: number };
+  /** Newest first. */
+  readonly events: readonly {
+    readonly id: string;
+    readonly atMs: number;
+    readonly target: string;
+    readonly member: string;
+    readonly isScheduled: boolean;
+    readonly problem?: string;
+    readonly bytes: number;
+    readonly writtenBytes: number;
+  }[];
 }
 
 export interface ShownBackup {

@@ -4,15 +4,13 @@
  * put small values all the time. Phases with and without a backup alternate, so that other load on the machine
  * affects both.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectGrpc } from '@synod/network/grpc/client.ts';
 import { Cluster } from '../../harness/cluster.ts';
-import { SYNOD } from '../../harness/paths.ts';
 import { ownBytes } from '../../harness/server-usage.ts';
+import { mebibytes, say, watched } from './watched-command.ts';
 import { put, type Taken, Writers } from './writers.ts';
 
 const GIBIBYTE = 1024 ** 3;
@@ -20,7 +18,6 @@ const FILL_VALUE_BYTES = 64 * 1024;
 const FILLERS = 16;
 const CALM_MS = 10_000;
 const ROUNDS = 2;
-const SAMPLE_MS = 50;
 
 const gibibytes = Number(process.argv[2] ?? 1);
 const cluster = await Cluster.start({ extraFlags: [`--quota-backend-bytes=${8 * GIBIBYTE}`] });
@@ -47,7 +44,10 @@ async function measure(): Promise<void> {
     await sleep(CALM_MS);
     report(`calm ${round}`, writers.take());
     const before = ownBytes(asked.processId);
-    const saved = await run(['--endpoints', asked.endpoint, 'snapshot', 'save', file], asked.processId);
+    const { facts: saved } = await watched(
+      ['--endpoints', asked.endpoint, 'snapshot', 'save', file],
+      asked.processId,
+    );
     report(`backup ${round}`, writers.take(), {
       ...saved,
       'size MiB': mebibytes(statSync(file).size),
@@ -56,7 +56,10 @@ async function measure(): Promise<void> {
     await sleep(CALM_MS);
     report(`calm ${round}`, writers.take());
     const directory = join(cluster.directory, 'restored');
-    const restored = await run(['snapshot', 'restore', file, '--data-dir', directory], asked.processId);
+    const { facts: restored } = await watched(
+      ['snapshot', 'restore', file, '--data-dir', directory],
+      asked.processId,
+    );
     report(`restoration ${round}`, writers.take(), restored);
     rmSync(directory, { recursive: true });
   }
@@ -72,32 +75,6 @@ async function fill(puts: number): Promise<void> {
   await Promise.all(Array.from({ length: FILLERS }, filler));
 }
 
-/** Runs `synod` until it ends. @returns its duration, and the peak memory of it and of the member */
-async function run(
-  args: readonly string[],
-  memberProcess: number,
-): Promise<Readonly<Record<string, number>>> {
-  const [command, ...leading] = SYNOD;
-  const begunMs = performance.now();
-  const child: ChildProcess = spawn(command!, [...leading, ...args], {
-    stdio: ['ignore', 'ignore', 'inherit'],
-  });
-  let memberBytes = 0;
-  let commandBytes = 0;
-  const sampler = setInterval(() => {
-    memberBytes = Math.max(memberBytes, ownBytes(memberProcess));
-    if (child.exitCode === null) commandBytes = Math.max(commandBytes, ownBytes(child.pid!));
-  }, SAMPLE_MS);
-  const [code] = await once(child, 'exit');
-  clearInterval(sampler);
-  if (code !== 0) throw new Error(`synod ${args.join(' ')} ended with ${String(code)}`);
-  return {
-    seconds: Number(((performance.now() - begunMs) / 1000).toFixed(1)),
-    'member at most MiB': mebibytes(memberBytes),
-    'synod at most MiB': mebibytes(commandBytes),
-  };
-}
-
 function report(
   what: string,
   { histogram, seconds }: Taken,
@@ -109,17 +86,5 @@ function report(
     'p99 ms': (histogram.percentile(0.99) / 1000).toFixed(1),
     ...more,
   };
-  say(
-    `${what}: ${Object.entries(facts)
-      .map(([name, value]) => `${name} ${value}`)
-      .join(', ')}`,
-  );
-}
-
-function mebibytes(bytes: number): number {
-  return Math.round(bytes / 1024 ** 2);
-}
-
-function say(text: string): void {
-  process.stdout.write(`${text}\n`);
+  say(what, facts);
 }

@@ -276,7 +276,7 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     await open('backups');
     const [download] = await Promise.all([
       page.waitForEvent('download'),
-      button('Download a backup').click(),
+      button('Download a snapshot').click(),
     ]);
     const { revision } = JSON.parse(await shown.command(`snapshot status -w json ${await download.path()}`));
     assert.equal(download.suggestedFilename(), `synod-${revision}.db`);

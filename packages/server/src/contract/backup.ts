@@ -3,7 +3,7 @@ import type { BackendReplacement, StateModule } from '@synod/coordination';
 
 /** A capability's share of one backup. Its methods are called in the order in which they stand here. */
 export interface BackupShare {
-  /** The names of its groups that are open at this member now. */
+  /** The names of its groups that it can give now. */
   groups(): readonly string[];
   /** Catches up with its groups. Resolves to the names of those in which no quorum answers. */
   prepare(): Promise<readonly string[]>;
@@ -16,6 +16,8 @@ export interface BackupShare {
 export interface BackupUnderWay {
   /** Aborts when the backup ends, in whatever way. Release everything then. */
   readonly ended: AbortSignal;
+  /** No member has all groups open. A share then gives what this member has stored of the others. */
+  readonly takesStored: boolean;
   /** Notes that the backup lacks something. @throws BackupProblem unless the operator has allowed that */
   lacks(what: string, remedy: string): void;
 }
@@ -52,6 +54,10 @@ export interface RestoreSite {
   /** The ids of all members, in ascending order. */
   readonly members: readonly string[];
   readonly self: string;
+  /** The id of the member with this name, if there is one. */
+  idOf(name: string): string | undefined;
+  /** The rows of group 0 will pass through this. */
+  rewriteMain(rewrite: RowRewrite): void;
   /** As `Groups.directoryOf`. What is written there must be durable when the restore resolves. */
   directoryOf(name: string): string;
   /** Founds a group whose state is in its directory, as of this entry. */

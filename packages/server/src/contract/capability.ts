@@ -37,7 +37,7 @@ export interface Capability<Settings = unknown> {
    * everything were lost. Returns what the user should do; undefined if the directory holds no such data.
    */
   refuseDirectory?(directory: string): string | undefined;
-  /** Puts the parts of its `backup` into the directory of a new member. Rejects with BackupProblem or MalformedBytes. */
+  /** Puts the parts of its `backup`, if there are any, into the directory of a new member. Rejects with BackupProblem or MalformedBytes. */
   restore?(parts: readonly RestoredPart[], site: RestoreSite): Promise<void>;
   /**
    * Loads the code. The member calls the result before it applies its journal, so nothing is awaited in between. It must not

@@ -5,6 +5,7 @@ import { escaped } from '@synod/dashboard/text/byte-text.ts';
 import type { DashboardPart } from '../contract/capability.ts';
 import type { Host } from '../host/host.ts';
 import type { DashboardAction, DashboardSettings } from '../host/member-config.ts';
+import { actionsOf } from './calls/own-action.ts';
 import type { PageCall, PageCallTable } from './calls/page-call.ts';
 import { PageRefusal } from './calls/page-refusal.ts';
 import type { RevisionClock } from './history/revision-clock.ts';
@@ -21,6 +22,7 @@ export const LEADERLESS_CALLS: ReadonlySet<string> = new Set<DashboardCallName>(
   'visit',
   'overview',
   'backups',
+  'backupHistory',
 ]);
 
 export interface DashboardParts {
@@ -73,6 +75,7 @@ function ownCalls({ host, settings, capabilities, clock, reports, backups }: Das
     locks: (call) => listLocks(call, clock),
     accounts: listAccounts,
     backups: ({ visitor }) => backups.list(visitor),
+    backupHistory: (call) => actionsOf(host.calls, 'backup')(call, 'history'),
     backupTicket: ({ visitor }) => {
       requireAllowed('backup');
       return { ticket: backups.issueTicket(visitor) };

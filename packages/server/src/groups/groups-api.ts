@@ -1,6 +1,7 @@
 /** Replicated logs beside group 0, and streams between members, as protocols use them (docs/internals/spec/groups.md). */
 import type { Socket } from 'node:net';
 import type {
+  Entry,
   MemberId,
   ReplicaApi,
   ReplicaEvent,
@@ -29,6 +30,13 @@ export interface Groups {
   faultOf(name: string): string | undefined;
   /** The absolute path of a directory for the group's files, which this creates. The group uses `snapshot` in it. */
   directoryOf(name: string): string;
+  /**
+   * For a backup: this member's copy of a group that cannot be opened for want of a quorum. Undefined: it has none, or the group
+   * is down. Rejects if the files are damaged.
+   */
+  storedState(options: Pick<GroupStateOptions, 'name' | 'modules'>): Promise<StoredState | undefined>;
+  /** For a backup without a quorum: what the journal has after this entry, committed or not. Undefined: it does not reach back. */
+  entriesAfter(name: string, index: number): Entry[] | undefined;
   /** All groups of the cluster except group 0, as far as this member knows them. */
   list(): GroupReport[];
 }
@@ -82,6 +90,11 @@ export interface GroupState {
   readonly closing: AbortSignal;
   /** The group has no users. Check a caller's rights in group 0 first. */
   readonly service: CoordinationService;
+  readonly machine: Machine;
+}
+
+export interface StoredState {
+  readonly service: Pick<CoordinationService, 'backup' | 'backupObstacle'>;
   readonly machine: Machine;
 }
 

@@ -26,7 +26,7 @@ import { fitsSnapshot } from '../disk/log-sizes.ts';
 import { type Log, withFacts } from '../log/log.ts';
 import { GroupDisk } from './group-disk.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
-import type { GroupLogOptions, GroupStateOptions } from './groups-api.ts';
+import type { GroupLogOptions, GroupStateOptions, StoredState } from './groups-api.ts';
 import { guardedMachine } from './guarded-machine.ts';
 import type { StateCheck } from './state-check.ts';
 
@@ -65,6 +65,8 @@ export class HostedGroup {
   check: StateCheck | undefined;
   /** Defined while this member takes part. */
   driver: GroupDriver | undefined;
+  /** Of a group with a store, already while it waits for a quorum. */
+  state: StoredState | undefined;
   needsMember: ((member: string) => boolean) | undefined;
   haveLastCopy: GroupStateOptions['haveLastCopy'];
   atTick: (() => void) | undefined;

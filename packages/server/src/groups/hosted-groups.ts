@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import {
   allMembers,
   assert,
+  type Entry,
   type GroupNumber,
   isVoter,
   type Lane,
@@ -21,9 +22,11 @@ import type {
   GroupState,
   GroupStateOptions,
   Groups,
+  StoredState,
 } from './groups-api.ts';
 import { driverOf, HostedGroup } from './hosted-group.ts';
 import { openStateGroup } from './state-group.ts';
+import { journalEntries, readStoredState } from './stored-group.ts';
 
 /** How long a removed member is kept for a group whose membership this member cannot see. */
 const UNSEEN_LEAVING_MS = 30_000;
@@ -48,6 +51,8 @@ export class HostedGroups implements Groups {
   private readonly groups = new Map<string, HostedGroup>();
   /** By group: its last fault. */
   private readonly faults = new Map<string, GroupFault>();
+  /** By group: its files as a backup has read them. Undefined once groups may be opened. */
+  private stored: Map<string, ReturnType<typeof readStoredState>> | undefined = new Map();
   private readonly begun = Promise.withResolvers<void>();
   /** By member: when group 0 was first ready to let it go. */
   private readonly leavingSinceMs = new Map<string, number>();
@@ -61,7 +66,14 @@ export class HostedGroups implements Groups {
 
   /** The member serves, so groups may be opened. */
   begin(): void {
-    this.begun.resolve();
+    if (this.stored === undefined) return;
+    const stored = [...this.stored.values()];
+    this.stored = undefined;
+    if (stored.length === 0) this.begun.resolve();
+    else
+      void Promise.allSettled(stored.map(async (state) => (await state)?.close())).then(() =>
+        this.begun.resolve(),
+      );
   }
 
   openLog({ hear, ...options }: GroupLogOptions): Promise<GroupLog | undefined> {
@@ -79,6 +91,19 @@ export class HostedGroups implements Groups {
 
   openState(options: GroupStateOptions): Promise<GroupState | undefined> {
     return this.open(options.name, (group) => openStateGroup(group, options, this.around));
+  }
+
+  async storedState(options: Pick<GroupStateOptions, 'name' | 'modules'>): Promise<StoredState | undefined> {
+    const { name } = options;
+    const record = this.recordOf(name);
+    if (record === undefined || this.stored === undefined) return this.groups.get(name)?.state;
+    if (!this.stored.has(name)) this.stored.set(name, readStoredState(this.around, record, options));
+    return await this.stored.get(name);
+  }
+
+  entriesAfter(name: string, index: number): Entry[] | undefined {
+    const record = this.recordOf(name);
+    return record && journalEntries(this.around, record, index);
   }
 
   takeDown(name: string, reason: string): void {
@@ -209,7 +234,8 @@ export class HostedGroups implements Groups {
 
   async close(): Promise<void> {
     this.closing.abort();
-    this.begun.resolve();
+    this.begin();
+    await this.begun.promise;
     await Promise.all([...this.groups.values()].map((group) => group.close()));
   }
 
@@ -252,6 +278,10 @@ export class HostedGroups implements Groups {
     await this.groups.get(name)?.close();
     const leftMs = Math.max(0, fault.atMs + fault.pauseMs - performance.now());
     await delay(leftMs, undefined, { signal: this.closing.signal }).catch(() => {});
+  }
+
+  private recordOf(name: string): GroupRecord | undefined {
+    return this.records().find((record) => record.name === name);
   }
 
   private reportMissing(): void {

@@ -90,6 +90,7 @@ export async function openStateGroup(
     check?.tick();
   };
   member.begin();
+  group.state = { service: member.service, machine };
   // All members understand the version of group 0, so a new group need not wait for one that is down. With this entry
   // applied, the member also has everything that was committed before.
   const version = Math.min(modules.version, around.cluster.machine.clusterVersion);

@@ -17,7 +17,7 @@ import { BackupProblem } from '../backup/backup-problem.ts';
 import type { BackupManifest, StoredPart } from '../backup/repository/manifest.ts';
 import type { BackupRepository } from '../backup/repository/repository.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
-import type { RestoredPart, RestoreSite } from '../contract/backup.ts';
+import type { RestoredPart, RestoreSite, RowRewrite, RowSink } from '../contract/backup.ts';
 import { groupDirectory, isGroupName } from '../groups/group-directory.ts';
 import { EndRecordingDisk } from '../storage/journal-end.ts';
 import { beginJournal, createDataDirectory, fillStore, type RestoredMember } from './restore-backup.ts';
@@ -49,28 +49,57 @@ export async function restoreCluster(given: ClusterRestoration): Promise<BackupF
     },
   });
   const [main, ...others] = manifest.parts;
+  const unknown = others.find((part) => !CAPABILITIES.some(({ name }) => name === part.capability));
+  if (unknown !== undefined)
+    throw new BackupProblem(`the backup has ${unknown.name}, which needs a newer Synod`);
   return await createDataDirectory(member, `the backup ${manifest.id}`, async (directory, { backend }) => {
-    const groups: GroupRecord[] = [];
-    const site = siteIn(directory, member, groups);
-    for (const [name, parts] of Map.groupBy(others, ({ capability }) => capability)) {
-      const restore = CAPABILITIES.find((capability) => capability.name === name)?.restore;
-      if (restore === undefined) throw new BackupProblem(`the backup has ${name}, which needs a newer Synod`);
-      await restore(parts.map(restored), site);
-    }
+    const changes: MainChanges = { groups: [], rewrites: [] };
+    const site = siteIn(directory, member, changes);
+    for (const { name, restore } of CAPABILITIES)
+      await restore?.(others.filter(({ capability }) => capability === name).map(restored), site);
     return await fillStore(backend, restored(main!).read(), (store) => {
-      for (const group of groups) putGroupRecord(store, group);
-      return new BackupImage(store, member.change, { modules: SHIPPED_MODULES });
+      for (const group of changes.groups) putGroupRecord(store, group);
+      return imageInto(store, changes.rewrites, SHIPPED_MODULES, member.change);
     });
   });
 }
 
-/** @param groups gets the records of the groups that are founded */
-function siteIn(dataDirectory: string, member: RestoredMember, groups: GroupRecord[]): RestoreSite {
+/** What the capabilities have asked of group 0, which is restored last. */
+interface MainChanges {
+  readonly groups: GroupRecord[];
+  readonly rewrites: RowRewrite[];
+}
+
+function imageInto(
+  store: RowSink,
+  rewrites: readonly RowRewrite[],
+  modules: StateModules,
+  change = UNCHANGED_REVISION,
+): Pick<BackupImage, 'write' | 'end'> {
+  const stages: ReturnType<RowRewrite>[] = [];
+  for (const rewrite of rewrites) stages.unshift(rewrite(stages[0] ?? store));
+  const image = new BackupImage(stages[0] ?? store, change, { modules });
+  return {
+    write: (piece) => image.write(piece),
+    end() {
+      for (const stage of stages) stage.end();
+      return image.end();
+    },
+  };
+}
+
+function siteIn(
+  dataDirectory: string,
+  member: RestoredMember,
+  { groups, rewrites }: MainChanges,
+): RestoreSite {
   const { clusterId, founders, self } = member.cluster;
   const site: RestoreSite = {
     clusterId,
     members: founders.map(({ id }) => id).sort(),
     self: self.id,
+    idOf: (name) => founders.find((founder) => founder.name === name)?.id,
+    rewriteMain: (rewrite) => void rewrites.push(rewrite),
     directoryOf(name) {
       if (!isGroupName(name)) throw new BackupProblem(`the backup has a group ${JSON.stringify(name)}`);
       makeDirectory(groupDirectory(dataDirectory, name));
@@ -89,17 +118,9 @@ function siteIn(dataDirectory: string, member: RestoredMember, groups: GroupReco
     async restoreStore(part, list, rewrite) {
       const modules = new StateModules([...BASE_MODULES, ...list]);
       const backend = openBackend({ directory: site.directoryOf(part.name) }, () => {});
-      const { appliedIndex } = await fillStore(backend, part.read(), (store) => {
-        const rows = rewrite?.(store);
-        const image = new BackupImage(rows ?? store, UNCHANGED_REVISION, { modules });
-        return {
-          write: (piece) => image.write(piece),
-          end() {
-            rows?.end();
-            return image.end();
-          },
-        };
-      }).finally(() => backend.close());
+      const { appliedIndex } = await fillStore(backend, part.read(), (store) =>
+        imageInto(store, rewrite ? [rewrite] : [], modules),
+      ).finally(() => backend.close());
       await site.foundGroup(part.name, appliedIndex);
     },
   };

@@ -7,6 +7,7 @@ import type { BackupSummary } from '../../src/backup/repository/manifest.ts';
 import { BackupRepository } from '../../src/backup/repository/repository.ts';
 import { DirectoryTarget } from '../../src/backup/targets/directory-target.ts';
 import { restoreCluster } from '../../src/member/restore-cluster.ts';
+import { DoorClient } from '../capabilities/files/door-client.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import {
   type ClusterOptions,
@@ -66,3 +67,6 @@ export async function restoredCluster(
   await cluster.startAll();
   return cluster;
 }
+
+export const s3At = ({ running }: TestMember): DoorClient =>
+  new DoorClient(running!.protocolPorts['s3']![0]!);

@@ -79,6 +79,7 @@ export const CAPABILITY_CLIENTS: Readonly<Record<string, CapabilityClient>> = {
     // Its check goes to a port of the old cluster.
     async readRestored(member, name) {
       await askConsul(member, `/v1/kv/consul/${name}`);
+      assert.match(await askConsul(member, `/v1/catalog/service/${name}`), /"Node": ?"m1"/);
     },
   },
   queues: {

@@ -58,6 +58,7 @@ export interface ClusterOptions {
   readonly zookeeper?: ZooKeeperSettings;
   /** The settings of further capabilities, by name. */
   readonly capabilities?: MemberConfig['capabilities'];
+  readonly backups?: MemberConfig['backups'];
   readonly autoRepair?: boolean;
   readonly strictReconfiguration?: boolean;
   readonly connectionsMax?: number;
@@ -349,7 +350,7 @@ function configOf(
         ...options.sqs,
       },
     },
-    backups: {},
+    backups: options.backups ?? {},
     accessKeyPassphrases: ['a passphrase that only the tests use'],
     ...tls,
     advertisePeerUrls: peerUrls,

@@ -8,11 +8,11 @@ import type { Host } from '../../host/host.ts';
 import { BackupProblem } from '../backup-problem.ts';
 import { type BegunBackup, SESSION_LEASE_MS } from '../repository/backup-feed.ts';
 import type { KeptFree } from '../targets/directory-target.ts';
-import { type CaptureTerms, ClusterCapture } from './cluster-capture.ts';
+import { type CaptureTerms, ClusterCapture, FALLBACKS, LackingData } from './cluster-capture.ts';
 import { BEGIN_MS_MAX, SESSION_QUESTION, STEP_MS_MAX } from './limits.ts';
 
 export type SessionCall =
-  | { readonly action: 'begin'; readonly allowsGaps: boolean }
+  | ({ readonly action: 'begin' } & CaptureTerms)
   | { readonly action: 'next' | 'renew' | 'end'; readonly session: string; readonly skips?: boolean };
 
 interface OpenSession {
@@ -44,7 +44,7 @@ export class BackupSessions {
 
   /** For this member's own sessions. */
   async answer(call: SessionCall): Promise<object> {
-    if (call.action === 'begin') return await this.begin({ ...call, needsAllGroups: true });
+    if (call.action === 'begin') return await this.begin(call);
     const session = this.open.get(call.session);
     if (call.action === 'end') this.end(call.session);
     else if (session === undefined)
@@ -59,21 +59,25 @@ export class BackupSessions {
 
   /** One member gives all groups, because the groups of different members would not be of one moment. */
   private async beginAnywhere(allowsGaps: boolean): Promise<object> {
-    const { host } = this;
-    try {
-      return await this.begin({ allowsGaps, needsAllGroups: true });
-    } catch (error) {
-      if (!(error instanceof BackupProblem)) throw error;
-      for (const { id, isLearner } of await membersOf(host.service)) {
-        if (id === host.service.memberId || isLearner || !host.reaches(id)) continue;
-        const begun = await host.members
-          .ask<object>(id, SESSION_QUESTION, { action: 'begin', allowsGaps }, BEGIN_MS_MAX)
+    const { service, members, reaches } = this.host;
+    const others = (await membersOf(service)).filter(({ id }) => id !== service.memberId && reaches(id));
+    let problem: unknown;
+    for (const fallback of FALLBACKS.filter((one) => allowsGaps || one !== 'gap')) {
+      const call = { action: 'begin', allowsGaps, fallback } as const;
+      try {
+        return await this.begin(call);
+      } catch (error) {
+        problem = error;
+      }
+      for (const { id } of others) {
+        const begun = await members
+          .ask<object>(id, SESSION_QUESTION, call, BEGIN_MS_MAX)
           .catch(() => undefined);
         if (begun !== undefined) return begun;
       }
-      if (!allowsGaps) throw error;
-      return await this.begin({ allowsGaps, needsAllGroups: false });
+      if (!(problem instanceof LackingData)) break;
     }
+    throw problem;
   }
 
   private async begin(terms: CaptureTerms): Promise<Omit<BegunBackup, 'keptFree'>> {

@@ -14,9 +14,14 @@ type Shares = readonly (readonly [capability: string, share: BackupShare])[];
 
 export interface CaptureTerms {
   readonly allowsGaps: boolean;
-  /** Even if gaps are allowed, because another member may have all groups. */
-  readonly needsAllGroups: boolean;
+  /** What it is content with for a group that is not open at this member. All members are asked before the next one is. */
+  readonly fallback: (typeof FALLBACKS)[number];
 }
+
+export const FALLBACKS = ['nothing', 'stored copy', 'gap'] as const;
+
+/** The member lacks some of the data. */
+export class LackingData extends BackupProblem {}
 
 export class ClusterCapture implements BackupUnderWay {
   readonly ended: AbortSignal;
@@ -32,9 +37,13 @@ export class ClusterCapture implements BackupUnderWay {
     setMaxListeners(0, ended);
   }
 
+  get takesStored(): boolean {
+    return this.terms.fallback !== 'nothing';
+  }
+
   lacks(what: string, remedy: string): void {
-    if (!this.terms.allowsGaps || (this.terms.needsAllGroups && this.steps === undefined))
-      throw new BackupProblem(
+    if (!this.terms.allowsGaps || (this.terms.fallback !== 'gap' && this.steps === undefined))
+      throw new LackingData(
         `the backup would lack ${what}. ${remedy} With --allow-incomplete, \`synod backup create\` saves the rest.`,
       );
     this.gaps.add(what);
@@ -49,12 +58,15 @@ export class ClusterCapture implements BackupUnderWay {
     const shares: Shares = [...capabilities].flatMap(([name, capability]) =>
       capability.backup === undefined ? [] : [[name, capability.backup(this)] as const],
     );
-    const hasQuorum = await catchUpWith(service);
-    const opening = () => this.missingGroups(shares).length > 0;
-    for (const endMs = performance.now() + OPENING_WAIT_MS; opening() && performance.now() < endMs; )
-      await delay(CAPTURE_POLL_MS, undefined, { signal: this.ended });
+    const catchingUp = catchUpWith(service);
+    if (!this.takesStored) await this.untilOpen(shares, catchingUp);
     const closed = this.missingGroups(shares);
-    const lagging = await Promise.all(shares.map(([, share]) => share.prepare()));
+    const [hasQuorum, ...lagging] = await Promise.all([
+      catchingUp,
+      ...shares.map(([, share]) => share.prepare()),
+    ]);
+    if (!hasQuorum && service.status().appliedIndex === 0)
+      throw new BackupProblem(`${config.name} has no data yet, and reaches no quorum. Ask another member`);
     const parts = await this.atOneMoment(shares, closed);
     this.steps = this.stepsOf(parts.captured);
     return {
@@ -78,6 +90,21 @@ export class ClusterCapture implements BackupUnderWay {
     this.steps?.return().catch(() => {});
   }
 
+  /** A member that has just started opens its groups if there is a quorum. */
+  private async untilOpen(shares: Shares, hasQuorum: Promise<boolean>): Promise<void> {
+    const endMs = performance.now() + OPENING_WAIT_MS;
+    while (this.missingGroups(shares).length > 0 && (await hasQuorum) && performance.now() < endMs)
+      await delay(CAPTURE_POLL_MS, undefined, { signal: this.ended });
+    for (const name of this.missingGroups(shares)) this.lacksGroup(name);
+  }
+
+  private lacksGroup(name: string): void {
+    this.lacks(
+      `the group ${name}, which is not open at ${this.host.config.name}`,
+      'Start all members with the same capabilities, and see `synod health`.',
+    );
+  }
+
   private missingGroups(shares: Shares): string[] {
     const open = shares.flatMap(([, share]) => share.groups());
     return this.host.groups.list().flatMap(({ name }) => (open.includes(name) ? [] : name));
@@ -85,7 +112,7 @@ export class ClusterCapture implements BackupUnderWay {
 
   /** @param closed the groups that are not waited for any more */
   private async atOneMoment(shares: Shares, closed: readonly string[]) {
-    const { service, config } = this.host;
+    const { service } = this.host;
     for (const endMs = performance.now() + MOMENT_WAIT_MS; ; ) {
       this.ended.throwIfAborted();
       const missing = this.missingGroups(shares);
@@ -96,11 +123,7 @@ export class ClusterCapture implements BackupUnderWay {
       const isNew = missing.some((name) => !closed.includes(name));
       if ((obstacle === undefined && !isNew) || performance.now() > endMs) {
         if (obstacle !== undefined) throw new BackupProblem(`${obstacle}. Try again later`);
-        for (const name of missing)
-          this.lacks(
-            `the group ${name}, which is not open at ${config.name}`,
-            'Start all members with the same capabilities, and see `synod health`.',
-          );
+        for (const name of missing) this.lacksGroup(name);
         const captured = [
           { ...storePart(MAIN_GROUP, service, this.ended), capability: '' },
           ...shares.flatMap(([capability, share]) =>

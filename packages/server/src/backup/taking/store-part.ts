@@ -7,6 +7,7 @@ import type {
 } from '@synod/coordination/service/service-api.ts';
 import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
 import type { CapturedPart } from '../../contract/backup.ts';
+import type { StoredState } from '../../groups/groups-api.ts';
 import { isServiceFailure, read } from '../../host/service-calls.ts';
 import { BackupProblem } from '../backup-problem.ts';
 import { STORE_CHUNK_BYTES } from './limits.ts';
@@ -16,8 +17,12 @@ export async function catchUpWith(service: CoordinationService): Promise<boolean
   return !isServiceFailure(await read(service, versionsModule, true, () => true));
 }
 
+export function isStopped({ service }: Pick<StoredState, 'service'>): boolean {
+  return service.backupObstacle() === 'stopped';
+}
+
 /** Why the store cannot be captured in this turn. */
-export function storeObstacle(name: string, service: CoordinationService): string | undefined {
+export function storeObstacle(name: string, service: StoredState['service']): string | undefined {
   const obstacle = service.backupObstacle();
   if (obstacle === 'corrupt')
     throw new BackupProblem(`the alarm CORRUPT says that this member's copy of ${name} is damaged`);
@@ -28,7 +33,7 @@ export function storeObstacle(name: string, service: CoordinationService): strin
 /** Only in a turn in which `storeObstacle` has found none. `see` gets each piece. */
 export function storePart(
   name: string,
-  service: CoordinationService,
+  service: StoredState['service'],
   ended: AbortSignal,
   see?: (piece: Uint8Array) => void,
 ): CapturedPart {

@@ -30,6 +30,7 @@ export const consul: Capability<ConsulSettings> = {
     ],
   },
   dashboard: async () => (await import('./dashboard-calls.ts')).DASHBOARD_PART,
+  restore: async (_, site) => site.rewriteMain((await import('./restore-nodes.ts')).handOverNodes(site)),
   async load(settings) {
     const { Consul } = await import('./consul.ts');
     return (host) => new Consul(host, settings);

@@ -128,7 +128,12 @@ export class Postgres implements RunningCapability {
   }
 
   backup(underWay: BackupUnderWay): BackupShare {
-    return new ArchiveBackup(() => this.running?.router.supervisor.parts, underWay);
+    const parts = {
+      groups: this.host.groups,
+      running: () => this.running?.router.supervisor.parts,
+      readArchive: () => this.files && this.openArchive(this.files.home),
+    };
+    return new ArchiveBackup(parts, underWay);
   }
 
   async handOver(): Promise<void> {

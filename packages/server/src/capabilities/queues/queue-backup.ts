@@ -6,8 +6,10 @@
 import { QUEUE_GROUPS_MAX } from '@synod/coordination/queues/limits.ts';
 import type { QueueDirectory } from '@synod/coordination/queues/queue-directory.ts';
 import type { QueueStore } from '@synod/coordination/queues/queue-store.ts';
-import { catchUpWith, storeObstacle, storePart } from '../../backup/taking/store-part.ts';
+import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
+import { catchUpWith, isStopped, storeObstacle, storePart } from '../../backup/taking/store-part.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart } from '../../contract/backup.ts';
+import type { Groups, StoredState } from '../../groups/groups-api.ts';
 import type { QueueBroker } from './broker/broker.ts';
 import type { QueueGroup } from './broker/queue-group.ts';
 
@@ -18,35 +20,46 @@ export interface GroupSkew {
   readonly text: string;
 }
 
+export interface QueueBackupParts {
+  readonly groups: Groups;
+  broker(): QueueBroker | undefined;
+}
+
 const nameOf = ({ number }: QueueGroup): string => `queues-${number}`;
 
 export class QueueBackup implements BackupShare {
-  private readonly broker: () => QueueBroker | undefined;
-  private readonly ended: AbortSignal;
+  private readonly parts: QueueBackupParts;
+  private readonly underWay: BackupUnderWay;
+  private readonly stored = new Map<string, StoredState['service']>();
   /** The texts of skews that catching up has not ended. A recovery leaves such, and so does a lost quorum. */
   private readonly lasting = new Set<string>();
   private withoutQuorum: readonly QueueGroup[] = [];
   private isCatchingUp = false;
 
-  constructor(broker: () => QueueBroker | undefined, { ended }: BackupUnderWay) {
-    this.broker = broker;
-    this.ended = ended;
+  constructor(parts: QueueBackupParts, underWay: BackupUnderWay) {
+    this.parts = parts;
+    this.underWay = underWay;
   }
 
   groups(): string[] {
-    return this.own.map(nameOf);
+    return [...this.stores.keys()];
   }
 
   async prepare(): Promise<string[]> {
-    const { open } = this;
+    const { open, parts } = this;
     const haveQuorum = await Promise.all(open.map(({ service }) => catchUpWith(service)));
     this.withoutQuorum = open.filter((_, at) => !haveQuorum[at]);
-    return this.withoutQuorum.filter(({ number }) => number !== 0).map(nameOf);
+    for (const { name } of this.underWay.takesStored ? parts.groups.list() : []) {
+      if (!/^queues-\d+$/.test(name) || this.stores.has(name)) continue;
+      const stored = await parts.groups.storedState({ name, modules: [queuesModule] });
+      if (stored !== undefined) this.stored.set(name, stored.service);
+    }
+    return [...this.withoutQuorum.filter(({ number }) => number !== 0).map(nameOf), ...this.stored.keys()];
   }
 
   obstacle(): string | undefined {
-    const broker = this.broker();
-    const obstacle = this.own.map((group) => storeObstacle(nameOf(group), group.service)).find(Boolean);
+    const broker = this.parts.broker();
+    const obstacle = [...this.stores].map(([name, service]) => storeObstacle(name, service)).find(Boolean);
     if (obstacle !== undefined || broker === undefined) return obstacle;
     const stores = new Map(this.open.map(({ number, state }) => [number, state.store]));
     const skews = skewsOf(stores, broker.directory).filter(({ text }) => !this.lasting.has(text));
@@ -55,17 +68,20 @@ export class QueueBackup implements BackupShare {
   }
 
   capture(): CapturedPart[] {
-    return this.own.map((group) => storePart(nameOf(group), group.service, this.ended));
+    const stores = [...this.stores].sort(([one], [other]) => one.localeCompare(other));
+    return stores.map(([name, service]) => storePart(name, service, this.underWay.ended));
   }
 
   private get open(): QueueGroup[] {
-    const groups = [...(this.broker()?.groups.values() ?? [])];
-    return groups.filter(({ service }) => service.backupObstacle() !== 'stopped');
+    return [...(this.parts.broker()?.groups.values() ?? [])].filter((group) => !isStopped(group));
   }
 
-  /** Without group 0. */
-  private get own(): QueueGroup[] {
-    return this.open.filter(({ number }) => number !== 0).sort((one, other) => one.number - other.number);
+  /** By name, without group 0. */
+  private get stores(): Map<string, StoredState['service']> {
+    const open = this.open.flatMap((group) =>
+      group.number === 0 ? [] : [[nameOf(group), group.service] as const],
+    );
+    return new Map([...this.stored, ...open].filter(([, service]) => !isStopped({ service })));
   }
 
   /** A skew that is still the same afterwards does not come from lag. */

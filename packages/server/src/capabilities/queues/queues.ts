@@ -39,7 +39,7 @@ export class QueuesOnDemand implements RunningCapability {
   }
 
   backup(underWay: BackupUnderWay): BackupShare {
-    return new QueueBackup(() => this.server?.broker, underWay);
+    return new QueueBackup({ groups: this.host.groups, broker: () => this.server?.broker }, underWay);
   }
 
   async shutDown(): Promise<void> {

@@ -8,9 +8,9 @@ import type { SizedBlob } from '@synod/coordination/files/blobs/keeper-ports.ts'
 import { blobInRow } from '@synod/coordination/files/state/file-tables.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { ImageReader } from '@synod/coordination/machine/image.ts';
-import { catchUpWith, storeObstacle, storePart } from '../../../backup/taking/store-part.ts';
+import { catchUpWith, isStopped, storeObstacle, storePart } from '../../../backup/taking/store-part.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart, PartRun } from '../../../contract/backup.ts';
-import type { GroupState } from '../../../groups/groups-api.ts';
+import type { GroupState, StoredState } from '../../../groups/groups-api.ts';
 import type { Host } from '../../../host/host.ts';
 import type { BlobStreams } from '../core/blob-streams.ts';
 import type { BlobHolds } from './blob-holds.ts';
@@ -32,6 +32,7 @@ const SMALL_BYTES = 16 * 1024;
 export class FileBackup implements BackupShare {
   private readonly parts: FileBackupParts;
   private readonly underWay: BackupUnderWay;
+  private stored: StoredState | undefined;
   private directory = '';
   /** The members with disks. The one that had the last block comes first. */
   private sources: string[] = [];
@@ -48,7 +49,11 @@ export class FileBackup implements BackupShare {
   async prepare(): Promise<string[]> {
     // What a disk has deleted before the hold is not in the state after the catching up.
     await this.parts.holds.holdUntil(this.underWay.ended);
-    return this.group === undefined || (await catchUpWith(this.group.service)) ? [] : [GROUP];
+    const open = this.parts.group();
+    if (open !== undefined) return (await catchUpWith(open.service)) ? [] : [GROUP];
+    if (this.underWay.takesStored)
+      this.stored = await this.parts.host.groups.storedState({ name: GROUP, modules: [filesModule] });
+    return this.groups();
   }
 
   obstacle(): string | undefined {
@@ -61,7 +66,7 @@ export class FileBackup implements BackupShare {
     const { ended } = this.underWay;
     const { disks, placements } = machine.state(filesModule).store.ledger.layout();
     this.sources = disks.flatMap(({ member, status }) =>
-      status === 'gone' || member === service.memberId ? [] : member,
+      status === 'gone' || member === this.parts.host.service.memberId ? [] : member,
     );
     this.directory = this.parts.host.groups.directoryOf(BLOBS);
     const list = new BlobList(this.parts.host.groups.directoryOf(GROUP), ended);
@@ -75,9 +80,9 @@ export class FileBackup implements BackupShare {
     return [store, { name: 'blobs', estimatedBytes, chunkBytes: CHUNK_BYTES, runs: () => this.runs(list) }];
   }
 
-  private get group(): GroupState | undefined {
-    const group = this.parts.group();
-    return group?.service.backupObstacle() === 'stopped' ? undefined : group;
+  private get group(): StoredState | undefined {
+    const group = this.parts.group() ?? this.stored;
+    return group === undefined || isStopped(group) ? undefined : group;
   }
 
   /** Where a run ends depends only on its last blob, so a removal changes no other run. */

@@ -21,7 +21,8 @@ export async function restoreFiles(
   [store, blobs]: readonly RestoredPart[],
   site: RestoreSite,
 ): Promise<void> {
-  if (store === undefined || blobs === undefined) throw new MalformedBytes('a file store without blobs');
+  if (store === undefined) return;
+  if (blobs === undefined) throw new MalformedBytes('a file store without blobs');
   const tokenOf = (member: string): string => hash('sha256', site.clusterId + member).slice(0, 32);
   const disks = site.members.map((member) => ({ member, token: tokenOf(member) }));
   await site.restoreStore(store, [filesModule], (rows) => new RestoredLedger(rows, disks));

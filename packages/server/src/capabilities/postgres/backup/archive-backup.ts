@@ -6,9 +6,11 @@ import { createReadStream } from 'node:fs';
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import type { BackupShare, BackupUnderWay, CapturedPart } from '../../../contract/backup.ts';
+import type { Groups } from '../../../groups/groups-api.ts';
 import { PATIENCE_MS } from '../../../host/service-calls.ts';
+import type { WalArchive } from '../log/archive.ts';
 import type { ArchiveFiles } from '../log/archive-files.ts';
-import { continuedImage } from '../log/archive-image.ts';
+import { continuedImage, imageOfEntries } from '../log/archive-image.ts';
 import { type BaseCopy, foundedDatabase } from '../log/log-state.ts';
 import { segmentStart } from '../log/positions.ts';
 import { catchUp } from '../replication/reign.ts';
@@ -22,39 +24,49 @@ export interface ArchiveFacts {
   readonly base: BaseCopy;
 }
 
+export interface ArchiveBackupParts {
+  readonly groups: Groups;
+  /** Undefined while the group is not open. */
+  running(): RoleParts | undefined;
+  readArchive(): WalArchive | undefined;
+}
+
 const PAGE_BYTES = 8192;
 /** About how much smaller a base copy is than its files. */
 const USUAL_COMPRESSION = 3;
 
 export class ArchiveBackup implements BackupShare {
-  /** Undefined until the group is open. */
-  private readonly running: () => RoleParts | undefined;
+  private readonly parts: ArchiveBackupParts;
   private readonly underWay: BackupUnderWay;
   private hasQuorum = true;
+  private stored: WalArchive | undefined;
 
-  constructor(running: () => RoleParts | undefined, underWay: BackupUnderWay) {
-    this.running = running;
+  constructor(parts: ArchiveBackupParts, underWay: BackupUnderWay) {
+    this.parts = parts;
     this.underWay = underWay;
   }
 
   groups(): string[] {
-    return this.running() === undefined ? [] : [GROUP_NAME];
+    return this.archive === undefined ? [] : [GROUP_NAME];
   }
 
   async prepare(): Promise<string[]> {
-    const parts = this.running();
-    this.hasQuorum = parts === undefined || (await catchUpPatiently(parts));
+    const { groups } = this.parts;
+    const running = this.parts.running();
+    const isUp = groups.list().some(({ name, fault }) => name === GROUP_NAME && fault === undefined);
+    if (running === undefined && isUp && this.underWay.takesStored) this.stored = this.parts.readArchive();
+    this.hasQuorum = running === undefined ? this.stored === undefined : await catchUpPatiently(running);
     return this.hasQuorum ? [] : [GROUP_NAME];
   }
 
   obstacle(): string | undefined {
-    const parts = this.running();
-    const isComing = parts !== undefined && !foundedDatabase(parts.archive.state) && hasRestored(parts);
+    const running = this.parts.running();
+    const isComing = running !== undefined && !foundedDatabase(running.archive.state) && hasRestored(running);
     return isComing ? 'the restored PostgreSQL database is still being copied' : undefined;
   }
 
   capture(): CapturedPart[] {
-    const archive = this.running()?.archive;
+    const { archive } = this;
     if (archive === undefined) return [];
     const { content, files, appliedIndex } = archive;
     const { base, baseName } = content;
@@ -67,6 +79,8 @@ export class ArchiveBackup implements BackupShare {
     }
     this.underWay.ended.addEventListener('abort', archive.pin());
     const state = { ...content.state, database: { ...database, initialPassword: undefined } };
+    // After a start without a quorum, much WAL may be only in the journal.
+    const later = (this.hasQuorum ? [] : this.parts.groups.entriesAfter(GROUP_NAME, appliedIndex)) ?? [];
     const fromLsn = segmentStart(base.startLsn);
     return [
       {
@@ -80,9 +94,16 @@ export class ArchiveBackup implements BackupShare {
         name: 'postgres WAL',
         estimatedBytes: state.endLsn - fromLsn,
         chunkBytes: PIECE_BYTES,
-        runs: () => [{ read: () => continuedImage(files, state, fromLsn, false) }],
+        runs: () => [
+          { read: () => continuedImage(files, state, fromLsn, false) },
+          { read: () => imageOfEntries(state, later) },
+        ],
       },
     ];
+  }
+
+  private get archive(): WalArchive | undefined {
+    return this.parts.running()?.archive ?? this.stored;
   }
 }
 

@@ -14,7 +14,8 @@ import { GROUP_NAME } from '../settings/settings.ts';
 import type { ArchiveFacts } from './archive-backup.ts';
 
 export async function restoreArchive([copy, wal]: readonly RestoredPart[], site: RestoreSite): Promise<void> {
-  if (copy === undefined || wal === undefined) throw new MalformedBytes('a base copy without WAL');
+  if (copy === undefined) return;
+  if (wal === undefined) throw new MalformedBytes('a base copy without WAL');
   const { appliedIndex, base } = copy.facts as ArchiveFacts;
   // A failed write rejects the steps below.
   const archive = new WalArchive(join(site.directoryOf(GROUP_NAME), 'archive'), {

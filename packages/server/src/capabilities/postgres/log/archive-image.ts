@@ -8,14 +8,17 @@
  */
 import { randomUUID } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
+import { ByteReader, ByteWriter, type Entry, MalformedBytes } from '@synod/consensus';
 import { MESSAGE_BYTES_MAX, PIECE_BYTES } from '../settings/limits.ts';
 import type { ArchiveFiles, WalPlace } from './archive-files.ts';
 import {
   type BaseCopy,
   databaseOf,
+  decodeEntry,
+  lastTimeline,
   readJson,
   readPadded,
+  stateAfter,
   type WalLogState,
   writePadded,
 } from './log-state.ts';
@@ -72,6 +75,26 @@ export function* continuedImage(
   yield* walRecords(files, state, lsn);
   if (!isSameTimeline) yield encodeRecord({ kind: 'state', state });
   else if (lsn < state.endLsn) yield encodeRecord({ kind: 'end', endLsn: state.endLsn });
+}
+
+/** Continues the image of a founded database with entries that the archive has not applied. */
+export function* imageOfEntries(from: WalLogState, entries: readonly Entry[]): Generator<Buffer> {
+  let state = from;
+  for (const { payload } of entries.filter(({ kind }) => kind === 'command')) {
+    const entry = decodeEntry(payload);
+    const after = stateAfter(state, entry);
+    if (after === undefined) continue;
+    state = after;
+    if (entry.command.kind !== 'wal' && entry.command.kind !== 'timeline') continue;
+    const database = databaseOf(state);
+    const place = {
+      founding: database.founding,
+      timeline: lastTimeline(database).id,
+      lsn: entry.command.lsn,
+    };
+    yield encodeRecord({ kind: 'wal', ...place }, entry.bytes);
+  }
+  if (state !== from) yield encodeRecord({ kind: 'state', state });
 }
 
 function* walRecords(files: ArchiveFiles, state: WalLogState, fromLsn: number): Generator<Buffer> {

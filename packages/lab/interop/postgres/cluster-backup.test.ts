@@ -1,0 +1,34 @@
+/** PostgreSQL in `synod backup`, where the contract of capabilities does not reach: after a crash of all members. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { restoreFlags } from '../../harness/member-process.ts';
+import { SYNOD_JS } from '../../harness/paths.ts';
+import { connect, eventually, execute, PostgresCluster, skip, synodPostgres, valueAt } from './cluster.ts';
+
+const synod = (...words: string[]) => execute(process.execPath, [SYNOD_JS, ...words]);
+
+test('a primary that starts alone after a crash gives all its rows, also those in its journal', {
+  skip,
+}, async (t) => {
+  const [old, restored] = [
+    await PostgresCluster.prepare(),
+    await PostgresCluster.prepare({ memberCount: 1 }),
+  ];
+  t.after(() => Promise.all([old.destroy(), restored.destroy()]));
+  const primary = await old.start();
+  const connection = await connect(old.url);
+  await connection.query('create table numbers as select generate_series(1, 50000) as number');
+  connection.close();
+  await old.killAll();
+  primary.spawn();
+  await eventually('the member listens', () => primary.role().catch(() => undefined));
+  const target = join(old.base.directory, 'backups');
+  const { stderr } = await synod('--endpoints', primary.endpoint, 'backup', 'create', target);
+  assert.match(stderr, /no quorum answered in group 0, postgres/);
+
+  await synod('backup', 'restore', target, ...restoreFlags(restored.members[0]!.options));
+  await restored.start();
+  assert.equal(await valueAt(restored.url, 'select count(*) from numbers'), '50000');
+  assert.match(await synodPostgres('backup', join(target, 'own.backup'), '--url', restored.url), /^Saved/);
+});

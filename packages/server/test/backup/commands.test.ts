@@ -1,0 +1,166 @@
+/** `synod backup` against one member with files and queues. Its own port for S3 also serves as a target. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync, globSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { persistently } from '@synod/network/test/until.ts';
+import { s3Place } from '../../src/backup/targets/s3-place.ts';
+import { DoorClient } from '../capabilities/files/door-client.ts';
+import { SETTINGS } from '../capabilities/files/served-doors.ts';
+import { run } from '../cli/client/recorded-terminal.ts';
+import { TestCluster } from '../member/test-cluster.ts';
+import { backUp, endpointOf, restoredCluster, s3At, temporaryDirectory } from './test-backups.ts';
+
+const VERSIONING = '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>';
+const OPTIONS = { size: 1, files: SETTINGS };
+
+test('the commands', async (t) => {
+  const member = (await TestCluster.started(t, OPTIONS)).members[0]!;
+  const synod = (line: string, environment = {}) =>
+    run([endpointOf(member), ...line.split(' ')], { environment });
+  const home = temporaryDirectory(t);
+  const target = join(home, 'target');
+  const s3 = s3At(member);
+  const [old, current] = [randomBytes(9 * 2 ** 20), randomBytes(5_000)];
+  await persistently(() => s3.ok('PUT /photos'));
+  await s3.ok('PUT /photos?versioning', {}, VERSIONING);
+  const version = (await s3.ok('PUT /photos/cat', {}, old)).headers['x-amz-version-id'];
+  await s3.ok('PUT /photos/cat', { 'x-amz-meta-colour': 'black' }, current);
+  for (const line of ['put k v', 'user add ann:secret', 'queue create mail', 'queue send mail hello'])
+    assert.equal((await synod(line)).code, 0, line);
+
+  await t.test(
+    'one member grows to five of the other protocol, with all data and three copies',
+    async (t) => {
+      const first = await backUp(member, target);
+      assert.ok((await backUp(member, target)).writtenBytes < first.writtenBytes / 100);
+      const { members } = await restoredCluster(t, { target }, { ...OPTIONS, size: 5, protocol: 'paxos' });
+      const at = (line: string) => run([endpointOf(members[4]!), ...line.split(' ')]);
+      const read = (path: string) => persistently(() => s3At(members[4]!).ok(`GET ${path}`));
+      assert.ok((await read(`/photos/cat?versionId=${version}`)).bytes.equals(old));
+      assert.equal((await read('/photos/cat')).headers['x-amz-meta-colour'], 'black');
+      assert.match((await read('/photos?versioning')).text, /Enabled/);
+      assert.match((await at('queue receive mail')).stdout, /hello/);
+      assert.equal((await at('user list')).stdout, 'ann\n');
+      await persistently(async () => assert.equal((await at('files health')).code, 0));
+      const blobs = members.flatMap(({ config }) =>
+        globSync('groups/files-blobs/??/*', { cwd: config.dataDirectory }),
+      );
+      assert.deepEqual(
+        [...Map.groupBy(blobs, String).values()].map(({ length }) => length),
+        [3, 3, 3],
+      );
+    },
+  );
+
+  await t.test('B6 members that are restored from different backups are of different clusters', async () => {
+    const { backups } = JSON.parse((await synod(`backup list ${target} -w json`)).stdout);
+    const clusters = new Set<string>();
+    for (const { id } of backups) {
+      const directory = join(home, id);
+      const { stdout } = await synod(`backup restore ${target} --backup ${id} --data-dir ${directory}`);
+      assert.match(stdout, /^Restored backup .*\nIt has group 0, queues-\d, files, blobs\n$/);
+      clusters.add(JSON.parse(readFileSync(join(directory, 'member.json'), 'utf8')).clusterId);
+      rmSync(directory, { recursive: true });
+    }
+    assert.equal(clusters.size, 2);
+  });
+
+  await t.test('B5 verify names a flipped or missing pack, and restore leaves nothing behind', async () => {
+    const packs = globSync(join(target, 'packs/*'));
+    const pack = packs.find((path) => readFileSync(path).length > 2 ** 22)!;
+    const bytes = readFileSync(pack);
+    bytes[2 ** 22]! ^= 4;
+    for (const harm of [() => writeFileSync(pack, bytes), () => rmSync(pack)]) {
+      harm();
+      const verified = await synod(`backup verify ${target} --all`);
+      assert.deepEqual([verified.code, verified.stdout.split(pack).length - 1], [1, 2]);
+      const restored = await synod(`backup restore ${target} --data-dir ${home}/data --wal-dir ${home}/wal`);
+      assert.deepEqual([restored.code, restored.stderr.includes(pack)], [1, true]);
+      assert.deepEqual(
+        readdirSync(home).filter((name) => name !== 'wal'),
+        ['target'],
+      );
+      assert.deepEqual(existsSync(`${home}/wal`) ? readdirSync(`${home}/wal`) : [], []);
+    }
+    assert.match((await synod(`backup create ${target} --keep 1`)).stdout, /(Removed backup .*\n){2}Freed/);
+    assert.match((await synod(`backup verify ${target} --all`)).stdout, /^Backup \S+ is sound\n$/);
+  });
+
+  await t.test('a snapshot says what it lacks', async () => {
+    const { code, stderr } = await synod(`snapshot save ${home}/keys.db`);
+    assert.equal(code, 0);
+    assert.match(stderr, /lacks all data in files, queues-\d\. `synod backup create` saves everything/);
+  });
+
+  await t.test('bad input gets its cause', async () => {
+    for (const [line, cause] of [
+      ['backup create', /needs a target/],
+      ['backup create gs://bucket', /a directory or s3:\/\/BUCKET\/PREFIX/],
+      ['backup create s3://bucket', /needs the variables AWS_ACCESS_KEY_ID/],
+      [`backup create ${home}/keys.db`, /could not use .*not a directory/],
+      [`backup create ${target} --keep 0`, /--keep must be a number from 1/],
+      [`backup create ${target} --backup-key-file ${home}/none`, /cannot be read/],
+      [`backup list ${home}/none`, /has no backups/],
+      [`backup verify ${target} --backup 1999`, /no backups whose id begins with "1999"/],
+      [`backup restore ${target} --data-dir ${home}`, /not empty/],
+    ] as const) {
+      const { code, stderr } = await synod(line);
+      assert.notEqual(code, 0, line);
+      assert.match(stderr, cause);
+    }
+  });
+
+  await t.test('an encrypted backup goes to S3, through failures of the store', async (t) => {
+    const key = JSON.parse((await synod('access-key add ann -w json')).stdout);
+    await new DoorClient(s3.port).signingWith(key).ok('PUT /backups');
+    let count = 0;
+    const flaky = createServer((asked, answer) => {
+      if (++count % 9 === 2) return void answer.writeHead(503).end();
+      if (count % 9 === 5) return void asked.destroy();
+      const { method, url: path, headers } = asked;
+      asked.pipe(
+        request({ host: '127.0.0.1', port: s3.port, method, path, headers }, (from) =>
+          from.pipe(answer.writeHead(from.statusCode!, from.headers)),
+        ),
+      );
+    }).listen(0, '127.0.0.1');
+    t.after(() => flaky.close());
+    await once(flaky, 'listening');
+    const variables = {
+      AWS_ENDPOINT_URL: `http://127.0.0.1:${(flaky.address() as AddressInfo).port}`,
+      AWS_ACCESS_KEY_ID: key.id,
+      AWS_SECRET_ACCESS_KEY: key.secret,
+    };
+    // As Windows saves it.
+    writeFileSync(join(home, 'key'), `\ufeff${'k'.repeat(32)}\r\n`, 'utf16le');
+    const place = `s3://backups/a+b/é&c --backup-key-file ${home}/key`;
+    assert.partialDeepStrictEqual(await synod(`backup create ${place}`, variables), { code: 0, stderr: '' });
+    writeFileSync(join(home, 'key'), 'k'.repeat(32));
+    assert.match((await synod(`backup verify ${place}`, variables)).stdout, /is sound/);
+    assert.match(
+      (await synod(`backup restore ${place} --data-dir ${home}/data`, variables)).stdout,
+      /^Restored/,
+    );
+    const refusal = async (line: string, more = {}) => (await synod(line, { ...variables, ...more })).stderr;
+    assert.match(await refusal('backup list s3://backups/a+b/é&c'), /is encrypted/);
+    assert.match(await refusal('backup list s3://other'), /NoSuchBucket.*Create the bucket first/);
+    assert.match(
+      await refusal(`backup list ${place}`, { AWS_SECRET_ACCESS_KEY: 'x' }),
+      /SignatureDoesNotMatch/,
+    );
+  });
+});
+
+test("without an endpoint, a bucket has Amazon's address", () => {
+  const variables = { AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b', AWS_DEFAULT_REGION: 'eu-west-1' };
+  assert.partialDeepStrictEqual(s3Place('s3://logs//a/b/', variables), {
+    bucketUrl: 'https://logs.s3.eu-west-1.amazonaws.com/',
+    prefix: 'a/b/',
+  });
+  assert.equal(s3Place('s3://my.logs', variables)?.bucketUrl, 'https://s3.eu-west-1.amazonaws.com/my.logs/');
+});

@@ -1,0 +1,106 @@
+/** Backups that the cluster takes itself, and what it knows of them. */
+import assert from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
+import { backupFindings } from '../../src/backup/taking/backup-findings.ts';
+import { type BackupEvent, lastBackupMs } from '../../src/backup/taking/backup-history.ts';
+import { isDue } from '../../src/backup/taking/backup-schedule.ts';
+import type { Host } from '../../src/host/host.ts';
+import { run } from '../cli/client/recorded-terminal.ts';
+import { accepted, refused } from '../config/read.ts';
+import { TestCluster, type TestMember } from '../member/test-cluster.ts';
+import { backUp, temporaryDirectory } from './test-backups.ts';
+
+const HOUR_MS = 3_600_000;
+const PLAN = { target: '/t', variables: {}, intervalMs: HOUR_MS, retention: '2', passphrases: [] };
+const event = (atMs: number, more: Partial<BackupEvent> = {}): BackupEvent => ({
+  ...{ id: `${atMs}`, atMs, target: '/t', member: 'm1', isScheduled: true, bytes: 1, writtenBytes: 1 },
+  ...more,
+});
+
+test('a backup is due after its interval, and sooner after a failure', () => {
+  const failure = (atMs: number) => event(atMs, { problem: 'no room' });
+  for (const [events, dueMs] of [
+    [[event(0)], HOUR_MS],
+    [[event(9, { isScheduled: false }), event(8, { target: '/other' }), event(0)], HOUR_MS],
+    [[failure(5), event(0)], 10_005],
+    [[failure(7), failure(6), failure(5)], 40_007],
+  ] as const)
+    assert.deepEqual([isDue(events, PLAN, dueMs - 1), isDue(events, PLAN, dueMs)], [false, true]);
+});
+
+test('health warns of no backup, an overdue one, and a failed schedule', () => {
+  const problems = (
+    events: BackupEvent[],
+    nowMs: number,
+    settings: object = { schedule: PLAN, ageMsMax: 100 },
+  ) => backupFindings(events, settings, nowMs).map(({ severity, problem }) => `${severity}: ${problem}`);
+  assert.deepEqual(problems([], 0), ['warning: the cluster has no backup']);
+  assert.deepEqual(problems([], 0, {}), []);
+  assert.deepEqual(problems([event(0)], 100), []);
+  assert.match(
+    problems([event(90, { isScheduled: false, problem: 'it lacks files' }), event(0)], 101).join(),
+    /overdue/,
+  );
+  assert.deepEqual(problems([event(2, { isScheduled: false }), event(1, { problem: 'no room' })], 3), [
+    'warning: the last scheduled backup failed at m1: no room',
+  ]);
+});
+
+test('the flags are checked at the start', () => {
+  assert.deepEqual(accepted('').backups, { schedule: undefined, ageMsMax: 168 * HOUR_MS });
+  assert.equal(accepted('--backup-target=/t --backup-interval=1h').backups.ageMsMax, 2 * HOUR_MS);
+  assert.equal(accepted('--backup-warning-age=0').backups.ageMsMax, undefined);
+  assert.match(refused('--backup-target=s3://bucket').message, /AWS_ACCESS_KEY_ID/);
+  assert.match(refused('--backup-target=/t --backup-keep=7d').message, /--backup-keep.*last=3,daily=7/);
+  assert.match(refused('--backup-target=/t --backup-interval=0').message, /at least 1s/);
+});
+
+test('the leader takes backups, keeps some, reports a failure, and its successor goes on', async (t) => {
+  const target = join(temporaryDirectory(t), 'target');
+  writeFileSync(target, 'not a directory');
+  const hosts = new Map<string, Host>();
+  const cluster = await TestCluster.started(t, {
+    backups: { schedule: { ...PLAN, target, intervalMs: 1_000 }, ageMsMax: HOUR_MS },
+    electionTimeoutMs: 1_000,
+    onHost: (host) => hosts.set(host.config.name, host),
+  });
+  const hostOf = ({ config }: TestMember): Host => hosts.get(config.name)!;
+  const problemsAt = async (member: TestMember) =>
+    (await Promise.all(hostOf(member).checks.ofCluster.map((check) => check())))
+      .flat()
+      .map(({ problem }) => problem)
+      .join();
+  const metric = async ({ running }: TestMember, name: string) => {
+    const page = await (await fetch(`http://127.0.0.1:${running!.clientPorts[0]}/metrics`)).text();
+    return Number(new RegExp(`^synod_backup_${name} (.*)$`, 'm').exec(page)![1]);
+  };
+  const { leader, followers } = await cluster.roles(cluster.members[0]!);
+  const follower = followers[0]!;
+  await until(async () =>
+    /scheduled backup failed.*not a directory.*has no backup/.test(await problemsAt(follower)),
+  );
+  const failures = await Promise.all(cluster.members.map((member) => metric(member, 'failures_total')));
+  assert.ok(Math.max(...failures) >= 1);
+
+  rmSync(target);
+  await until(async () => !/backup/.test(await problemsAt(follower)));
+  const byHand = await backUp(follower, target);
+  await cluster.stop(leader);
+  const takers = async (): Promise<string[]> => {
+    const { stdout } = await run(['backup', 'list', target, '-w', 'json']);
+    return JSON.parse(stdout).backups.map(({ id, member }: typeof byHand) =>
+      id === byHand.id ? 'hand' : member,
+    );
+  };
+  const others = `(${followers.map(({ config }) => config.name).join('|')})`;
+  await until(async () => new RegExp(`^hand,${others},${others}$`).test((await takers()).join()));
+
+  const lastMs = (await lastBackupMs(hostOf(follower)))!;
+  assert.ok(lastMs > byHand.takenAtMs);
+  await Promise.all(followers.map((member) => cluster.stop(member)));
+  await cluster.start(follower);
+  assert.ok((await metric(follower, 'last_success_timestamp_seconds')) >= lastMs / 1000);
+});
