@@ -1,8 +1,10 @@
 /** Asks all members and capabilities, and gives the one verdict on the cluster (docs/operate/health.md). */
+
 import { holdersOf, type MemberFacts } from '@synod/coordination';
 import type { GroupVerdict, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { listText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { lastBackupMs } from '../backup/taking/backup-history.ts';
 import { StreamNotServed } from '../groups/groups-api.ts';
 import { failure, type HealthFinding } from '../host/health.ts';
 import { OwnCallError } from '../host/own-calls.ts';
@@ -24,9 +26,10 @@ const WORST_FIRST = ['failure', 'degraded', 'warning'];
 export async function judge(sources: HealthSources, given: readonly string[]): Promise<HealthVerdict> {
   const without = [...new Set(given.map((one) => idOf(sources.cluster.machine.directory.list(), one)))];
   const survey = await takeSurvey(sources);
-  const [ofCapabilities, ofCluster] = await Promise.all([
+  const [ofCapabilities, ofCluster, backupMs] = await Promise.all([
     capabilityFindings(sources, survey, without),
     findingsOf(sources.host.checks.ofCluster),
+    lastBackupMs(sources.host).catch(() => undefined),
   ]);
   const findings = [
     ...reportedFindings(survey, without),
@@ -49,6 +52,7 @@ export async function judge(sources: HealthSources, given: readonly string[]): P
     without: without.map((id) => survey.nameOf(id)),
     findings,
     spare: Math.max(0, Math.min(...spares)),
+    backupAgeSeconds: backupMs && Math.max(0, Math.round((Date.now() - backupMs) / 1000)),
     groups: used.map((group) => groupVerdict(survey, group)),
   };
 }

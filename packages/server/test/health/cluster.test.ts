@@ -1,8 +1,10 @@
 /** `synod health` and its relatives on real members, and the changes of members that it guards. */
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { persistently, until } from '@synod/network/test/until.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
+import { temporaryDirectory } from '../backup/test-backups.ts';
 import { SETTINGS } from '../capabilities/files/served-doors.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
@@ -46,6 +48,8 @@ for (const protocol of PROTOCOLS)
       for (const { write } of [files, queues]) await persistently(() => write(m1, 'thing'));
 
       await says(m1, 'health --wait', 0, /^Healthy.*loss of 1 member[\s\S]*^files +m\d +3 of 3: m1 m2 m3/m);
+      await says(m1, `backup create ${temporaryDirectory(t)}`, 0, /./);
+      await says(m3, 'health', 0, /^The last backup is \d+ s old/m);
       await says(m1, 'health --without m2', 0, /^Yes/);
       await says(m1, 'health --without m2,m3', 1, /^No[\s\S]*groups 0, .*no majority/);
       await says(m1, 'health --without m9', 1, /no member "m9". The members are m1, m2 and m3/);

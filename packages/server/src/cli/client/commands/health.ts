@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
-import { counted, countText, listText } from '@synod/dashboard/text/quantities.ts';
+import { counted, countText, durationText, listText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
 import { printable } from '../../process/help-layout.ts';
@@ -90,6 +90,9 @@ function linesOf(context: OwnContext, verdict: HealthVerdict): string[] {
   ]);
   return [
     headline(verdict),
+    ...(verdict.backupAgeSeconds === undefined
+      ? []
+      : [`The last backup is ${durationText(verdict.backupAgeSeconds)} old.`]),
     ...verdict.findings.flatMap(({ severity, problem, remedy }) => [
       '',
       `${severity}: ${problem}`,
