@@ -8,27 +8,33 @@ import { connect, eventually, execute, PostgresCluster, skip, synodPostgres, val
 
 const synod = (...words: string[]) => execute(process.execPath, [SYNOD_JS, ...words]);
 
-test('a primary that starts alone after a crash gives all its rows, also those in its journal', {
-  skip,
-}, async (t) => {
-  const [old, restored] = [
-    await PostgresCluster.prepare(),
-    await PostgresCluster.prepare({ memberCount: 1 }),
-  ];
-  t.after(() => Promise.all([old.destroy(), restored.destroy()]));
-  const primary = await old.start();
-  const connection = await connect(old.url);
-  await connection.query('create table numbers as select generate_series(1, 50000) as number');
-  connection.close();
-  await old.killAll();
-  primary.spawn();
-  await eventually('the member listens', () => primary.role().catch(() => undefined));
-  const target = join(old.base.directory, 'backups');
-  const { stderr } = await synod('--endpoints', primary.endpoint, 'backup', 'create', target);
-  assert.match(stderr, /no quorum answered in group 0, postgres/);
+for (const isSaved of [false, true])
+  test(`a primary that starts alone after a crash gives ${isSaved ? 'the last rows' : 'the whole database'} from its journal`, {
+    skip,
+  }, async (t) => {
+    const [old, restored] = [
+      await PostgresCluster.prepare(),
+      await PostgresCluster.prepare({ memberCount: 1 }),
+    ];
+    t.after(() => Promise.all([old.destroy(), restored.destroy()]));
+    let primary = await old.start();
+    if (isSaved) {
+      // A clean stop saves the archive.
+      await Promise.all(old.members.map((member) => member.stop()));
+      primary = await old.start();
+    }
+    const connection = await connect(old.url);
+    await connection.query('create table numbers as select generate_series(1, 50000) as number');
+    connection.close();
+    await old.killAll();
+    primary.spawn();
+    await eventually('the member listens', () => primary.role().catch(() => undefined));
+    const target = join(old.base.directory, 'backups');
+    const { stderr } = await synod('--endpoints', primary.endpoint, 'backup', 'create', target);
+    assert.match(stderr, /no quorum answered in group 0, postgres/);
 
-  await synod('backup', 'restore', target, ...restoreFlags(restored.members[0]!.options));
-  await restored.start();
-  assert.equal(await valueAt(restored.url, 'select count(*) from numbers'), '50000');
-  assert.match(await synodPostgres('backup', join(target, 'own.backup'), '--url', restored.url), /^Saved/);
-});
+    await synod('backup', 'restore', target, ...restoreFlags(restored.members[0]!.options));
+    await restored.start();
+    assert.equal(await valueAt(restored.url, 'select count(*) from numbers'), '50000');
+    assert.match(await synodPostgres('backup', join(target, 'own.backup'), '--url', restored.url), /^Saved/);
+  });

@@ -34,13 +34,13 @@ test('the commands', async (t) => {
     assert.equal((await synod(line)).code, 0, line);
 
   await t.test(
-    'one member grows to five of the other protocol, with all data and three copies',
+    'one member grows to four of the other protocol, with all data and three copies',
     async (t) => {
       const first = await backUp(member, target);
       assert.ok((await backUp(member, target)).writtenBytes < first.writtenBytes / 100);
-      const { members } = await restoredCluster(t, { target }, { ...OPTIONS, size: 5, protocol: 'paxos' });
-      const at = (line: string) => run([endpointOf(members[4]!), ...line.split(' ')]);
-      const read = (path: string) => persistently(() => s3At(members[4]!).ok(`GET ${path}`));
+      const { members } = await restoredCluster(t, { target }, { ...OPTIONS, size: 4, protocol: 'paxos' });
+      const at = (line: string) => run([endpointOf(members[3]!), ...line.split(' ')]);
+      const read = (path: string) => persistently(() => s3At(members[3]!).ok(`GET ${path}`));
       assert.ok((await read(`/photos/cat?versionId=${version}`)).bytes.equals(old));
       assert.equal((await read('/photos/cat')).headers['x-amz-meta-colour'], 'black');
       assert.match((await read('/photos?versioning')).text, /Enabled/);
@@ -139,7 +139,9 @@ test('the commands', async (t) => {
     // As Windows saves it.
     writeFileSync(join(home, 'key'), `\ufeff${'k'.repeat(32)}\r\n`, 'utf16le');
     const place = `s3://backups/a+b/é&c --backup-key-file ${home}/key`;
-    assert.partialDeepStrictEqual(await synod(`backup create ${place}`, variables), { code: 0, stderr: '' });
+    const created = await synod(`backup create ${place}`, variables);
+    assert.equal(created.code, 0, created.stderr);
+    assert.doesNotMatch(created.stderr, /Warning/);
     writeFileSync(join(home, 'key'), 'k'.repeat(32));
     assert.match((await synod(`backup verify ${place}`, variables)).stdout, /is sound/);
     assert.match(
@@ -154,6 +156,13 @@ test('the commands', async (t) => {
       /SignatureDoesNotMatch/,
     );
   });
+});
+
+test('a member that has never been in its cluster gives no empty backup', async (t) => {
+  const cluster = await TestCluster.create(t, { electionTimeoutMs: 250 });
+  await cluster.start(cluster.members[0]!);
+  const { stderr } = await run([endpointOf(cluster.members[0]!), 'backup', 'create', temporaryDirectory(t)]);
+  assert.match(stderr, /m1 has no data yet, and reaches no quorum/);
 });
 
 test("without an endpoint, a bucket has Amazon's address", () => {

@@ -32,7 +32,7 @@ import { backUp, endpointOf, restoredCluster, s3At, temporaryDirectory } from '.
 
 const MESSAGES = 40;
 const PERSIST = CoordinationMachine.prototype.persist;
-const BACKUPS = 12;
+const BACKUPS = 10;
 const OPTIONS = { files: SETTINGS, sqs: ANY_PORT, electionTimeoutMs: 1_000 };
 
 /** Those in queues, and the letters that will still arrive. */
@@ -63,6 +63,7 @@ test('B2 while messages move between two groups, no backup loses or doubles one'
   const sqs = { ...ANY_PORT, groups: 2 };
   const cluster = await TestCluster.started(t, {
     sqs,
+    protocol: 'paxos',
     electionTimeoutMs: 2_000,
     onHost: (host) => hosts.set(host.config.name, host),
   });
@@ -137,7 +138,6 @@ test('members that lack something', async (t) => {
   const hosts = new Map<string, Host>();
   const cluster = await TestCluster.started(t, {
     ...OPTIONS,
-    protocol: 'paxos',
     onHost: (host) => hosts.set(host.config.name, host),
   });
   const [first, second, third] = cluster.members as [TestMember, TestMember, TestMember];

@@ -8,6 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { connect, InvalidError } from '@synod/sdk';
 import { type EmbeddedMember, type MemberOptions, openMember } from '../../src/embedded/open-member.ts';
+import { run } from '../cli/client/recorded-terminal.ts';
 import { PROTOCOLS } from '../member/protocols.ts';
 
 function directory(context: TestContext): string {
@@ -25,6 +26,43 @@ test('a single member needs no port and keeps its data over a restart', async (c
   const second = await openMember({ dataDirectory });
   context.after(() => second.close());
   assert.equal((await second.synod.get('greeting'))?.value, 'hello');
+});
+
+test('one member grows to three by a backup, and keeps its messages', async (context) => {
+  const parent = directory(context);
+  const [port, ...ports] = await freePorts(4);
+  const synod = async (line: string) =>
+    assert.partialDeepStrictEqual(await run(line.split(' ')), { code: 0 });
+  const single = await openMember({
+    dataDirectory: join(parent, 'old'),
+    clientUrls: `http://127.0.0.1:${port}`,
+  });
+  context.after(() => single.close());
+  for (let number = 0; number < 5; number++) await single.synod.queue('mail').send(number);
+  await synod(`backup create ${parent}/backups --endpoints 127.0.0.1:${port}`);
+  const peers = Object.entries({ a: 0, b: 1, c: 2 }).map(
+    ([name, at]) => [name, `http://127.0.0.1:${ports[at]}`] as const,
+  );
+  const cluster = `--initial-cluster ${peers.map((peer) => peer.join('='))}`;
+  for (const [name, url] of peers)
+    await synod(
+      `backup restore ${parent}/backups --name ${name} --data-dir ${parent}/${name} ${cluster} --initial-advertise-peer-urls ${url}`,
+    );
+  const members = await Promise.all(
+    peers.map(([name]) =>
+      openMember({
+        dataDirectory: join(parent, name),
+        name,
+        peers: Object.fromEntries(peers),
+        timeoutMs: 60_000,
+      }),
+    ),
+  );
+  try {
+    assert.equal((await members[2]!.synod.queue('mail').counts()).ready, 5);
+  } finally {
+    await Promise.all([single, ...members].map((member) => member.close()));
+  }
 });
 
 for (const protocol of PROTOCOLS)

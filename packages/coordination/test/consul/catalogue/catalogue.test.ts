@@ -1,8 +1,15 @@
 /** The catalogue as replicated state: its indexes, what belongs together, and who runs which check. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type CatalogueCheck, serviceTopic, sessionId } from '@synod/coordination';
+import {
+  BackupImage,
+  type CatalogueCheck,
+  MemoryBackend,
+  serviceTopic,
+  sessionId,
+} from '@synod/coordination';
 import { sessionsModule } from '../../../src/sessions/sessions-module.ts';
+import { MachineUnderTest } from '../../machine/machine-under-test.ts';
 import { check, node, service, setCheck, setNode, setService } from './catalogue-facts.ts';
 import { CatalogueUnderTest } from './catalogue-under-test.ts';
 
@@ -304,4 +311,17 @@ test('the catalogue is the same after a power cut, a restart and an image', () =
   subject.change(setNode('n2'));
   subject.subject.moveByImage(100);
   assert.equal(subject.catalogue.nodes().length, 2);
+});
+
+test('a restored catalogue takes the word of a leader whose epoch is below those of the old cluster', () => {
+  const old = new CatalogueUnderTest();
+  old.run({ kind: 'assign', epoch: 9, silent: [] });
+  const image = old.subject.machine.capture();
+  const backend = new MemoryBackend();
+  const backup = new BackupImage(backend);
+  for (let piece = image.next(); piece !== undefined; piece = image.next()) backup.write(piece);
+  const restored = new MachineUnderTest(backend);
+  restored.log.length = restored.machine.appliedIndex;
+  const [result] = restored.run({ module: 'catalogue', kind: 'assign', epoch: 2, silent: [HOME] });
+  assert.equal(result?.kind, 'catalogueChanged');
 });

@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
+import { BackupProblem } from '../backup-problem.ts';
 import { PACK_USE_MIN } from './limits.ts';
 import type { BackupManifest, StoredChunk } from './manifest.ts';
 import { type BackupRepository, DamagedFile } from './repository.ts';
@@ -13,12 +14,15 @@ export class KnownChunks {
   private readonly database: RootDatabase<StoredChunk | number, Key>;
 
   constructor(temporaryDirectory: string) {
-    const directory = mkdtempSync(join(temporaryDirectory, 'synod-backup-'));
     try {
+      const directory = mkdtempSync(join(temporaryDirectory, 'synod-backup-'));
       this.database = open({ path: join(directory, 'chunks.lmdb'), noSync: true, overlappingSync: false });
-    } finally {
       // The open file stays usable, and not even a kill leaves it behind.
       rmSync(directory, { recursive: true });
+    } catch (error) {
+      throw new BackupProblem(
+        `could not create a temporary file in ${temporaryDirectory}: ${(error as Error).message}`,
+      );
     }
   }
 

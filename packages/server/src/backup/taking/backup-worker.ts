@@ -56,7 +56,11 @@ const summary = await createBackup({
   interrupted: interruption.signal,
 });
 await member.record({ summary, target: plan.target });
-const { hindrance } = await pruneAfter(repository, summary, parseRetention(plan.retention));
+// The backup is whole, so this is no reason to take it again.
+const hindrance = await pruneAfter(repository, summary, parseRetention(plan.retention)).then(
+  (pruned) => pruned.hindrance,
+  (error: Error) => error.message,
+);
 if (hindrance !== undefined)
   tell({ kind: 'warning', text: `the space of old backups is not freed: ${hindrance}` });
 tell({ kind: 'done' });

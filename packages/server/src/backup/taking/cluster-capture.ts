@@ -65,9 +65,9 @@ export class ClusterCapture implements BackupUnderWay {
       catchingUp,
       ...shares.map(([, share]) => share.prepare()),
     ]);
-    if (!hasQuorum && service.status().appliedIndex === 0)
-      throw new BackupProblem(`${config.name} has no data yet, and reaches no quorum. Ask another member`);
     const parts = await this.atOneMoment(shares, closed);
+    if (!hasQuorum && parts.isEmpty)
+      throw new BackupProblem(`${config.name} has no data yet, and reaches no quorum. Ask another member`);
     this.steps = this.stepsOf(parts.captured);
     return {
       takenAtMs,
@@ -124,13 +124,14 @@ export class ClusterCapture implements BackupUnderWay {
       if ((obstacle === undefined && !isNew) || performance.now() > endMs) {
         if (obstacle !== undefined) throw new BackupProblem(`${obstacle}. Try again later`);
         for (const name of missing) this.lacksGroup(name);
+        const { isEmpty, ...main } = storePart(MAIN_GROUP, service, this.ended);
         const captured = [
-          { ...storePart(MAIN_GROUP, service, this.ended), capability: '' },
+          { ...main, capability: '' },
           ...shares.flatMap(([capability, share]) =>
             share.capture().map((part) => ({ ...part, capability })),
           ),
         ];
-        return { captured, revision: service.revision };
+        return { captured, isEmpty, revision: service.revision };
       }
       await delay(CAPTURE_POLL_MS);
     }

@@ -36,7 +36,7 @@ export function storePart(
   service: StoredState['service'],
   ended: AbortSignal,
   see?: (piece: Uint8Array) => void,
-): CapturedPart {
+): CapturedPart & { readonly isEmpty: boolean } {
   let image: StateBackup | ServiceFailure | undefined;
   service.backup({
     complete(result) {
@@ -44,7 +44,7 @@ export function storePart(
     },
   });
   assert(image?.kind === 'stateBackup', 'a store without an obstacle is captured at once');
-  const { storedBytes, next, close, isClosed } = image;
+  const { index, storedBytes, next, close, isClosed } = image;
   ended.addEventListener('abort', close);
   function* pieces(): Generator<Uint8Array> {
     for (let piece = next(); piece !== undefined; piece = next()) {
@@ -55,5 +55,11 @@ export function storePart(
     // An open image keeps the store from reusing its pages.
     close();
   }
-  return { name, estimatedBytes: storedBytes, chunkBytes: STORE_CHUNK_BYTES, runs: () => [{ read: pieces }] };
+  return {
+    name,
+    isEmpty: index === 0,
+    estimatedBytes: storedBytes,
+    chunkBytes: STORE_CHUNK_BYTES,
+    runs: () => [{ read: pieces }],
+  };
 }

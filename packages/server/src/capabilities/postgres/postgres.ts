@@ -1,6 +1,7 @@
 /** Replicated PostgreSQL as a member serves it (docs/use/postgres.md, docs/internals/spec/postgres.md). */
 
 import { once } from 'node:events';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
@@ -12,7 +13,7 @@ import type { GroupLog } from '../../groups/groups-api.ts';
 import { degraded, failure, type HealthFinding, membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import type { RouteHandler } from '../../host/http/http-routes.ts';
-import { ArchiveBackup } from './backup/archive-backup.ts';
+import { ArchiveBackup, REPLAYS_DIRECTORY } from './backup/archive-backup.ts';
 import { WalArchive } from './log/archive.ts';
 import { archiveBytes } from './log/archive-image.ts';
 import { EMPTY_STATE, foundedDatabase } from './log/log-state.ts';
@@ -83,6 +84,7 @@ export class Postgres implements RunningCapability {
     const { host, settings } = this;
     const programs = await findPrograms(settings);
     const home = host.groups.directoryOf(GROUP_NAME);
+    await rm(join(home, REPLAYS_DIRECTORY), { recursive: true, force: true });
     const directory = new ServerDirectory(join(home, 'server'), programs);
     this.files = { home, directory };
     const database = foundedDatabase(this.openArchive(home)?.state ?? EMPTY_STATE);

@@ -2,13 +2,17 @@
  * PostgreSQL in a backup of the cluster: this member's archive, so its server is not needed. The base copy is uncompressed,
  * because a later one then shares its unchanged pages.
  */
+
+import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import type { BackupShare, BackupUnderWay, CapturedPart } from '../../../contract/backup.ts';
 import type { Groups } from '../../../groups/groups-api.ts';
 import { PATIENCE_MS } from '../../../host/service-calls.ts';
-import type { WalArchive } from '../log/archive.ts';
+import { WalArchive } from '../log/archive.ts';
 import type { ArchiveFiles } from '../log/archive-files.ts';
 import { continuedImage, imageOfEntries } from '../log/archive-image.ts';
 import { type BaseCopy, foundedDatabase } from '../log/log-state.ts';
@@ -30,6 +34,9 @@ export interface ArchiveBackupParts {
   running(): RoleParts | undefined;
   readArchive(): WalArchive | undefined;
 }
+
+/** In the group's directory. A start removes it. */
+export const REPLAYS_DIRECTORY = 'replays';
 
 const PAGE_BYTES = 8192;
 /** About how much smaller a base copy is than its files. */
@@ -56,7 +63,9 @@ export class ArchiveBackup implements BackupShare {
     const isUp = groups.list().some(({ name, fault }) => name === GROUP_NAME && fault === undefined);
     if (running === undefined && isUp && this.underWay.takesStored) this.stored = this.parts.readArchive();
     this.hasQuorum = running === undefined ? this.stored === undefined : await catchUpPatiently(running);
-    return this.hasQuorum ? [] : [GROUP_NAME];
+    if (this.hasQuorum) return [];
+    if (this.archive !== undefined && !foundedDatabase(this.archive.state)) await this.replayJournal();
+    return [GROUP_NAME];
   }
 
   obstacle(): string | undefined {
@@ -103,7 +112,22 @@ export class ArchiveBackup implements BackupShare {
   }
 
   private get archive(): WalArchive | undefined {
-    return this.parts.running()?.archive ?? this.stored;
+    return this.stored ?? this.parts.running()?.archive;
+  }
+
+  /** Until its log is first trimmed, a member that was killed has the whole database only in its journal. */
+  private async replayJournal(): Promise<void> {
+    const { groups } = this.parts;
+    const { ended } = this.underWay;
+    ended.throwIfAborted();
+    const directory = join(groups.directoryOf(GROUP_NAME), REPLAYS_DIRECTORY, randomUUID());
+    let failure: Error | undefined;
+    const archive = new WalArchive(directory, { changed() {}, failed: (error) => (failure = error) });
+    ended.addEventListener('abort', () => rm(directory, { recursive: true, force: true }).catch(() => {}));
+    archive.apply(groups.entriesAfter(GROUP_NAME, 0) ?? []);
+    await archive.files.written();
+    if (failure !== undefined) throw failure;
+    this.stored = archive;
   }
 }
 
