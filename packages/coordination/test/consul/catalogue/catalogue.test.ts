@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import {
   BackupImage,
   type CatalogueCheck,
+  catalogueModule,
   MemoryBackend,
   serviceTopic,
   sessionId,
@@ -322,6 +323,6 @@ test('a restored catalogue takes the word of a leader whose epoch is below those
   for (let piece = image.next(); piece !== undefined; piece = image.next()) backup.write(piece);
   const restored = new MachineUnderTest(backend);
   restored.log.length = restored.machine.appliedIndex;
-  const [result] = restored.run({ module: 'catalogue', kind: 'assign', epoch: 2, silent: [HOME] });
-  assert.equal(result?.kind, 'catalogueChanged');
+  restored.run({ module: 'catalogue', kind: 'assign', epoch: 2, silent: [HOME] });
+  assert.deepEqual(restored.machine.state(catalogueModule).silentMembers, [HOME]);
 });
