@@ -5,6 +5,9 @@ import { ignoreRefusal } from '../model/file-refusal.ts';
 import { fetchBlock } from './body-reader.ts';
 import type { KeeperLife } from './keeper-life.ts';
 
+/** A small blob costs a round trip and a sync, so several are copied at once. */
+const RUN_BLOBS_MAX = 8;
+
 export class BlobCopier {
   private readonly life: KeeperLife;
   /** Moves on even after failures, so that blobs without a source do not hold up the others. */
@@ -14,7 +17,7 @@ export class BlobCopier {
     this.life = life;
   }
 
-  /** Copies one blob at a time, so that clients get most of the disks. @returns whether there is more to do */
+  /** Copies one large blob or a few small ones at a time, so that clients get most of the disks. @returns whether there is more to do */
   async round(): Promise<boolean> {
     const { ports, shelf, disk } = this.life;
     const { blobs, next } = await ports.state.peek('joining', { disk, from: this.from });
@@ -22,14 +25,18 @@ export class BlobCopier {
     const copied: (BlobId & { plan: number })[] = [];
     let hasProgress = false;
     let toldMs = ports.nowMs();
-    for (const blob of blobs) {
+    const copyOne = async (blob: BlobFacts): Promise<void> => {
       const { plan } = present(
         blob.join.find((join) => join.disk === disk),
         'F6: a blob that joins a disk has a plan for it',
       );
       if (await shelf.exclusively(blob, () => this.copy(blob)).catch(ignoreRefusal))
         copied.push({ life: blob.life, number: blob.number, plan });
-      if (copied.length > 0 && (blob === blobs.at(-1) || ports.nowMs() - toldMs > ports.tuning.roundMs)) {
+    };
+    const runs = runsOf(blobs, ports.tuning.blockBytes);
+    for (const run of runs) {
+      await Promise.all(run.map(copyOne));
+      if (copied.length > 0 && (run === runs.at(-1) || ports.nowMs() - toldMs > ports.tuning.roundMs)) {
         await ports.state.change('haveCopies', { disk, blobs: copied.splice(0) });
         hasProgress = true;
         toldMs = ports.nowMs();
@@ -57,4 +64,20 @@ export class BlobCopier {
     ports.observe({ kind: 'copied', bytes: blob.size });
     return true;
   }
+}
+
+/** Neighbours share a run while they have at most `bytesMax` together. */
+function runsOf(blobs: readonly BlobFacts[], bytesMax: number): BlobFacts[][] {
+  const runs: BlobFacts[][] = [];
+  let bytes = 0;
+  for (const blob of blobs) {
+    const run = runs.at(-1);
+    bytes += blob.size;
+    if (run !== undefined && run.length < RUN_BLOBS_MAX && bytes <= bytesMax) run.push(blob);
+    else {
+      runs.push([blob]);
+      bytes = blob.size;
+    }
+  }
+  return runs;
 }
