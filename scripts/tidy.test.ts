@@ -35,7 +35,7 @@ function sourceFiles(pattern: string): SourceFile[] {
 const shipped = sourceFiles('packages/*/src/**/*.{ts,tsx}');
 const everything = [
   ...shipped,
-  ...sourceFiles('packages/*/{test,harness,bench,fuzz,interop,nemesis,crash-images,site}/**/*.ts'),
+  ...sourceFiles('packages/*/{test,harness,bench,fuzz,interop,nemesis,drill,crash-images,site}/**/*.ts'),
   ...sourceFiles('scripts/*.ts'),
 ];
 

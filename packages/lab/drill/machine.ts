@@ -1,0 +1,146 @@
+/** What the manual calls a machine: addresses, disks, installed releases, and the member that systemd would run there. */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { freePorts } from '@synod/network/test/free-ports.ts';
+import { type Access, type Addresses, everythingOn, SERVED, urlAt } from '../harness/everything-on.ts';
+import { MemberProcess } from '../harness/member-process.ts';
+import { ROOT } from '../harness/paths.ts';
+import { target } from '../harness/target.ts';
+import { SlowLink } from './slow-link.ts';
+
+export interface MachinePlan {
+  readonly consensus: string;
+  readonly access: Access;
+  /** The directory of the release that runs first. */
+  readonly release: string;
+}
+
+export class Machine {
+  readonly name: string;
+  /** Stands for the root of its file system. */
+  readonly root: string;
+  readonly addresses: Addresses;
+  readonly link = new SlowLink();
+  /** As in `synod.env`, by the names of flags. They apply at the next start. */
+  readonly settings: Record<string, string>;
+  /** The operator has started the member, and has not stopped or removed it. */
+  isExpected = false;
+  private readonly plan: MachinePlan;
+  private readonly peerPort: number;
+  private process: MemberProcess | undefined;
+
+  static async create(directory: string, name: string, plan: MachinePlan): Promise<Machine> {
+    const [linkPort, ...ports] = await freePorts(SERVED.length + 2);
+    const machine = new Machine(join(directory, name), name, plan, ports);
+    await machine.link.listen(linkPort);
+    machine.link.targetPort = machine.peerPort;
+    return machine;
+  }
+
+  private constructor(root: string, name: string, plan: MachinePlan, [peerPort, ...ports]: number[]) {
+    this.root = root;
+    this.name = name;
+    this.plan = plan;
+    this.peerPort = peerPort!;
+    // Clients sign in several times a second.
+    this.settings = { consensus: plan.consensus, 'bcrypt-cost': '4' };
+    this.addresses = Object.fromEntries(
+      SERVED.map((one, at) => [one, `127.0.0.1:${ports[at]}`]),
+    ) as Addresses;
+    for (const path of [this.dataDir, this.path('/opt'), this.path('/usr/local/bin')])
+      mkdirSync(path, { recursive: true });
+    symlinkSync(ROOT, this.path('/opt/synod-NEW'));
+    symlinkSync(plan.release, this.path('/opt/synod-OLD'));
+    symlinkSync('synod-OLD', this.path('/opt/synod'));
+    symlinkSync(this.path('/opt/synod/packages/server/src/synod.js'), this.path('/usr/local/bin/synod'));
+  }
+
+  get dataDir(): string {
+    return this.path('/var/lib/synod/data');
+  }
+
+  get clientUrl(): string {
+    return urlAt(this.addresses.client, this.plan.access);
+  }
+
+  get peerUrl(): string {
+    return this.link.url.replace('http:', 'https:');
+  }
+
+  path(absolute: string): string {
+    return join(this.root, absolute);
+  }
+
+  /** A small disk, which disappears with the drill's namespaces. */
+  mount(directory: string, megabytes: number): void {
+    mkdirSync(directory, { recursive: true });
+    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${megabytes}m,mode=711`, 'tmpfs', directory]);
+  }
+
+  /** `systemctl start`: resolves when the member serves, or has logged these words. */
+  async start(awaited?: string): Promise<void> {
+    const { name, peerPort, dataDir } = this;
+    this.process = new MemberProcess({
+      ...{
+        name,
+        peerPort,
+        dataDir,
+        clientPort: 0,
+        initialMembers: [],
+        clusterToken: 'drill',
+        commandPrefix: [],
+      },
+      target: {
+        ...target,
+        command: process.execPath,
+        leadingArguments: [this.path('/usr/local/bin/synod'), 'start'],
+      },
+      logFile: `${this.root}.log`,
+      // A later flag overrides an earlier one.
+      extraFlags: [
+        ...everythingOn(this.addresses, this.plan.access),
+        `--listen-peer-urls=https://127.0.0.1:${peerPort}`,
+        `--initial-advertise-peer-urls=${this.peerUrl}`,
+        ...Object.entries(this.settings).map(([flag, value]) => `--${flag}=${value}`),
+      ],
+    });
+    this.process.spawn();
+    await this.process.untilLogged(awaited);
+    this.isExpected = true;
+  }
+
+  /** `systemctl stop`. */
+  async stop(): Promise<void> {
+    this.checkRuns();
+    this.isExpected = false;
+    if (this.process?.isRunning) this.expectOrderly(await this.process.stop());
+  }
+
+  /** For a member that was removed. */
+  async untilStopsItself(): Promise<void> {
+    this.expectOrderly(await this.process!.untilExit(120_000));
+  }
+
+  async kill(): Promise<void> {
+    this.isExpected = false;
+    await this.process?.kill();
+  }
+
+  /** The machine is lost with its disk. Its replacement has the same addresses. */
+  async destroy(): Promise<void> {
+    await this.kill();
+    for (const name of readdirSync(this.dataDir))
+      rmSync(join(this.dataDir, name), { recursive: true, force: true, maxRetries: 20 });
+  }
+
+  checkRuns(): void {
+    if (this.isExpected && !this.process!.isRunning)
+      throw new Error(`${this.name} has ended by itself:\n${this.process!.logTail()}`);
+  }
+
+  private expectOrderly({ code }: { readonly code: number | null }): void {
+    if (code !== 0)
+      throw new Error(`${this.name} has ended with the code ${code}:\n${this.process!.logTail()}`);
+  }
+}

@@ -1,0 +1,84 @@
+/** `npm run drill`: follows the operator's manual on real members under load, and compares all data. See docs/internals/drill.md. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Argument, Command, Option } from 'commander';
+import { installBundle } from '../../server/src/capabilities/postgres/commands/install.ts';
+import { installDebianPackages, isOnPath, succeeds } from '../harness/install.ts';
+import { DRILLS } from './drills/list.ts';
+
+/**
+ * The kernel removes every process and mount of a drill when it ends. Bash stays as the first process, because that one must
+ * collect the children of a killed member. A user other than root keeps its id, because PostgreSQL does not run as root.
+ */
+const ISOLATED = [
+  'unshare',
+  ...(process.getuid?.() === 0 ? [] : ['--map-current-user', '--keep-caps']),
+  ...['--net', '--mount', '--pid', '--mount-proc', '--kill-child'],
+  ...['bash', '-c', 'ip link set lo up && "$@"; exit', 'drill'],
+];
+
+const command: Command = new Command('npm run drill --')
+  .addArgument(new Argument('[drills...]', 'default: all').choices(Object.keys(DRILLS)))
+  .addOption(
+    new Option('--consensus <name>', '"both" runs two clusters side by side')
+      .choices(['raft', 'paxos', 'both'])
+      .default('both'),
+  )
+  .option('--short', 'on one cluster: replace a member, lose two, lose all', false)
+  .option('--keep', 'keep the data and logs of a drill that passes', false)
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
+  .parse();
+const { consensus, short, keep } = command.opts<{ consensus: string; short: boolean; keep: boolean }>();
+if (short && command.args.length > 0) command.error('error: --short takes no names of drills');
+const names = short ? ['short'] : command.args.length > 0 ? command.args : Object.keys(DRILLS);
+const prefix = succeeds([...ISOLATED, 'true']) ? ISOLATED : [];
+
+installBundle();
+if (names.includes('fill-disk')) installDebianPackages([[isOnPath('psql'), 'postgresql-client']]);
+let isInterrupted = false;
+const results: string[] = [];
+for (const name of names) {
+  if (isInterrupted) break;
+  console.log(`\n${name}`);
+  const protocols = consensus === 'both' ? ['raft', 'paxos'] : [consensus];
+  results.push(...(await Promise.all(protocols.map((protocol) => runDrill(name, protocol)))));
+}
+console.log(`\n${results.join('\n')}`);
+process.exitCode = results.every((line) => line.startsWith('passed')) ? 0 : 1;
+
+/** Resolves to its line in the summary. */
+async function runDrill(name: string, protocol: string): Promise<string> {
+  const title = `${name} on ${protocol}`;
+  if (DRILLS[name]?.mount !== undefined && prefix.length === 0)
+    return `FAILED  ${title}: its small disks need unshare, iproute2, and root or user namespaces`;
+  const directory = mkdtempSync(join(tmpdir(), `synod-drill-${protocol}-`));
+  // PostgreSQL may run as another user.
+  chmodSync(directory, 0o711);
+  const startedMs = performance.now();
+  const [program, ...words] = [
+    ...prefix,
+    process.execPath,
+    join(import.meta.dirname, 'run.ts'),
+    name,
+    protocol,
+    directory,
+  ];
+  const child = spawn(program!, words, {
+    stdio: ['ignore', 'inherit', 'inherit'],
+    env: { ...process.env, TMPDIR: directory },
+  });
+  const interrupt = (): void => {
+    isInterrupted = true;
+    child.kill(prefix.length > 0 ? 'SIGKILL' : 'SIGTERM');
+  };
+  process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
+  const [code] = await once(child, 'exit');
+  process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+  const isKept = keep || (code !== 0 && !isInterrupted);
+  if (!isKept) rmSync(directory, { recursive: true, force: true, maxRetries: 20 });
+  const seconds = Math.round((performance.now() - startedMs) / 1_000);
+  return `${code === 0 ? 'passed' : 'FAILED'}  ${title}, ${seconds} s${isKept ? `; logs in ${directory}` : ''}`;
+}

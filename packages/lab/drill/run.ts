@@ -1,0 +1,37 @@
+/** The process of one drill on one protocol: `run.ts DRILL PROTOCOL DIRECTORY`. Its exit ends the members. */
+import { inspect } from 'node:util';
+import { findPrograms } from '../../server/src/capabilities/postgres/server/programs.ts';
+import { earlierRelease } from '../harness/earlier-release.ts';
+import { ROOT } from '../harness/paths.ts';
+import { DRILLS, SHORT } from './drills/list.ts';
+import { untilHealthy } from './drills/members.ts';
+import { Operator } from './operator.ts';
+import { Site } from './site.ts';
+
+const [name, consensus, directory] = process.argv.slice(2) as [string, string, string];
+const say = (line: string): void =>
+  console.log(`${consensus.padEnd(5)} ${process.uptime().toFixed(0).padStart(4)} s  ${line}`);
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+
+try {
+  const drill = DRILLS[name] ?? SHORT;
+  const release = drill.release === undefined ? ROOT : earlierRelease(drill.release).directory;
+  const site = await Site.create({ directory, consensus, release, say });
+  const operator = new Operator(site);
+  // Both releases of an upgrade run the same programs.
+  const programs = await findPrograms({ binDirectory: undefined, systemUser: undefined });
+  for (const { settings } of site.machines) settings['postgres-bin'] = programs.directory;
+  drill.mount?.(site);
+  await site.found();
+  await drill.run(site, operator);
+  await untilHealthy(site.running[0]!, operator);
+  await site.verify();
+  const pauses = site.load.writers.map(
+    ({ store, pauseMsMax }) => `${store.name} ${(pauseMsMax / 1_000).toFixed(1)} s`,
+  );
+  say(`longest pause: ${pauses.join(', ')}`);
+  process.exit(0);
+} catch (error) {
+  say(`FAILED: ${inspect(error)}`);
+  process.exit(1);
+}

@@ -1,0 +1,95 @@
+/** The machines of one drill, and the applications that use them all the time. */
+import { type Access, createAccess, enableAuthentication } from '../harness/everything-on.ts';
+import type { AllowedLoss } from '../harness/stores/ledger.ts';
+import { Load } from '../harness/stores/load.ts';
+import type { Store } from '../harness/stores/store.ts';
+import { Machine } from './machine.ts';
+
+export interface SitePlan {
+  readonly directory: string;
+  readonly consensus: string;
+  /** The directory of the release that runs first. */
+  readonly release: string;
+  say(line: string): void;
+}
+
+const NAMES = ['m1', 'm2', 'm3', 'm4', 'm5'];
+const FOUNDER_COUNT = 3;
+/** For each store, before the first step and before each comparison. */
+const WRITES_BETWEEN_STEPS = 20;
+
+export class Site {
+  readonly plan: SitePlan;
+  readonly machines: readonly Machine[];
+  access: Access;
+  load!: Load;
+
+  static async create(plan: SitePlan): Promise<Site> {
+    const access = createAccess(plan.directory, ['127.0.0.1']);
+    const machines = NAMES.map((name) => Machine.create(plan.directory, name, { ...plan, access }));
+    return new Site(plan, await Promise.all(machines), access);
+  }
+
+  private constructor(plan: SitePlan, machines: readonly Machine[], access: Access) {
+    this.plan = plan;
+    this.machines = machines;
+    this.access = access;
+  }
+
+  get founders(): [Machine, Machine, Machine] {
+    return this.machines.slice(0, FOUNDER_COUNT) as [Machine, Machine, Machine];
+  }
+
+  get running(): Machine[] {
+    return this.machines.filter(({ isExpected }) => isExpected);
+  }
+
+  /** Founds the cluster, enables authentication, and starts the load. */
+  async found(): Promise<void> {
+    const { founders } = this;
+    for (const { settings } of founders)
+      settings['initial-cluster'] = founders.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
+    await Promise.all(founders.map((machine) => machine.start()));
+    this.access = await enableAuthentication(founders[0].addresses, this.access);
+    this.load = new Load({
+      access: this.access,
+      pauseMs: 50,
+      members: () => this.running.map(({ addresses }) => addresses),
+    });
+    await this.load.prepare();
+    await this.work();
+    this.plan.say('three members serve everything');
+  }
+
+  /** Resolves when every store has acknowledged some more writes. The load goes on. */
+  async work(): Promise<void> {
+    this.load.start();
+    await this.load.progress(WRITES_BETWEEN_STEPS);
+  }
+
+  /** Checks that everything is served, and that each running member has all that was acknowledged. */
+  async verify(): Promise<void> {
+    await this.work();
+    await this.load.stop();
+    for (const machine of this.running) await this.compare(machine);
+    this.load.start();
+  }
+
+  /** The load must be stopped. */
+  async compare(at: Machine, lossOf?: (store: Store) => AllowedLoss | undefined): Promise<void> {
+    for (const machine of this.machines) machine.checkRuns();
+    const results = await this.load.compare(lossOf, at.addresses);
+    const counts = results.map(
+      ({ store, itemCount, lostCount }) =>
+        `${itemCount} ${store.name}${lostCount > 0 ? ` (${lostCount} lost, as allowed)` : ''}`,
+    );
+    this.plan.say(`compared at ${at.name}: ${counts.join(', ')}`);
+    const wrong = results
+      .filter(({ problems }) => problems.length > 0)
+      .map(
+        ({ store, problems }) =>
+          `${store.name}, ${problems.length} wrong: ${problems.slice(0, 5).join('; ')}`,
+      );
+    if (wrong.length > 0) throw new Error(wrong.join('\n'));
+  }
+}
