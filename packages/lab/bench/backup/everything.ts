@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { hash, randomBytes } from 'node:crypto';
 import { existsSync, globSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { persistently } from '@synod/network/test/until.ts';
+import { persistently, until } from '@synod/network/test/until.ts';
 import { DoorClient } from '../../../server/test/capabilities/files/door-client.ts';
 import { QueueClient } from '../../../server/test/capabilities/queues/queue-client.ts';
 import { restoreFlags } from '../../harness/member-process.ts';
@@ -55,16 +55,28 @@ async function measure(): Promise<void> {
   await fill(old, sql);
   const target = join(old.cluster.base.directory, 'backups');
   const member = old.cluster.members[0]!;
+  const baseCopies = () => globSync(member.pathOf('archive/*.base'));
+  let lastBase: string | undefined;
   const backUp = async (what: string, firstBytes?: number): Promise<number> => {
     // Hours pass between real backups. After a checkpoint, the WAL has each changed page in full.
     await sql('checkpoint');
+    await until('the member has finished its base copy', () => baseCopies().length === 1, {
+      withinMs: 600_000,
+    });
+    const [base] = baseCopies();
+    const hasNewBase = lastBase !== undefined && base !== lastBase;
+    lastBase = base;
     const before = mebibytes(ownBytes(member.processId));
     const line = ['--endpoints', member.endpoint, 'backup', 'create', target, '-w', 'json'];
     const { output, facts } = await watched(line, member.processId);
     const { bytes, writtenBytes } = JSON.parse(output);
     const share = firstBytes && { '% of the first': ((100 * writtenBytes) / firstBytes).toFixed(1) };
     const sizes = { 'data MiB': mebibytes(bytes), 'written MiB': mebibytes(writtenBytes), ...share };
-    say(what, { ...sizes, ...facts, 'member before MiB': before });
+    say(hasNewBase ? `${what}, with a new base copy of PostgreSQL` : what, {
+      ...sizes,
+      ...facts,
+      'member before MiB': before,
+    });
     return writtenBytes;
   };
   const firstBytes = await backUp('first backup');
@@ -72,7 +84,7 @@ async function measure(): Promise<void> {
   await inParallel(Math.ceil(FILES / 100), 4, (at) => putFile(old, 100 * at));
   await inParallel(BATCHES / 100, 32, () => Promise.all([takeBatch(old, true), sendBatch(old)]));
   await sql(`update notes set note = ${RANDOM_TEXT} where id / 50 % 100 = 0`);
-  assert.ok((await backUp('after a change of 1 %', firstBytes)) < 0.05 * firstBytes, 'it writes under 5 %');
+  const secondBytes = await backUp('after a change of 1 %', firstBytes);
   await sql(`update notes set note = ${RANDOM_TEXT} where id % 100 = 0`);
   await backUp('after a change of every hundredth row', firstBytes);
   const tableSum = await valueAt(old.cluster.url, TABLE_SUM);
@@ -94,6 +106,7 @@ async function measure(): Promise<void> {
   assert.deepEqual([messageSum, await takeBatch(restored, false)], [0, 0]);
   await watched(['--endpoints', restored.cluster.members[0]!.endpoint, 'files', 'health']);
   say('every file, message and row is the same');
+  assert.ok(secondBytes < 0.05 * firstBytes, 'a change of 1 % writes under 5 %');
 }
 
 async function prepare(name: TargetName): Promise<Served> {
