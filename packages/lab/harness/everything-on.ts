@@ -40,6 +40,7 @@ export function createAccess(directory: string, tlsHosts?: readonly string[]): A
   };
   const [clients, peers] = [new TestAuthority('clients'), new TestAuthority('peers')];
   issue(clients, 'member');
+  issue(clients, 'root');
   issue(peers, 'peer-member');
   write('peer-ca.pem', peers.certificate);
   // No user has this name, so the client has only the rights of its password.
@@ -48,6 +49,12 @@ export function createAccess(directory: string, tlsHosts?: readonly string[]): A
     password,
     tls: { ca: write('ca.pem', clients.certificate), ...issue(clients, 'nobody') },
   };
+}
+
+/** For a client that signs in as root by its certificate alone. */
+export function byCertificate(access: Access): Access {
+  const [cert, key] = [join(access.directory, 'root.pem'), join(access.directory, 'root-key.pem')];
+  return access.tls === undefined ? access : { ...access, tls: { ...access.tls, cert, key } };
 }
 
 /** All flags but those for the name, the data, the peers' addresses and the first start. Call `installBundle` for PostgreSQL. */

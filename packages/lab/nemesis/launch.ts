@@ -4,9 +4,10 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { appendFileSync, chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { installBundle } from '../../server/src/capabilities/postgres/commands/install.ts';
 import { installNpmClients } from '../harness/npm-clients.ts';
 import { detectAbilities, UNSHARE } from './cluster/abilities.ts';
 import { reservePorts } from './cluster/machines.ts';
@@ -20,9 +21,16 @@ export async function launch(
 ): Promise<Report> {
   installNpmClients('etcd3', 'consul', 'node-zookeeper-client');
   const plan = { ...PLAN_DEFAULTS, ...wanted };
-  const abilities = detectAbilities();
+  if (plan.everything) installBundle();
+  // In a user namespace the members would be root, and PostgreSQL would find no other user to run as.
+  const mayIsolate = !plan.everything || process.getuid?.() === 0;
+  const abilities = detectAbilities().filter(
+    (one) => mayIsolate || (one !== 'namespaces' && one !== 'nftables'),
+  );
   const ports = await reservePorts();
   const directory = mkdtempSync(join(tmpdir(), `synod-nemesis-${plan.consensus}-`));
+  // Members that run as root start PostgreSQL as another user.
+  chmodSync(directory, 0o711);
   const record = (line: string): void => appendFileSync(join(directory, 'nemesis.log'), `${line}\n`);
   const { report, isInterrupted } = await runInChild({ plan, directory, abilities, ports }, (line) => {
     record(line);

@@ -8,7 +8,7 @@ import { PLAN_DEFAULTS, type Plan } from './plan.ts';
 import { huntFor } from './planted/hunts.ts';
 import { describeReport } from './report.ts';
 
-interface Flags extends Pick<Plan, 'seed' | 'faults' | 'rate' | 'members' | 'keep' | 'plant'> {
+interface Flags extends Omit<Plan, 'consensus' | 'seconds'> {
   readonly minutes: number;
   readonly install: boolean;
   readonly consensus: Plan['consensus'] | 'both';
@@ -30,10 +30,16 @@ const command = new Command('npm run nemesis --')
   )
   .option('--rate <n>', 'operations a second for each cluster', numberIn(1, 100_000), PLAN_DEFAULTS.rate)
   .option('--members <n>', 'members at the start', wholeNumberIn(3, 5), PLAN_DEFAULTS.members)
+  .option(
+    '--everything',
+    'also queues, files and PostgreSQL; a swarm then destroys members in each round',
+    false,
+  )
+  .option('--secure', 'TLS for clients and peers, and authentication', false)
   .option('--keep', 'keep the history and logs of a run that passes', PLAN_DEFAULTS.keep)
   .option(
     '--plant <names>',
-    'build bugs of the simulator into the members, and choose faults that suit them',
+    'build bugs into the members, and choose faults that suit them',
     checkedBy(huntFor),
   )
   .option('--install', 'install missing tools with apt-get instead of skipping their faults', false)

@@ -12,6 +12,10 @@ export interface Plan {
   readonly rate: number;
   /** Members at the start, from 3 to 5. */
   readonly members: number;
+  /** Members also serve queues, files and PostgreSQL, and those have clients. */
+  readonly everything: boolean;
+  /** TLS for clients and peers, and authentication. */
+  readonly secure: boolean;
   /** Further arguments for each member's Node, and further flags for `synod start`. */
   readonly nodeArguments: readonly string[];
   readonly memberFlags: readonly string[];
@@ -27,6 +31,8 @@ export const PLAN_DEFAULTS: Omit<Plan, 'consensus' | 'seed' | 'seconds'> = {
   faults: 'swarm',
   rate: 300,
   members: 3,
+  everything: false,
+  secure: false,
   nodeArguments: [],
   memberFlags: [],
   patienceSeconds: 120,

@@ -10,7 +10,7 @@ export interface Report {
   /** Missing if the run ended before the clients were judged. */
   readonly verdict?: Verdict | undefined;
   readonly faults: Readonly<Record<string, Tally>>;
-  /** How often the members logged starts, elections and the like. */
+  /** How often the members logged starts, elections and the like, and what `synod health --without` answered. */
   readonly events: Readonly<Record<string, number>>;
   /** Has the history, logs and data, if they were kept. */
   readonly directory?: string;
@@ -44,7 +44,17 @@ export function describeReport(plan: Plan, report: Report): string {
   return `\n${plan.consensus}: ${report.passed ? 'passed' : 'FAILED'}\n${lines.join('\n')}\n`;
 }
 
-function commandOf({ seconds, seed, consensus, faults, rate, members, plant }: Plan): string {
+function commandOf({
+  seconds,
+  seed,
+  consensus,
+  faults,
+  rate,
+  members,
+  plant,
+  everything,
+  secure,
+}: Plan): string {
   const flags = Object.entries({
     minutes: seconds / 60,
     seed,
@@ -54,7 +64,10 @@ function commandOf({ seconds, seed, consensus, faults, rate, members, plant }: P
     members,
     ...(plant && { plant }),
   });
-  return `npm run nemesis -- ${flags.map(([name, value]) => `--${name} ${value}`).join(' ')}`;
+  const switches = Object.entries({ everything, secure }).flatMap(([name, isOn]) =>
+    isOn ? `--${name}` : [],
+  );
+  return ['npm run nemesis --', ...flags.map(([name, value]) => `--${name} ${value}`), ...switches].join(' ');
 }
 
 function inColumns(cells: readonly string[]): string[] {

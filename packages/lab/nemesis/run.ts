@@ -1,5 +1,6 @@
 /** The process of one run: starts cluster and workload, injects faults, and sends progress and the report to launch.ts. */
 import { inspect } from 'node:util';
+import { createAccess } from '../harness/everything-on.ts';
 import type { Ability } from './cluster/abilities.ts';
 import { Cluster } from './cluster/cluster.ts';
 import { compareWholeStates } from './cluster/comparison.ts';
@@ -27,7 +28,9 @@ const watchdog = new Watchdog(plan.patienceSeconds);
 const stall = setTimeout(() => watchdog.fail('the run hangs'), 5 * plan.patienceSeconds * 1_000);
 const schedule = new Schedule(plan, abilities, say);
 const machines = createMachines(directory, abilities, ports);
-const cluster = new Cluster({ ...plan, directory, watchdog }, machines);
+const hosts = new Set(machines.flatMap(({ peer, proxy }) => [peer.host, proxy.host]));
+const access = createAccess(directory, plan.secure ? [...hosts, 'localhost'] : undefined);
+const cluster = new Cluster({ ...plan, directory, watchdog, access }, machines);
 const problems: string[] = [];
 let verdict: Verdict | undefined;
 try {
@@ -53,6 +56,8 @@ async function run(): Promise<void> {
   const workload = await startWorkload({
     seed: plan.seed,
     rate: plan.rate,
+    everything: plan.everything,
+    access: cluster.access,
     directory,
     addresses: () => cluster.members.map(({ machine }) => machine.addresses),
   });

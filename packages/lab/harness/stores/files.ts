@@ -1,5 +1,10 @@
 /** Files, through S3's API. */
-import { signedHeaders } from '../../../server/test/capabilities/files/door-client.ts';
+import {
+  type Answer,
+  type Fields,
+  signedHeaders,
+} from '../../../server/test/capabilities/files/door-client.ts';
+import type { Access } from '../everything-on.ts';
 import { type Item, type Store, UNREADABLE } from './store.ts';
 import { successful, WebClient } from './web-client.ts';
 
@@ -10,11 +15,9 @@ export const FILES: Store = {
   groups: /^files$/,
   valueBytesMax: 200_000,
   open(at, access, space) {
-    const web = new WebClient(at.s3, access);
-    const send = (method: string, rest: string, body?: string) => {
-      const line = `${method} /${space}${rest}`;
-      return web.send(line, access.accessKey && signedHeaders(access.accessKey, line, { host: at.s3 }), body);
-    };
+    const web = new S3Client(at.s3, access);
+    const send = (method: string, rest: string, body?: string) =>
+      web.send(`${method} /${space}${rest}`, {}, body);
     const put = (name: string, value: string) => successful(send('PUT', `/${name}`, value));
     const read = async (name: string): Promise<Item> => {
       const { status, text } = await successful(send('GET', `/${name}`), 503);
@@ -37,3 +40,19 @@ export const FILES: Store = {
     };
   },
 };
+
+/** Signs its requests if there is an access key. */
+export class S3Client extends WebClient {
+  private readonly sign: (line: string, headers: Fields) => Fields;
+
+  constructor(host: string, access: Access) {
+    super(host, access);
+    const { accessKey } = access;
+    this.sign = (line, headers) =>
+      accessKey ? signedHeaders(accessKey, line, { host, ...headers }) : headers;
+  }
+
+  override send(line: string, headers: Fields, body?: string): Promise<Answer> {
+    return super.send(line, this.sign(line, headers), body);
+  }
+}

@@ -80,7 +80,7 @@ export const DEAD_LETTERS: Store = {
 
 const itemOf = ({ Body }: Message): Item => Body.split(' ') as [string, string];
 
-class SqsClient extends WebClient {
+export class SqsClient extends WebClient {
   private readonly access: Access;
 
   constructor(address: string, access: Access) {

@@ -1,7 +1,8 @@
 /** The members of a run, and what an operator does with them. Every step tolerates network faults at the same time. */
-import { rmSync } from 'node:fs';
 import { RPC } from '@synod/client/rpc.ts';
+import { type Ran, run } from '../../../server/test/cli/client/recorded-terminal.ts';
 import { earlierRelease } from '../../harness/earlier-release.ts';
+import { type Access, clientVariables, enableAuthentication } from '../../harness/everything-on.ts';
 import { RELEASED_COMMIT } from './abilities.ts';
 import { FrameProxy } from './frame-proxy.ts';
 import type { Machine } from './machines.ts';
@@ -13,7 +14,7 @@ const PROBE = { key: 'nemesis-probe' };
 const STATUS_TIMEOUT_MS = 500;
 
 export class Cluster {
-  readonly proxy = new FrameProxy();
+  readonly proxy: FrameProxy;
   readonly machines: readonly Machine[];
   readonly directory: string;
   readonly watchdog: Watchdog;
@@ -21,10 +22,14 @@ export class Cluster {
   members: readonly Member[] = [];
   /** False once a member has come, gone or changed its id. */
   isAsFounded = true;
+  /** `found` adds the access key. */
+  access: Access;
   private readonly setting: Setting;
 
   constructor(setting: Setting, machines: readonly Machine[]) {
     this.setting = setting;
+    this.access = setting.access;
+    this.proxy = new FrameProxy(setting.access);
     this.machines = machines;
     this.directory = setting.directory;
     this.watchdog = setting.watchdog;
@@ -38,6 +43,13 @@ export class Cluster {
       (machine) => new Member(machine, { machines, release, joins: false }, this.setting),
     );
     await this.untilHealthy();
+    if (this.access.tls !== undefined)
+      this.access = await enableAuthentication(machines[0]!.addresses, this.access);
+  }
+
+  /** Runs a command of `synod` in this process, as root with the password. */
+  synod(at: Member, ...words: readonly string[]): Promise<Ran> {
+    return run([`--endpoints=${at.clientUrl}`, ...words], { environment: clientVariables(this.access) });
   }
 
   /** Waits until every member has committed a write, and has then applied the writes of all others. */
@@ -92,8 +104,22 @@ export class Cluster {
   }
 
   async add(machine: Machine, { isLearner }: { readonly isLearner: boolean }): Promise<void> {
+    const member = await this.startNew(machine, { isLearner });
+    await member.life.untilReadyOrEnded();
+    await this.watchdog.until(
+      `${member} to be promoted`,
+      async () =>
+        !(await this.listed(machine))?.isLearner ||
+        this.members[0]!.call(RPC.memberPromote, { ID: member.id }),
+    );
+    this.members = [...this.members, member];
+    await this.untilAllVote();
+  }
+
+  /** Adds a member and starts its process. The caller puts it into `members`. */
+  async startNew(machine: Machine, { isLearner }: { readonly isLearner: boolean }): Promise<Member> {
     const { ID } = await this.watchdog.until(`${machine.name} to be added`, async () => {
-      const request = { peerURLs: [urlOf(machine.proxy)], isLearner };
+      const request = { peerURLs: [urlOf(machine.proxy, this.access)], isLearner };
       return (await this.listed(machine)) ?? (await this.members[0]!.call(RPC.memberAdd, request)).member;
     });
     // A member that lags would tell the new one about its predecessor at the same address.
@@ -101,14 +127,7 @@ export class Cluster {
     const machines = [...this.members.map((member) => member.machine), machine];
     const member = new Member(machine, { machines, release: THIS_RELEASE, joins: true }, this.setting);
     member.id = ID;
-    await member.life.untilReadyOrEnded();
-    await this.watchdog.until(
-      `${member} to be promoted`,
-      async () =>
-        !(await this.listed(machine))?.isLearner || this.members[0]!.call(RPC.memberPromote, { ID }),
-    );
-    this.members = [...this.members, member];
-    await this.untilAllVote();
+    return member;
   }
 
   /** A running member must exit by itself. Deletes its data afterwards. */
@@ -122,7 +141,7 @@ export class Cluster {
     );
     await member.life.untilEnded();
     await this.untilAllVote();
-    rmSync(member.dataDirectory, { recursive: true, force: true });
+    await member.deleteData();
   }
 
   async replace(member: Member): Promise<void> {
@@ -133,6 +152,6 @@ export class Cluster {
   /** A change whose call failed may have happened, so callers look at the list before each attempt. */
   private async listed({ proxy }: Machine) {
     const { members } = await this.members[0]!.call(RPC.memberList, { linearizable: true });
-    return members.find(({ peerURLs }) => peerURLs.includes(urlOf(proxy)));
+    return members.find(({ peerURLs }) => peerURLs.includes(urlOf(proxy, this.access)));
   }
 }

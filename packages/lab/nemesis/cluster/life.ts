@@ -56,12 +56,12 @@ export class Life {
     return pattern.test(this.process.log());
   }
 
-  /** The ids in the latest change of membership that this process logged. Undefined in the middle of a change. */
+  /** The ids in the latest change of group 0's membership that this process logged. Undefined in the middle of a change. */
   voters(): string[] | undefined {
     const line = this.process
       .log()
       .match(/^.*"the membership changed".*\n/gm)
-      ?.at(-1);
+      ?.findLast((one) => !one.includes('"group":'));
     const facts = JSON.parse(line ?? '{}') as Record<string, string[]>;
     return facts['outgoing-voters']?.length === 0 ? facts['voters'] : undefined;
   }

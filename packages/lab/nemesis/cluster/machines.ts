@@ -2,10 +2,11 @@
  * The places where members run. With namespaces, each has its own network stack on a bridge without a route out, and one has a
  * small disk. Without them, all share the loopback interface.
  */
-import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
+import { type Addresses, SERVED } from '../../harness/everything-on.ts';
 import type { MemberAddresses } from '../workload/workload.ts';
 import type { Ability } from './abilities.ts';
 
@@ -29,7 +30,7 @@ export interface Machine {
 
 const NAMES = ['m1', 'm2', 'm3', 'm4', 'm5'];
 const SMALL_DISK_NAME = 'm3';
-export const SMALL_DISK_BYTES = 2 ** 30;
+export const SMALL_DISK_BYTES = 2 ** 31;
 /** The address of the proxy and the clients. */
 const HUB = '10.77.0.100';
 
@@ -37,7 +38,7 @@ const reservedPorts = new Set<number>();
 
 /** Ports for one run. Many stay unused for a while, so a second run on the loopback interface could find them free too. */
 export async function reservePorts(): Promise<number[]> {
-  const ports = await freePorts(5 * NAMES.length);
+  const ports = await freePorts((SERVED.length + 2) * NAMES.length);
   if (ports.some((port) => reservedPorts.has(port))) return reservePorts();
   for (const port of ports) reservedPorts.add(port);
   return ports;
@@ -53,10 +54,10 @@ export function createMachines(directory: string, abilities: readonly Ability[],
     mkdirSync(disk);
     const hasSmallDisk = isIsolated && name === SMALL_DISK_NAME;
     if (hasSmallDisk) execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${SMALL_DISK_BYTES}`, 'tmpfs', disk]);
-    const address = (): string => `${host}:${ports.pop()}`;
+    const served = Object.fromEntries(SERVED.map((one) => [one, `${host}:${ports.pop()}`])) as Addresses;
     return {
       name,
-      addresses: { name, etcd: address(), consul: address(), zookeeper: address() },
+      addresses: { name, ...served },
       peer: { host, port: ports.pop()! },
       proxy: { host: isIsolated ? HUB : host, port: ports.pop()! },
       disk,
@@ -69,7 +70,7 @@ export function createMachines(directory: string, abilities: readonly Ability[],
 /** A small disk disappears with the run's namespaces, so its files need a copy. */
 export function saveSmallDisks(machines: readonly Machine[]): void {
   for (const { disk, hasSmallDisk } of machines)
-    if (hasSmallDisk) cpSync(disk, `${disk}-saved`, { recursive: true });
+    if (hasSmallDisk) spawnSync('cp', ['-a', disk, `${disk}-saved`]);
 }
 
 function createHub(): void {

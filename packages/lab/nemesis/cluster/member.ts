@@ -1,10 +1,15 @@
 /** A member on its machine, across restarts: its flags, its current process, and an operator's calls to it. */
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseEndpoint } from '@synod/client/endpoint.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import type { PartialMessage } from '@synod/client/protobuf/message-type.ts';
 import type { Rpc } from '@synod/client/rpc.ts';
+import { type Access, byCertificate, everythingOn, urlAt } from '../../harness/everything-on.ts';
 import { ROOT } from '../../harness/paths.ts';
+import { readTls } from '../../harness/stores/store.ts';
+import { WebClient } from '../../harness/stores/web-client.ts';
 import { type Target, targetNamed } from '../../harness/target.ts';
 import { Life } from './life.ts';
 import type { Address, Machine } from './machines.ts';
@@ -13,6 +18,8 @@ import type { Watchdog } from './watchdog.ts';
 /** What all members of a run share. */
 export interface Setting {
   readonly consensus: string;
+  readonly everything: boolean;
+  readonly access: Access;
   readonly nodeArguments: readonly string[];
   readonly memberFlags: readonly string[];
   readonly directory: string;
@@ -27,9 +34,10 @@ export interface Origin {
 }
 
 export const THIS_RELEASE = targetNamed('synod');
-export const urlOf = ({ host, port }: Address): string => `http://${host}:${port}`;
+export const urlOf = ({ host, port }: Address, access: Access): string => urlAt(`${host}:${port}`, access);
 
 const COMPILE_CACHE = join(ROOT, 'node_modules/.cache/synod');
+const FLAG_OF_EVERYTHING = /^--(listen-)?(sqs|s3|files|postgres|dashboard)-/;
 const CALL_TIMEOUT_MS = 3_000;
 /** Numbers the log files of a run. */
 let starts = 0;
@@ -57,6 +65,10 @@ export class Member {
     this.origin = origin;
     this.setting = setting;
     this.life = this.start();
+  }
+
+  get clientUrl(): string {
+    return urlAt(this.machine.addresses.client, this.setting.access);
   }
 
   /** Does not wait until the member serves. */
@@ -88,39 +100,44 @@ export class Member {
     return this.life;
   }
 
-  /** Uses a new connection, which no earlier fault has touched. @throws CallFailure */
+  /**
+   * Uses a new connection, which no earlier fault has touched. Signs in by a certificate, because a password needs a leader.
+   * @throws CallFailure
+   */
   async call<Request, Response>(
     rpc: Rpc<Request, Response>,
     request?: PartialMessage<Request>,
     timeoutMs = CALL_TIMEOUT_MS,
   ): Promise<Response> {
+    const { access } = this.setting;
+    const { ca, cert, key } = readTls(byCertificate(access)) ?? {};
     const client = new EtcdClient({
-      endpoints: [parseEndpoint(this.machine.addresses.etcd)!],
+      endpoints: [parseEndpoint(this.clientUrl)!],
       dialTimeoutMs: timeoutMs,
       commandTimeoutMs: timeoutMs,
       keepaliveTimeMs: timeoutMs,
       keepaliveTimeoutMs: timeoutMs,
       user: undefined,
-      tls: {
-        authorities: undefined,
-        certificate: undefined,
-        key: undefined,
-        isVerified: true,
-        isDefault: false,
-      },
+      tls: { authorities: ca, certificate: cert, key, isVerified: true, isDefault: false },
     });
     return client.call(rpc, request).finally(() => client.close());
   }
 
   /** Undefined if the member does not answer. */
   async metric(name: string): Promise<number | undefined> {
-    const page = await fetch(`http://${this.machine.addresses.etcd}/metrics`, {
-      signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
-    })
-      .then((response) => response.text())
-      .catch(() => '');
+    const web = new WebClient(this.machine.addresses.client, byCertificate(this.setting.access));
+    const answer = web.send('GET /metrics', {}).then(
+      ({ text }) => text,
+      () => '',
+    );
+    const page = await Promise.race([answer, sleep(CALL_TIMEOUT_MS, '')]).finally(() => web.close());
     const value = new RegExp(`^${name} (.+)$`, 'm').exec(page)?.[1];
     return value === undefined ? undefined : Number(value);
+  }
+
+  /** PostgreSQL may still write for a moment after its member has ended. */
+  deleteData(): Promise<void> {
+    return rm(this.dataDirectory, { recursive: true, force: true, maxRetries: 20 });
   }
 
   toString(): string {
@@ -129,15 +146,15 @@ export class Member {
 
   private flags(): string[] {
     const { addresses, peer, proxy } = this.machine;
+    const { access, consensus, everything } = this.setting;
     return [
-      `--consensus=${this.setting.consensus}`,
-      `--initial-cluster=${this.origin.machines.map((other) => `${other.name}=${urlOf(other.proxy)}`)}`,
-      `--listen-peer-urls=${urlOf(peer)}`,
-      `--initial-advertise-peer-urls=${urlOf(proxy)}`,
-      `--listen-client-urls=http://${addresses.etcd}`,
-      `--advertise-client-urls=http://${addresses.etcd}`,
-      `--listen-consul-urls=http://${addresses.consul}`,
-      `--listen-zookeeper-urls=tcp://${addresses.zookeeper}`,
+      ...everythingOn(addresses, access).filter((flag) => everything || !FLAG_OF_EVERYTHING.test(flag)),
+      `--consensus=${consensus}`,
+      `--initial-cluster=${this.origin.machines.map((other) => `${other.name}=${urlOf(other.proxy, access)}`)}`,
+      `--listen-peer-urls=${urlOf(peer, access)}`,
+      `--initial-advertise-peer-urls=${urlOf(proxy, access)}`,
+      // Clients sign in again after every fault.
+      '--bcrypt-cost=4',
       // Consul's clients are then treated alike with and without namespaces.
       '--consul-client-nodes=false',
       '--snapshot-count=200',

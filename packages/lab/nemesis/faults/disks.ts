@@ -36,8 +36,8 @@ export const DISK_FAULTS: readonly Fault[] = [
       // A call fails with ENOSYS if strace detaches in the middle of changing it.
       victim.life.excuse(/function not implemented/i);
       const trace = await inject(victim, injection, durationMs);
-      // A member must not continue after an error in its journal (D6).
-      if (/journal\/\w+\.log>.*\(INJECTED\)/.test(trace)) await victim.life.untilEnded();
+      // A member must not continue after an error in the journal of group 0 (D6). Other groups go down alone.
+      if (/data\/journal\/\w+\.log>.*\(INJECTED\)/.test(trace)) await victim.life.untilEnded();
       await victim.life.kill();
       victim.start();
       return trace.includes('(INJECTED)');

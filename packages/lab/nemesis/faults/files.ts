@@ -2,11 +2,14 @@
  * Damage to one member's files between two of its lives. The member must repair itself, and the fault takes effect if the member
  * reports damage. Only a wiped member needs an operator.
  */
+import { execFile } from 'node:child_process';
 import { globSync } from 'node:fs';
-import { cp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import type { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
+import { untilSpare } from '../cluster/health.ts';
 import type { Fault, Scene } from './fault.ts';
 
 const STORE = 'state.lmdb';
@@ -28,10 +31,11 @@ export const FILE_FAULTS: readonly Fault[] = [
   copyingBack('old-directory', '.'),
   {
     name: 'wipe',
-    async run({ cluster, victim, say }) {
+    async run({ cluster, victim, random, say }) {
+      await untilSpare(cluster, victim, random);
       say(`${victim} starts with an empty directory`);
       await victim.life.kill();
-      await rm(victim.dataDirectory, { recursive: true });
+      await victim.deleteData();
       // With outdated flags it might reach nobody who can refuse it.
       const machines = cluster.members.map(({ machine }) => machine);
       if (!cluster.isAsFounded) victim.origin = { ...victim.origin, machines, joins: true };
@@ -51,7 +55,8 @@ function damaging(
   return {
     name,
     async run(scene) {
-      const { victim, random } = scene;
+      const { cluster, victim, random } = scene;
+      await untilSpare(cluster, victim, random);
       await victim.life.kill();
       const file = random.pick(globSync(random.pick([JOURNAL, STORE]), { cwd: victim.dataDirectory }).sort());
       const path = join(victim.dataDirectory, file);
@@ -71,24 +76,31 @@ function copyingBack(name: string, part: string): Fault {
   return {
     name,
     async run(scene) {
-      const { cluster, victim } = scene;
+      const { cluster, victim, random } = scene;
       const path = join(victim.dataDirectory, part);
       const copy = join(cluster.directory, 'old-copy');
       await victim.life.kill();
-      await cp(path, copy, { recursive: true });
+      await copyTree(path, copy);
       scene.say(`${victim} restarts after a copy was taken`);
       victim.start();
       await cluster.untilHealthy();
       await sleep(Math.max(COPY_AGE_MS_MIN, scene.durationMs));
       await cluster.untilHealthy();
+      await untilSpare(cluster, victim, random);
       scene.say(`${victim} restarts with the copy`);
       await victim.life.kill();
-      await rm(path, { recursive: true });
-      await cp(copy, path, { recursive: true });
+      await rm(path, { recursive: true, maxRetries: 20 });
+      await copyTree(copy, path);
       await rm(copy, { recursive: true });
       return startDamaged(scene);
     },
   };
+}
+
+/** Keeps the owners, which PostgreSQL needs. Tries again if PostgreSQL, which ends after its member, has removed a file meanwhile. */
+async function copyTree(from: string, to: string): Promise<void> {
+  const copy = () => promisify(execFile)('cp', ['-a', from, to]);
+  await copy().catch(() => rm(to, { recursive: true, force: true }).then(copy));
 }
 
 async function startDamaged({ cluster, victim }: Scene): Promise<boolean> {

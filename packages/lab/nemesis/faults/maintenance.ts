@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RPC } from '@synod/client/rpc.ts';
+import { clientVariables } from '../../harness/everything-on.ts';
 import { SYNOD_JS } from '../../harness/paths.ts';
 import { THIS_RELEASE } from '../cluster/member.ts';
 import { Problem } from '../cluster/watchdog.ts';
@@ -47,8 +48,9 @@ export const MAINTENANCE_FAULTS: readonly Fault[] = [
     async run({ cluster, victim, say }) {
       say(`of ${victim}`);
       const file = join(cluster.directory, 'backup.db');
-      const save = ['save', file, `--endpoints=${victim.machine.addresses.etcd}`];
-      if (!(await succeeded(snapshotCommand(save, BACKUP_TIMEOUT_MS)))) return false;
+      const save = ['save', file, `--endpoints=${victim.clientUrl}`];
+      if (!(await succeeded(snapshotCommand(save, BACKUP_TIMEOUT_MS, clientVariables(cluster.access)))))
+        return false;
       await snapshotCommand(['status', file]).catch((error: Error) => {
         throw new Problem(`a backup of ${victim} was saved but cannot be read: ${error.message}`);
       });
@@ -57,9 +59,10 @@ export const MAINTENANCE_FAULTS: readonly Fault[] = [
   },
 ];
 
-function snapshotCommand(words: readonly string[], timeout = 0): Promise<unknown> {
+function snapshotCommand(words: readonly string[], timeout = 0, variables = {}): Promise<unknown> {
   return promisify(execFile)(process.execPath, [SYNOD_JS, 'snapshot', ...words], {
     timeout,
+    env: { ...process.env, ...variables },
     killSignal: 'SIGKILL',
   });
 }

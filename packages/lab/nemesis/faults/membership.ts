@@ -1,6 +1,7 @@
 /** Changes of the members, and restarts in the way that an operator does them. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SHIPPED_MODULES } from '@synod/coordination';
+import { untilSpare } from '../cluster/health.ts';
 import { THIS_RELEASE } from '../cluster/member.ts';
 import type { Fault, Scene } from './fault.ts';
 
@@ -20,12 +21,43 @@ export const UPGRADE: Fault = {
   },
 };
 
+/** Begins each round. Each question but the first comes while a new member starts and gets its data. */
+export const DESTROY: Fault = {
+  name: 'destroy',
+  async run({ cluster, victim, random, say }) {
+    const others = random.shuffled(cluster.members.filter((member) => member !== victim));
+    const victims = [victim, ...others.slice(0, random.pick([1, 1, 2]))];
+    const slowness = random.chance(0.5)
+      ? { delayMs: random.whole(5, 40), bytesPerMs: random.whole(1_000, 5_000) }
+      : undefined;
+    say(
+      `${victims} in turn${slowness ? `, over links of ${slowness.delayMs} ms and ${slowness.bytesPerMs} kB/s` : ''}`,
+    );
+    cluster.proxy.slowness = slowness;
+    for (const member of victims) {
+      await untilSpare(cluster, member, random);
+      say(`health says yes, and ${member} is destroyed`);
+      await member.life.kill();
+      await member.deleteData();
+      await cluster.remove(member);
+      const successor = await cluster.startNew(member.machine, { isLearner: false });
+      cluster.members = [...cluster.members, successor];
+      say(`a new ${successor} starts`);
+    }
+    await cluster.untilAllVote();
+    cluster.proxy.slowness = undefined;
+    return true;
+  },
+};
+
 export const MEMBERSHIP_FAULTS: readonly Fault[] = [
   UPGRADE,
+  DESTROY,
   { name: 'rolling-restart', run: restartInTurn },
   {
     name: 'replace',
-    async run({ cluster, victim, say }) {
+    async run({ cluster, victim, random, say }) {
+      await untilSpare(cluster, victim, random);
       say(`${victim} dies for good`);
       await victim.life.kill();
       await cluster.replace(victim);

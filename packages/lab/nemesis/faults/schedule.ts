@@ -7,11 +7,12 @@ import { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
 import { ABILITIES, type Ability } from '../cluster/abilities.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { compareKeys } from '../cluster/comparison.ts';
+import { untilWhole } from '../cluster/health.ts';
 import type { Plan } from '../plan.ts';
-import type { Workload } from '../workload/workload.ts';
+import { ITEM_SPACE, REGISTER_SPACE, type Workload } from '../workload/workload.ts';
 import { faultsNamed, TRACKS, type Track } from './catalogue.ts';
 import type { Fault } from './fault.ts';
-import { UPGRADE } from './membership.ts';
+import { DESTROY, UPGRADE } from './membership.ts';
 
 export interface Tally {
   tried: number;
@@ -28,6 +29,8 @@ interface Round {
 }
 
 const ROUND_MS = 20_000;
+/** Network faults begin during this much of a round's destruction. */
+const DESTRUCTION_FAULTS_MS = 10_000;
 const FAULT_MS = [300, 5_000] as const;
 const PAUSE_MS: Readonly<Record<Track, readonly [number, number]>> = {
   network: [0, 3_000],
@@ -47,6 +50,7 @@ export class Schedule {
     this.plan = plan;
     this.say = say;
     for (const fault of faultsNamed(plan.faults)) {
+      if (fault === DESTROY && plan.faults === 'swarm' && !plan.everything) continue;
       const { name, needs } = fault;
       const skipped = needs !== undefined && !abilities.includes(needs);
       this.tallies[name] = { tried: 0, effective: 0, skipped };
@@ -65,22 +69,46 @@ export class Schedule {
     // A slow machine gets further rounds until the clients have done enough for the run to count.
     const overtimeMs = lastMs + this.plan.patienceSeconds * 1_000;
     for (let number = 1; performance.now() < (workload.hasEnough() ? lastMs : overtimeMs); number++) {
-      const nowMs = performance.now();
-      const endMs = Math.min(nowMs + ROUND_MS, nowMs < lastMs ? lastMs : overtimeMs);
-      const round = { cluster, workload, number, endMs };
+      const limitMs = performance.now() < lastMs ? lastMs : overtimeMs;
+      const lasting = (lengthMs: number): Round => ({
+        cluster,
+        workload,
+        number,
+        endMs: Math.min(performance.now() + lengthMs, limitMs),
+      });
+      if (this.faults.has(DESTROY)) await this.destroy(lasting(DESTRUCTION_FAULTS_MS));
+      const round = lasting(ROUND_MS);
       await Promise.all((Object.keys(TRACKS) as Track[]).map((track) => this.runTrack(track, round)));
       await cluster.untilHealthy();
+      await untilWhole(cluster, new SeededRandom(this.plan.seed, `health ${number}`));
       await compareKeys(cluster);
+      await workload.audit();
+      // The trash would keep every blob of the run, and each new member would have more to copy.
+      for (const bucket of this.plan.everything ? [ITEM_SPACE, REGISTER_SPACE] : [])
+        await cluster.synod(cluster.members[0]!, 'files', 'empty-trash', bucket);
       this.say(`round ${number} is over: ${cluster.members} have recovered and agree`);
     }
   }
 
-  private async runTrack(track: Track, round: Round): Promise<void> {
-    const stream = `${this.plan.consensus} ${track} ${round.number}`;
+  private async destroy(round: Round): Promise<void> {
+    const stream = `${this.plan.consensus} destroy ${round.number}`;
+    const destruction = this.upgradeOnce(round, stream).then(() => this.inject(DESTROY, round, stream));
+    await Promise.all([destruction, this.runTrack('network', round, `${stream} network`)]);
+  }
+
+  private async upgradeOnce(round: Round, stream: string): Promise<void> {
+    if (this.startsOnRelease && this.tallies[UPGRADE.name]!.tried === 0)
+      await this.inject(UPGRADE, round, stream);
+  }
+
+  private async runTrack(
+    track: Track,
+    round: Round,
+    stream = `${this.plan.consensus} ${track} ${round.number}`,
+  ): Promise<void> {
     const random = new SeededRandom(this.plan.seed, stream);
     const faults = this.choose(track, random);
-    if (track === 'members' && round.number === 1 && this.startsOnRelease)
-      await this.inject(UPGRADE, round, stream);
+    if (track === 'members') await this.upgradeOnce(round, stream);
     for (let step = 0; ; step++) {
       // Waiting here keeps lost and damaged data to one member at a time.
       if (track === 'members') await round.cluster.untilHealthy();
@@ -95,7 +123,9 @@ export class Schedule {
   /** Prefers the faults that were tried least, so that a run reaches all of them. */
   private choose(track: Track, random: SeededRandom): readonly Fault[] {
     const faults = random
-      .shuffled(TRACKS[track].filter((fault) => this.faults.has(fault) && fault !== UPGRADE))
+      .shuffled(
+        TRACKS[track].filter((fault) => this.faults.has(fault) && fault !== UPGRADE && fault !== DESTROY),
+      )
       .sort((one, other) => this.tallies[one.name]!.tried - this.tallies[other.name]!.tried);
     if (this.plan.faults !== 'swarm') return faults;
     return random.chance(SWARM_IDLE_TRACK_CHANCE) ? [] : faults.slice(0, SWARM_FAULTS_PER_TRACK);

@@ -1,5 +1,6 @@
 /** The faults that suit each planted bug. docs/internals/spec/nemesis.md lists the bugs that are beyond the nemesis. */
 import type { Plan } from '../plan.ts';
+import { MEMBER_BUGS } from './member-bugs.ts';
 import { mutantsNamed } from './mutants.ts';
 
 interface Hunt {
@@ -64,6 +65,13 @@ export const HUNT_BY_BUG: ReadonlyMap<string, Hunt> = new Map(
 
 /** The settings for `--plant`. `nothing` gives the same members without a bug, and that run must pass. */
 export function huntFor(names: string): Partial<Plan> {
+  if (Object.hasOwn(MEMBER_BUGS, names))
+    return {
+      consensus: 'raft',
+      faults: MEMBER_BUGS[names]!.faults,
+      everything: true,
+      nodeArguments: [`--import=${import.meta.resolve('./plant-in-member.ts')}?${names}`],
+    };
   const mutants = mutantsNamed(names);
   const hunts = mutants.map(({ name }) => {
     const hunt = HUNT_BY_BUG.get(name);

@@ -3,7 +3,7 @@
 export const PHASES = ['before', 'during', 'after'] as const;
 /** Before the first fault, during the faults, and after everything has healed. */
 export type Phase = (typeof PHASES)[number];
-export type Library = 'sdk' | 'etcd3' | 'consul' | 'zookeeper';
+export type Library = 'sdk' | 'etcd3' | 'consul' | 'zookeeper' | 'sqs' | 's3' | 'postgres';
 
 /** For each library, in each phase. */
 export const SUCCESSES_MIN = 50;
@@ -12,13 +12,14 @@ const none = (): Record<Phase, number> => ({ before: 0, during: 0, after: 0 });
 
 export class Attendance {
   phase: Phase = 'before';
-  readonly succeeded: Record<Library, Record<Phase, number>> = {
-    sdk: none(),
-    etcd3: none(),
-    consul: none(),
-    zookeeper: none(),
-  };
+  readonly succeeded: Record<string, Record<Phase, number>> = {};
   private readonly rounds = new Map<string, Record<Phase, number>>();
+
+  /** From now on the library must succeed in every phase. Returns its counts. */
+  enrol(library: Library): Record<Phase, number> {
+    this.succeeded[library] ??= none();
+    return this.succeeded[library];
+  }
 
   /** Registers an activity, which must work before and after the faults. Returns a function to call whenever it has worked. */
   expect(activity: string): () => void {

@@ -10,7 +10,9 @@ export type Rule =
   | 'lease'
   | 'fence'
   | 'session-order'
-  | 'read-back';
+  | 'read-back'
+  | 'kept'
+  | 'delivery';
 
 export interface Violation {
   readonly rule: Rule;

@@ -1,4 +1,5 @@
 /** One client of the cluster. It keeps a connection, and records each call with its answer in the history. */
+import type { Access } from '../../harness/everything-on.ts';
 import { SeededRandom } from '../../harness/seeded-random.ts';
 import type { Library } from '../verdict/attendance.ts';
 import type { Stage } from './stage.ts';
@@ -6,7 +7,7 @@ import type { MemberAddresses } from './workload.ts';
 
 export interface Driver<Client> {
   readonly library: Library;
-  open(members: readonly MemberAddresses[]): Client | Promise<Client>;
+  open(members: readonly MemberAddresses[], access: Access): Client | Promise<Client>;
   close(client: Client): void;
   /** Whether a client that failed a call must be replaced. */
   isSpent?(client: Client): boolean;
@@ -43,6 +44,7 @@ export class Actor<Client> {
     this.random = new SeededRandom(stage.random.below(2 ** 31));
     this.driver = driver;
     this.seat = seat;
+    stage.attendance.enrol(driver.library);
   }
 
   get name(): string {
@@ -61,6 +63,8 @@ export class Actor<Client> {
           if (!(error instanceof Unanswered))
             stage.findings.shortfalls.add(`The activity ${activity} has a bug: ${(error as Error).stack}`);
           await stage.pause(AFTER_FAILURE_MS);
+        } finally {
+          await stage.giveWay();
         }
       this.disconnect();
     };
@@ -75,7 +79,7 @@ export class Actor<Client> {
     try {
       const answer = await inTime(send(client));
       stage.record({ ...line, returnedAt: roundedNowMs(), answer });
-      stage.attendance.succeeded[driver.library][stage.attendance.phase]++;
+      stage.attendance.enrol(driver.library)[stage.attendance.phase]++;
       return answer;
     } catch (error) {
       stage.record({ ...line, failedAt: roundedNowMs(), error: String(error).slice(0, 160) });
@@ -90,12 +94,12 @@ export class Actor<Client> {
     const all = this.stage.options.addresses();
     const first = this.seat.place % all.length;
     const members = this.seat.roams ? [...all.slice(first), ...all.slice(0, first)] : [all[first]!];
-    const addresses = members.map(({ etcd }) => etcd).join();
+    const addresses = members.map(({ client }) => client).join();
     if (this.connection?.addresses === addresses) return this.connection.client;
     this.disconnect();
     this.memberNames = this.seat.roams ? 'any' : members[0]!.name;
     try {
-      this.connection = { client: await this.driver.open(members), addresses };
+      this.connection = { client: await this.driver.open(members, this.stage.options.access), addresses };
       return this.connection.client;
     } catch (error) {
       this.stage.record({ client: this.name, failedAt: roundedNowMs(), error: String(error).slice(0, 160) });
@@ -116,9 +120,9 @@ export function ignoreUnanswered(error: unknown): undefined {
 
 export const roundedNowMs = (): number => Math.round(performance.now() * 100) / 100;
 
-function inTime<Answer>(work: PromiseLike<Answer>): Promise<Answer> {
+export function inTime<Answer>(work: PromiseLike<Answer>, limitMs = GIVE_UP_MS): Promise<Answer> {
   const { promise, resolve, reject } = Promise.withResolvers<Answer>();
-  const timer = setTimeout(() => reject(new Error(`no answer within ${GIVE_UP_MS} ms`)), GIVE_UP_MS);
+  const timer = setTimeout(() => reject(new Error(`no answer within ${limitMs} ms`)), limitMs);
   work.then(resolve, reject);
   return promise.finally(() => clearTimeout(timer));
 }

@@ -1,17 +1,26 @@
 /** Opens the four client libraries, set up so that none sends a write twice. Types cover what the workload uses. */
 import type { EventEmitter } from 'node:events';
+import { Agent } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { connect as connectSecurely } from 'node:tls';
 import { promisify } from 'node:util';
 import { connect, type Synod } from '@synod/sdk';
+import { type Access, byCertificate, urlAt } from '../../harness/everything-on.ts';
 import { requireClient } from '../../harness/npm-clients.ts';
+import { readTls } from '../../harness/stores/store.ts';
 import type { Consul } from '../../interop/consul/npm-client.ts';
 import type { Etcd3, KeyValue, WithHeader } from '../../interop/keys/etcd3/client.ts';
 import { CALL_TIMEOUT_MS, type Driver } from './actor.ts';
 
 export const SDK: Driver<Synod> = {
   library: 'sdk',
-  open: (members) => connect({ endpoints: members.map(({ etcd }) => etcd), timeoutMs: CALL_TIMEOUT_MS }),
+  open: (members, { tls, password }) =>
+    connect({
+      endpoints: members.map(({ client }) => client),
+      timeoutMs: CALL_TIMEOUT_MS,
+      ...(tls && { tls, user: { name: 'root', password } }),
+    }),
   close: (client) => void client.close(),
 };
 
@@ -35,12 +44,16 @@ const NO_RETRY = { execute: async (attempt: () => unknown) => attempt() };
 
 export const ETCD3: Driver<Etcd3Client> = {
   library: 'etcd3',
-  open: (members) =>
-    new (requireClient('etcd3').Etcd3)({
-      hosts: members.map(({ etcd }) => etcd),
+  open(members, access) {
+    const tls = readTls(byCertificate(access));
+    return new (requireClient('etcd3').Etcd3)({
+      hosts: members.map(({ client }) => client),
+      credentials: tls && { rootCertificate: tls.ca, certChain: tls.cert, privateKey: tls.key },
       faultHandling: { global: NO_RETRY, host: () => NO_RETRY },
       grpcOptions: {
         'grpc.enable_retries': 0,
+        // The library would send an IP address as the server's name, which Node warns about.
+        ...(tls && { 'grpc.ssl_target_name_override': 'localhost' }),
         'grpc.enable_http_proxy': 0,
         'grpc.enable_channelz': 0,
         'grpc.max_reconnect_backoff_ms': 1_000,
@@ -49,7 +62,8 @@ export const ETCD3: Driver<Etcd3Client> = {
       },
       defaultCallOptions: ({ isStream }: { isStream: boolean }) =>
         isStream ? {} : { deadline: Date.now() + CALL_TIMEOUT_MS },
-    }),
+    });
+  },
   close: (client) => client.close(),
 };
 
@@ -57,8 +71,15 @@ export type ConsulClient = Consul & { destroy(): void };
 
 export const CONSUL: Driver<ConsulClient> = {
   library: 'consul',
-  open: ([member]) =>
-    new (requireClient('consul'))({ baseUrl: `http://${member!.consul}/v1`, timeout: CALL_TIMEOUT_MS }),
+  open: ([member], access) =>
+    new (requireClient('consul'))({
+      baseUrl: `${urlAt(member!.consul, access)}/v1`,
+      timeout: CALL_TIMEOUT_MS,
+      ...(access.tls && {
+        agent: new Agent({ keepAlive: true, ...readTls(access) }),
+        headers: { 'x-consul-token': `root:${access.password}` },
+      }),
+    }),
   close: (client) => client.destroy(),
 };
 
@@ -114,11 +135,12 @@ export class ZooKeeperSession {
   isExpired = false;
   private readonly client: NodeZooKeeper;
 
-  constructor(hosts: readonly string[]) {
+  constructor(hosts: readonly string[], access: Access) {
     this.client = requireClient('node-zookeeper-client').createClient(hosts.join(), {
       sessionTimeout: SESSION_TIMEOUT_MS,
       retries: 0,
     });
+    if (access.tls !== undefined) secureSockets(this.client.connectionManager, access);
     this.client.on('disconnected', () => this.losses++);
     this.client.on('expired', () => (this.isExpired = true));
     this.client.connect();
@@ -181,9 +203,25 @@ export class ZooKeeperSession {
   }
 }
 
+/** The library has no TLS. This wraps each socket that it opens. */
+function secureSockets(manager: NodeZooKeeper['connectionManager'], access: Access): void {
+  let secure: Socket | undefined;
+  Object.defineProperty(manager, 'socket', {
+    get: () => secure,
+    // The library does not tell the host, so only the authority is checked.
+    set(socket: Socket) {
+      secure = connectSecurely({ socket, ...readTls(access), checkServerIdentity: () => undefined });
+    },
+  });
+}
+
 export const ZOOKEEPER: Driver<ZooKeeperSession> = {
   library: 'zookeeper',
-  open: (members) => new ZooKeeperSession(members.map(({ zookeeper }) => zookeeper)),
+  open: (members, access) =>
+    new ZooKeeperSession(
+      members.map(({ zookeeper }) => zookeeper),
+      access,
+    ),
   close: (session) => session.abandon(),
   isSpent: (session) => session.isExpired,
 };

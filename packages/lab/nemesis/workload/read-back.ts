@@ -55,7 +55,7 @@ async function readZnodes(actor: Actor<ZooKeeperSession>, znodes: Registers): Pr
 }
 
 /** Repeats a step at one member until it succeeds. Does nothing once the run has failed. */
-async function insist<Client>(
+export async function insist<Client>(
   stage: Stage,
   driver: Driver<Client>,
   place: number,
@@ -72,7 +72,7 @@ async function insist<Client>(
     } catch (error) {
       if (isLastTry)
         shortfalls.add(
-          `${actor.name} could not read back within ${PATIENCE_MS / 1_000} s: ${(error as Error).message}`,
+          `${actor.name} did not finish within ${PATIENCE_MS / 1_000} s: ${(error as Error).message}`,
         );
       await sleep(250);
     }

@@ -14,6 +14,10 @@ import type { WorkloadOptions } from './workload.ts';
 const BURST_MS = 40;
 /** After a stall, clients make up for at most this much time. */
 const CATCH_UP_MS = 2_000;
+/** The event loop's lag is measured this often, and a lag below this is normal. */
+const LAG_MS = 100;
+const LAG_DECAY = 0.95;
+const YIELD_MS_MAX = 10_000;
 const UNWRITTEN_LINES_MAX = 500;
 
 export class Stage {
@@ -30,6 +34,8 @@ export class Stage {
   clocksWrongUntilMs = Number.NEGATIVE_INFINITY;
   /** How many operations got no definite answer. */
   unknown = 0;
+  /** The longest recent delay of this process's timers. */
+  private lagMs = 0;
   private lastNumber = 0;
   private nextTurnAtMs = performance.now();
   private unwritten: string[] = [];
@@ -38,6 +44,7 @@ export class Stage {
     this.options = options;
     this.random = new SeededRandom(options.seed);
     setMaxListeners(0, this.stopping.signal);
+    void this.measureLag();
   }
 
   get isRunning(): boolean {
@@ -56,6 +63,14 @@ export class Stage {
     if (waitMs > 0) await sleep(waitMs);
   }
 
+  /**
+   * The members' proxy runs in this process, so a busy client delays every frame. On an overloaded machine that would be a partition
+   * which never heals. Clients therefore wait while the process lags.
+   */
+  async giveWay(): Promise<void> {
+    if (this.lagMs > LAG_MS) await this.pause(Math.random() * Math.min(20 * this.lagMs, YIELD_MS_MAX));
+  }
+
   /** Ends early when the workload stops. */
   pause(ms: number): Promise<void> {
     return sleep(ms, undefined, { signal: this.stopping.signal }).catch(() => undefined);
@@ -68,5 +83,13 @@ export class Stage {
   flush(): void {
     appendFileSync(join(this.options.directory, 'history.jsonl'), this.unwritten.join(''));
     this.unwritten = [];
+  }
+
+  private async measureLag(): Promise<void> {
+    while (this.isRunning) {
+      const dueMs = performance.now() + LAG_MS;
+      await this.pause(LAG_MS);
+      this.lagMs = Math.max(LAG_DECAY * this.lagMs, performance.now() - dueMs);
+    }
   }
 }

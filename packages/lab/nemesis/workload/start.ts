@@ -13,6 +13,7 @@ import { readBack } from './read-back.ts';
 import { CONSUL_CALLS, ETCD3_CALLS, SDK_CALLS, ZOOKEEPER_CALLS } from './register-calls.ts';
 import { REGISTER_PREFIX, Registers } from './registers.ts';
 import { Stage } from './stage.ts';
+import { Stores } from './stores.ts';
 import { CONSUL_BANK, SDK_BANK, transfer } from './transfers.ts';
 import { TreeSessions } from './tree-sessions.ts';
 import { watch, writeBallast } from './watches.ts';
@@ -26,6 +27,8 @@ export async function startWorkload(options: WorkloadOptions): Promise<Workload>
     znodes: new Registers('/register-'),
     leases: new Leases(stage),
   };
+  const stores = options.everything ? new Stores(stage) : undefined;
+  await stores?.prepare();
   const mark = (event: object): void => {
     stage.record({ ...event, at: roundedNowMs(), time: new Date() });
     stage.flush();
@@ -41,6 +44,7 @@ export async function startWorkload(options: WorkloadOptions): Promise<Workload>
   void findings.violated.then(mark);
   mark({ phase: attendance.phase });
   employClients(stage, shared);
+  for (const place of options.addresses().keys()) stores?.employ(place);
   return {
     enter(phase) {
       attendance.phase = phase;
@@ -53,11 +57,17 @@ export async function startWorkload(options: WorkloadOptions): Promise<Workload>
         stage.clocksWrongUntilMs = event.clocksWrong ? Number.POSITIVE_INFINITY : performance.now();
       mark(event);
     },
+    async audit() {
+      await stores?.audit(stage.random.below(options.addresses().length));
+    },
     violated: findings.violated,
     async finish() {
       const tooFew = PHASES.flatMap((phase) => attendance.shortfalls(phase));
       stage.stopping.abort();
-      await Promise.race([findings.violated, Promise.all(stage.loops).then(() => readBack(stage, shared))]);
+      await Promise.race([
+        findings.violated,
+        Promise.all(stage.loops).then(() => Promise.all([readBack(stage, shared), stores?.readBack()])),
+      ]);
       end.abort();
       stage.flush();
       return verdictOf(stage, tooFew);

@@ -1,19 +1,24 @@
 // What the runner and the workload know of each other. `startWorkload` is in start.ts.
+import type { Access, Addresses } from '../../harness/everything-on.ts';
 import type { Phase } from '../verdict/attendance.ts';
 import type { Violation } from '../verdict/findings.ts';
 
 export type { Phase, Violation };
 
 /** Where one member listens for clients. Each address is `host:port`. */
-export interface MemberAddresses {
+export interface MemberAddresses extends Addresses {
   readonly name: string;
-  readonly etcd: string;
-  readonly consul: string;
-  readonly zookeeper: string;
 }
+
+/** Each is the name of a bucket and of a table. */
+export const REGISTER_SPACE = 'registers';
+export const ITEM_SPACE = 'items';
 
 export interface WorkloadOptions {
   readonly seed: number;
+  /** Queues, files and PostgreSQL get clients too. */
+  readonly everything: boolean;
+  readonly access: Access;
   /** An existing directory, which receives the history. */
   readonly directory: string;
   /** Operations a second that all clients together aim for. */
@@ -55,6 +60,8 @@ export interface Workload {
   lacking(): readonly string[];
   /** Writes a fault into the history. */
   note(event: FaultEvent): void;
+  /** Compares files and rows with what was acknowledged. Every member must be running. */
+  audit(): Promise<void>;
   /** Resolves at the first violation, so that the runner can stop early. */
   readonly violated: Promise<Violation>;
   /**

@@ -232,11 +232,11 @@ test('T2 T4 T5 T6 a session sees its own requests in order', () => {
 test('a phase counts only if every library and every activity succeeded in it', () => {
   const attendance = new Attendance();
   const worked = attendance.expect('locks');
-  for (const counts of Object.values(attendance.succeeded)) counts.before = SUCCESSES_MIN;
+  for (const library of ['sdk', 'consul'] as const) attendance.enrol(library).before = SUCCESSES_MIN;
   assert.match(attendance.shortfalls('before').join(), /locks never worked/);
   worked();
   assert.deepEqual(attendance.shortfalls('before'), []);
-  attendance.succeeded.consul.before--;
+  attendance.enrol('consul').before--;
   assert.match(attendance.shortfalls('before').join(), /consul/);
-  assert.equal(attendance.shortfalls('after').length, 5);
+  assert.equal(attendance.shortfalls('after').length, 3);
 });
