@@ -110,7 +110,10 @@ function serviceUnderTest() {
     leaderMoves: new LeaderMoves({ self: SELF, replica, timeoutTicks: 70 }),
     memberChanges: { add() {}, remove() {}, update() {}, promote() {} },
     hashes: new StateHashes({ machine, pieces, nowMs, measurements }),
-    backups: { begin: ({ complete }) => complete({ kind: 'serviceFailure', code: 'tooManyRequests' }) },
+    backups: {
+      refusal: undefined,
+      begin: ({ complete }) => complete({ kind: 'serviceFailure', code: 'tooManyRequests' }),
+    },
     store: { sizes: () => ({ totalBytes: 2, usedBytes: 1 }), defragment: (done) => done(undefined) },
     space: {
       admits: () => true,

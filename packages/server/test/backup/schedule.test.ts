@@ -1,15 +1,17 @@
 /** Backups that the cluster takes itself, and what it knows of them. */
+
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until } from '@synod/network/test/until.ts';
+import { persistently, until } from '@synod/network/test/until.ts';
 import { backupFindings } from '../../src/backup/taking/backup-findings.ts';
 import { type BackupEvent, lastBackupMs } from '../../src/backup/taking/backup-history.ts';
 import { isDue } from '../../src/backup/taking/backup-schedule.ts';
 import type { Host } from '../../src/host/host.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { accepted, refused } from '../config/read.ts';
+import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
 import { TestCluster, type TestMember } from '../member/test-cluster.ts';
 import { backUp, temporaryDirectory } from './test-backups.ts';
 
@@ -37,7 +39,7 @@ test('health warns of no backup, an overdue one, and a failed schedule', () => {
     nowMs: number,
     settings: object = { schedule: PLAN, ageMsMax: 100 },
   ) => backupFindings(events, settings, nowMs).map(({ severity, problem }) => `${severity}: ${problem}`);
-  assert.deepEqual(problems([], 0), ['warning: the cluster has no backup']);
+  assert.deepEqual(problems([], 0), ['warning: The cluster has no backup.']);
   assert.deepEqual(problems([], 0, {}), []);
   assert.deepEqual(problems([event(0)], 100), []);
   assert.match(
@@ -45,7 +47,7 @@ test('health warns of no backup, an overdue one, and a failed schedule', () => {
     /overdue/,
   );
   assert.deepEqual(problems([event(2, { isScheduled: false }), event(1, { problem: 'no room' })], 3), [
-    'warning: the last scheduled backup failed at m1: no room',
+    'warning: The last scheduled backup failed at m1: no room',
   ]);
 });
 
@@ -103,4 +105,23 @@ test('the leader takes backups, keeps some, reports a failure, and its successor
   await Promise.all(followers.map((member) => cluster.stop(member)));
   await cluster.start(follower);
   assert.ok((await metric(follower, 'last_success_timestamp_seconds')) >= lastMs / 1000);
+});
+
+test('a schedule saves the rest if no member serves a group, and counts that as a failure', async (t) => {
+  const target = temporaryDirectory(t);
+  const { options, write } = CAPABILITY_CLIENTS['files']!;
+  const cluster = await TestCluster.started(t, { ...options, size: 1 });
+  const member = cluster.members[0]!;
+  await persistently(() => write(member, 'thing'));
+  await cluster.stop(member);
+  Object.assign(member.config, {
+    capabilities: { keys: {} },
+    backups: { schedule: { ...PLAN, target }, ageMsMax: HOUR_MS },
+  });
+  await (await cluster.start(member)).ready;
+  const health = async () =>
+    (await run([`--endpoints=127.0.0.1:${member.running!.clientPorts[0]}`, 'health'])).stdout;
+  await until(async () => /backup failed at m1: it lacks the group files/.test(await health()));
+  assert.match(await health(), /has no backup/);
+  assert.equal((await run(['backup', 'verify', target])).code, 0);
 });

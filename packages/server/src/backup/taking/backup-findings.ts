@@ -13,20 +13,20 @@ export function backupFindings(
   if (schedule !== undefined && scheduled?.problem !== undefined)
     findings.push(
       warning(
-        `the last scheduled backup failed at ${scheduled.member}: ${scheduled.problem}`,
+        `The last scheduled backup failed at ${scheduled.member}: ${scheduled.problem}`,
         'Remove the cause. The cluster tries again by itself.',
       ),
     );
   const last = lastWhole(events);
   const remedy =
     schedule === undefined
-      ? 'Run `synod backup create TARGET`, or start the members with --backup-target.'
-      : 'Give every member the same --backup-target, and see the log of the leader.';
+      ? 'Run `synod backup create TARGET`, or start the members with `--backup-target`.'
+      : 'Give every member the same `--backup-target`, and see the log of the leader.';
   if (ageMsMax === undefined) return findings;
-  if (last === undefined) findings.push(warning('the cluster has no backup', remedy));
+  if (last === undefined) findings.push(warning('The cluster has no backup.', remedy));
   else if (nowMs - last.atMs > ageMsMax)
     findings.push(
-      warning(`the last backup is overdue: it is of ${new Date(last.atMs).toISOString()}`, remedy),
+      warning(`The last backup is overdue. It is of ${new Date(last.atMs).toISOString()}.`, remedy),
     );
   return findings;
 }

@@ -51,6 +51,7 @@ export class BackupSchedule {
     history.running = { member, doing: 'beginning', share: 0, bytes: 0, writtenBytes: 0 };
     try {
       await this.runThread();
+      if (history.events.find(({ isScheduled }) => isScheduled)?.problem !== undefined) this.failures++;
     } catch (error) {
       if (this.stopping.signal.aborted) return;
       const { target } = plan;

@@ -50,7 +50,8 @@ const summary = await createBackup({
   repository,
   member,
   isScheduled: true,
-  allowsGaps: false,
+  // One lost file must not leave everything else without backups. Such a backup counts as failed.
+  allowsGaps: true,
   temporaryDirectory,
   progress: (progress) => tell({ kind: 'progress', progress }),
   interrupted: interruption.signal,
