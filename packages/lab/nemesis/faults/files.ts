@@ -31,8 +31,8 @@ export const FILE_FAULTS: readonly Fault[] = [
   copyingBack('old-directory', '.'),
   {
     name: 'wipe',
-    async run({ cluster, victim, random, say }) {
-      await untilSpare(cluster, victim, random);
+    async run({ cluster, victim, say }) {
+      await untilSpare(cluster, victim);
       say(`${victim} starts with an empty directory`);
       await victim.life.kill();
       await victim.deleteData();
@@ -56,7 +56,7 @@ function damaging(
     name,
     async run(scene) {
       const { cluster, victim, random } = scene;
-      await untilSpare(cluster, victim, random);
+      await untilSpare(cluster, victim);
       await victim.life.kill();
       const file = random.pick(globSync(random.pick([JOURNAL, STORE]), { cwd: victim.dataDirectory }).sort());
       const path = join(victim.dataDirectory, file);
@@ -76,7 +76,7 @@ function copyingBack(name: string, part: string): Fault {
   return {
     name,
     async run(scene) {
-      const { cluster, victim, random } = scene;
+      const { cluster, victim } = scene;
       const path = join(victim.dataDirectory, part);
       const copy = join(cluster.directory, 'old-copy');
       await victim.life.kill();
@@ -86,7 +86,7 @@ function copyingBack(name: string, part: string): Fault {
       await cluster.untilHealthy();
       await sleep(Math.max(COPY_AGE_MS_MIN, scene.durationMs));
       await cluster.untilHealthy();
-      await untilSpare(cluster, victim, random);
+      await untilSpare(cluster, victim);
       scene.say(`${victim} restarts with the copy`);
       await victim.life.kill();
       await rm(path, { recursive: true, maxRetries: 20 });

@@ -35,7 +35,7 @@ export const DESTROY: Fault = {
     );
     cluster.proxy.slowness = slowness;
     for (const member of victims) {
-      await untilSpare(cluster, member, random);
+      await untilSpare(cluster, member);
       say(`health says yes, and ${member} is destroyed`);
       await member.life.kill();
       await member.deleteData();
@@ -56,8 +56,8 @@ export const MEMBERSHIP_FAULTS: readonly Fault[] = [
   { name: 'rolling-restart', run: restartInTurn },
   {
     name: 'replace',
-    async run({ cluster, victim, random, say }) {
-      await untilSpare(cluster, victim, random);
+    async run({ cluster, victim, say }) {
+      await untilSpare(cluster, victim);
       say(`${victim} dies for good`);
       await victim.life.kill();
       await cluster.replace(victim);

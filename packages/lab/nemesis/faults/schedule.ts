@@ -80,7 +80,7 @@ export class Schedule {
       const round = lasting(ROUND_MS);
       await Promise.all((Object.keys(TRACKS) as Track[]).map((track) => this.runTrack(track, round)));
       await cluster.untilHealthy();
-      await untilWhole(cluster, new SeededRandom(this.plan.seed, `health ${number}`));
+      await untilWhole(cluster);
       await compareKeys(cluster);
       await workload.audit();
       // The trash would keep every blob of the run, and each new member would have more to copy.
