@@ -37,7 +37,7 @@ export const DISK_FAULTS: readonly Fault[] = [
       victim.life.excuse(/function not implemented/i);
       const trace = await inject(victim, injection, durationMs);
       // A member must not continue after an error in the journal of group 0 (D6). Other groups go down alone.
-      if (/data\/journal\/\w+\.log>.*\(INJECTED\)/.test(trace)) await victim.life.untilEnded();
+      if (/journal\/\w+\.log>.*\(INJECTED\)/.test(trace)) await victim.life.untilEnded();
       await victim.life.kill();
       victim.start();
       return trace.includes('(INJECTED)');

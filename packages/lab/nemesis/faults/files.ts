@@ -9,11 +9,13 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
-import { untilSpare } from '../cluster/health.ts';
+import { untilSpare, untilWhole } from '../cluster/health.ts';
 import type { Fault, Scene } from './fault.ts';
 
 const STORE = 'state.lmdb';
 const JOURNAL = 'journal/*.log';
+/** The directory `journal` has the segments of all groups. A group other than 0 goes down before the member repairs itself. */
+const DAMAGE_REPORT = /found damage:|cannot repair itself|"reason":"it cannot be opened: .*journal/;
 /** Peers recognize an old copy only if it is more than a second old. */
 const COPY_AGE_MS_MIN = 2_000;
 
@@ -108,12 +110,14 @@ async function startDamaged({ cluster, victim }: Scene): Promise<boolean> {
   let isNoticed = false;
   // A member gives up if network faults keep the quorum away for long. It is then started again, as systemd would do.
   await cluster.watchdog.until(`${victim} to repair itself`, async () => {
-    if (!victim.life.isRunning) victim.start().excuse(/found damage:|cannot repair itself/);
+    if (!victim.life.isRunning) victim.start().excuse(DAMAGE_REPORT);
     const isRepaired = victim.life.isReady && (await victim.metric('synod_repair_in_progress')) === 0;
     isNoticed ||= victim.life.hasLogged(/found damage:/);
     return isRepaired;
   });
+  // Other groups open after the member is ready.
+  await untilWhole(cluster);
   await cluster.untilHealthy();
   if (victim.id !== id) await cluster.untilAllVote();
-  return isNoticed;
+  return isNoticed || victim.life.hasLogged(/found damage:/);
 }
