@@ -66,6 +66,8 @@ export class StubServer {
       stream.on('error', () => undefined);
       stream.once('data', (framed: Buffer) => {
         const method = String(headers[':path']).split('/')[2]!;
+        if (!(method in REQUESTS))
+          return reply(stream, '', { kind: 'failure', code: 12, text: `unknown method ${method}` }, () => {});
         const { encrypted, socket } = stream.session!;
         const certificate = encrypted === true ? (socket as TLSSocket).getPeerCertificate() : undefined;
         const call: StubCall = {

@@ -66,7 +66,10 @@ function* partInGroups(survey: Survey, member: SurveyedMember): Generator<Health
     if (!idsOf(group.current).includes(id)) return 'behind';
     return isLearner || group.voterSets.every((voters) => voters.includes(id)) ? undefined : 'noVote';
   };
-  const { closed, behind, noVote } = Object.groupBy(survey.groups, (group) => troubleIn(group) ?? 'none');
+  const troubled = Map.groupBy(survey.groups, troubleIn);
+  const [closed, behind, noVote] = (['closed', 'behind', 'noVote'] as const).map((kind) =>
+    troubled.get(kind),
+  );
   if (closed)
     yield degraded(
       `${name} does not host ${groupsText(closed)}, and counts as failed there.`,

@@ -24,7 +24,8 @@ start the members with the same flags, and with those of the capabilities that t
   places: ['file'],
   examples: [
     'synod backup restore /mnt/backups --data-dir ./data',
-    `synod backup restore s3://backups/synod --name m1 --data-dir ./m1 --initial-cluster-token restored-1 \\
+    `synod backup restore s3://backups/synod --name m1 --data-dir ./m1 \\
+    --initial-cluster-token restored-1 \\
     --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380 \\
     --initial-advertise-peer-urls http://10.0.0.1:2380 --bump-revision 1000000000 --mark-compacted`,
   ],
