@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { persistently, until } from '@synod/network/test/until.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { temporaryDirectory } from '../backup/test-backups.ts';
@@ -130,3 +131,21 @@ for (const protocol of PROTOCOLS)
       await persistently(() => files.write(added, 'thing'));
     });
   });
+
+test('`member remove` outlasts a check that takes longer than --command-timeout', LIMIT, async (t) => {
+  let checkMs = 0;
+  const cluster = await TestCluster.started(t, {
+    ...queues.options,
+    size: 1,
+    onHost: (host) => void host.checks.ofMember.push(() => delay(checkMs, [])),
+  });
+  const [m1] = cluster.members as [TestMember];
+  await persistently(() => queues.write(m1, 'thing'));
+  const added = await synod(m1, 'member add m2 --learner --peer-urls=http://127.0.0.1:1');
+  checkMs = 2_500;
+  const removed = await synod(
+    m1,
+    `member remove ${/Member +(\w+)/.exec(added.stdout)![1]} --command-timeout=2s`,
+  );
+  assert.match(removed.stdout + removed.stderr, /removed/);
+});

@@ -66,6 +66,9 @@ ETCD_INITIAL_CLUSTER_STATE="existing"
 `;
 }
 
+/** A member first checks that no group needs the removed one, and then waits until all have let it go. */
+const REMOVAL_WAIT_MS = 30_000;
+
 export const memberRemove = clientCommand({
   usage: '<member>',
   description: '<member> is an ID, as `member list` prints it.',
@@ -73,7 +76,9 @@ export const memberRemove = clientCommand({
   examples: ['synod member remove 8e9e05c52164694d'],
   async run({ words, client, print }) {
     const ID = onlyMember(words);
-    const response = await client.call(RPC.memberRemove, { ID });
+    // A cluster that cannot be reached fails here, within the usual time.
+    await client.call(RPC.memberList);
+    const response = await client.call(RPC.memberRemove, { ID }, { waitMs: REMOVAL_WAIT_MS });
     await print('memberChange', { verb: 'removed from', member: ID, response });
     return EXIT_OK;
   },
