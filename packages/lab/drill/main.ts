@@ -27,7 +27,7 @@ const command: Command = new Command('npm run drill --')
       .choices(['raft', 'paxos', 'both'])
       .default('both'),
   )
-  .option('--short', 'on one cluster: replace a member, lose two, lose all', false)
+  .option('--short', 'on one cluster: replace a member, lose all, lose two', false)
   .option('--keep', 'keep the data and logs of a drill that passes', false)
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse();
@@ -80,5 +80,5 @@ async function runDrill(name: string, protocol: string): Promise<string> {
   const isKept = keep || (code !== 0 && !isInterrupted);
   if (!isKept) rmSync(directory, { recursive: true, force: true, maxRetries: 20 });
   const seconds = Math.round((performance.now() - startedMs) / 1_000);
-  return `${code === 0 ? 'passed' : 'FAILED'}  ${title}, ${seconds} s${isKept ? `; logs in ${directory}` : ''}`;
+  return `${code === 0 ? 'passed' : isInterrupted ? 'halted' : 'FAILED'}  ${title}, ${seconds} s${isKept ? `; logs in ${directory}` : ''}`;
 }

@@ -9,13 +9,21 @@ import type { Site } from '../site.ts';
 import type { Drill } from './drill.ts';
 import { startEmpty, untilHealthy } from './members.ts';
 
+const recovering = () => new Section('recovery', 'Recover');
+
 export const LOSE_TWO: Drill = {
-  run: (site, operator) => loseTwo(site, operator, { isSurvivorBehind: false }),
+  async run(site, operator) {
+    await loseTwo(site, operator, { isSurvivorBehind: false });
+    await growBack(site, operator);
+  },
 };
 
 /** The survivor was down while the others went on, so it lacks acknowledged writes in every group. */
 export const LOSE_TWO_AHEAD: Drill = {
-  run: (site, operator) => loseTwo(site, operator, { isSurvivorBehind: true }),
+  async run(site, operator) {
+    await loseTwo(site, operator, { isSurvivorBehind: true });
+    await growBack(site, operator);
+  },
 };
 
 export const LOSE_ALL: Drill = {
@@ -46,12 +54,11 @@ export const LOSE_ALL: Drill = {
   },
 };
 
-async function loseTwo(
+export async function loseTwo(
   site: Site,
   operator: Operator,
   { isSurvivorBehind }: { isSurvivorBehind: boolean },
 ): Promise<void> {
-  const section = new Section('recovery', 'Recover');
   const [on, ...lost] = site.founders;
   // After these steps the survivor is known to have everything.
   await site.load.stop();
@@ -64,7 +71,7 @@ async function loseTwo(
   await site.load.stop();
   if (isSurvivorBehind) await on.start('no leader for');
 
-  const said = await operator.follow(section.block('recover --yes'), { on });
+  const said = await operator.follow(recovering().block('recover --yes'), { on });
   const groups = [...said.matchAll(/^- acknowledged writes to (?:the )?group (\S+)/gm)].map(
     ([, name]) => name!,
   );
@@ -82,9 +89,12 @@ async function loseTwo(
     return store === DEAD_LETTERS ? { sinceMs, mayDouble: true } : { ...loss, isEndOfLog: true };
   };
   await site.compare(on, lossOf);
+}
+
+async function growBack(site: Site, operator: Operator): Promise<void> {
   await site.work();
-  for (const machine of lost) {
-    await operator.follow(section.block('member add'), { on: machine, as: 'm2' });
+  for (const machine of site.founders.slice(1)) {
+    await operator.follow(recovering().block('member add'), { on: machine, as: 'm2' });
     await startEmpty(machine, operator);
     await untilHealthy(machine, operator);
   }

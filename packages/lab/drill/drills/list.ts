@@ -1,5 +1,5 @@
 /** All drills by name. */
-import { LOSE_ALL, LOSE_TWO, LOSE_TWO_AHEAD } from './disasters.ts';
+import { LOSE_ALL, LOSE_TWO, LOSE_TWO_AHEAD, loseTwo } from './disasters.ts';
 import { FILL_DISK, FILL_SEPARATE_DISKS } from './disks.ts';
 import type { Drill } from './drill.ts';
 import { GROW_AND_SHRINK, REPLACE_ALL, replace, UPGRADE } from './members.ts';
@@ -19,7 +19,7 @@ export const DRILLS: Readonly<Record<string, Drill>> = {
 export const SHORT: Drill = {
   async run(site, operator) {
     await replace(site.founders[0], operator);
-    await LOSE_TWO_AHEAD.run(site, operator);
     await LOSE_ALL.run(site, operator);
+    await loseTwo(site, operator, { isSurvivorBehind: true });
   },
 };
