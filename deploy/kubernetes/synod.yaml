@@ -178,12 +178,16 @@ spec:
             - { name: data, mountPath: /var/lib/synod }
             - { name: secrets, mountPath: /etc/synod/secrets, readOnly: true }
             - { name: shared-memory, mountPath: /dev/shm }
+            - { name: temporary, mountPath: /tmp }
       volumes:
         - name: secrets
           secret: { secretName: synod }
         # For PostgreSQL's parallel queries.
         - name: shared-memory
           emptyDir: { medium: Memory, sizeLimit: 256Mi }
+        # For `synod backup create` in the pod.
+        - name: temporary
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -55,8 +55,8 @@ export class HealthDesk implements ClusterHealth {
   /** `done` gets why the member with this id must not be removed now, if there is a reason. */
   objectToRemoval(id: string, done: (objection: string | undefined) => void): void {
     const sources = this.sources();
-    // Group 0 alone has etcd's rules, with etcd's messages.
-    if (sources.groups.records().length === 0) done(undefined);
+    // Group 0 alone has etcd's rules, with etcd's messages. A member that is down need not wait for the others' reports.
+    if (sources.groups.records().length === 0 || !sources.host.reaches(id)) done(undefined);
     else
       import('./judge.ts')
         .then(({ judgeRemoval }) => judgeRemoval(sources, id))

@@ -27,14 +27,13 @@ for (const kind of ['simple', 'jwt'] as const)
     writeFileSync(privateKeyFile, 'a secret that only this test uses, of some length');
     const cluster = await TestCluster.started(t, {
       protocol: PROTOCOLS[0]!,
-      size: 2,
       tokens:
         kind === 'simple'
           ? { kind }
           : { kind, signMethod: 'HS256', ttlMs: 300_000, privateKeyFile, publicKeyFile: undefined },
       onHost: (host) => host.calls.serve('probe', async () => ({})),
     });
-    const [survivor, other] = cluster.members as [TestMember, TestMember];
+    const [survivor, other, third] = cluster.members as [TestMember, TestMember, TestMember];
     const call = async (member: TestMember, token: string | undefined, name: string, request = {}) => {
       const client = new AuthClient(member, token);
       return await client.call(name, request).finally(() => client.close());
@@ -43,7 +42,7 @@ for (const kind of ['simple', 'jwt'] as const)
     await call(survivor, undefined, 'Auth/UserGrantRole', { user: 'root', role: 'root' });
     await call(survivor, undefined, 'Auth/UserAdd', { name: 'u', password: 'u' });
     await call(survivor, undefined, 'Auth/AuthEnable');
-    await cluster.stop(other);
+    await Promise.all([other, third].map((member) => cluster.stop(member)));
 
     const port = survivor.running!.clientPorts[0]!;
     const synod = (user: string, ...line: string[]) =>
