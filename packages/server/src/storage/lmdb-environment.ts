@@ -2,17 +2,7 @@
  * One LMDB environment: a single file with all tables. Keys are prefixed with the number of their table. Every
  * transaction is synced; no setting trades durability for speed.
  */
-import {
-  closeSync,
-  fstatSync,
-  fsync,
-  fsyncSync,
-  ftruncateSync,
-  openSync,
-  rmSync,
-  statfsSync,
-  writeFileSync,
-} from 'node:fs';
+import { closeSync, fstatSync, fsync, fsyncSync, openSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { open as openFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { latin1Decode, useLatin1Decoder } from '@synod/consensus';
@@ -208,8 +198,6 @@ export class LmdbEnvironment implements BackendReader {
     await this.database.committed.then(ended, ended);
     if (this.openReads > 0) await new Promise<void>((resolve) => (this.whenUnread = resolve));
     await this.database.close();
-    // Child processes inherit LMDB's descriptor, so a file that was replaced would keep its room until they end.
-    if (fstatSync(this.descriptor).nlink === 0) ftruncateSync(this.descriptor, 0);
     closeSync(this.descriptor);
   }
 
