@@ -151,6 +151,7 @@ const MESSAGES = {
   Alarm: 'Alarm',
   MoveLeader: 'MoveLeader',
   MemberAdd: 'MemberAdd',
+  MemberList: 'MemberList',
   MemberRemove: 'MemberRemove',
   MemberUpdate: 'MemberUpdate',
   MemberPromote: 'MemberPromote',
