@@ -105,7 +105,8 @@ function History({ events, target, intervalMs, running }: ShownBackupHistory) {
       <Facts
         of={{
           'Last backup': last === undefined ? 'never' : dateText(last.atMs),
-          Schedule: intervalMs === undefined ? 'none' : `every ${durationText(intervalMs)} to ${target}`,
+          Schedule:
+            intervalMs === undefined ? 'none' : `every ${durationText(intervalMs / 1000)} to ${target}`,
           ...(running && {
             Running: `${Math.floor(100 * running.share)} % at ${running.member}: ${running.doing}`,
           }),

@@ -18,7 +18,7 @@ export function objectionToRemoval(survey: Survey, id: string): string | undefin
   );
   const stalled = needing.filter(({ isServed }) => !isServed);
   if (stalled.length > 0)
-    return `${name} is a voter of ${groupsText(stalled)}, where there is no quorum, and its removal could make that last. \`synod health\` says what to do first`;
+    return `${name} is a voter of ${groupsText(stalled)}, where there is no quorum. After its removal there might never be one again. \`synod health\` says what to do first`;
   if (needing.length > 0) {
     const awaited = staying.filter((voter) => needing.some((group) => !voting(group).includes(voter)));
     return `without ${name}, ${groupsText(needing)} would have no majority. First ${survey.namesOf(awaited)} must run with the same capabilities, vote and keep up. \`synod health --wait\` waits for that`;
