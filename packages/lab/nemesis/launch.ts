@@ -8,6 +8,7 @@ import { appendFileSync, chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { installBundle } from '../../server/src/capabilities/postgres/commands/install.ts';
+import { findPrograms } from '../../server/src/capabilities/postgres/server/programs.ts';
 import { installNpmClients } from '../harness/npm-clients.ts';
 import { detectAbilities, UNSHARE } from './cluster/abilities.ts';
 import { reservePorts } from './cluster/machines.ts';
@@ -21,7 +22,12 @@ export async function launch(
 ): Promise<Report> {
   installNpmClients('etcd3', 'consul', 'node-zookeeper-client');
   const plan = { ...PLAN_DEFAULTS, ...wanted };
-  if (plan.everything) installBundle();
+  if (plan.everything) {
+    installBundle();
+    // The earlier release would not find the bundle by itself.
+    const { directory } = await findPrograms({ binDirectory: undefined, systemUser: undefined });
+    plan.memberFlags = [`--postgres-bin=${directory}`, ...plan.memberFlags];
+  }
   // In a user namespace the members would be root, and PostgreSQL would find no other user to run as.
   const mayIsolate = !plan.everything || process.getuid?.() === 0;
   const abilities = detectAbilities().filter(
