@@ -12,7 +12,10 @@ for await (const term of synod.lead('worker', { value: hostname(), signal: stopp
   const stop = AbortSignal.any([term.signal, stopping.signal]);
   for (let step = 1; !stop.aborted; step++) {
     // Written only while this process leads, even if it was paused for a minute just before.
-    await synod.transaction({ if: [term.held], do: [op.put('worker/progress', String(step))] });
+    await synod
+      .transaction({ if: [term.held], do: [op.put('worker/progress', String(step))] })
+      // A write can fail while the cluster changes its leader. The next step writes again.
+      .catch((error: Error) => console.warn(`step ${step}: ${error.message}`));
     await sleep(1_000, undefined, { signal: stop }).catch(() => undefined);
   }
 }

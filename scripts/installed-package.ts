@@ -67,10 +67,12 @@ export async function cluster(
     await ended;
   });
   let output = '';
-  for await (const chunk of child.stdout) {
+  // `synod dev` ends when it cannot write, so the pipe stays open for its warnings.
+  for await (const chunk of child.stdout.iterator({ destroyOnReturn: false })) {
     output += chunk;
     if (output.includes('The cluster is ready')) break;
   }
   assert.match(output, /The cluster is ready/);
+  child.stdout.pipe(process.stderr);
   return `http://127.0.0.1:${port}`;
 }
