@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { hash, randomBytes } from 'node:crypto';
 import { existsSync, globSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { persistently, until } from '@synod/network/test/until.ts';
+import { persistently } from '@synod/network/test/until.ts';
 import { DoorClient } from '../../../server/test/capabilities/files/door-client.ts';
 import { QueueClient } from '../../../server/test/capabilities/queues/queue-client.ts';
 import { restoreFlags } from '../../harness/member-process.ts';
@@ -55,28 +55,16 @@ async function measure(): Promise<void> {
   await fill(old, sql);
   const target = join(old.cluster.base.directory, 'backups');
   const member = old.cluster.members[0]!;
-  const baseCopies = () => globSync(member.pathOf('archive/*.base'));
-  let lastBase: string | undefined;
   const backUp = async (what: string, firstBytes?: number): Promise<number> => {
     // Hours pass between real backups. After a checkpoint, the WAL has each changed page in full.
     await sql('checkpoint');
-    await until('the member has finished its base copy', () => baseCopies().length === 1, {
-      withinMs: 600_000,
-    });
-    const [base] = baseCopies();
-    const hasNewBase = lastBase !== undefined && base !== lastBase;
-    lastBase = base;
     const before = mebibytes(ownBytes(member.processId));
     const line = ['--endpoints', member.endpoint, 'backup', 'create', target, '-w', 'json'];
     const { output, facts } = await watched(line, member.processId);
     const { bytes, writtenBytes } = JSON.parse(output);
     const share = firstBytes && { '% of the first': ((100 * writtenBytes) / firstBytes).toFixed(1) };
     const sizes = { 'data MiB': mebibytes(bytes), 'written MiB': mebibytes(writtenBytes), ...share };
-    say(hasNewBase ? `${what}, with a new base copy of PostgreSQL` : what, {
-      ...sizes,
-      ...facts,
-      'member before MiB': before,
-    });
+    say(what, { ...sizes, ...facts, 'member before MiB': before });
     return writtenBytes;
   };
   const firstBytes = await backUp('first backup');

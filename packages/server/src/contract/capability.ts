@@ -70,6 +70,8 @@ export interface RunningCapability extends Protocol {
    * are judged already. One member is asked, also without a leader.
    */
   health?(without: readonly string[]): Promise<HealthFinding[]>;
+  /** Work that makes the next backups smaller. It may take long, and never rejects. */
+  beforeBackup?(): Promise<void>;
   /** For data outside group 0. A backup is refused while the cluster has a group that no capability gives. */
   backup?(underWay: BackupUnderWay): BackupShare;
 }

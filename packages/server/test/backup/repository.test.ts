@@ -54,6 +54,7 @@ function memberWith(runs: readonly Run[], keptFree = { devices: [] as number[], 
   const facts = { session: '', clusterId: 'c', member: 'm', revision: 1, withoutQuorum: [], parts, keptFree };
   const nothing = async () => ({});
   return {
+    prepare: async () => ({ isReady: true }),
     begin: async () => ({ ...facts, takenAtMs: clockMs++ }),
     next: async ({ skips }) => (await steps.next(skips)).value!,
     renew: nothing,

@@ -8,6 +8,8 @@ export const SESSION_LEASE_MS = 30_000;
 
 /** The actions of the own calls `backup`. */
 export interface BackupActions {
+  /** Starts the capabilities' work before a backup, unless `isAgain`, and waits a while for its end. */
+  prepare(input: { readonly isAgain: boolean }): Promise<{ readonly isReady: boolean }>;
   /** Captures the cluster, at this member or at one that has all groups. */
   begin(input: { readonly allowsGaps: boolean }): Promise<BegunBackup>;
   /** `skips`: the writer has the run that the last step announced. */
@@ -33,6 +35,6 @@ export type FeedStep =
   | { readonly kind: 'partEnd'; readonly gaps: readonly string[] };
 
 export function actionsOver(call: (action: string, input: object) => Promise<unknown>): BackupActions {
-  const names = ['begin', 'next', 'renew', 'end', 'record'] satisfies (keyof BackupActions)[];
+  const names = ['prepare', 'begin', 'next', 'renew', 'end', 'record'] satisfies (keyof BackupActions)[];
   return Object.fromEntries(names.map((name) => [name, (input: object) => call(name, input)])) as never;
 }

@@ -40,6 +40,10 @@ export interface BackupProgress {
 /** Leaves the earlier backups as they were if it fails. */
 export async function createBackup(order: BackupOrder): Promise<BackupSummary> {
   const { repository, member, allowsGaps, interrupted } = order;
+  for (let isAgain = false; !(await member.prepare({ isAgain })).isReady; isAgain = true) {
+    interrupted.throwIfAborted();
+    order.progress({ doing: 'waiting for the member to prepare', share: 0, bytes: 0, writtenBytes: 0 });
+  }
   const lock = await RepositoryLock.take(repository.target, 'create');
   try {
     while (await lock.meets('prune')) {

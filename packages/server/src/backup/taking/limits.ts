@@ -4,6 +4,8 @@
 export const SESSION_QUESTION = 'backup-session';
 export const HISTORY_QUESTION = 'backup-history';
 
+/** The longest that a call waits for the capabilities' work before a backup. */
+export const PREPARE_POLL_MS = 1_000;
 /** A backup waits this long for groups that are being opened, and then for a moment that suits all groups. */
 export const OPENING_WAIT_MS = 8_000;
 export const MOMENT_WAIT_MS = 15_000;

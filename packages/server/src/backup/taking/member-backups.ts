@@ -1,4 +1,5 @@
 /** Backups in a running member: its calls, history, health, metrics and schedule. The rest loads at the first backup. */
+import { setTimeout as delay } from 'node:timers/promises';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import type { Host, Protocol } from '../../host/host.ts';
@@ -8,7 +9,7 @@ import { backupFindings } from './backup-findings.ts';
 import { BackupHistory, lastWhole } from './backup-history.ts';
 import { BackupSchedule } from './backup-schedule.ts';
 import type { BackupSessions, SessionCall } from './backup-sessions.ts';
-import { HISTORY_EXCHANGE_MS, SESSION_QUESTION } from './limits.ts';
+import { HISTORY_EXCHANGE_MS, PREPARE_POLL_MS, SESSION_QUESTION } from './limits.ts';
 
 const TEXT_LENGTH_MAX = 2_000;
 
@@ -18,6 +19,7 @@ export class MemberBackups implements Protocol {
   private readonly history: BackupHistory;
   private readonly schedule: BackupSchedule | undefined;
   private sessions: Promise<BackupSessions> | undefined;
+  private preparing: Promise<unknown> = Promise.resolve();
   private timer: NodeJS.Timeout | undefined;
   private isStopped = false;
 
@@ -74,6 +76,8 @@ export class MemberBackups implements Protocol {
 
   private async act(action: string, input: object): Promise<object> {
     switch (action) {
+      case 'prepare':
+        return { isReady: await this.isPrepared('isAgain' in input && input.isAgain === true) };
       case 'begin':
       case 'next':
       case 'renew':
@@ -89,8 +93,14 @@ export class MemberBackups implements Protocol {
       case 'groups':
         return { groups: this.host.groups.list().map(({ name }) => name) };
       default:
-        throw new Error('the actions are begin, next, renew, end, record, history, groups');
+        throw new Error('the actions are prepare, begin, next, renew, end, record, history, groups');
     }
+  }
+
+  private isPrepared(isAgain: boolean): Promise<boolean> {
+    if (!isAgain)
+      this.preparing = Promise.all([...this.capabilities.values()].map((one) => one.beforeBackup?.()));
+    return Promise.race([this.preparing.then(() => true), delay(PREPARE_POLL_MS, false, { ref: false })]);
   }
 
   private async record({ summary, target }: { summary?: BackupSummary; target: string }): Promise<void> {

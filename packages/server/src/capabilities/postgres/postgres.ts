@@ -129,6 +129,10 @@ export class Postgres implements RunningCapability {
     );
   }
 
+  async beforeBackup(): Promise<void> {
+    await this.running?.router.supervisor.renewBaseCopy();
+  }
+
   backup(underWay: BackupUnderWay): BackupShare {
     const parts = {
       groups: this.host.groups,

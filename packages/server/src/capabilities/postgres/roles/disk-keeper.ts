@@ -10,9 +10,9 @@ import { takeBaseCopy } from '../server/base-copy.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import {
   KEPT_WAL_BYTES,
+  REBASE_AFTER,
   REBASE_RETRY_MS,
   REBASE_TIMELINES,
-  REBASE_WAL_BYTES,
   RECLAIM_BYTES_MIN,
   RECLAIM_CHECK_MS,
 } from '../settings/limits.ts';
@@ -20,6 +20,8 @@ import { GROUP_NAME } from '../settings/settings.ts';
 import type { RoleParts } from './role-parts.ts';
 
 const SIZE = 'select sum(pg_database_size(oid)) from pg_database';
+
+export type CopyPurpose = keyof typeof REBASE_AFTER;
 
 export class DiskKeeper {
   private readonly parts: RoleParts;
@@ -56,12 +58,15 @@ export class DiskKeeper {
   }
 
   /** @param isInLog asked after the copy: whether the log has all that the server has */
-  copyIfDue(server: ServerProcess, isInLog: () => Promise<boolean>): void {
+  copyIfDue(purpose: CopyPurpose, server: ServerProcess, isInLog: () => Promise<boolean>): void {
     const { state, base } = this.parts.archive.content;
-    if (this.copying !== undefined || base === undefined || performance.now() < this.retryAtMs) return;
+    if (this.copying !== undefined || base === undefined) return;
+    if (purpose === 'archive' && performance.now() < this.retryAtMs) return;
+    const after = REBASE_AFTER[purpose];
     const walBytes = state.endLsn - Math.max(base.endLsn, this.copied.lsn);
     const timelines = lastTimeline(databaseOf(state)).id - Math.max(base.timeline, this.copied.timeline);
-    const isDue = walBytes > Math.max(REBASE_WAL_BYTES, base.bytes) || timelines > REBASE_TIMELINES;
+    const isDue =
+      walBytes > Math.max(after.walBytes, after.share * base.bytes) || timelines > REBASE_TIMELINES;
     if (!isDue && !(this.isNearFloor && walBytes > 0)) return;
     this.copying = this.copy(server, isInLog, isDue).finally(() => {
       this.copying = undefined;

@@ -24,7 +24,7 @@ import {
   WATCH_MS,
 } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
-import { DiskKeeper } from './disk-keeper.ts';
+import { type CopyPurpose, DiskKeeper } from './disk-keeper.ts';
 import { finishFounding, found, hasRestored } from './founding.ts';
 import type { PostgresReport } from './peers.ts';
 import { Primary } from './primary.ts';
@@ -120,6 +120,21 @@ export class Supervisor {
       await changes.next(RETRY_FIRST_MS);
     }
     await changes.until(() => !replica.status().transferring, QUESTION_MS);
+  }
+
+  /** Otherwise a later backup would send the changes in the WAL a second time, as the pages of the next base copy. */
+  async renewBaseCopy(): Promise<void> {
+    await this.disk.copying;
+    this.copyIfDue('backup');
+    await this.disk.copying;
+  }
+
+  private copyIfDue(purpose: CopyPurpose): void {
+    const { role, standby, primary, disk } = this;
+    if (standby === undefined) return;
+    if (role === 'standby') disk.copyIfDue(purpose, standby.server, async () => !standby.isPromoted);
+    else if (primary !== undefined)
+      disk.copyIfDue(purpose, standby.server, async () => (await primary.syncFiles()) && primary.isInLog());
   }
 
   private become(role: PostgresReport['role']): void {
@@ -241,7 +256,7 @@ export class Supervisor {
       await this.disk.measure();
       const reign = await this.claim('promoting');
       if (reign !== undefined) return reign;
-      this.disk.copyIfDue(standby.server, async () => !standby.isPromoted);
+      this.copyIfDue('archive');
       await changes.next(WATCH_MS);
     }
     return undefined;
@@ -262,7 +277,7 @@ export class Supervisor {
         parts.stopped.throwIfAborted();
         reign.check();
         primary.watch();
-        disk.copyIfDue(standby.server, async () => (await primary.syncFiles()) && primary.isInLog());
+        this.copyIfDue('archive');
         if (disk.isBetterElsewhere && (await this.handOver())) break;
         await Promise.all([
           inTime(disk.measure(), STALL_MS, 'a question to the disk'),

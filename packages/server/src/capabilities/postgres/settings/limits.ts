@@ -38,8 +38,11 @@ export const LOG_TRIMMING = {
   laggardLogBytesMax: Math.max(512 * MIB, MEMORY_BYTES / 8),
 };
 
-/** A new base copy is due after this much WAL, or as much as the old copy has if that is more. */
-export const REBASE_WAL_BYTES = 128 * MIB;
+/** A new base copy is due after this much WAL, or after this share of the old copy's size if that is more. */
+export const REBASE_AFTER = {
+  archive: { walBytes: 128 * MIB, share: 1 },
+  backup: { walBytes: 16 * MIB, share: 1 / 16 },
+} as const;
 /** It is also due after this many timelines, because a standby fetches a whole segment for each. */
 export const REBASE_TIMELINES = 8;
 /** The pause after a base copy has failed. */

@@ -94,7 +94,7 @@ function actionsAt(client: EtcdClient, interrupted: AbortSignal): BackupActions 
     // A step that is asked for twice would leave a hole.
     const rpc = { ...OWN_CALL, isLocal: true, isRepeatable: action !== 'next' };
     const request = { service: 'backup', action, input: JSON.stringify(input) };
-    const waits = action === 'begin' || action === 'next';
+    const waits = ['prepare', 'begin', 'next'].includes(action);
     try {
       const { output } = await client.call(
         rpc,
