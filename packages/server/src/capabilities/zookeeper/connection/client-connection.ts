@@ -242,6 +242,7 @@ export class ClientConnection implements Requester {
       requester: this,
       attachment: connected?.attachment,
       zxid: opened.zxid,
+      isOldClient: request.readOnly === undefined,
       output: this.output,
       onAnswered: (answered) => this.answered(answered),
       onClosing: () => {

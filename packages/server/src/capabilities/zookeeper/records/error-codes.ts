@@ -2,6 +2,7 @@
 
 export const ERROR = {
   ok: 0,
+  system: -1,
   /** The request cannot be decoded, or a number in it means nothing. */
   marshalling: -5,
   unimplemented: -6,

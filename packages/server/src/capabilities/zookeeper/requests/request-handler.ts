@@ -39,6 +39,8 @@ export interface RequestHandlerOptions {
   readonly attachment: number | undefined;
   /** The last change that the client may know of. */
   readonly zxid: number;
+  /** The client speaks the protocol of ZooKeeper 3.3, as Node's does. An error code of a later release ends its process. */
+  readonly isOldClient: boolean;
   readonly output: AnswerOutput;
   /** Each request is reported once when it is over. */
   readonly onAnswered: (request: ClientRequest) => void;
@@ -252,7 +254,7 @@ export class RequestHandler {
     if (answer.kind === 'abandoned' || hasLostSession(answer)) this.options.onEnd('atOnce');
     else if (answer.kind === 'serviceFailure' || answer.kind === 'failure') {
       const code = answer.kind === 'failure' ? answer.reason.code : answer.code;
-      const error = KNOWN_FAILURES[code];
+      const error = (this.options.isOldClient ? OLD_KNOWN_FAILURES : KNOWN_FAILURES)[code];
       // No error says that the outcome is unknown. Clients learn it from the lost connection.
       if (error === undefined) this.options.onEnd('atOnce');
       else this.reply(request, this.lastZxid, () => error);
@@ -290,6 +292,11 @@ const KNOWN_FAILURES: Readonly<Record<string, number>> = {
   noSpace: ERROR.quotaExceeded,
   tooManyRequests: ERROR.throttled,
   requestTooLarge: ERROR.badArguments,
+};
+const OLD_KNOWN_FAILURES: typeof KNOWN_FAILURES = {
+  ...KNOWN_FAILURES,
+  noSpace: ERROR.system,
+  tooManyRequests: ERROR.system,
 };
 
 /** The session ended, or another connection took it over. */
