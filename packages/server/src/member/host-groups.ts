@@ -64,7 +64,14 @@ export function hostGroups(
       openBackend({ directory, acceptsWrongRows: config.forceNewCluster }, (warning) => log.warn(warning)),
     reportReplica: (to, onFatal) =>
       replicaObserver(to, { ...react, onFatal, onSynced: () => {}, onSnapshot: () => {} }).observe,
-    reportMember: (to, onFatal) => memberObserver(to, parts.peers, { ...react, onFatal }),
+    reportMember(to, onFatal) {
+      const observe = memberObserver(to, parts.peers, { ...react, onFatal });
+      // Every release with groups answers that question once it has opened the group.
+      return (event) =>
+        event.kind === 'peerReleaseUnknown'
+          ? to.info('a member has not opened this group yet', { member: parts.peers.nameOf(event.peer) })
+          : observe(event);
+    },
     cannotOpen(group, error) {
       if (!(error instanceof Damage)) return;
       // Only a store can be fetched alone. Any other state comes anew with the journal.

@@ -137,7 +137,7 @@ export function describeRefusal(answer: RefusingAnswer, clusterId: string): stri
     case 'wrongCluster':
       return `cluster ID mismatch: this member is of cluster ${clusterId}, the peer of ${answer.clusterId}; check --initial-cluster and --initial-cluster-token of both`;
     case 'wrongMember':
-      return `the peer at this address is member ${answer.memberId}, not the one expected; check --initial-cluster`;
+      return `the peer at this address is member ${answer.memberId}, not the one expected; unless it was just replaced, check --initial-cluster`;
     case 'unknownMember':
       return 'the peer does not know this member; check its --initial-cluster';
     case 'removed':
