@@ -2,6 +2,7 @@
 import { Duplex } from 'node:stream';
 import { HELD_BYTES_MAX } from '../settings/limits.ts';
 import { ANSWER, message } from '../wire/messages.ts';
+import type { Rewrite } from '../wire/rewriters.ts';
 import type { AnswerGate } from './gate.ts';
 
 /** The end of an answer that has probably committed: the tag of a write, and then no open transaction. */
@@ -11,17 +12,24 @@ const COMMITTED_BYTES_MAX = 24;
 const BEGIN = /^Q.{4}begin[ ;]?\0$/is;
 const BEGUN = Buffer.concat([message(ANSWER.complete, 'BEGIN'), message(ANSWER.ready, Buffer.from('T'))]);
 
+export interface Rewrites {
+  readonly request: Rewrite;
+  readonly answer: Rewrite;
+}
+
 export class GatedStream extends Duplex {
   private readonly socket: Duplex;
+  private readonly rewrites: Rewrites | undefined;
   private heldBytes = 0;
   private isLastRequestBegin = false;
   private isReaderFull = false;
 
-  constructor(socket: Duplex, gate: AnswerGate, rewrite = (chunk: Buffer): Buffer => chunk) {
+  constructor(socket: Duplex, gate: AnswerGate, rewrites?: Rewrites) {
     super({ allowHalfOpen: false });
     this.socket = socket;
+    this.rewrites = rewrites;
     socket.on('data', (received: Buffer) => {
-      const chunk = rewrite(received);
+      const chunk = rewrites?.answer(received) ?? received;
       const isHarmless = this.isLastRequestBegin && this.heldBytes === 0 && chunk.equals(BEGUN);
       this.isLastRequestBegin = false;
       this.heldBytes += chunk.length;
@@ -55,7 +63,8 @@ export class GatedStream extends Duplex {
     this.pace();
   }
 
-  override _write(chunk: Buffer, _encoding: string, done: () => void): void {
+  override _write(received: Buffer, _encoding: string, done: () => void): void {
+    const chunk = this.rewrites?.request(received) ?? received;
     this.isLastRequestBegin = chunk.length < BEGUN.length && BEGIN.test(chunk.toString('latin1'));
     if (this.socket.write(chunk)) done();
     else this.socket.once('drain', done);

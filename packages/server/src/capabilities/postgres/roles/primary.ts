@@ -18,7 +18,6 @@ import {
   STALL_MS,
 } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
-import { errorRewriter } from '../wire/error-rewriter.ts';
 import { SqlFailure, type StartupRequest } from '../wire/messages.ts';
 import { provenSecret } from '../wire/scram.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
@@ -137,11 +136,7 @@ export class Primary {
     if (reign !== this.reign.number || this.parts.archive.state.phase !== 'serving')
       throw new Error('the primary is changing');
     const socket = moved === undefined ? this.server.openSession(startup) : await this.resume(startup, moved);
-    const session = new GatedStream(
-      socket,
-      this.gate,
-      errorRewriter((failure) => this.brake.explain(failure)),
-    );
+    const session = new GatedStream(socket, this.gate, this.brake.rewrites());
     this.sessions.add(session);
     return session.once('close', () => this.sessions.delete(session));
   }

@@ -1,10 +1,11 @@
 /**
- * Stops a primary's writes at the floor of free disk. New transactions are read-only, and running ones are cancelled. A session
+ * Stops a primary's writes at the floor of free disk. New transactions are read-only, and running ones are cancelled. A user
  * may still ask for READ WRITE, because DROP and TRUNCATE need it. Those write little WAL, so only much WAL is stopped.
  */
 import { AMPLE_BYTES } from '../../../disk/limits.ts';
 import { SEGMENT_BYTES } from '../log/positions.ts';
 import type { AnswerGate } from '../replication/gate.ts';
+import type { Rewrites } from '../replication/gated-stream.ts';
 import type { Reign } from '../replication/reign.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import {
@@ -16,13 +17,15 @@ import {
 } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import { SQL_STATE, SqlFailure } from '../wire/messages.ts';
+import { beginRewriter, errorRewriter } from '../wire/rewriters.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
 import type { RoleParts } from './role-parts.ts';
 
 const READ_ONLY = 'default_transaction_read_only';
 const CANCEL_WRITERS =
   "select pg_cancel_backend(pid) from pg_stat_activity where backend_type = 'client backend' and backend_xid is not null";
-const HOW_TO_DELETE = 'To drop or truncate a table now, run BEGIN READ WRITE first.';
+const HOW_TO_DELETE =
+  'To drop or truncate a table now, run SET TRANSACTION READ WRITE first in its transaction.';
 
 interface BrakedPrimary {
   readonly server: ServerProcess;
@@ -54,8 +57,16 @@ export class WriteBrake {
     this.review();
   }
 
+  /** For one session. */
+  rewrites(): Rewrites {
+    return {
+      request: beginRewriter(() => this.cancelledLsn !== undefined),
+      answer: errorRewriter((failure) => this.explain(failure)),
+    };
+  }
+
   /** The error that a client gets in the place of one that the brake has caused. */
-  explain({ code, message }: SqlFailure): SqlFailure | undefined {
+  private explain({ code, message }: SqlFailure): SqlFailure | undefined {
     const { last, cancelledAtMs } = this;
     const nowMs = performance.now();
     if (last === undefined || nowMs - last.atMs > QUESTION_MS) return undefined;

@@ -1,8 +1,8 @@
-/** Errors that the floor of free disk causes are replaced in a server's answers, and nothing else is. */
+/** At the floor of free disk, its errors and a driver's BEGIN are replaced, and nothing else is. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorRewriter } from '../../../src/capabilities/postgres/wire/error-rewriter.ts';
 import { message, report, SqlFailure } from '../../../src/capabilities/postgres/wire/messages.ts';
+import { beginRewriter, errorRewriter } from '../../../src/capabilities/postgres/wire/rewriters.ts';
 
 const READ_ONLY = report('ERROR', '25006', 'read-only');
 const FULL = report('ERROR', '53100', 'the disk is full');
@@ -27,4 +27,19 @@ test('an error that is split between chunks passes whole', () => {
     const chunks = [READ_ONLY.subarray(0, at), Buffer.concat([READ_ONLY.subarray(at), READ_ONLY])];
     assert.deepEqual(Buffer.concat(chunks.map(rewrite)), Buffer.concat([READ_ONLY, FULL]));
   }
+});
+
+test("a driver's wish to write is left out while the disk is short, but not a user's, and not inside data", () => {
+  let isShort = false;
+  const rewrite = beginRewriter(() => isShort);
+  const query = (text: string) => message('Q', text);
+  const begin = query('BEGIN READ WRITE');
+  assert.deepEqual(rewrite(begin), begin);
+  isShort = true;
+  assert.deepEqual(rewrite(begin), query('BEGIN'));
+  const serializable = 'begin isolation level serializable';
+  assert.deepEqual(rewrite(query(`${serializable} read write`)), query(serializable));
+  const copyData = message('d', begin);
+  for (const chunk of [query('BEGIN READ WRITE;'), copyData.subarray(0, 5), copyData.subarray(5)])
+    assert.deepEqual(rewrite(chunk), chunk);
 });
