@@ -73,7 +73,7 @@ export async function blobFindings(question: HealthQuestion): Promise<HealthFind
     lost > 0 &&
       failure(
         `Files: ${counted(lost, 'blob')} ${have} no copy on a running member.`,
-        'Start the members that are down, or wait until new ones have their copies. `synod files health` names the files.',
+        'Start the members that are down, or wait until new ones have their copies. `synod files health` names the files. If their members are lost for good, delete these files and empty the trash.',
       ),
     room !== undefined &&
       failure(
