@@ -48,7 +48,10 @@ const PLACES: Readonly<Record<string, readonly [source: string, built: string]>>
 const lazyBuiltins: Plugin = {
   name: 'lazy builtins',
   setup(builder) {
-    builder.onResolve({ filter: /^node:/ }, ({ path }) => ({ path, namespace: 'builtin' }));
+    // With `import()`, the stand-in would become a file of its own, which has only a default export.
+    builder.onResolve({ filter: /^node:/ }, ({ path, kind }) =>
+      kind === 'dynamic-import' ? { path, external: true } : { path, namespace: 'builtin' },
+    );
     builder.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
       contents: `module.exports = process.getBuiltinModule('${path}');`,
     }));

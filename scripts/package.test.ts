@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
 import { freeBasePort } from '../packages/server/test/cli/synod-process.ts';
 import { application, cluster, emptyDirectory, root, run, tarball } from './installed-package.ts';
@@ -92,7 +93,27 @@ test('installed from the tarball, the package starts a cluster, compiles in stri
   assert.match(await (await fetch(dashboard + script)).text(), /Sign in to Synod/);
   const synod = join(directory, 'node_modules', '.bin', 'synod');
   assert.equal(run(directory, synod, '--endpoints', endpoint, 'get', 'greeting'), 'greeting\nhello again\n');
+  await tryScheduledBackup(context, directory);
 });
+
+/** The member loads a module of Node on demand for it, and starts a thread from another file. */
+async function tryScheduledBackup(context: TestContext, directory: string): Promise<void> {
+  const port = await freeBasePort(1);
+  const urls = [
+    `--listen-client-urls=http://127.0.0.1:${port}`,
+    `--advertise-client-urls=http://127.0.0.1:${port}`,
+    `--listen-peer-urls=http://127.0.0.1:${port + 1}`,
+  ];
+  const member = spawn(
+    join(directory, 'node_modules', '.bin', 'synod'),
+    ['start', '--data-dir=scheduled', '--backup-target=backups', ...urls],
+    { cwd: directory, stdio: ['ignore', 'ignore', 'pipe'] },
+  );
+  context.after(() => member.kill('SIGKILL'));
+  for await (const line of createInterface(member.stderr))
+    if (line.includes('backup')) return assert.match(line, /a backup is complete/);
+  assert.fail('the member has ended');
+}
 
 interface ExampleOptions {
   readonly directory: string;
