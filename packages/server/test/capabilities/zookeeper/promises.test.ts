@@ -146,3 +146,17 @@ test('without a leader, clients that accept it may read', LIMIT, async (t) => {
   await cluster.start(other!);
   await reader.closed();
 });
+
+test('a full store refuses each client with a code that it knows', LIMIT, async (t) => {
+  const cluster = await servedCluster(t, {}, { storeBytesMax: 256 * 1024 });
+  const large = { ...node('/n-', 2), data: new Uint8Array(64 * 1024) };
+  const refusal = async (readOnly: false | undefined): Promise<number> => {
+    const client = new FrameClient(zookeeperPort(cluster.members[0]));
+    t.after(() => client.socket.destroy());
+    await client.begin({ readOnly });
+    let err = 0;
+    while (err === 0) ({ err } = await client.ask(OPCODE.create, REQUESTS.create, large));
+    return err;
+  };
+  assert.deepEqual([await refusal(false), await refusal(undefined)], [-125, -1]);
+});
