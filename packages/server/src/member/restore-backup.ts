@@ -80,7 +80,7 @@ export async function createDataDirectory(
     ['data-dir', dataDirectory],
     ['wal-dir', journalDirectory],
   ] as const)
-    if (directory !== undefined && existsSync(directory) && readdirSync(directory).length > 0)
+    if (pathsIn(directory).length > 0)
       throw new BackupProblem(
         `${flag} ${JSON.stringify(directory)} not empty or could not be read. Give a new one with --${flag}.`,
       );
@@ -110,8 +110,7 @@ export async function createDataDirectory(
     await storage.close();
     rmSync(made, { recursive: true, force: true });
     // It was empty before, so these files are all from here. The directory itself stays, because it may be a mount point.
-    if (journalDirectory !== undefined && existsSync(journalDirectory))
-      for (const name of readdirSync(journalDirectory)) rmSync(join(journalDirectory, name));
+    for (const path of pathsIn(journalDirectory)) rmSync(path);
     if (error instanceof MalformedBytes)
       throw new BackupProblem(`${source} is damaged: ${error.message}. Take another backup.`);
     if (error instanceof DiskFailure || (error as NodeJS.ErrnoException).syscall !== undefined)
@@ -128,11 +127,17 @@ function makeWay(directory: string): void {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT') return;
     throw new BackupProblem(
-      code === 'EBUSY'
+      code === 'EBUSY' || code === 'ENOTEMPTY'
         ? `data-dir ${JSON.stringify(directory)} is where a disk is mounted. Give a directory in it with --data-dir.`
         : `data-dir ${JSON.stringify(directory)} cannot be made anew (${message}). Give a new one with --data-dir.`,
     );
   }
+}
+
+/** A new disk has `lost+found`, which does not count. */
+function pathsIn(directory: string | undefined): string[] {
+  if (directory === undefined || !existsSync(directory)) return [];
+  return readdirSync(directory).flatMap((name) => (name === 'lost+found' ? [] : join(directory, name)));
 }
 
 export async function fillStore(
