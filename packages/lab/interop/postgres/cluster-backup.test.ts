@@ -1,5 +1,6 @@
 /** PostgreSQL in `synod backup`, where the contract of capabilities does not reach: after a crash of all members. */
 import assert from 'node:assert/strict';
+import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { restoreFlags } from '../../harness/member-process.ts';
@@ -38,3 +39,27 @@ for (const isSaved of [false, true])
     assert.equal(await valueAt(restored.url, 'select count(*) from numbers'), '50000');
     assert.match(await synodPostgres('backup', join(target, 'own.backup'), '--url', restored.url), /^Saved/);
   });
+
+test('a backup after a load renews the base copy, so the next one does not send the load again', {
+  skip,
+}, async (t) => {
+  const cluster = await PostgresCluster.prepare({ memberCount: 1 });
+  t.after(() => cluster.destroy());
+  const primary = await cluster.start();
+  const connection = await connect(cluster.url);
+  t.after(() => connection.close());
+  const backUp = () =>
+    synod('--endpoints', primary.endpoint, 'backup', 'create', join(cluster.base.directory, 'backups'));
+  const baseCopy = () =>
+    eventually('one base copy is left', async () => {
+      const paths = globSync(primary.pathOf('archive/*.base'));
+      return paths.length === 1 ? paths[0] : undefined;
+    });
+  await backUp();
+  const first = await baseCopy();
+  await backUp();
+  assert.equal(await baseCopy(), first, 'little WAL is not worth a copy');
+  await connection.query("create table notes as select repeat('x', 1000) from generate_series(1, 20000)");
+  await backUp();
+  assert.notEqual(await baseCopy(), first);
+});
