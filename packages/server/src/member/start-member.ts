@@ -259,7 +259,7 @@ class Member implements MemberLife {
       onDisowned: (reason) => this.disowned(reason),
       onRemoved: () =>
         this.announceRemoval(
-          `this member has been removed from the cluster. To let it in again: empty its data directory (${config.dataDirectory}), add it with synod member add, and start it with --initial-cluster-state existing.`,
+          `this member has been removed from the cluster. To let it in again: empty its data directory (${config.dataDirectory}), add it with synod member add unless you have, and start it with --initial-cluster-state existing.`,
         ),
       onRefused: (peer, refusal) => {
         if (!this.peers.isReplaced(peer)) tuning.onRefused?.(peer, refusal);
@@ -295,7 +295,7 @@ class Member implements MemberLife {
 
   disowned(reason: string): void {
     const { dataDirectory } = this.config;
-    const message = `${reason}. Give it back its data directory (${dataDirectory}), or, to found the cluster anew, remove the data of all its members.`;
+    const message = `${reason}. Give it back its data directory (${dataDirectory}). If that is lost, replace the member: synod member remove, synod member add, and a start with an empty directory and --initial-cluster-state existing.`;
     // An empty directory is not repaired, because the right one may be on a disk that is not mounted.
     if (this.wasEmpty) this.announceFailure(message);
     else if (!this.isDamaged && this.stopping === undefined) {

@@ -135,7 +135,7 @@ function checkMagic(reader: ByteReader): void {
 export function describeRefusal(answer: RefusingAnswer, clusterId: string): string {
   switch (answer.kind) {
     case 'wrongCluster':
-      return `cluster ID mismatch: this member is of cluster ${clusterId}, the peer of ${answer.clusterId}; check --initial-cluster and --initial-cluster-token of both`;
+      return `cluster ID mismatch: this member is of cluster ${clusterId}, the peer of ${answer.clusterId}; check --initial-cluster and --initial-cluster-token of both, and after a restore that both are of one backup`;
     case 'wrongMember':
       return `the peer at this address is member ${answer.memberId}, not the one expected; unless it was just replaced, check --initial-cluster`;
     case 'unknownMember':

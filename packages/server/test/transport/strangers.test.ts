@@ -44,7 +44,7 @@ test('N5 a member of another cluster is refused, and both logs say why', LIMIT, 
   a.transport.start(LIFE);
   await Promise.all([a.events.until(isRefused), b.events.until(isRefused)]);
   assert.deepEqual(refusals(a), [
-    `${B}: cluster ID mismatch: this member is of cluster c000000000000001, the peer of c000000000000002; check --initial-cluster and --initial-cluster-token of both`,
+    `${B}: cluster ID mismatch: this member is of cluster c000000000000001, the peer of c000000000000002; check --initial-cluster and --initial-cluster-token of both, and after a restore that both are of one backup`,
   ]);
   assert.deepEqual(refusals(b), [
     '127.0.0.1: cluster ID mismatch: member 000000000000000a of cluster c000000000000001 connected to this one of c000000000000002; check its --initial-cluster and --initial-cluster-token',

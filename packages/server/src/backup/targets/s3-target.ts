@@ -100,9 +100,7 @@ export class S3Target implements BackupTarget {
         this.hasAnswered = true;
         if (pauseMs === undefined || !mayPass(reply)) return reply;
       } else if (pauseMs === undefined)
-        throw new BackupProblem(
-          `could not reach ${this.place.bucketUrl}: ${reply.message || (reply as NodeJS.ErrnoException).code}`,
-        );
+        throw new BackupProblem(`could not reach ${this.place.bucketUrl}: ${describeFailure(reply)}`);
       await delay(pauseMs);
     }
   }
@@ -134,6 +132,12 @@ export class S3Target implements BackupTarget {
     const [response] = (await once(request.end(body), 'response')) as [IncomingMessage];
     return { status: response.statusCode ?? 0, body: Buffer.concat(await response.toArray()) };
   }
+}
+
+function describeFailure({ code = '', message }: NodeJS.ErrnoException): string {
+  if (!/CERT|UNABLE_TO_VERIFY/.test(code)) return message || code;
+  // Node's own advice follows the semicolon.
+  return `${message.split(';')[0]}. AWS_CA_BUNDLE names the authorities to trust`;
 }
 
 function isMissing({ status, body }: S3Reply): boolean {

@@ -23,7 +23,11 @@ export async function callAccessKeys<Output extends object>(
 
 /** The first argument, if there are as many as the command takes. */
 export function firstWord({ words }: OwnContext, needs: string, { min = 1, max = 1 } = {}): string {
-  if (words.length < min || words.length > max) throw badArguments(`this command needs ${needs}`);
+  if (words.length < min) throw badArguments(`this command needs ${needs}`);
+  if (words.length > max)
+    throw badArguments(
+      `this command needs ${needs}, and ${JSON.stringify(words[max])} is one argument too many. Put a name with spaces in quotes`,
+    );
   return words[0] ?? '';
 }
 

@@ -1,8 +1,10 @@
 /** Reads a PostgreSQL URL, and connects to the first of its hosts that answers. */
+
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { connect, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectSecurely } from 'node:tls';
+import { tlsFailureText } from '@synod/client/dial.ts';
 import { OPERATOR_PARAMETER, OPERATOR_VERSION } from '../proxy/operator-requests.ts';
 import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
@@ -93,17 +95,27 @@ export async function connectTo(
       );
     } catch (error) {
       socket.destroy();
-      failures.push(`${host}:${port}: ${(error as Error).message || (error as NodeJS.ErrnoException).code}`);
+      failures.push(`${host}:${port}: ${describeFailure(error as Error, url)}`);
     }
   }
   throw new Error(failures.join('; '));
 }
 
+function describeFailure(error: NodeJS.ErrnoException, { options }: DatabaseUrl): string {
+  const hasCertificate = optionIn(options, 'sslcert') !== undefined;
+  const nameOf = (name: string): string => `${name === 'cacert' ? 'sslrootcert' : `ssl${name}`} in the URL`;
+  const ofTls = error.code === 'ECONNRESET' ? undefined : tlsFailureText(error, { hasCertificate, nameOf });
+  return ofTls ?? (error.message || String(error.code));
+}
+
 /** The options and variables mean what they mean in libpq. */
+function optionIn(options: URLSearchParams, name: string): string | undefined {
+  return options.get(name) ?? process.env[`PG${name.toUpperCase()}`];
+}
+
 async function secured(socket: Socket, host: string, options: URLSearchParams): Promise<Socket> {
   await once(socket, 'connect');
-  const option = (name: string): string | undefined =>
-    options.get(name) ?? process.env[`PG${name.toUpperCase()}`];
+  const option = (name: string): string | undefined => optionIn(options, name);
   const mode = option('sslmode') ?? (option('sslrootcert') === 'system' ? 'verify-full' : 'prefer');
   if (!SSL_MODES.includes(mode)) throw new Error(`sslmode must be one of ${SSL_MODES.join(', ')}`);
   if (mode === 'disable') return socket;

@@ -66,7 +66,13 @@ export const recover = clientCommand({
     if (flags['dry-run']) return EXIT_OK;
     if (hasWork) {
       if (!flags.yes) await confirm(context);
-      await call(context, 'carryOut', { givenUp, seen: summaryOf(plan) });
+      await call(context, 'carryOut', { givenUp, seen: summaryOf(plan) }).catch((error) => {
+        if (!(error instanceof CallFailure && error.status.code === STATUS.unavailable)) throw error;
+        throw new CommandFailure(
+          EXIT_FAILED,
+          `${error.message}. Start all survivors, and run the command again`,
+        );
+      });
     }
     await untilServed(context, plan.survivors);
     if (hasWork && context.globals['write-out'] !== 'json')
