@@ -27,6 +27,7 @@ interface Filler {
 }
 
 const DISK_MEGABYTES = 400;
+const FILLED_MEGABYTES_MIN = 10;
 const VALUE_BYTES = 400_000;
 const LANES = 4;
 const SMALL_STORES = [KEYS, ZNODES, CONSUL_KEYS];
@@ -84,7 +85,9 @@ async function fillAndFree(filler: Filler, site: Site, operator: Operator): Prom
   await client.prepare?.();
   client.close();
   const names = await fill(filler, site);
-  site.plan.say(`${store.name} are refused after ${Math.round((names.length * VALUE_BYTES) / 1e6)} MB`);
+  const megabytes = Math.round((names.length * VALUE_BYTES) / 1e6);
+  site.plan.say(`${store.name} are refused after ${megabytes} MB`);
+  assert.ok(megabytes >= FILLED_MEGABYTES_MIN, 'the last filler has not given its room back');
   await site.load.progress(
     30,
     site.load.writers.filter((writer) => SMALL_STORES.includes(writer.store)),

@@ -329,3 +329,15 @@ test('a slow disk at the primary causes no election, and one that hangs causes a
   await bank.during(() => whileStalled(() => cluster.primary(cluster.others(primary))));
   await bank.verify();
 });
+
+test('no program that a member starts holds one of its stores', {
+  skip: skip || process.platform !== 'linux',
+}, async (context) => {
+  const cluster = await PostgresCluster.prepare({ memberCount: 1 });
+  context.after(() => cluster.destroy());
+  const { processId } = await cluster.start();
+  const children = readFileSync(`/proc/${processId}/task/${processId}/children`, 'utf8').trim().split(' ');
+  assert.equal(children.length, 2, 'PostgreSQL and its watchdog');
+  for (const child of children)
+    assert.doesNotMatch((await execute('ls', ['-l', `/proc/${child}/fd`])).stdout, /lmdb/);
+});

@@ -1,6 +1,7 @@
 /**
  * Starts programs without the member's files. LMDB opens its stores so that children inherit them, which would let PostgreSQL
- * or a check's script write to a store past all permissions. Node cannot close a descriptor for a child, only replace it.
+ * or a check's script write to a store past all permissions. A child would also keep the space of a store that was
+ * defragmented. Node cannot close a descriptor for a child, only replace it.
  */
 import { type ChildProcess, type IOType, type SpawnOptions, spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readdirSync } from 'node:fs';

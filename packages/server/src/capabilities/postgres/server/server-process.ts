@@ -1,9 +1,11 @@
 /** One run of a PostgreSQL server, as a child of this process. */
-import { type ChildProcess, spawn } from 'node:child_process';
+
+import type { ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
+import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import { CLEAN_STOP_MS, POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { CAPACITIES, FIXED_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
 import { inTime } from '../waiting/changes.ts';
@@ -27,7 +29,7 @@ export interface ServerRunOptions {
 }
 
 /** The member's own sessions must work whatever is set for all roles. */
-const MEMBER_SESSION = {
+export const MEMBER_SESSION = {
   user: MEMBER_NAME,
   database: MEMBER_NAME,
   application_name: MEMBER_NAME,
@@ -198,7 +200,7 @@ export function refuseMemberRole({ parameters }: StartupRequest): void {
 function endWithThisProcess({ pid }: ChildProcess): ChildProcess | undefined {
   if (pid === undefined) return undefined;
   const script = 'read line; kill -QUIT "$1"; kill -CONT "$1"';
-  const shell = spawn('/bin/sh', ['-c', script, 'synod-watchdog', String(pid)], {
+  const shell = spawnWithoutFiles('/bin/sh', ['-c', script, 'synod-watchdog', String(pid)], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
   });
