@@ -38,6 +38,14 @@ for (const isSaved of [false, true])
     await restored.start();
     assert.equal(await valueAt(restored.url, 'select count(*) from numbers'), '50000');
     assert.match(await synodPostgres('backup', join(target, 'own.backup'), '--url', restored.url), /^Saved/);
+    const password = await synodPostgres(
+      'reset-password',
+      '--data-dir',
+      restored.members[0]!.options.dataDir,
+    );
+    await assert.rejects(connect(restored.url), /password authentication failed/);
+    const url = restored.url.replace(/:[^:/]*@/, `:${password.trim()}@`);
+    assert.equal(await valueAt(url, 'select count(*) from numbers'), '50000');
   });
 
 test('a backup after a load renews the base copy, so the next one does not send the load again', {

@@ -6,7 +6,8 @@ import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
 const URL_HELP = `
 The URL has the form postgres://USER:PASSWORD@HOST:PORT/DATABASE, and may name several hosts with
 commas. The password may be in PGPASSWORD instead. Without a URL the command uses DATABASE_URL, or
-else the cluster of "synod dev --with postgres" in this directory.
+else the cluster of "synod dev --with postgres" in this directory. For TLS it takes psql's options:
+?sslrootcert=ca.pem&sslcert=client.pem&sslkey=client-key.pem
 `;
 
 const examples = (...lines: string[]): string =>
@@ -52,6 +53,12 @@ export function addTools(program: Command): void {
     .action((directory, options) =>
       run(async () => (await import('./install.ts')).install(directory, options)),
     );
+  postgres
+    .command('reset-password')
+    .description('give the role postgres a new random password, and print it')
+    .requiredOption('--data-dir <directory>', 'data directory of the running primary')
+    .addHelpText('after', examples('reset-password --data-dir /var/lib/synod/data'))
+    .action((options) => run(async () => (await import('./reset-password.ts')).resetPassword(options)));
   addRestore(postgres);
 }
 

@@ -32,7 +32,7 @@ import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
 import type { PostgresPrograms } from './programs.ts';
 
-const SOCKET = '.s.PGSQL.5432';
+export const SOCKET = '.s.PGSQL.5432';
 /** While this file exists, `data` holds nothing that the log lacks. It names the database. */
 const TRUST_MARK = 'trusted';
 const HAS_DESCRIPTOR_PATHS = process.platform === 'linux';

@@ -1,0 +1,33 @@
+/** `synod postgres reset-password`: whoever may read the primary's data directory may also use its server's socket. */
+import { randomBytes } from 'node:crypto';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { groupDirectory } from '../../../groups/group-directory.ts';
+import { SOCKET } from '../server/server-directory.ts';
+import { MEMBER_SESSION } from '../server/server-process.ts';
+import { GROUP_NAME } from '../settings/settings.ts';
+import { OPENING } from '../wire/messages.ts';
+import { SqlConnection } from '../wire/sql-connection.ts';
+
+export async function resetPassword({ dataDir }: { readonly dataDir: string }): Promise<void> {
+  const connection = await connectIn(dataDir).catch(({ message }: Error) => {
+    throw new Error(
+      `no PostgreSQL answers in ${dataDir} (${message}). Start the member, and run this as its user or as root`,
+    );
+  });
+  try {
+    if ((await connection.value('select pg_is_in_recovery()')) === 't')
+      throw new Error('this member is a standby. Run the command at the others: one of them is the primary');
+    const password = randomBytes(16).toString('hex');
+    await connection.query(`alter role postgres login password '${password}' valid until 'infinity'`);
+    console.log(password);
+  } finally {
+    connection.close();
+  }
+}
+
+async function connectIn(dataDir: string): Promise<SqlConnection> {
+  // The whole path may be too long for a socket.
+  process.chdir(join(groupDirectory(dataDir, GROUP_NAME), 'server', 'run'));
+  return await SqlConnection.open(connect(SOCKET), { version: OPENING.version3, parameters: MEMBER_SESSION });
+}
