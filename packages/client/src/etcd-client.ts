@@ -35,7 +35,7 @@ export interface EtcdClientOptions extends MemberConnectionOptions {
 export interface EtcdCallOptions {
   /** No deadline instead of the command's timeout. Streams never have one by default. */
   readonly isPatient?: boolean;
-  /** How long the member may wait by design. It extends the command's timeout. */
+  /** How long the member may wait by design. It extends the command's timeout, but not the time for connecting. */
   readonly waitMs?: number | undefined;
   /** The deadline of a whole stream. */
   readonly timeoutMs?: number | undefined;
@@ -139,7 +139,9 @@ export class EtcdClient {
     let delayMs = RETRY_DELAY_MS_MIN;
     for (;;) {
       // Awaiting a connection that is there would cost a tenth of a call.
-      const channel = this.ready(isLocal) ?? (await this.signedIn(deadline ?? this.deadline(), isLocal));
+      const channel =
+        this.ready(isLocal) ??
+        (await this.signedIn(Math.min(deadline ?? Infinity, this.deadline()), isLocal));
       const { token } = this.signIn;
       const outcome = await this.ask(channel, rpc.path, message, {
         metadata: this.metadataOf(token, options.needsLeader ?? isElsewhereBetter),

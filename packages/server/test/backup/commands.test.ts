@@ -173,3 +173,10 @@ test("without an endpoint, a bucket has Amazon's address", () => {
   });
   assert.equal(s3Place('s3://my.logs', variables)?.bucketUrl, 'https://s3.eu-west-1.amazonaws.com/my.logs/');
 });
+
+test('commands that may wait long for a member give up soon if none runs', { timeout: 30_000 }, async (t) => {
+  for (const words of [['backup', 'create', join(temporaryDirectory(t), 'target')], ['recover']]) {
+    const { stderr } = await run(['--endpoints=127.0.0.1:1', '--command-timeout=200ms', ...words]);
+    assert.match(stderr, /no endpoint can be reached/);
+  }
+});
