@@ -27,7 +27,7 @@ export interface Ran {
 
 const COMMAND_TIMEOUT_MS = 180_000;
 /** The failures after which docs/operate/members.md says to try again. */
-const REPEATED = /etcdserver: unhealthy cluster$|in sync with leader/m;
+const REPEATED = /etcdserver: unhealthy cluster($|\.)|in sync with leader/m;
 const REPEATS_MAX = 30;
 const MEMBER_ID = /\b[0-9a-f]{16}\b/;
 /** Nothing may reach a real address or path. */

@@ -49,7 +49,11 @@ export async function prune(repository: BackupRepository, removed: readonly stri
   let freedBytes = 0;
   try {
     if (await lock.meets('create'))
-      return { removed, freedBytes, hindrance: 'another backup is being taken' };
+      return {
+        removed,
+        freedBytes,
+        hindrance: 'another backup is being taken, or was killed in the last ten minutes',
+      };
     const unused = await repository.packSizes();
     for (const id of await repository.ids())
       for (const pack of Object.keys((await repository.manifest(id)).packs)) unused.delete(pack);

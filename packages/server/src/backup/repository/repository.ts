@@ -59,7 +59,7 @@ export class BackupRepository {
     if (seal !== undefined) return new BackupRepository(target, seal);
     throw new BackupProblem(
       seals.length === 0
-        ? `${address} is encrypted. Give its key file`
+        ? `${address} is encrypted. Give its key file with --backup-key-file`
         : `the key file does not fit ${address}: it has another key than ${DESCRIPTION} names`,
     );
   }

@@ -68,21 +68,22 @@ export async function blobFindings(question: HealthQuestion): Promise<HealthFind
   const wait = '`synod files health` shows the copies, and `synod health --wait` waits for them.';
   const room = lackOfRoom(view, running);
   const idle = listed.filter(({ state }) => state === 'no files' || state === 'down').map(({ name }) => name);
-  const have = question.without.length > 0 ? 'would have' : 'have';
+  const isSupposed = question.without.length > 0;
+  const blobsHave = (count: number): string =>
+    `${counted(count, 'blob')} ${isSupposed ? 'would have' : count === 1 ? 'has' : 'have'}`;
   return [
     lost > 0 &&
       failure(
-        `Files: ${counted(lost, 'blob')} ${have} no copy on a running member.`,
+        `Files: ${blobsHave(lost)} no copy on a running member.`,
         'Start the members that are down, or wait until new ones have their copies. `synod files health` names the files. If their members are lost for good, delete these files and empty the trash.',
       ),
     room !== undefined &&
       failure(
-        `Files cannot be written (${room}).`,
+        `Files ${isSupposed ? 'could not' : 'cannot'} be written (${room}).`,
         'Start the members that are down, empty the trash, or add space.',
       ),
     idle.length > 0 && degraded(`Files have no working disk at ${listText(idle)}.`, wait),
-    thin > 0 &&
-      degraded(`Files: ${counted(thin, 'blob')} ${have} fewer than ${view.copiesWanted} copies.`, wait),
+    thin > 0 && degraded(`Files: ${blobsHave(thin)} fewer than ${view.copiesWanted} copies.`, wait),
   ].filter((finding) => finding !== false);
 }
 

@@ -89,7 +89,8 @@ export const backupPrune = clientCommand({
       const named = backup === '' ? [] : [await repository.find(backup)];
       const ids = retention ? expiredOf((await listBackups(repository)).backups, retention) : named;
       const pruned = await prune(repository, ids);
-      return report(context, pruned, prunedLines(pruned));
+      const hint = keep === '' && backup === '' ? ['No backup is removed without --keep or --backup'] : [];
+      return report(context, pruned, [...prunedLines(pruned), ...hint]);
     });
   },
 });

@@ -1,9 +1,9 @@
 /** `synod member list|add|remove|update|promote`. */
 import type { MemberAddResponse } from '@synod/client/etcd-messages.ts';
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_OK } from '../../process/exit-codes.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
 import { clientCommand } from '../client-command.ts';
-import { badArguments } from '../command-failure.ts';
+import { badArguments, CommandFailure } from '../command-failure.ts';
 import { booleanFlag, textFlag } from '../flags.ts';
 import { isSerializable } from '../key-requests.ts';
 
@@ -26,6 +26,9 @@ export const memberList = clientCommand({
 
 const PEER_URLS = textFlag('addresses for the other members, separated by commas');
 
+const UNHEALTHY_REMEDY =
+  'Start or remove the members that are down first. If all run, try again in five seconds.';
+
 export const memberAdd = clientCommand({
   usage: '<name> [options]',
   description: 'Prints the environment variables to start the new member with.',
@@ -42,9 +45,10 @@ export const memberAdd = clientCommand({
       throw badArguments(`too many arguments${url === undefined ? '' : `, did you mean --peer-urls=${url}`}`);
     }
     if (flags['peer-urls'] === '') throw badArguments('member peer urls not provided: give --peer-urls');
-    const response = await client.call(RPC.memberAdd, {
-      peerURLs: flags['peer-urls'].split(','),
-      isLearner: flags.learner,
+    const request = { peerURLs: flags['peer-urls'].split(','), isLearner: flags.learner };
+    const response = await client.call(RPC.memberAdd, request).catch((error: Error) => {
+      if (!error.message.endsWith('unhealthy cluster')) throw error;
+      throw new CommandFailure(EXIT_FAILED, `${error.message}. ${UNHEALTHY_REMEDY}`);
     });
     const { member } = response;
     if (member === undefined) throw badArguments('the server does not say which member it added');
