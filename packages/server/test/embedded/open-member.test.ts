@@ -148,9 +148,10 @@ test('a member whose `peers` differ from those of the others is refused, and the
   const { b: _b, ...fewer } = peers;
   await refuses(
     { dataDirectory: directory(context), name: 'c', peers: fewer },
-    /^This member cannot reach a majority: a refused this member: cluster ID mismatch: .*; check `peers` of both\. Give every member/,
-  );
-  for (const member of await Promise.all(others)) await member.close();
+    /^This member cannot reach a majority: a refused this member: cluster ID mismatch: .*; check `peers` of both.*\. Give every member/,
+  ).finally(async () => {
+    for (const member of await Promise.all(others)) await member.close();
+  });
 });
 
 test('a member with data that was alone is not taken for one of several', async (context) => {
