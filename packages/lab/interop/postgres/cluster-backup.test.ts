@@ -67,7 +67,7 @@ test('a backup after a load renews the base copy, so the next one does not send 
   const first = await baseCopy();
   await backUp();
   assert.equal(await baseCopy(), first, 'little WAL is not worth a copy');
-  await connection.query("create table notes as select repeat('x', 1000) from generate_series(1, 20000)");
+  await connection.query("create table notes as select repeat('x', 1000) from generate_series(1, 40000)");
   await backUp();
   assert.notEqual(await baseCopy(), first);
 });

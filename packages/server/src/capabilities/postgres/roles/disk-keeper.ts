@@ -63,7 +63,9 @@ export class DiskKeeper {
     if (this.copying !== undefined || base === undefined) return;
     if (purpose === 'archive' && performance.now() < this.retryAtMs) return;
     const after = REBASE_AFTER[purpose];
-    const walBytes = state.endLsn - Math.max(base.endLsn, this.copied.lsn);
+    // A copy that was taken under load, or by a standby that lagged, lacks changes from long before its end.
+    const sinceLsn = purpose === 'backup' ? base.startLsn : Math.max(base.endLsn, this.copied.lsn);
+    const walBytes = state.endLsn - sinceLsn;
     const timelines = lastTimeline(databaseOf(state)).id - Math.max(base.timeline, this.copied.timeline);
     const isDue =
       walBytes > Math.max(after.walBytes, after.share * base.bytes) || timelines > REBASE_TIMELINES;

@@ -6,6 +6,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
 import { type DatabaseFacts, foundedDatabase, lastTimeline } from '../log/log-state.ts';
+import { SEGMENT_BYTES } from '../log/positions.ts';
 import { StandbyFeed } from '../replication/feed.ts';
 import { catchUp, Reign } from '../replication/reign.ts';
 import { unpackBaseCopy } from '../server/base-copy.ts';
@@ -16,6 +17,7 @@ import {
   POLL_MS,
   PRIMARY_WAIT_MS,
   QUESTION_MS,
+  REBASE_REPLAY_MS,
   RETRY_FIRST_MS,
   RETRY_LAST_MS,
   SIGN_OF_LIFE_MS,
@@ -124,6 +126,7 @@ export class Supervisor {
 
   /** Otherwise a later backup would send the changes in the WAL a second time, as the pages of the next base copy. */
   async renewBaseCopy(): Promise<void> {
+    await this.parts.changes.until(() => this.unreplayedBytes < SEGMENT_BYTES, REBASE_REPLAY_MS);
     await this.disk.copying;
     this.copyIfDue('backup');
     await this.disk.copying;

@@ -41,10 +41,12 @@ export const LOG_TRIMMING = {
 /** A new base copy is due after this much WAL, or after this share of the old copy's size if that is more. */
 export const REBASE_AFTER = {
   archive: { walBytes: 128 * MIB, share: 1 },
-  backup: { walBytes: 16 * MIB, share: 1 / 16 },
+  backup: { walBytes: 32 * MIB, share: 1 / 16 },
 } as const;
 /** It is also due after this many timelines, because a standby fetches a whole segment for each. */
 export const REBASE_TIMELINES = 8;
+/** Before a copy for a backup, a standby may replay for this long. */
+export const REBASE_REPLAY_MS = 60_000;
 /** The pause after a base copy has failed. */
 export const REBASE_RETRY_MS = 30_000;
 /** WAL that is kept even if the base copy does not need it, for backups that follow the log. */
