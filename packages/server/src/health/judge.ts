@@ -1,5 +1,6 @@
 /** Asks all members and capabilities, and gives the one verdict on the cluster (docs/operate/health.md). */
 
+import { setTimeout as delay } from 'node:timers/promises';
 import { holdersOf, type MemberFacts } from '@synod/coordination';
 import type { GroupVerdict, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { listText } from '@synod/dashboard/text/quantities.ts';
@@ -20,6 +21,9 @@ export { reportOf } from './member-report.ts';
 
 const REPORT_TIMEOUT_MS = KEEPS_UP_MS + 2_000;
 const CAPABILITY_TIMEOUT_MS = 15_000;
+/** An objection to a removal counts when it has outlasted an election. */
+const OBJECTION_MS = 2_000;
+const OBJECTION_POLL_MS = 200;
 const WORST_FIRST = ['failure', 'degraded', 'warning'];
 
 /** @param given names or ids of members. Rejects with OwnCallError if one is not known. */
@@ -58,7 +62,10 @@ export async function judge(sources: HealthSources, given: readonly string[]): P
 }
 
 export async function judgeRemoval(sources: HealthSources, id: string): Promise<string | undefined> {
-  return objectionToRemoval(await takeSurvey(sources), id);
+  for (const endMs = performance.now() + OBJECTION_MS; ; await delay(OBJECTION_POLL_MS)) {
+    const objection = objectionToRemoval(await takeSurvey(sources), id);
+    if (objection === undefined || performance.now() > endMs) return objection;
+  }
 }
 
 function idOf(members: readonly MemberFacts[], given: string): string {
