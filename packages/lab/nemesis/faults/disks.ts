@@ -12,7 +12,7 @@ import type { Fault } from './fault.ts';
 
 const SYNCS = 'fsync,fdatasync';
 const WRITES = 'pwrite64,pwritev';
-const DISK_ERROR = /no space|ENOSPC|the disk failed|EIO|Input\/output error/i;
+const DISK_ERROR = /no space|disk is too full|ENOSPC|the disk failed|EIO|Input\/output error/i;
 
 export const DISK_FAULTS: readonly Fault[] = [
   {
