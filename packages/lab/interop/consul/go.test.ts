@@ -13,6 +13,8 @@ import { isOnce, target } from '../../harness/target.ts';
 import { describeConsul } from './cluster.ts';
 
 const TIMEOUT_MS = 280_000;
+/** The lines of the output that say why a test failed. */
+const TELLING = /^\s*--- FAIL|_test\.go:|panic|"level":"error"|the member ended by itself/;
 
 /** By what they test. */
 const GROUPS: Readonly<Record<string, string>> = {
@@ -49,6 +51,8 @@ describeConsul('the Go client', () => {
       const args = [`-test.run=^TestAPI_(${tests})$`, ...company, '-test.v'];
       const env = {
         ...process.env,
+        // The members' logs are printed at once, and so also by a test that hangs.
+        NOLOGBUFFER: '1',
         SYNOD: SYNOD.join(' '),
         SYNOD_CONSENSUS: target.name === 'synod-paxos' ? 'paxos' : 'raft',
       };
@@ -60,8 +64,11 @@ describeConsul('the Go client', () => {
           (failure, stdout, stderr) => resolve({ error: failure, output: stdout + stderr }),
         ),
       );
-      const telling = output.split('\n').filter((line) => /^\s*--- FAIL|_test\.go:|panic/.test(line));
-      assert.equal(error, null, telling.join('\n') || output.slice(-2_000));
+      const telling = output.split('\n').filter((line) => TELLING.test(line));
+      const report = telling.join('\n') || output.slice(-2_000);
+      assert.equal(error, null, report);
+      // The tests start another agent if the first one does not answer.
+      assert.ok(!output.includes('the member ended by itself'), report);
       assert.match(output, /--- PASS/);
     });
 });

@@ -28,8 +28,12 @@ type config struct {
 	DataDir  string            `json:"data_dir"`
 	NodeMeta map[string]string `json:"node_meta"`
 	Scripts  bool              `json:"enable_script_checks"`
-	Ports    struct {
-		HTTP int `json:"http"`
+	// The test has reserved these. A port that is only found free may be found by the test beside it too.
+	Ports struct {
+		HTTP    int `json:"http"`
+		Consul  int `json:"serf_wan"`
+		Clients int `json:"grpc"`
+		Peers   int `json:"server"`
 	} `json:"ports"`
 }
 
@@ -56,24 +60,28 @@ func run(args []string) error {
 	if err := json.Unmarshal(text, &given); err != nil {
 		return err
 	}
-	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", given.Ports.HTTP))
+	listener, err := net.Listen("tcp", local(given.Ports.HTTP))
 	if err != nil {
 		return err
 	}
-	member, address, err := startMember(given)
-	if err != nil {
-		return err
-	}
+	member := memberCommand(given)
 	if err := member.Start(); err != nil {
 		return err
 	}
-	go http.Serve(listener, holding(address, given.NodeID))
+	go http.Serve(listener, holding(local(given.Ports.Consul), given.NodeID))
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, os.Interrupt, syscall.SIGTERM)
-	<-stop
-	member.Process.Signal(syscall.SIGTERM)
-	member.Wait()
-	return nil
+	ended := make(chan error, 1)
+	go func() { ended <- member.Wait() }()
+	select {
+	case err := <-ended:
+		// The tests have no time limit for a request that is held.
+		return fmt.Errorf("the member ended by itself: %v", err)
+	case <-stop:
+		member.Process.Signal(syscall.SIGTERM)
+		<-ended
+		return nil
+	}
 }
 
 // Waits until the member is in its catalogue, and returns the id of its node.
@@ -114,17 +122,8 @@ func holding(address string, chosenID string) http.Handler {
 }
 
 // The environment variable SYNOD has the command that starts Synod.
-func startMember(given config) (*exec.Cmd, string, error) {
-	ports := [3]int{}
-	for i := range ports {
-		probe, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, "", err
-		}
-		defer probe.Close()
-		ports[i] = probe.Addr().(*net.TCPAddr).Port
-	}
-	at := func(i int) string { return fmt.Sprintf("http://127.0.0.1:%d", ports[i]) }
+func memberCommand(given config) *exec.Cmd {
+	clients, peers := "http://"+local(given.Ports.Clients), "http://"+local(given.Ports.Peers)
 	meta := []string{}
 	for name, value := range given.NodeMeta {
 		meta = append(meta, name+"="+value)
@@ -132,16 +131,20 @@ func startMember(given config) (*exec.Cmd, string, error) {
 	command := append(strings.Fields(os.Getenv("SYNOD")), "start",
 		"--name="+given.NodeName,
 		"--data-dir="+filepath.Join(given.DataDir, "synod"),
-		"--listen-client-urls="+at(0), "--advertise-client-urls="+at(0),
-		"--listen-peer-urls="+at(1), "--initial-advertise-peer-urls="+at(1),
-		"--initial-cluster="+given.NodeName+"="+at(1),
+		"--listen-client-urls="+clients, "--advertise-client-urls="+clients,
+		"--listen-peer-urls="+peers, "--initial-advertise-peer-urls="+peers,
+		"--initial-cluster="+given.NodeName+"="+peers,
 		fmt.Sprintf("--consul-script-checks=%t", given.Scripts),
-		"--listen-consul-urls="+at(2),
+		"--listen-consul-urls=http://"+local(given.Ports.Consul),
 		"--consul-node-meta="+strings.Join(meta, ","),
 		"--consul-check-targets=127.0.0.1",
 		"--consensus="+os.Getenv("SYNOD_CONSENSUS"),
 	)
 	member := exec.Command(command[0], command[1:]...)
 	member.Stderr = os.Stderr
-	return member, fmt.Sprintf("127.0.0.1:%d", ports[2]), nil
+	return member
+}
+
+func local(port int) string {
+	return fmt.Sprintf("127.0.0.1:%d", port)
 }
