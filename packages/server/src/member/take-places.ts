@@ -5,7 +5,7 @@
 import { createServer, type Server } from 'node:net';
 import { openPort } from '@synod/network/sockets/open-port.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
-import { addressOf } from '@synod/network/sockets/socket-url.ts';
+import { addressOf, portOf, socketPathOf } from '@synod/network/sockets/socket-url.ts';
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { StartFailure } from './start-failure.ts';
@@ -69,9 +69,10 @@ export async function listening(
 }
 
 export function cannotListen(whom: string, urls: readonly string[], error: unknown): never {
-  const { code, message } = error as NodeJS.ErrnoException;
   if (error instanceof CertificateFailure) throw error;
-  const where = urls.join(', ');
+  const { code, message, port } = error as NodeJS.ErrnoException & { port?: number };
+  const failed = urls.filter((url) => socketPathOf(url) === undefined && portOf(url) === port);
+  const where = (failed.length > 0 ? failed : urls).join(', ');
   if (code === 'EADDRINUSE')
     throw new StartFailure(
       `the address for ${whom} is taken (${where}). Stop what listens there, or choose another.`,

@@ -5,6 +5,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { rebuild } from '../../src/cli/rebuild.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
@@ -32,7 +33,7 @@ async function failureOf(config: MemberConfig): Promise<string> {
 }
 
 /** Listens on this port, or on one that the system chooses. Rejects if it is taken. */
-async function listener(port = 0): Promise<{ url: string; port: number; close(): Promise<void> }> {
+async function listener(port = 0): Promise<{ url: string; close(): Promise<void> }> {
   const server = createServer();
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
@@ -41,7 +42,6 @@ async function listener(port = 0): Promise<{ url: string; port: number; close():
   const chosen = (server.address() as AddressInfo).port;
   return {
     url: `http://127.0.0.1:${chosen}`,
-    port: chosen,
     close: () => new Promise((resolve) => server.close(() => resolve())),
   };
 }
@@ -105,13 +105,12 @@ test(
       `the address for peers is taken (${url}). Stop what listens there, or choose another.`,
     );
     // The first address is opened before the second one fails.
-    const free = await listener();
-    await free.close();
+    const [freePort] = await freePorts(1);
     assert.equal(
-      await failureOf({ ...member.config, listenClientUrls: [free.url, url] }),
-      `the address for clients is taken (${free.url}, ${url}). Stop what listens there, or choose another.`,
+      await failureOf({ ...member.config, listenClientUrls: [`http://127.0.0.1:${freePort}`, url] }),
+      `the address for clients is taken (${url}). Stop what listens there, or choose another.`,
     );
-    await (await listener(free.port)).close();
+    await (await listener(freePort)).close();
     await (await cluster.start(member)).ready;
     assert.equal(await member.client.get('key'), 'value');
   },
