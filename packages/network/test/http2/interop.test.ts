@@ -1,4 +1,5 @@
 /** Our client and server against Node's, over real sockets. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';
@@ -17,6 +18,7 @@ import {
 } from '../../src/http2/listener.ts';
 import type { Http2Stream, StreamHandler } from '../../src/http2/stream.ts';
 import { SYSTEM_CLOCK } from '../../src/timers/timer-clock.ts';
+import { freePorts } from '../free-ports.ts';
 import { FakeSocket } from './raw-peer.ts';
 
 const ANSWER = encodeStateless([
@@ -190,11 +192,7 @@ describe("our client against Node's server", () => {
   });
 
   it('fails waiting requests if there is no server', async () => {
-    const server = createServer().listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    const { port } = server.address() as AddressInfo;
-    server.close();
-    await once(server, 'close');
+    const port = (await freePorts(1))[0]!;
     const ended = new Promise<ConnectionEnd>((resolve) => {
       new Http2Client(connect(port, '127.0.0.1'), { onEnd: resolve });
     });

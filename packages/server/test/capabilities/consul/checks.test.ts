@@ -6,6 +6,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { after, before, type TestContext, test } from 'node:test';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import type { CheckTask } from '../../../src/capabilities/consul/checks/check-plan.ts';
 import { readPlan, writePlan } from '../../../src/capabilities/consul/checks/check-plan.ts';
 import { GuardedDialer } from '../../../src/capabilities/consul/checks/guarded-dialer.ts';
@@ -162,12 +163,7 @@ test('the timeout may be any duration, and covers the lookup of a name', LIMIT, 
 
 test('tcp, udp, h2ping and grpc', LIMIT, async () => {
   const place = { host: HOST, port: pages };
-  const closed = await new Promise<number>((resolve) => {
-    const server = createServer().listen(0, HOST, () => {
-      const { port } = server.address() as AddressInfo;
-      server.close(() => resolve(port));
-    });
-  });
+  const closed = (await freePorts(1))[0]!;
   assert.equal(await outcome({ kind: 'tcp', place }), `passing: TCP connect ${HOST}:${pages}: Success`);
   assert.match(
     await outcome({ kind: 'tcp', place: { host: HOST, port: closed } }),
