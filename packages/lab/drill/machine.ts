@@ -1,11 +1,12 @@
 /** What the manual calls a machine: addresses, disks, installed releases, and the member that systemd would run there. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { type Access, type Addresses, everythingOn, SERVED, urlAt } from '../harness/everything-on.ts';
 import { MemberProcess } from '../harness/member-process.ts';
 import { ROOT } from '../harness/paths.ts';
+import { removeData } from '../harness/remove-data.ts';
 import { target } from '../harness/target.ts';
 import { SlowLink } from './slow-link.ts';
 
@@ -130,8 +131,7 @@ export class Machine {
   /** The machine is lost with its disk. Its replacement has the same addresses. */
   async destroy(): Promise<void> {
     await this.kill();
-    for (const name of readdirSync(this.dataDir))
-      rmSync(join(this.dataDir, name), { recursive: true, force: true, maxRetries: 20 });
+    for (const name of readdirSync(this.dataDir)) await removeData(join(this.dataDir, name));
   }
 
   checkRuns(): void {

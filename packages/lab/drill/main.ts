@@ -1,12 +1,13 @@
 /** `npm run drill`: follows the operator's manual on real members under load, and compares all data. See docs/internals/drill.md. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Argument, Command, Option } from 'commander';
 import { installBundle } from '../../server/src/capabilities/postgres/commands/install.ts';
 import { installDebianPackages, isOnPath, succeeds } from '../harness/install.ts';
+import { removeData } from '../harness/remove-data.ts';
 import { DRILLS } from './drills/list.ts';
 
 /**
@@ -78,7 +79,7 @@ async function runDrill(name: string, protocol: string): Promise<string> {
   const [code] = await once(child, 'exit');
   process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
   const isKept = keep || (code !== 0 && !isInterrupted);
-  if (!isKept) rmSync(directory, { recursive: true, force: true, maxRetries: 20 });
+  if (!isKept) await removeData(directory);
   const seconds = Math.round((performance.now() - startedMs) / 1_000);
   return `${code === 0 ? 'passed' : isInterrupted ? 'halted' : 'FAILED'}  ${title}, ${seconds} s${isKept ? `; logs in ${directory}` : ''}`;
 }

@@ -2,13 +2,14 @@
  * A cluster of real processes on free ports, with its own temporary directory. `destroy` removes the directory unless
  * `SYNOD_INTEROP_KEEP=1`, which keeps the logs of a failure.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { until } from '@synod/network/test/until.ts';
 import { type MemberAddress, MemberProcess } from './member-process.ts';
+import { removeData } from './remove-data.ts';
 import { type Target, target as targetOfThisRun } from './target.ts';
 
 export interface ClusterOptions {
@@ -120,7 +121,7 @@ export class Cluster {
   async destroy(): Promise<void> {
     await this.killAll();
     if (process.env['SYNOD_INTEROP_KEEP'] === '1') process.stderr.write(`Kept: ${this.directory}\n`);
-    else rmSync(this.directory, { recursive: true, force: true });
+    else await removeData(this.directory);
   }
 
   /** The status of each running member that answers. */

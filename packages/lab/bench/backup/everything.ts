@@ -11,6 +11,7 @@ import { persistently } from '@synod/network/test/until.ts';
 import { DoorClient } from '../../../server/test/capabilities/files/door-client.ts';
 import { QueueClient } from '../../../server/test/capabilities/queues/queue-client.ts';
 import { restoreFlags } from '../../harness/member-process.ts';
+import { removeData } from '../../harness/remove-data.ts';
 import { ownBytes } from '../../harness/server-usage.ts';
 import { type TargetName, targetNamed } from '../../harness/target.ts';
 import { connect, PostgresCluster, valueAt } from '../../interop/postgres/cluster.ts';
@@ -77,7 +78,7 @@ async function measure(): Promise<void> {
   await backUp('after a change of every hundredth row', firstBytes);
   const tableSum = await valueAt(old.cluster.url, TABLE_SUM);
   await old.cluster.killAll();
-  for (const { options } of old.cluster.members) rmSync(options.dataDir, { recursive: true });
+  for (const { options } of old.cluster.members) await removeData(options.dataDir);
 
   say('verify', (await watched(['backup', 'verify', target])).facts);
   const restored = await prepare('synod-paxos');

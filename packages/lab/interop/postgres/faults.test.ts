@@ -1,10 +1,11 @@
 /** PostgreSQL under faults: no client is told what a quorum lacks, and all that a client was told stays (docs/internals/spec/postgres.md). */
 import assert from 'node:assert/strict';
-import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect as connectSocket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { int32, message, OPENING } from '../../../server/src/capabilities/postgres/wire/messages.ts';
 import { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';
+import { removeData } from '../../harness/remove-data.ts';
 import { Bank } from './bank.ts';
 import {
   connect,
@@ -226,7 +227,7 @@ describe('PostgreSQL under faults', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
   }, async () => {
     const primary = await cluster.settled();
     await bank.during(async () => {
-      rmSync(primary.pathOf('server/data'), { recursive: true, maxRetries: 5 });
+      await removeData(primary.pathOf('server/data'));
       await cluster.primary(cluster.others(primary));
     });
     await bank.verify();

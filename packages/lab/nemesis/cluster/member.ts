@@ -1,5 +1,4 @@
 /** A member on its machine, across restarts: its flags, its current process, and an operator's calls to it. */
-import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseEndpoint } from '@synod/client/endpoint.ts';
@@ -8,6 +7,7 @@ import type { PartialMessage } from '@synod/client/protobuf/message-type.ts';
 import type { Rpc } from '@synod/client/rpc.ts';
 import { type Access, byCertificate, everythingOn, urlAt } from '../../harness/everything-on.ts';
 import { ROOT } from '../../harness/paths.ts';
+import { removeData } from '../../harness/remove-data.ts';
 import { readTls } from '../../harness/stores/store.ts';
 import { WebClient } from '../../harness/stores/web-client.ts';
 import { type Target, targetNamed } from '../../harness/target.ts';
@@ -137,7 +137,7 @@ export class Member {
 
   /** PostgreSQL may still write for a moment after its member has ended. */
   deleteData(): Promise<void> {
-    return rm(this.dataDirectory, { recursive: true, force: true, maxRetries: 20 });
+    return removeData(this.dataDirectory);
   }
 
   toString(): string {

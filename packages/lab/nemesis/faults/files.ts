@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
+import { removeData } from '../../harness/remove-data.ts';
 import { untilSpare, untilWhole } from '../cluster/health.ts';
 import type { Fault, Scene } from './fault.ts';
 
@@ -91,7 +92,7 @@ function copyingBack(name: string, part: string): Fault {
       await untilSpare(cluster, victim);
       scene.say(`${victim} restarts with the copy`);
       await victim.life.kill();
-      await rm(path, { recursive: true, maxRetries: 20 });
+      await removeData(path);
       await copyTree(copy, path);
       await rm(copy, { recursive: true });
       return startDamaged(scene);
