@@ -51,7 +51,7 @@ describeConsul('the Go client', () => {
       const args = [`-test.run=^TestAPI_(${tests})$`, ...company, '-test.v'];
       const env = {
         ...process.env,
-        // The members' logs are printed at once, and so also by a test that hangs.
+        // Without it, a test that hangs never prints its member's log.
         NOLOGBUFFER: '1',
         SYNOD: SYNOD.join(' '),
         SYNOD_CONSENSUS: target.name === 'synod-paxos' ? 'paxos' : 'raft',

@@ -135,7 +135,6 @@ export class Member {
     return value === undefined ? undefined : Number(value);
   }
 
-  /** PostgreSQL may still write for a moment after its member has ended. */
   deleteData(): Promise<void> {
     return removeData(this.dataDirectory);
   }

@@ -1,5 +1,4 @@
 /** Our client and server against Node's, over real sockets. */
-
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';

@@ -28,7 +28,7 @@ type config struct {
 	DataDir  string            `json:"data_dir"`
 	NodeMeta map[string]string `json:"node_meta"`
 	Scripts  bool              `json:"enable_script_checks"`
-	// The test has reserved these. A port that is only found free may be found by the test beside it too.
+	// The test has reserved these ports, so no test that runs beside it can take them.
 	Ports struct {
 		HTTP    int `json:"http"`
 		Consul  int `json:"serf_wan"`
