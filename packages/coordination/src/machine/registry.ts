@@ -52,7 +52,7 @@ export class StateModules {
   readonly list: readonly StateModule[];
   /** By number. */
   readonly tables: ReadonlyMap<Table, StateTable>;
-  /** The highest cluster version that any command needs. A member that runs these modules understands it. */
+  /** The highest cluster version that any command or rule needs. A member that runs these modules understands it. */
   readonly version: number;
   private readonly byName: Readonly<Record<string, StateModule>>;
   private readonly byTag: readonly (StateModule | undefined)[];
@@ -63,8 +63,9 @@ export class StateModules {
     this.tables = new Map(tables.sort((a, b) => a.number - b.number).map((table) => [table.number, table]));
     assert(this.tables.size === tables.length, 'no two tables of the state have one number');
     this.version = Math.max(
-      ...list.flatMap(({ since = FIRST_VERSION, newerCommands = {} }) => [
+      ...list.flatMap(({ since = FIRST_VERSION, newerCommands = {}, revisedIn = since }) => [
         since,
+        revisedIn,
         ...Object.values(newerCommands as Record<string, number>),
       ]),
     );

@@ -89,6 +89,7 @@ export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
   }),
   tables: QUEUE_TABLES,
   since: 3,
+  revisedIn: 4,
   // Only `commit` changes keys, and it is always submitted alone.
   sharesEntries: true,
   spaceOf,

@@ -29,6 +29,7 @@ const ROWS_OVERHEAD_BYTES = 512;
 export const filesModule: StateModule<FilesCommand, FilesResult, FilesState> = {
   name: 'files',
   since: 3,
+  revisedIn: 4,
   tables: FILE_TABLE_NUMBERS.map((number) => ({ number, inNewCluster: 'kept' })),
   tags: [...BY_TAG.keys()],
   write(writer, { kind, nowMs, encoded }) {
