@@ -162,6 +162,8 @@ export type QueueOutcome =
   | { readonly kind: 'queueGone' }
   /** Too many ids are remembered. Nothing was sent. */
   | { readonly kind: 'queueBusy' }
+  /** The command has a number that no member would propose. It had no effect. */
+  | { readonly kind: 'queueOutOfRange' }
   /** `messages` is empty for a repeated invocation. */
   | { readonly kind: 'queueSent'; readonly messages: readonly AcceptedMessage[] }
   | { readonly kind: 'queueTaken'; readonly messages: readonly TakenMessage[] }

@@ -7,6 +7,7 @@ import type { Caller, Refusal } from '../state/caller.ts';
 import { present } from '../state/present.ts';
 import type { StateHash } from '../state/state-hash.ts';
 import type { EntryInProgress, ModuleState, StateTable } from '../state/state-module.ts';
+import { isInRange } from './command-ranges.ts';
 import { Deliveries } from './deliveries.ts';
 import type { QueueCommand, QueueCommit, QueueOutcome, QueueResult } from './queue-commands.ts';
 import { ADOPTED_TABLE, CONTENTS_TABLE, FACTS_TABLE, OUTBOX_TABLE, PAGES_TABLE } from './queue-rows.ts';
@@ -73,6 +74,7 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
 
   private outcomeOf({ meter }: EntryInProgress, command: QueueCommand): QueueOutcome {
     const { store } = this;
+    if (!isInRange(command, store.clock)) return { kind: 'queueOutOfRange' };
     switch (command.kind) {
       case 'configure':
         return { kind: store.configure(command.queue, command.settings) ? 'queueDone' : 'queueGone' };

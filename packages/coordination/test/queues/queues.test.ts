@@ -230,3 +230,36 @@ for (const [fact, damage] of Object.entries(DAMAGES))
     damage(queues.store.parts.get(1)!);
     assert.throws(() => assertQueueInvariants(queues.store), { message: `it must hold that ${fact}` });
   });
+
+test('S10 a number that no member would propose is refused, and the state still loads', () => {
+  const huge = Number.MAX_SAFE_INTEGER;
+  const queues = new QueueMachine();
+  queues.send({}, { count: 2 });
+  const [taken] = queues.take(700);
+  const take = { ...QUEUES, kind: 'take', attempt: '', count: 1, hiddenMs: 1, wallMs: 1 } as const;
+  const letter = { ...MESSAGE, queue: 1, receives: 0, firstReceivedMs: 0, ageMs: 0, source: 0 };
+  const adopt = (more: object, fromGroup = 1): QueueCommand => ({
+    module: 'queues',
+    kind: 'adopt',
+    fromGroup,
+    letters: [{ sequence: 1, letter: { ...letter, ...more } }],
+  });
+  const commands: QueueCommand[] = [
+    queues.tickOf(huge),
+    { ...QUEUES, kind: 'send', invocation: '', messages: [{ ...MESSAGE, delayMs: huge }] },
+    { ...take, hiddenMs: huge, deadLetters: undefined },
+    { ...take, deadLetters: { receivesMax: 0, to: { queue: 1, group: huge } } },
+    { ...QUEUES, kind: 'move', moves: [{ number: 2, to: { queue: 1, group: huge } }] },
+    { ...QUEUES, kind: 'configure', queue: 2 ** 48, settings: SETTINGS },
+    { ...QUEUES, kind: 'drop', queue: 2 ** 48 },
+    adopt({ receives: huge }),
+    adopt({ ageMs: huge }),
+    adopt({}, huge),
+  ];
+  for (const command of commands) {
+    assert.equal(queues.run(command)[0]?.kind, 'queueOutOfRange', command.kind);
+    queues.moveByImage(1000);
+  }
+  queues.pass(1);
+  assert.deepEqual([taken?.number, queues.ready], [1, 1]);
+});

@@ -5,6 +5,7 @@ import { blobName, blobNamed } from '@synod/coordination/files/blobs/blob-format
 import { blobPath } from '@synod/coordination/files/blobs/blob-shelf.ts';
 import type { BlobFacts, BlobId } from '@synod/coordination/files/model/blob-upkeep.ts';
 import type { WrittenBody } from '@synod/coordination/files/model/file-values.ts';
+import { REVISED_IN } from '@synod/coordination/files/model/limits.ts';
 import {
   type FilesCommand,
   type FilesResult,
@@ -20,7 +21,7 @@ const AUDIT_INTERVAL_ENTRIES = 16;
 
 export class FileChecker {
   /** The state at the end of the committed log. */
-  readonly head = new FilesState(new MemoryBackend((job) => job()));
+  readonly head = new FilesState(new MemoryBackend((job) => job()), { current: REVISED_IN });
   readonly names = new ReferenceNames();
   /** By the tokens that their keepers have drawn. */
   readonly disks = new Map<string, SimulatedBlobDisk>();

@@ -16,6 +16,7 @@ import {
   type PastMoment,
   type WrittenBody,
 } from '@synod/coordination/files/model/file-values.ts';
+import { REVISED_IN } from '@synod/coordination/files/model/limits.ts';
 import { filesCommand, filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { FilesState } from '@synod/coordination/files/state/files-state.ts';
 import { UNMETERED } from '@synod/coordination/state/apply-meter.ts';
@@ -40,13 +41,16 @@ class CountingBackend extends MemoryBackend {
 
 export class LoneState {
   readonly backend = new CountingBackend();
-  readonly state = new FilesState(this.backend);
+  readonly cluster: { current: number };
+  readonly state: FilesState;
   revision = 0;
   nowMs = 1_800_000_000_000;
   auditInterval = 1;
   private blobs = 0;
 
-  constructor() {
+  constructor(clusterVersion = REVISED_IN) {
+    this.cluster = { current: clusterVersion };
+    this.state = new FilesState(this.backend, this.cluster);
     for (const member of ['a', 'b', 'c'])
       this.change('boot', { member, token: member, lastLife: 0, run: '1', voters: 3 });
     this.change('createBucket', { bucket });

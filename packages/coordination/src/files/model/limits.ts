@@ -4,6 +4,9 @@ const MIB = 1024 * 1024;
 const MINUTE_MS = 60_000;
 export const DAY_MS = 24 * 60 * MINUTE_MS;
 
+/** The cluster version from which the rules that ask `isRevised` hold. */
+export const REVISED_IN = 4;
+
 export const KEY_BYTES_MAX = 1024;
 /** Characters of all names and values of a file or bucket. */
 export const ATTRIBUTES_LENGTH_MAX = 64 * 1024;
@@ -12,6 +15,8 @@ export const SNAPSHOTS_MAX = 1000;
 export const PARTS_MAX = 10_000;
 export const PART_BYTES_MIN = 5 * MIB;
 export const FILE_BYTES_MAX = 5 * MIB * MIB;
+/** A bucket stays below this. A rename counts its folder twice for a moment, and that sum must still be exact. */
+export const BUCKET_BYTES_MAX = 2 ** 52;
 /** The receipts of one body must fit into one log entry. */
 export const BODY_BLOBS_MAX = 32_768;
 export const REMOVALS_MAX = 1000;

@@ -14,7 +14,7 @@ import type {
 } from '../model/blob-upkeep.ts';
 import { FileRefusal } from '../model/file-refusal.ts';
 import type { WrittenBlob, WrittenBody } from '../model/file-values.ts';
-import { BATCH_MAX, QUESTION_ROWS_MAX } from '../model/limits.ts';
+import { BATCH_MAX, FILE_BYTES_MAX, QUESTION_ROWS_MAX } from '../model/limits.ts';
 import type { DiskRoster } from './disk-roster.ts';
 import type { BlobRow, FileTables } from './file-tables.ts';
 import { NUMBER_BYTES, numberIn, numberKey } from './row-keys.ts';
@@ -42,8 +42,10 @@ export class BlobLedger {
   }
 
   /** Refuses a body whose blobs may not enter the state (F1, F5). */
-  admit({ life, blobs }: WrittenBody): void {
+  admit(body: WrittenBody): void {
     const { disks } = this;
+    const { life, blobs } = body;
+    if (!isWellFormed(body)) throw new FileRefusal('badRequest', 'a body whose sizes or blobs do not fit');
     for (const { number, receipts } of blobs) {
       const id = { life, number };
       if (this.get(id) !== undefined) throw new FileRefusal('badRequest', 'a body that has a name already');
@@ -171,6 +173,16 @@ export class BlobLedger {
     else placements.put(key, { ...holders, blobs: blobs + sign, bytes: bytes + sign * blob.size });
     return key;
   }
+}
+
+/** True of every body that a member writes. */
+function isWellFormed({ size, inline, blobs }: WrittenBody): boolean {
+  return (
+    size <= FILE_BYTES_MAX &&
+    size === blobs.reduce((sum, blob) => sum + blob.size, inline.length) &&
+    blobs.every((blob) => blob.size > 0) &&
+    new Set(blobs.map(({ number }) => number)).size === blobs.length
+  );
 }
 
 function roleOf({ have, join }: BlobRow, disk: number): 'have' | 'join' | undefined {

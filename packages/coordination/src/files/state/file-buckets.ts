@@ -2,7 +2,13 @@
 import type { BucketSettings } from '../model/file-changes.ts';
 import { FileRefusal } from '../model/file-refusal.ts';
 import type { BucketFacts, BucketSnapshot, PastMoment } from '../model/file-values.ts';
-import { BUCKETS_MAX, SNAPSHOTS_MAX, TRASH_DEFAULT_MS } from '../model/limits.ts';
+import {
+  BUCKET_BYTES_MAX,
+  BUCKETS_MAX,
+  FILE_BYTES_MAX,
+  SNAPSHOTS_MAX,
+  TRASH_DEFAULT_MS,
+} from '../model/limits.ts';
 import { patched } from './file-attributes.ts';
 import {
   type BucketEdit,
@@ -23,10 +29,12 @@ const SNAPSHOT_NAME = /^[A-Za-z][A-Za-z0-9.-]{0,63}$/;
 export class FileBuckets {
   private readonly tables: FileTables;
   private readonly tree: NameTree;
+  private readonly isRevised: () => boolean;
 
-  constructor(tables: FileTables, tree: NameTree) {
+  constructor(tables: FileTables, tree: NameTree, isRevised: () => boolean) {
     this.tables = tables;
     this.tree = tree;
+    this.isRevised = isRevised;
   }
 
   /** The index of the last entry that the store applied. */
@@ -99,10 +107,21 @@ export class FileBuckets {
 
   /** A bucket above its quota still takes changes that do not grow it. */
   checkQuota(bucket: BucketRow, growthBytes: number): void {
-    if (bucket.quotaBytes === 0 || growthBytes <= 0) return;
+    if (growthBytes <= 0) return;
     const { bytes, keptBytes } = this.facts(bucket);
-    if (bytes + keptBytes + growthBytes > bucket.quotaBytes)
+    const totalBytes = bytes + keptBytes + growthBytes;
+    if (bucket.quotaBytes > 0 && totalBytes > bucket.quotaBytes)
       throw new FileRefusal('quotaExceeded', bucket.name);
+    // The earlier rule refuses only what no earlier release could apply. The growth may overstate by one replaced file.
+    const isTooLarge = this.isRevised()
+      ? totalBytes >= BUCKET_BYTES_MAX
+      : bucket.versioning === 'off' && bytes + growthBytes > Number.MAX_SAFE_INTEGER + FILE_BYTES_MAX;
+    if (isTooLarge)
+      throw new FileRefusal(
+        'tooLarge',
+        bucket.name,
+        'a bucket holds less than 4 PiB with its copies and versions; delete some, or use another bucket',
+      );
   }
 
   addKeptBytes({ id }: BucketRow, bytes: number): void {

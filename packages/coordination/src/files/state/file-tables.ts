@@ -87,6 +87,11 @@ export const OWN_BYTES: FieldCodec<Uint8Array> = {
   write: (writer, bytes) => writer.bytes(bytes),
   read: (reader) => new Uint8Array(reader.bytes()),
 };
+/** A sum of sizes. Before REVISED_IN nothing bounded a bucket, so its sums may be cut off here, and are then too low. */
+const SUM: FieldCodec<number> = {
+  write: (writer, sum) => writer.varint(Math.max(0, Math.min(sum, Number.MAX_SAFE_INTEGER))),
+  read: COUNT.read,
+};
 export const BLOB_ID = fieldsOf<BlobId>({ life: COUNT, number: COUNT });
 const PART = { id: COUNT, size: COUNT, checksum: TEXT };
 const FILE = fieldsOf<FileRow>({
@@ -145,7 +150,7 @@ const PLACEMENT = fieldsOf<BlobPlacement>({
   have: listOf(COUNT),
   join: listOf(COUNT),
   blobs: COUNT,
-  bytes: COUNT,
+  bytes: SUM,
 });
 const UPLOAD = fieldsOf<OpenUpload>({ key: TEXT, uploadId: TEXT, createdMs: COUNT, attributes: ATTRIBUTES });
 const UPLOADED = fieldsOf<UploadedPart>({ ...PART, number: COUNT, etag: TEXT, modifiedMs: COUNT });
@@ -159,11 +164,11 @@ const TABLES = {
   /** Bucket. These wait until their trash is gone. */
   deletedBuckets: [66, BUCKET],
   /** Bucket → its `keptBytes`. */
-  keptBytes: [67, COUNT],
+  keptBytes: [67, SUM],
   /** Folder, name. A folder's name ends in a slash, so a walk in depth gives keys in the order of their bytes. */
   names: [68, NAME],
   /** Folder. */
-  folders: [69, fieldsOf<FolderSums>({ files: COUNT, bytes: COUNT, longest: COUNT })],
+  folders: [69, fieldsOf<FolderSums>({ files: COUNT, bytes: SUM, longest: COUNT })],
   /** Folder, ended name, the revision that ended this meaning. */
   history: [70, NAME],
   /** Bucket, time, serial. */

@@ -3,8 +3,10 @@
 import { ByteReader, ByteWriter } from '@synod/consensus';
 import { present } from '../../state/present.ts';
 import type { StateModule } from '../../state/state-module.ts';
+import { versionsModule } from '../../versions/versions-module.ts';
 import type { ChangeInput, StoreChanges } from '../model/blob-upkeep.ts';
 import { FileRefusal } from '../model/file-refusal.ts';
+import { REVISED_IN } from '../model/limits.ts';
 import { CHANGE_CODECS } from './change-codecs.ts';
 import { FILE_TABLE_NUMBERS } from './file-tables.ts';
 import { type FilesCommand, type FilesResult, FilesState } from './files-state.ts';
@@ -29,7 +31,7 @@ const ROWS_OVERHEAD_BYTES = 512;
 export const filesModule: StateModule<FilesCommand, FilesResult, FilesState> = {
   name: 'files',
   since: 3,
-  revisedIn: 4,
+  revisedIn: REVISED_IN,
   tables: FILE_TABLE_NUMBERS.map((number) => ({ number, inNewCluster: 'kept' })),
   tags: [...BY_TAG.keys()],
   write(writer, { kind, nowMs, encoded }) {
@@ -45,7 +47,7 @@ export const filesModule: StateModule<FilesCommand, FilesResult, FilesState> = {
   },
   spaceOf: ({ kind, encoded }) => (GROWING.has(kind) ? encoded.length + ROWS_OVERHEAD_BYTES : 0),
   changesKeys: () => false,
-  open: ({ backend }) => new FilesState(backend),
+  open: ({ backend, state }) => new FilesState(backend, state(versionsModule)),
 };
 
 /** Encodes the input at once, so that a value that the format cannot hold is refused before it reaches the log. */

@@ -1,6 +1,7 @@
 /** The replicated state of the file store: passes each change and question to the part that knows it. */
 import type { Backend } from '../../backend/backend.ts';
 import type { EntryInProgress, ModuleState, StateResult } from '../../state/state-module.ts';
+import type { ClusterVersion } from '../../versions/versions-module.ts';
 import type {
   BlobFacts,
   BlobId,
@@ -12,6 +13,7 @@ import type {
   StoreQuestions,
 } from '../model/blob-upkeep.ts';
 import { FileRefusal } from '../model/file-refusal.ts';
+import { REVISED_IN } from '../model/limits.ts';
 import { checkPut, lockFile, patchFile, putFile, removeFiles } from './file-edits.ts';
 import { FileListings } from './file-listings.ts';
 import { FileMoves } from './file-moves.ts';
@@ -60,8 +62,8 @@ export class FilesState implements ModuleState<FilesCommand, FilesResult> {
   private readonly changers: Changers;
   private readonly answerers: Answerers;
 
-  constructor(backend: Backend) {
-    this.store = openStoreParts(backend);
+  constructor(backend: Backend, cluster: Pick<ClusterVersion, 'current'>) {
+    this.store = openStoreParts(backend, () => cluster.current >= REVISED_IN);
     this.moves = new FileMoves(this.store);
     this.listings = new FileListings(this.store);
     this.uploads = new FileUploads(this.store);

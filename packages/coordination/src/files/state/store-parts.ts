@@ -18,15 +18,17 @@ export interface FileStoreParts {
   readonly buckets: FileBuckets;
   readonly versions: FileVersions;
   readonly locks: FileLocks;
+  /** Whether the cluster version has reached REVISED_IN. */
+  readonly isRevised: () => boolean;
 }
 
-export function openStoreParts(backend: Backend): FileStoreParts {
+export function openStoreParts(backend: Backend, isRevised: () => boolean): FileStoreParts {
   const tables = openFileTables(backend);
   const disks = new DiskRoster(tables);
   const ledger = new BlobLedger(tables, disks);
   const parts = new FileParts(tables, ledger);
   const tree = new NameTree(tables, parts);
-  const buckets = new FileBuckets(tables, tree);
+  const buckets = new FileBuckets(tables, tree, isRevised);
   const versions = new FileVersions({ tables, tree, parts, buckets });
-  return { tables, disks, ledger, parts, tree, buckets, versions, locks: new FileLocks(tables) };
+  return { tables, disks, ledger, parts, tree, buckets, versions, locks: new FileLocks(tables), isRevised };
 }
