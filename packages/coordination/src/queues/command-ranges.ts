@@ -2,6 +2,7 @@
  * The ranges of the numbers in commands. Members propose nothing outside them. The log can hold larger numbers, which
  * would take a sum past 2^53 or spill over in the key of a row (S10).
  */
+import { PRIORITY_MAX } from './limits.ts';
 import type { PartAddress, QueueCommand } from './queue-commands.ts';
 import type { QueueClock } from './queue-store.ts';
 
@@ -20,7 +21,9 @@ export function isInRange(command: QueueCommand, clock: QueueClock): boolean {
     case 'drop':
       return command.queue <= QUEUE_MAX;
     case 'send':
-      return command.messages.every(({ delayMs }) => delayMs <= AMOUNT_MAX);
+      return command.messages.every(
+        ({ delayMs, priority }) => delayMs <= AMOUNT_MAX && priority <= PRIORITY_MAX,
+      );
     case 'take':
       return command.hiddenMs <= AMOUNT_MAX && isAddress(command.deadLetters?.to);
     case 'move':
@@ -28,7 +31,10 @@ export function isInRange(command: QueueCommand, clock: QueueClock): boolean {
     case 'adopt':
       return (
         command.fromGroup <= GROUP_MAX &&
-        command.letters.every(({ letter }) => Math.max(letter.receives, letter.ageMs) <= AMOUNT_MAX)
+        command.letters.every(
+          ({ letter }) =>
+            Math.max(letter.receives, letter.ageMs) <= AMOUNT_MAX && letter.priority <= PRIORITY_MAX,
+        )
       );
     default:
       return true;

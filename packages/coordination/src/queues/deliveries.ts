@@ -1,8 +1,10 @@
 /** The rules of sending, receiving and acknowledging messages (docs/internals/spec/queues.md). */
 
 import { ByteReader, ByteWriter, latin1Decode, latin1Encode, unreachable } from '@synod/consensus';
+import { COUNT, fieldsOf, LATIN1, listOf, optional, rowOf } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
 import { DEAD_LETTER_ROUNDS_MAX, HIDDEN_MS_MAX, IN_FLIGHT_MAX } from './limits.ts';
+import { turnOf } from './message-order.ts';
 import type { MessageState } from './message-state.ts';
 import {
   type AcceptedMessage,
@@ -26,6 +28,8 @@ import type { QueueStore } from './queue-store.ts';
 
 type History = Pick<Letter, 'receives' | 'firstReceivedMs' | 'ageMs' | 'source'>;
 const NO_HISTORY: History = { receives: 0, firstReceivedMs: 0, ageMs: 0, source: 0 };
+/** The answer to a send, as it is remembered with the invocation. */
+const ANSWER = rowOf(1, listOf(fieldsOf<AcceptedMessage>({ number: COUNT, firstId: optional(LATIN1) })));
 
 export class Deliveries {
   private readonly store: QueueStore;
@@ -105,10 +109,19 @@ export class Deliveries {
   }
 
   private send(part: QueuePart, { invocation, messages }: QueueSend): QueueOutcome {
-    const window = part.facts.settings.isOrdered ? this.store.deduplications : this.store.invocations;
-    if (window.isFull) return { kind: 'queueBusy' };
-    const fresh = this.isFirstAttempt(invocation) ? messages : [];
-    return { kind: 'queueSent', messages: fresh.map((message) => this.accept(part, message)) };
+    const { deduplications, invocations } = this.store;
+    const { isOrdered } = part.facts.settings;
+    if ((isOrdered ? deduplications : invocations).isFull) return { kind: 'queueBusy' };
+    const first = invocation === '' ? undefined : invocations.get(invocation);
+    if (first !== undefined)
+      return { kind: 'queueSent', messages: first === '' ? [] : ANSWER.decode(latin1Encode(first)) };
+    // The answer of a queue without order follows from the invocation alone.
+    const keepsAnswer = isOrdered && invocation !== '' && this.store.isRevised();
+    if (keepsAnswer && invocations.isFull) return { kind: 'queueBusy' };
+    const accepted = messages.map((message) => this.accept(part, message));
+    const value = keepsAnswer ? latin1Decode(ANSWER.encode(accepted)) : '';
+    if (invocation !== '') invocations.remember({ stamp: this.stamp, id: invocation, value });
+    return { kind: 'queueSent', messages: accepted };
   }
 
   private accept(part: QueuePart, message: NewMessage): AcceptedMessage {
@@ -152,8 +165,8 @@ export class Deliveries {
       message.since = 'taken';
       message.takenMs = 0;
       message.firstReceivedMs ||= wallMs;
+      part.facts.servedTurn = Math.max(part.facts.servedTurn, turnOf(message));
       part.hide(message, { hiddenMs, stamp });
-      part.facts.servedTurn = Math.max(part.facts.servedTurn, message.turn);
     }
     part.facts.received += messages.length;
     if (attempt !== '' && messages.length > 0 && !this.store.attempts.isFull)

@@ -1,4 +1,8 @@
 /** The limits of queues. All members must apply the log alike, so a change needs a new cluster version. */
+import { CLIENT_RETRIES_MS } from '../state/client-retries.ts';
+
+/** The cluster version from which the rules that ask `isRevised` hold. */
+export const REVISED_IN = 4;
 
 /** Queues in a cluster. Past it, no queue is created. */
 export const QUEUES_MAX = 10_000;
@@ -11,11 +15,17 @@ export const HIDDEN_MS_MAX = 12 * 60 * 60 * 1000;
 
 export const PRIORITY_MAX = 9;
 
-/** How long the id of a client's call is remembered. Clients wait up to 60 s before they repeat a call. */
-export const INVOCATION_WINDOW_MS = 120_000;
+/** A message that comes back after this many receives has no priority, or it could keep all lower ones waiting (Q30). */
+export const URGENT_RECEIVES_MAX = 3;
 
-/** How long a deduplication id and the attempt id of a receive are remembered. */
+/** How long the id of a client's call, or the attempt id of a receive, is remembered. */
+export const INVOCATION_WINDOW_MS = CLIENT_RETRIES_MS;
+
+/** How long a deduplication id is remembered. */
 export const DEDUPLICATION_WINDOW_MS = 300_000;
+
+/** The windows before REVISED_IN. */
+export const EARLIER_WINDOWS_MS = { invocations: 120_000, attempts: 300_000 } as const;
 
 /** Ids in one of these windows. Past it, sends that need another one are refused until some have expired. */
 export const REMEMBERED_IDS_MAX = 10_000_000;
@@ -28,6 +38,9 @@ export const DEAD_LETTER_ROUNDS_MAX = 4;
 
 /** How long the directory remembers that a name was deleted. */
 export const DELETED_NAME_MS = 60_000;
+
+/** A group remembers a deleted queue until it deletes one this much younger, and has applied this many commands since. */
+export const DROPPED_KEPT = { queues: 100_000, commands: 1_000_000 } as const;
 
 /** Groups for queues, besides group 0. */
 export const QUEUE_GROUPS_MAX = 16;

@@ -3,7 +3,7 @@ import type { MessageShelf } from './message-shelf.ts';
 import type { MessageState } from './message-state.ts';
 import { SortedPairs } from './sorted-pairs.ts';
 
-/** Higher than every turn. */
+/** Higher than every turn. A message that has lost its priority has as many of these added to its turn. */
 const PRIORITY_STEP = 2 ** 48;
 
 export class MessageOrder {
@@ -11,7 +11,7 @@ export class MessageOrder {
   private readonly isOrdered: boolean;
   /** Ready messages by priority and turn. In an ordered queue, only those that are the first of their strand (Q11). */
   private readonly offered = new SortedPairs();
-  /** By strand: all messages that have one. */
+  /** By strand: all messages that have one. An ordered queue lists their numbers, and another one their turns. */
   private readonly strands = new SortedPairs();
 
   constructor(shelf: MessageShelf, isOrdered: boolean) {
@@ -26,14 +26,14 @@ export class MessageOrder {
 
   /** Messages are added in the order of their numbers. */
   added(message: MessageState): void {
-    if (this.hasStrand(message)) this.strands.add(message.strand, message.number);
+    if (this.hasStrand(message)) this.strands.add(message.strand, this.placeInStrand(message));
     if (message.status === 'ready') this.offer(message);
   }
 
   removed(message: MessageState): void {
     if (message.status === 'ready') this.withdraw(message);
     if (!this.hasStrand(message)) return;
-    this.strands.delete(message.strand, message.number);
+    this.strands.delete(message.strand, this.placeInStrand(message));
     if (!this.isOrdered) return;
     const first = this.strands.first(message.strand);
     if (first?.rank !== message.strand || first.number < message.number) return;
@@ -65,10 +65,22 @@ export class MessageOrder {
     return messages;
   }
 
-  /** The turn of the newest message of a strand. 0: it has no message. */
+  /** Gives a message that is not offered another turn. */
+  reassign(message: MessageState, turn: number, keepsPriority: boolean): void {
+    const isListed = !this.isOrdered && this.hasStrand(message);
+    if (isListed) this.strands.delete(message.strand, turnOf(message));
+    message.turn = turn + (keepsPriority ? 0 : message.priority * PRIORITY_STEP);
+    if (isListed) this.strands.add(message.strand, turn);
+  }
+
+  /** The highest turn in a strand of a queue without order. 0: it has no message. */
   lastTurnOf(strand: number): number {
     const last = this.strands.last(strand);
-    return last?.rank === strand ? this.shelf.indexed(last.number).turn : 0;
+    return last?.rank === strand ? last.number : 0;
+  }
+
+  private placeInStrand(message: MessageState): number {
+    return this.isOrdered ? message.number : turnOf(message);
   }
 
   private mayBeNext({ strand, number }: MessageState): boolean {
@@ -78,6 +90,10 @@ export class MessageOrder {
   private hasStrand({ strand }: MessageState): boolean {
     return this.isOrdered || strand !== 0;
   }
+}
+
+export function turnOf({ turn }: MessageState): number {
+  return turn % PRIORITY_STEP;
 }
 
 function rankOf({ priority, turn }: MessageState): number {

@@ -9,8 +9,8 @@ export interface MessageState {
   /** A hash of the id of its message group. 0: it has none. */
   readonly strand: number;
   readonly priority: number;
-  /** Among messages of one priority, lower turns are received first. */
-  readonly turn: number;
+  /** Among messages of one priority, lower turns are received first. It also tells a lost priority (message-order.ts). */
+  turn: number;
   /** The queue in which it became a dead letter. 0: it is none. */
   readonly source: number;
   /** The age with which it came from another queue. */

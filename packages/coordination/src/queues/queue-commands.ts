@@ -164,7 +164,7 @@ export type QueueOutcome =
   | { readonly kind: 'queueBusy' }
   /** The command has a number that no member would propose. It had no effect. */
   | { readonly kind: 'queueOutOfRange' }
-  /** `messages` is empty for a repeated invocation. */
+  /** `messages` is empty for a repeated invocation in a queue without order. */
   | { readonly kind: 'queueSent'; readonly messages: readonly AcceptedMessage[] }
   | { readonly kind: 'queueTaken'; readonly messages: readonly TakenMessage[] }
   | { readonly kind: 'queueReceipts'; readonly outcomes: readonly ReceiptOutcome[] }

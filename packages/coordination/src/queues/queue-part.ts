@@ -2,7 +2,7 @@
 import { assert } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
 import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
-import { IN_FLIGHT_MAX } from './limits.ts';
+import { IN_FLIGHT_MAX, URGENT_RECEIVES_MAX } from './limits.ts';
 import { MessageOrder } from './message-order.ts';
 import { MessageShelf } from './message-shelf.ts';
 import type { MessageState, MessageStatus } from './message-state.ts';
@@ -16,7 +16,7 @@ export interface PartFacts {
   readonly shelf: number;
   settings: PartSettings;
   lastNumber: number;
-  /** The turn of the last message without a strand, and the highest turn that was received. */
+  /** The last turn in an ordered queue, or else of the messages without a strand; and the highest turn that was received. */
   lastTurn: number;
   servedTurn: number;
   /** Totals of messages, for metrics. */
@@ -57,6 +57,7 @@ export class QueuePart {
   readonly order: MessageOrder;
   readonly counts: Record<MessageStatus, number> = { delayed: 0, ready: 0, inFlight: 0 };
   private readonly backend: Backend;
+  private readonly isRevised: () => boolean;
   /** The numbers of messages that await a tick. */
   private readonly awaiting = new Set<number>();
   /** The other hidden messages, by `dueMs`. */
@@ -65,7 +66,8 @@ export class QueuePart {
   private readonly births = new SortedPairs();
 
   /** Loads the messages of the shelf. */
-  constructor(backend: Backend, facts: PartFacts) {
+  constructor(backend: Backend, facts: PartFacts, isRevised: () => boolean) {
+    this.isRevised = isRevised;
     this.backend = backend;
     this.facts = facts;
     this.shelf = new MessageShelf(backend, facts.shelf);
@@ -146,7 +148,7 @@ export class QueuePart {
     { hiddenMs, stamp }: { readonly hiddenMs: number; readonly stamp: number },
   ): void {
     if (hiddenMs === 0) {
-      this.makeReady(message);
+      this.comeBack(message);
       return;
     }
     this.changeStatus(message, 'inFlight');
@@ -156,6 +158,7 @@ export class QueuePart {
     this.shelf.save(message);
   }
 
+  /** The message keeps its place in the order. */
   makeReady(message: MessageState): void {
     this.changeStatus(message, 'ready');
     this.shelf.save(message);
@@ -184,7 +187,9 @@ export class QueuePart {
   passTime(nowMs: number, countMax: number): number {
     const due = this.deadlines.inFlight.numbers(countMax, { to: nowMs });
     due.push(...this.deadlines.delayed.numbers(countMax - due.length, { to: nowMs - this.sharedDelayMs }));
-    for (const number of due) this.makeReady(this.shelf.indexed(number));
+    for (const message of due.map((number) => this.shelf.indexed(number)))
+      if (message.status === 'inFlight') this.comeBack(message);
+      else this.makeReady(message);
     const old = this.births.numbers(countMax - due.length, { to: nowMs - this.facts.settings.retentionMs });
     for (const number of old) this.remove(this.shelf.indexed(number));
     this.facts.expired += old.length;
@@ -196,12 +201,24 @@ export class QueuePart {
     this.backend.put(FACTS_TABLE, rowKey(SECTION.parts, this.facts.queue), PART_ROW.encode(this.facts));
   }
 
+  /** A message that was received and not deleted lines up as if it were sent now, so that it starves no other (Q30). */
+  private comeBack(message: MessageState): void {
+    if (this.isRevised()) {
+      // After a receive with a timeout of 0 it is still offered, under its old turn.
+      if (message.status === 'ready') this.order.withdraw(message);
+      // One turn later, so that the first message of each other strand comes before it.
+      const turn = this.nextTurn(message.strand, this.facts.servedTurn + 1);
+      this.order.reassign(message, turn, message.receives < URGENT_RECEIVES_MAX);
+      if (message.status === 'ready') this.order.offer(message);
+    }
+    this.makeReady(message);
+  }
+
   /** In a queue without order, strands take turns: the backlog of one does not delay the others. */
-  private nextTurn(strand: number): number {
+  private nextTurn(strand: number, after = this.facts.servedTurn): number {
     const { facts } = this;
-    if (facts.settings.isOrdered) return 0;
-    const turn =
-      Math.max(facts.servedTurn, strand === 0 ? facts.lastTurn : this.order.lastTurnOf(strand)) + 1;
+    if (facts.settings.isOrdered) return this.isRevised() ? ++facts.lastTurn : 0;
+    const turn = Math.max(after, strand === 0 ? facts.lastTurn : this.order.lastTurnOf(strand)) + 1;
     if (strand === 0) facts.lastTurn = turn;
     return turn;
   }

@@ -3,7 +3,13 @@
 import type { Backend } from '../backend/backend.ts';
 import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
-import { DEDUPLICATION_WINDOW_MS, INVOCATION_WINDOW_MS, MESSAGES_A_TICK_MAX } from './limits.ts';
+import {
+  DEDUPLICATION_WINDOW_MS,
+  DROPPED_KEPT,
+  EARLIER_WINDOWS_MS,
+  INVOCATION_WINDOW_MS,
+  MESSAGES_A_TICK_MAX,
+} from './limits.ts';
 import { MessageShelf } from './message-shelf.ts';
 import { QueueOutbox } from './outbox.ts';
 import type { PartSettings, QueueTick } from './queue-commands.ts';
@@ -49,6 +55,8 @@ export class QueueStore {
   readonly windows: readonly RecentIds[];
   /** The queues that the current command has touched. */
   readonly touched = new Set<number>();
+  /** Whether the cluster version has reached REVISED_IN. */
+  readonly isRevised: () => boolean;
   private readonly backend: Backend;
   /** The parts that have changed since the last commit. */
   private readonly changed = new Set<QueuePart>();
@@ -56,18 +64,21 @@ export class QueueStore {
   private oldShelves: number[] = [];
   private storedStamp = 0;
 
-  constructor(backend: Backend) {
+  constructor(backend: Backend, isRevised: () => boolean) {
+    this.isRevised = isRevised;
     this.backend = backend;
     this.outbox = new QueueOutbox(backend);
-    this.invocations = new RecentIds(backend, {
-      section: SECTION.invocations,
-      windowMs: INVOCATION_WINDOW_MS,
-    });
+    const callsOf = (name: keyof typeof EARLIER_WINDOWS_MS) =>
+      new RecentIds(backend, {
+        section: SECTION[name],
+        windowMs: () => (isRevised() ? INVOCATION_WINDOW_MS : EARLIER_WINDOWS_MS[name]),
+      });
+    this.invocations = callsOf('invocations');
     this.deduplications = new RecentIds(backend, {
       section: SECTION.deduplications,
-      windowMs: DEDUPLICATION_WINDOW_MS,
+      windowMs: () => DEDUPLICATION_WINDOW_MS,
     });
-    this.attempts = new RecentIds(backend, { section: SECTION.attempts, windowMs: DEDUPLICATION_WINDOW_MS });
+    this.attempts = callsOf('attempts');
     this.windows = [this.invocations, this.deduplications, this.attempts];
   }
 
@@ -91,7 +102,7 @@ export class QueueStore {
     const parts = Array.from(backend.scan(FACTS_TABLE, rowsOf(SECTION.parts)), ({ value }) =>
       PART_ROW.decode(value),
     );
-    for (const facts of parts) this.parts.set(facts.queue, new QueuePart(backend, facts));
+    for (const facts of parts) this.parts.set(facts.queue, new QueuePart(backend, facts, this.isRevised));
     this.oldShelves = Array.from(backend.scan(FACTS_TABLE, rowsOf(SECTION.garbage)), ({ key }) =>
       secondOf(key),
     );
@@ -143,6 +154,7 @@ export class QueueStore {
     if (part !== undefined) this.closePart(part);
     this.backend.remove(FACTS_TABLE, rowKey(SECTION.parts, queue));
     this.backend.put(FACTS_TABLE, rowKey(SECTION.dropped, queue), NUMBER_ROW.encode(this.clock.stamp));
+    if (this.isRevised()) this.forgetDropped(queue - DROPPED_KEPT.queues);
   }
 
   /** @returns how many messages it made ready or removed */
@@ -169,8 +181,19 @@ export class QueueStore {
     return count;
   }
 
+  /** Removes more rows than a deletion adds, so they do not pile up. */
+  private forgetDropped(belowQueue: number): void {
+    const rows = [...this.backend.scan(FACTS_TABLE, { ...rowsOf(SECTION.dropped), limit: 2 })];
+    for (const { key, value } of rows)
+      if (secondOf(key) < belowQueue && NUMBER_ROW.decode(value) + DROPPED_KEPT.commands < this.clock.stamp)
+        this.backend.remove(FACTS_TABLE, key);
+  }
+
   private openPart(facts: Omit<PartFacts, 'shelf'>): void {
-    this.parts.set(facts.queue, new QueuePart(this.backend, { ...facts, shelf: ++this.clock.lastShelf }));
+    this.parts.set(
+      facts.queue,
+      new QueuePart(this.backend, { ...facts, shelf: ++this.clock.lastShelf }, this.isRevised),
+    );
     this.edit(facts.queue);
   }
 

@@ -16,6 +16,8 @@ import {
   optional,
 } from '../state/field-codec.ts';
 import type { StateModule } from '../state/state-module.ts';
+import { versionsModule } from '../versions/versions-module.ts';
+import { REVISED_IN } from './limits.ts';
 import type {
   MessageMove,
   NewMessage,
@@ -89,13 +91,14 @@ export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
   }),
   tables: QUEUE_TABLES,
   since: 3,
-  revisedIn: 4,
+  revisedIn: REVISED_IN,
   // Only `commit` changes keys, and it is always submitted alone.
   sharesEntries: true,
   spaceOf,
   isBulk: ({ kind }) => kind === 'send',
   changesKeys: ({ kind }) => kind === 'commit',
-  open: ({ backend, state }) => new Queues(backend, state(keyspaceModule), state(authModule).rights),
+  open: ({ backend, state }) =>
+    new Queues(backend, state(keyspaceModule), state(authModule).rights, state(versionsModule)),
   lead: (queues, leader) => new QueueTimekeeper(queues, leader),
 };
 

@@ -7,8 +7,10 @@ import type { Caller, Refusal } from '../state/caller.ts';
 import { present } from '../state/present.ts';
 import type { StateHash } from '../state/state-hash.ts';
 import type { EntryInProgress, ModuleState, StateTable } from '../state/state-module.ts';
+import type { ClusterVersion } from '../versions/versions-module.ts';
 import { isInRange } from './command-ranges.ts';
 import { Deliveries } from './deliveries.ts';
+import { REVISED_IN } from './limits.ts';
 import type { QueueCommand, QueueCommit, QueueOutcome, QueueResult } from './queue-commands.ts';
 import { ADOPTED_TABLE, CONTENTS_TABLE, FACTS_TABLE, OUTBOX_TABLE, PAGES_TABLE } from './queue-rows.ts';
 import { QueueStore } from './queue-store.ts';
@@ -31,11 +33,11 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
   private readonly keyspace: Keyspace;
   private readonly rights: Rights;
 
-  constructor(backend: Backend, keyspace: Keyspace, rights: Rights) {
+  constructor(backend: Backend, keyspace: Keyspace, rights: Rights, cluster: ClusterVersion) {
     this.backend = backend;
     this.keyspace = keyspace;
     this.rights = rights;
-    this.store = new QueueStore(backend);
+    this.store = new QueueStore(backend, () => cluster.current >= REVISED_IN);
     this.deliveries = new Deliveries(this.store);
   }
 

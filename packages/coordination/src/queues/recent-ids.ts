@@ -37,7 +37,8 @@ const AWAITING_ROW = 0;
 export class RecentIds {
   private readonly backend: Backend;
   private readonly section: number;
-  private readonly windowMs: number;
+  /** Never falls. */
+  private readonly windowMs: () => number;
   /** The rows of bundles, by the hashes of their ids and by their ends. */
   private byHash = new SortedPairs();
   private byEnd = new SortedPairs();
@@ -46,7 +47,7 @@ export class RecentIds {
 
   constructor(
     backend: Backend,
-    { section, windowMs }: { readonly section: number; readonly windowMs: number },
+    { section, windowMs }: { readonly section: number; readonly windowMs: () => number },
   ) {
     this.backend = backend;
     this.section = section;
@@ -83,7 +84,7 @@ export class RecentIds {
     for (const { id } of ids) this.awaiting.delete(id);
     for (let at = 0; at < ids.length; at += BUNDLE_IDS_MAX) {
       const row = (this.byEnd.last()?.number ?? AWAITING_ROW) + 1;
-      const bundle = { endsMs: atMs + this.windowMs, ids: ids.slice(at, at + BUNDLE_IDS_MAX) };
+      const bundle = { endsMs: atMs + this.windowMs(), ids: ids.slice(at, at + BUNDLE_IDS_MAX) };
       this.write(row, bundle);
       this.index(row, bundle);
     }

@@ -21,10 +21,27 @@ const MESSAGE: NewMessage = {
 };
 
 class QueueMachine extends MachineUnderTest {
-  constructor() {
+  constructor({ version = 4, isOrdered = false } = {}) {
     super();
-    this.run({ module: 'versions', kind: 'raise', version: 3 });
-    this.run({ ...QUEUES, kind: 'configure', settings: SETTINGS });
+    this.raise(version);
+    this.run({ ...QUEUES, kind: 'configure', settings: { ...SETTINGS, isOrdered } });
+  }
+
+  raise(version: number): void {
+    this.run({ module: 'versions', kind: 'raise', version });
+  }
+
+  /** The numbers of the messages that a worker gets in so many receives. It deletes all but the failing ones. */
+  work(receives: number, failing: readonly number[], hiddenMs = 0): number[] {
+    return Array.from({ length: receives }, () => {
+      const receipts = this.take(hiddenMs);
+      const { number } = receipts[0]!;
+      if (!failing.includes(number)) this.run({ ...QUEUES, kind: 'settle', demand: 'any', receipts });
+      this.pass(hiddenMs);
+      this.moveByImage(10_000);
+      assertQueueInvariants(this.store);
+      return number;
+    });
   }
 
   get store() {
@@ -92,12 +109,69 @@ test('U4 a tick does not count for a command that it had not seen, nor a second 
   assert.equal(queues.ready, 0);
 });
 
-for (const [windowMs, deduplication, invocation] of [
-  [120_000, '', 'a'],
-  [300_000, 'a', ''],
+for (const isOrdered of [false, true]) {
+  const kind = isOrdered ? 'FIFO' : 'standard';
+
+  test(`Q30 in a ${kind} queue, a message that comes back lines up behind those that wait`, () => {
+    for (const hiddenMs of [0, 500]) {
+      const queues = new QueueMachine({ isOrdered });
+      for (const strand of [1, 2, 3, 4]) queues.send({ strand });
+      assert.deepEqual(queues.work(5, [1, 2], hiddenMs), [1, 2, 3, 4, 1]);
+      queues.send({ strand: 5 });
+      assert.deepEqual(queues.work(4, [1, 2], hiddenMs), isOrdered ? [2, 1, 5, 2] : [2, 5, 1, 2]);
+    }
+  });
+
+  test(`Q30 in a ${kind} queue, a message that failed three times has no priority`, () => {
+    const queues = new QueueMachine({ isOrdered });
+    queues.send({ strand: 1, priority: 9 });
+    queues.send({ strand: 2 });
+    assert.deepEqual(queues.work(5, [1]), [1, 1, 1, 2, 1]);
+  });
+
+  test(`S9 a ${kind} queue of cluster version 3 keeps its order until the version rises`, () => {
+    const queues = new QueueMachine({ isOrdered, version: 3 });
+    for (const strand of [1, 2]) queues.send({ strand });
+    assert.deepEqual(queues.work(3, [1]), [1, 1, 1]);
+    queues.raise(4);
+    queues.send({ strand: 3 });
+    assert.deepEqual(queues.work(3, [1]), [1, 2, 3]);
+  });
+}
+
+test('Q30 the failing messages of one tenant take turns with the backlog of another', () => {
+  const queues = new QueueMachine();
+  queues.send({ strand: 1 }, { count: 3 });
+  queues.send({ strand: 2 }, { count: 6 });
+  assert.deepEqual(queues.work(12, [1, 2, 3]), [1, 4, 2, 5, 3, 6, 1, 7, 2, 8, 3, 9]);
+});
+
+test('Q10 a message that no client got keeps its place', () => {
+  const queues = new QueueMachine();
+  queues.send({}, { count: 2 });
+  queues.run({ ...QUEUES, kind: 'giveBack', receipts: queues.take(500) });
+  assert.deepEqual(queues.work(2, []), [1, 2]);
+});
+
+test('a group forgets a deleted queue once no member can still believe in it', () => {
+  const queues = new QueueMachine();
+  const drop = (queue: number) => queues.run({ ...QUEUES, kind: 'drop', queue });
+  const remembered = () => [1, 2, 200_000].filter((queue) => queues.store.hasDropped(queue));
+  drop(1);
+  queues.store.clock.stamp += 2_000_000;
+  drop(2);
+  assert.deepEqual(remembered(), [1, 2]);
+  drop(200_000);
+  assert.deepEqual(remembered(), [2, 200_000]);
+});
+
+for (const [windowMs, deduplication, invocation, version] of [
+  [120_000, '', 'a', 3],
+  [900_000, '', 'a', 4],
+  [300_000, 'a', '', 4],
 ] as const)
   test(`U3 an id is remembered for exactly ${windowMs} ms from its first send`, () => {
-    const queues = new QueueMachine();
+    const queues = new QueueMachine({ version });
     const counts = [0, windowMs - 1, 1].map((elapsedMs) => {
       queues.pass(elapsedMs);
       queues.send({ deduplication }, { invocation });

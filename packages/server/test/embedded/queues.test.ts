@@ -45,6 +45,20 @@ test('a failing message is retried, then goes to the dead-letter queue, and hold
   assert.deepEqual([dead?.body, attempts, done], ['not JSON', [1, 2, 3], [{ text: '\0\ud800\uffff' }]]);
 });
 
+test('a job that always fails at once does not keep the worker from the others', async () => {
+  for (const name of ['poisoned', 'poisoned.fifo']) {
+    const queue = synod.queue<string>(name);
+    for (const group of ['bad', 'one', 'two']) await queue.send(group, { group });
+    const seen: string[] = [];
+    await using _worker = await queue.work(({ data }) => assert.notEqual(seen[seen.push(data) - 1], 'bad'), {
+      backoffSeconds: () => 0,
+      onError: () => {},
+    });
+    await until(() => seen.length >= 4);
+    assert.deepEqual(seen.slice(0, 4), ['bad', 'one', 'two', 'bad']);
+  }
+});
+
 test('no backoff follows the last attempt, so a dead letter frees its group at once', async () => {
   await synod.queue('last.fifo', { attempts: 2 }).send('bad');
   const queue = synod.queue<string>('last.fifo');

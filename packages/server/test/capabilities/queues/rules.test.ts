@@ -242,9 +242,10 @@ for (const group of [1, 2])
   test(`Q20 the receive after the last one moves a message to its dead-letter queue, from group ${group} to 1`, async () => {
     const dead = await client.queue();
     const queue = await client.queue(dead.asDeadLetters(2), { 'synod:group': group });
-    await queue.sendAll('a', 'b');
+    await queue.send('a');
     await queue.one(NOT_HIDDEN);
     const last = await queue.one(NOT_HIDDEN);
+    await queue.send('b');
     assert.deepEqual(await dead.counts(), [0, 0, 0]);
     assert.deepEqual(await queue.bodies(), ['b']);
     const letter = await dead.one({ WaitTimeSeconds: 20 });
@@ -331,11 +332,11 @@ test('Q26 creating a queue again compares the given attributes with the present 
   await assert.rejects(again({ DelaySeconds: 1 }), { code: 'QueueAlreadyExists', message: /DelaySeconds/ });
 });
 
-test('Q28 a receive with the same attempt id gets the same handles for 300 s, unless a message was changed', async () => {
+test('Q28 a receive with the same attempt id gets the same handles for 15 minutes, unless a message was changed', async () => {
   const queue = await client.fifo();
   await queue.sendAll('a1', 'a2');
   const first = await queue.receive({ ReceiveRequestAttemptId: 'x' });
-  await pass(200);
+  await pass(800);
   assert.deepEqual(await queue.receive({ ReceiveRequestAttemptId: 'x' }), first);
   await pass(500);
   assert.deepEqual(await queue.receive({ ReceiveRequestAttemptId: 'x' }), []);
@@ -358,4 +359,40 @@ test('Q29 a repeated invocation gets the first answer and has no second effect',
   for (const id of 'abcdef') await twice('ReceiveMessage', { AttributeNames: ['All'] }, id);
   await queue.call('PurgeQueue', {}, invocation('purge'));
   assert.deepEqual(await queue.counts(), [8, 6, 0]);
+});
+
+test('Q29 the last attempt of an SDK with its default settings still has no second effect', async () => {
+  const [standard, fifo] = [await client.queue(), await client.fifo()];
+  const attempt = async () => [
+    await standard.call('SendMessage', { MessageBody: 'a' }, invocation('send')),
+    await standard.call('ReceiveMessage', { VisibilityTimeout: 3600 }, invocation('receive')),
+    // The second entry is a duplicate of the first.
+    await fifo.call(
+      'SendMessageBatch',
+      entries(2, { MessageBody: 'a', MessageGroupId: 'g' }),
+      invocation('x'),
+    ),
+  ];
+  const first = await attempt();
+  // boto3 in its legacy mode: four attempts of 60 s to connect and 60 s to read, their pauses, and one more connection.
+  await pass(555);
+  assert.deepEqual(await attempt(), first);
+  assert.deepEqual([...(await standard.counts()), ...(await fifo.counts())], [0, 1, 0, 1, 0, 0]);
+});
+
+test('Q31 the trace header of a request goes with its messages, unless they have their own', async () => {
+  const queue = await client.queue();
+  const own = { AWSTraceHeader: { DataType: 'String', StringValue: 'Root=own' } };
+  const Entries = [
+    { Id: 'a', MessageBody: 'a' },
+    { Id: 'b', MessageBody: 'b', MessageSystemAttributes: own },
+  ];
+  const traced = (text: string) => ({ headers: { 'x-amzn-trace-id': text } });
+  const { Successful } = await queue.call('SendMessageBatch', { Entries }, traced('Root=1-2-3;Sampled=1'));
+  assert.equal(Successful![0]!['MD5OfMessageSystemAttributes'], undefined);
+  await queue.call('SendMessage', { MessageBody: 'c' }, traced('x'.repeat(1025)));
+  assert.deepEqual(
+    (await queue.receive()).map(({ Attributes }) => Attributes['AWSTraceHeader']),
+    ['Root=1-2-3;Sampled=1', 'Root=own', undefined],
+  );
 });

@@ -35,6 +35,8 @@ export interface ActionCall extends QueueCaller {
   /** Equal in all attempts of one call. */
   readonly invocation: string | undefined;
   readonly mayBeRepeated: boolean;
+  /** Goes with each sent message that has no AWSTraceHeader of its own (Q31). */
+  readonly traceHeader?: string | undefined;
   readonly client: WaitingClient;
 }
 

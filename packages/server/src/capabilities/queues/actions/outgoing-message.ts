@@ -15,6 +15,7 @@ import type { MessageContent } from '../model/message-content.ts';
 import { type RequestParameters, wholeIn } from '../model/parameters.ts';
 import type { DefinedQueue } from '../model/queue-definition.ts';
 import { invalidValue, missing, SqsError } from '../model/sqs-error.ts';
+import type { ActionCall } from './action-call.ts';
 
 export interface OutgoingMessage extends MessageContent {
   readonly priority: number;
@@ -34,7 +35,11 @@ const TIME_WITH_ZONE = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d
 const NOT_FOR_THIS_TYPE = 'The request include parameter that is not valid for this queue type';
 
 /** @throws SqsError */
-export function readOutgoing(entry: RequestParameters, queue: DefinedQueue, sender: string): OutgoingMessage {
+export function readOutgoing(
+  entry: RequestParameters,
+  queue: DefinedQueue,
+  { sender, traceHeader }: ActionCall,
+): OutgoingMessage {
   const text = entry.requiredText('MessageBody');
   if (FORBIDDEN_CHARACTER.test(text))
     throw new SqsError(
@@ -51,7 +56,7 @@ export function readOutgoing(entry: RequestParameters, queue: DefinedQueue, send
     sender,
     groupId: entry.token('MessageGroupId'),
     deduplicationId: deduplicationIdOf(entry, queue, body),
-    traceHeader: trace[0]?.value.toString(),
+    traceHeader: trace[0]?.value.toString() ?? traceHeader,
     attributes,
     body,
     priority: priorityOf(attributes),

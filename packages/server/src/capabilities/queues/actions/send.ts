@@ -11,7 +11,7 @@ import { batchAction, type EntryAnswer, isValid, singleAction } from './batches.
 import { lackOfIds, type OutgoingMessage, readOutgoing } from './outgoing-message.ts';
 
 export const sendMessage = singleAction('write', (call, queue) =>
-  sendValid(call, queue, [readOutgoing(call.input, queue, call.sender)]),
+  sendValid(call, queue, [readOutgoing(call.input, queue, call)]),
 );
 
 export const sendMessageBatch = batchAction('SendMessage', 'write', (call, queue, entries) => {
@@ -19,7 +19,7 @@ export const sendMessageBatch = batchAction('SendMessage', 'write', (call, queue
     const lack = lackOfIds(entry, queue);
     if (lack !== undefined) throw new SqsError('InvalidParameterValue', lack.message);
   }
-  const messages = entries.map((entry) => orError(() => readOutgoing(entry, queue, call.sender)));
+  const messages = entries.map((entry) => orError(() => readOutgoing(entry, queue, call)));
   const bytes = messages.filter(isValid).reduce((sum, message) => sum + message.bytes, 0);
   if (bytes > MESSAGE_BYTES_MAX)
     throw new SqsError(
@@ -49,15 +49,12 @@ async function send(
   queue: DefinedQueue,
   outgoing: readonly OutgoingMessage[],
 ): Promise<object[]> {
-  // In a FIFO queue, the deduplication ids do this for longer.
-  const invocation = queue.isFifo
-    ? ''
-    : invocationOf(
-        call,
-        'send',
-        queue.id,
-        outgoing.map((message) => [message.md5OfBody, message.md5OfAttributes, message.groupId]),
-      );
+  const contents = outgoing.map(({ md5OfBody, md5OfAttributes, groupId, deduplicationId }) =>
+    queue.isFifo
+      ? [md5OfBody, md5OfAttributes, groupId, deduplicationId]
+      : [md5OfBody, md5OfAttributes, groupId],
+  );
+  const invocation = invocationOf(call, 'send', queue.id, contents);
   const ids = createHash('shake128', { outputLength: outgoing.length * MESSAGE_ID_BYTES })
     .update(invocation || randomUUID())
     .digest();
@@ -67,7 +64,14 @@ async function send(
   const { groups } = queue.definition;
   const number = present(groups[(ids[0] ?? 0) % groups.length], 'a queue has a group');
   const group = await call.member.broker.group(number);
-  const sent = await group.run(queue, { kind: 'send', queue: queue.id, invocation, messages });
+  // Below cluster version 4 a FIFO queue remembers no answers, and has only its deduplication ids.
+  const isRemembered = !queue.isFifo || group.state.store.isRevised();
+  const sent = await group.run(queue, {
+    kind: 'send',
+    queue: queue.id,
+    invocation: isRemembered ? invocation : '',
+    messages,
+  });
   return outgoing.map((message, at) => {
     // A repeated send to a standard queue accepts nothing.
     const accepted = sent.messages[at];

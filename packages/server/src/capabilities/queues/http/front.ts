@@ -6,7 +6,7 @@ import { answersForAccess, type WebAccess } from '@synod/network/http1/web-acces
 import { type ArrivingBodies, type BodyProblem, receiveWholeBody } from '../../../host/http/whole-body.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
 import type { ActionCall, QueueMember } from '../actions/action-call.ts';
-import { REQUEST_BYTES_MAX } from '../model/limits.ts';
+import { REQUEST_BYTES_MAX, TRACE_HEADER_LENGTH_MAX } from '../model/limits.ts';
 import { RequestParameters } from '../model/parameters.ts';
 import { SqsError } from '../model/sqs-error.ts';
 import { JSON_FORM, TARGET_HEADER } from './json-form.ts';
@@ -87,10 +87,17 @@ export class SqsFront {
       origin: `${isSecure ? 'https' : 'http'}://${headers.host ?? 'localhost'}`,
       invocation,
       mayBeRepeated: invocation !== undefined && !/\battempt=1\b/.test(String(headers['amz-sdk-request'])),
+      traceHeader: traceHeaderOf(request),
       client,
     });
     return { action, output };
   }
+}
+
+/** A proxy may have set it, so one that is too long is dropped, and does not fail the send. */
+function traceHeaderOf({ headers }: IncomingMessage): string | undefined {
+  const text = headers['x-amzn-trace-id']?.toString();
+  return text && text.length <= TRACE_HEADER_LENGTH_MAX ? text : undefined;
 }
 
 function errorOfBody({ kind, message }: BodyProblem): SqsError {
