@@ -1,0 +1,5 @@
+/** The long form of replicas.test.ts. */
+import { searchLong } from '../effort.ts';
+
+searchLong();
+await import('./replicas.test.ts');
