@@ -9,6 +9,7 @@ import { groupDirectory } from '../groups/group-directory.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import { toDiskError } from '../storage/disk-error.ts';
+import { DAMAGED_DIRECTORY } from '../storage/other-disks.ts';
 import { setStateAside } from '../storage/replaced-state.ts';
 import { askCluster } from '../transport/ask-cluster.ts';
 import type { ClusterFacts, ListedMember, RepairRequest } from '../transport/cluster-question.ts';
@@ -16,7 +17,7 @@ import { TRANSPORT_TIMING } from '../transport/limits.ts';
 import type { Damage } from './damage.ts';
 import { type MemberIdentity, readIdentityFile } from './identity-file.ts';
 import { JOIN_PACES, type JoinPaces } from './join-cluster.ts';
-import { beginReplacement, DAMAGED_DIRECTORY } from './replace-identity.ts';
+import { beginReplacement } from './replace-identity.ts';
 import { StartFailure } from './start-failure.ts';
 import { takeDirectories } from './taken-directories.ts';
 

@@ -1,19 +1,19 @@
 /**
  * Turns a data directory into that of a new member, and keeps the old files in `damaged`. The new identity is written
- * first, under another name. From then on every start finishes the change before it opens a file.
+ * first, under another name. From then on every start finishes the change before it opens a file. Links and mounts stay, and each
+ * disk has a `damaged` of its own.
  */
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { JOURNAL_DIRECTORY } from '@synod/consensus';
 import { makeDirectory, syncNames } from '@synod/network/files/durable-files.ts';
 import { JOURNAL_END_FILE } from '../storage/journal-end.ts';
 import type { JournalPlace } from '../storage/journal-place.ts';
+import { DAMAGED_DIRECTORY, isForeign, otherDisksIn } from '../storage/other-disks.ts';
 import { STATE_NAMES } from '../storage/replaced-state.ts';
 import { OUTDATED_MARK } from './damage.ts';
 import { IDENTITY_FILE, type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
 
-/** In the data directory, and in a separate journal directory. */
-export const DAMAGED_DIRECTORY = 'damaged';
 const NEXT_IDENTITY_FILE = 'member.next.json';
 /** Everything else stays, such as locks and certificates. */
 const DATA_NAMES = [...STATE_NAMES, JOURNAL_DIRECTORY, JOURNAL_END_FILE, OUTDATED_MARK, 'groups'];
@@ -24,10 +24,13 @@ export function beginReplacement(
   { dataDirectory, journalDirectory }: JournalPlace,
   next: MemberIdentity,
 ): void {
-  for (const directory of [dataDirectory, journalDirectory ?? []].flat()) {
+  for (const directory of [
+    dataDirectory,
+    journalDirectory ?? [],
+    otherDisksIn(dataDirectory, DATA_NAMES),
+  ].flat())
     rmSync(join(directory, DAMAGED_DIRECTORY), { recursive: true, force: true });
-    makeDirectory(join(directory, DAMAGED_DIRECTORY));
-  }
+  makeDirectory(join(dataDirectory, DAMAGED_DIRECTORY));
   writeIdentityFile(join(dataDirectory, DAMAGED_DIRECTORY), readIdentityFile(dataDirectory)!);
   writeIdentityFile(dataDirectory, next, NEXT_IDENTITY_FILE);
 }
@@ -38,17 +41,30 @@ export function finishReplacement({ dataDirectory, journalDirectory }: JournalPl
   if (!existsSync(next)) return;
   // The last process may have died before the name was durable.
   syncNames(dataDirectory);
-  if (journalDirectory !== undefined) moveAside(journalDirectory, (name) => SEGMENT_NAME.test(name));
-  moveAside(dataDirectory, (name) => DATA_NAMES.includes(name));
+  const disks = otherDisksIn(dataDirectory, DATA_NAMES);
+  const setAside = (directory: string, isMoved: (name: string) => boolean): void =>
+    moveEntries(directory, join(directory, DAMAGED_DIRECTORY), isMoved, disks);
+  if (journalDirectory !== undefined) setAside(journalDirectory, (name) => SEGMENT_NAME.test(name));
+  for (const disk of disks.filter(existsSync)) setAside(disk, (name) => !isForeign(name));
+  setAside(dataDirectory, (name) => DATA_NAMES.includes(name));
   renameSync(next, join(dataDirectory, IDENTITY_FILE));
   syncNames(dataDirectory);
 }
 
-function moveAside(directory: string, isMoved: (name: string) => boolean): void {
-  const aside = join(directory, DAMAGED_DIRECTORY);
-  makeDirectory(aside);
-  for (const name of readdirSync(directory).filter(isMoved))
-    renameSync(join(directory, name), join(aside, name));
-  syncNames(aside);
-  syncNames(directory);
+/** Leaves the paths in `kept`, and the directories that lead to them. */
+function moveEntries(
+  from: string,
+  to: string,
+  isMoved: (name: string) => boolean,
+  kept: readonly string[],
+): void {
+  makeDirectory(to);
+  for (const name of readdirSync(from).filter(isMoved)) {
+    const path = join(from, name);
+    if (kept.includes(path)) continue;
+    if (kept.some((one) => one.startsWith(path + sep))) moveEntries(path, join(to, name), () => true, kept);
+    else renameSync(path, join(to, name));
+  }
+  syncNames(to);
+  syncNames(from);
 }

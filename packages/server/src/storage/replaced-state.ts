@@ -6,6 +6,7 @@ import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { syncNames, writeWhole } from '@synod/network/files/durable-files.ts';
 import { STATE_FILE } from './lmdb-backend.ts';
+import { isForeign } from './other-disks.ts';
 
 /** In the data directory while the member waits for its state. */
 const MARK = 'synod.rebuild';
@@ -24,7 +25,8 @@ export const STATE_NAMES: readonly string[] = [STATE_FILE, REPLACED_FILE, SNAPSH
 export function setStateAside(directory: string, next: 'members' | 'journal'): string | undefined {
   // Snapshots made here contain the old state.
   const snapshots = join(directory, SNAPSHOT_DIRECTORY);
-  if (existsSync(snapshots)) for (const name of readdirSync(snapshots)) rmSync(join(snapshots, name));
+  for (const name of existsSync(snapshots) ? readdirSync(snapshots) : [])
+    if (!isForeign(name)) rmSync(join(snapshots, name));
   const state = join(directory, STATE_FILE);
   const replaced = join(directory, REPLACED_FILE);
   const wasThere = existsSync(state);
