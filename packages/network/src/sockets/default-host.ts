@@ -5,13 +5,22 @@ import { networkInterfaces } from 'node:os';
 export interface HostSources {
   /** Linux's table of IPv4 routes. @throws Error if there is none */
   readonly routes: () => string;
-  readonly interfaces: typeof networkInterfaces;
+  readonly interfaces: typeof knownInterfaces;
 }
 
 const SYSTEM: HostSources = {
   routes: () => readFileSync('/proc/net/route', 'latin1'),
-  interfaces: networkInterfaces,
+  interfaces: knownInterfaces,
 };
+
+/** Empty if the system does not tell, as in a sandbox without netlink sockets. */
+export function knownInterfaces(): ReturnType<typeof networkInterfaces> {
+  try {
+    return networkInterfaces();
+  } catch {
+    return {};
+  }
+}
 
 /** Undefined: there is no default route, or the system does not tell. */
 export function defaultHost({ routes, interfaces }: HostSources = SYSTEM): string | undefined {

@@ -54,6 +54,12 @@ async function run(config: MemberConfig, log: Log): Promise<void> {
   // Node's own handler writes to stderr synchronously, which blocks if the reader is slow.
   process.removeAllListeners('warning');
   process.on('warning', ({ name, message }) => log.warn(`${name}: ${message}`));
+  await import('lmdb').catch(({ message }: Error) =>
+    end(
+      log,
+      `could not start: the store's library, lmdb, does not load on ${process.platform}-${process.arch} (${message.split('\n')[0]}). Install Synod on this system itself, with its optional dependencies, or use the container image.`,
+    ),
+  );
   const { startMember } = await import('../member/start-member.ts');
   const stopping = new AbortController();
   const stopped = stopAsked({

@@ -22,6 +22,10 @@ export interface TakenDirectories {
 
 /** @throws StartFailure */
 export function takeDirectories({ dataDirectory, journalDirectory }: JournalPlace): TakenDirectories {
+  if (process.platform === 'win32')
+    throw new StartFailure(
+      'a member cannot run on Windows, where Node cannot sync a directory. Use WSL 2 or the container image.',
+    );
   const warnings: string[] = [];
   const locks: DataDirectoryLock[] = [];
   const take = (directory: string, words: DirectoryWords): void => {

@@ -3,9 +3,9 @@
  * on other machines too, and these must not die with it. So a client on another machine gets a node of its own, named by its address.
  */
 import { isIPv4, isIPv6 } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import type { CatalogueNode, CatalogueService, CatalogueStep, MemberFacts, Pairs } from '@synod/coordination';
 import { reachability } from '@synod/coordination';
+import { knownInterfaces } from '@synod/network/sockets/default-host.ts';
 import { hostOf } from '@synod/network/sockets/socket-url.ts';
 import { CONSUL_VERSION, type ConsulMember } from '../calls/consul-member.ts';
 import { uuidFrom, uuidOf } from '../calls/uuid.ts';
@@ -107,7 +107,7 @@ function plainAddress(address: string): string {
 
 function ownAddresses(): ReadonlySet<string> {
   return new Set(
-    Object.values(networkInterfaces()).flatMap((all) =>
+    Object.values(knownInterfaces()).flatMap((all) =>
       (all ?? []).map(({ address }) => plainAddress(address)),
     ),
   );
