@@ -1,4 +1,5 @@
 /** `synod access-key add|list|delete`. */
+import { warnIfAuthIsOff } from '../auth-notice.ts';
 import { clientCommand } from '../client-command.ts';
 import { callAccessKeys, columns, firstWord, report } from '../own-commands.ts';
 
@@ -12,6 +13,7 @@ export const accessKeyAdd = clientCommand({
     const key = await callAccessKeys<{ id: string; secret: string }>(context, 'add', {
       user: firstWord(context, 'the name of a user'),
     });
+    await warnIfAuthIsOff(context);
     return report(context, key, [`AWS_ACCESS_KEY_ID=${key.id}`, `AWS_SECRET_ACCESS_KEY=${key.secret}`]);
   },
 });

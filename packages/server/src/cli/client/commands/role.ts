@@ -5,6 +5,7 @@ import { rangeOf, TO_THE_END } from '@synod/client/key-range.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { EXIT_OK } from '../../process/exit-codes.ts';
 import { bytesOf } from '../argument-bytes.ts';
+import { warnIfAuthIsOff } from '../auth-notice.ts';
 import { clientCommand } from '../client-command.ts';
 import { badArguments } from '../command-failure.ts';
 import { booleanFlag } from '../flags.ts';
@@ -73,7 +74,7 @@ export const roleGrantPermission = clientCommand({
     'synod role grant-permission reader read --prefix config/',
     'synod role grant-permission writer readwrite a c',
   ],
-  async run({ words, flags, client, print }) {
+  async run({ words, flags, client, terminal, print }) {
     const [role, kind, key, ...ends] = words;
     if (role === undefined || kind === undefined || key === undefined)
       throw badArguments(
@@ -84,6 +85,7 @@ export const roleGrantPermission = clientCommand({
     const perm = { permType, ...permittedRange(key, ends, flags) };
     const response = await client.call(RPC.roleGrantPermission, { name: role, perm });
     await print('done', { text: `Role ${role} updated`, response });
+    await warnIfAuthIsOff({ client, terminal });
     return EXIT_OK;
   },
 });

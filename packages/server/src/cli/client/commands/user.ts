@@ -2,6 +2,7 @@
 import { RPC } from '@synod/client/rpc.ts';
 import { EXIT_OK } from '../../process/exit-codes.ts';
 import type { Terminal } from '../../process/terminal.ts';
+import { warnIfAuthIsOff } from '../auth-notice.ts';
 import { clientCommand } from '../client-command.ts';
 import { badArguments } from '../command-failure.ts';
 import { booleanFlag, textFlag } from '../flags.ts';
@@ -134,12 +135,14 @@ export const userGrantRole = clientCommand({
   description: '',
   flags: {},
   examples: ['synod user grant-role alice reader'],
-  async run({ words, client, print }) {
+  async run({ words, client, terminal, print }) {
     const [user, role, ...more] = words;
     if (user === undefined || role === undefined || more.length > 0)
       throw badArguments('user grant command requires user name and role name as its argument');
     const response = await client.call(RPC.userGrantRole, { user, role });
     await print('done', { text: `Role ${role} is granted to user ${user}`, response });
+    // The role root is granted just before authentication is enabled.
+    if (role !== 'root') await warnIfAuthIsOff({ client, terminal });
     return EXIT_OK;
   },
 });
