@@ -5,6 +5,7 @@
 
 import { createRequire } from 'node:module';
 import { firstForeignLine, textOfFile } from '@synod/network/files/file-text.ts';
+import type * as Yaml from 'yaml';
 import { refuse } from '../flags/config-problem.ts';
 import type { GivenValue } from '../flags/flag-table.ts';
 import { parseWholeNumber } from '../go-values/whole-numbers.ts';
@@ -15,6 +16,8 @@ import { closestFlag, type GivenFlags } from './given-flags.ts';
 /** Scalars stay text, since their meaning depends on the flag. */
 type Content = string | null | readonly Content[] | { readonly [key: string]: Content };
 
+type Warn = (message: string) => void;
+
 interface Setting {
   /** In lower case. */
   readonly key: string;
@@ -23,14 +26,10 @@ interface Setting {
 }
 
 /** @param warn called for each ignored key, as in etcd */
-export function flagsOfFile(
-  file: string | Uint8Array,
-  path: string,
-  warn: (message: string) => void,
-): GivenFlags {
+export function flagsOfFile(file: string | Uint8Array, path: string, warn: Warn): GivenFlags {
   const values = new Map<FlagName, GivenValue>();
   const mistyped: string[] = [];
-  for (const { key, group, value } of settingsOf(file, path)) {
+  for (const { key, group, value } of settingsOf(file, path, warn)) {
     const name = group === undefined ? flagNamed(key) : flagInGroup(group, key);
     const where = group === undefined ? path : `${group} of ${path}`;
     if (name === undefined) {
@@ -42,16 +41,23 @@ export function flagsOfFile(
       const hasOlderName = group === undefined && key !== name;
       // If a flag is given under its old and its current name, the current one counts.
       if (hasOlderName && values.has(name)) continue;
-      values.set(name, { text: textOf(name, value, where), origin: `${key} in ${where}`, hasOlderName });
+      const given = { text: textOf(name, value, where), origin: `${key} in ${where}`, hasOlderName };
+      const former = values.get(name);
+      if (former !== undefined && former.text !== given.text && former.hasOlderName !== true)
+        warn(`${former.origin} is ignored, because ${given.origin} comes later and says otherwise`);
+      values.set(name, given);
     }
   }
   if (mistyped.length > 0) refuse(mistyped.join(' '));
   return values;
 }
 
-function* settingsOf(file: string | Uint8Array, path: string): Generator<Setting> {
-  const content = contentOf(file, path);
-  if (content === null) return;
+function* settingsOf(file: string | Uint8Array, path: string, warn: Warn): Generator<Setting> {
+  const content = contentOf(file, path, warn);
+  if (content === null)
+    refuse(
+      `${path} has no settings, so this member would begin a new cluster. Fill it in, or leave out --config-file.`,
+    );
   if (typeof content === 'string' && /(^|\s)ETCD_\w+=/.test(content))
     refuse(`${path} has variables, not YAML: give them to the process, as with EnvironmentFile= in its unit`);
   if (!isMapping(content)) refuse(`${path} must hold flags and their values, such as "name: m1"`);
@@ -65,8 +71,8 @@ function* settingsOf(file: string | Uint8Array, path: string): Generator<Setting
   }
 }
 
-/** The first YAML document, as in etcd; null if it is empty. */
-function contentOf(file: string | Uint8Array, path: string): Content {
+/** Null if the file is empty. */
+function contentOf(file: string | Uint8Array, path: string, warn: Warn): Content {
   const text = typeof file === 'string' ? file : textOfFile(file);
   if (text === undefined)
     refuse(
@@ -74,8 +80,10 @@ function contentOf(file: string | Uint8Array, path: string): Content {
     );
   if (/\p{Cc}/u.test(text.replace(/[\t\r\n]/g, ''))) refuse(`${path} is not YAML: it has control characters`);
   // Loaded only here: the library has seventy files.
-  const { parseAllDocuments } = createRequire(import.meta.url)('yaml') as typeof import('yaml');
-  const [document] = parseAllDocuments(text.replace(/\r\n?/g, '\n'), {
+  const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
+  const lineCounter = new yaml.LineCounter();
+  const documents = yaml.parseAllDocuments(text.replace(/\r\n?/g, '\n'), {
+    lineCounter,
     version: '1.1',
     schema: 'failsafe',
     customTags: (tags) => [...tags, 'null'],
@@ -83,13 +91,54 @@ function contentOf(file: string | Uint8Array, path: string): Content {
     uniqueKeys: false,
     logLevel: 'error',
   });
-  const [error] = document?.errors ?? [];
+  const [error] = documents.flatMap(({ errors }) => errors);
   if (error !== undefined) refuse(`${path} is not YAML: ${error.message.split('\n')[0]}${hintOf(text)}`);
+  const lineOf = ({ range }: Pick<Yaml.Node, 'range'>): number => lineCounter.linePos(range?.[0] ?? 0).line;
+  const [document, second] = documents.filter(
+    ({ contents }) => contents !== null && !(yaml.isScalar(contents) && contents.value === null),
+  );
+  if (second !== undefined)
+    refuse(
+      `${path} has a second document, from line ${lineOf(second)}. Remove the --- between them, or one of them.`,
+    );
+  for (const { key, former, isBlock } of repeatedKeys(yaml, document)) {
+    const twice = `${path} has ${key.value} twice, in lines ${lineOf(former)} and ${lineOf(key)}`;
+    if (isBlock) refuse(`${twice}. Join the two blocks.`);
+    warn(`${twice}: only the second counts`);
+  }
   try {
     return (document?.toJS() as Content | undefined) ?? null;
   } catch (reason) {
     refuse(`${path} is not YAML: ${(reason as Error).message}`);
   }
+}
+
+interface RepeatedKey {
+  readonly key: Yaml.Scalar;
+  readonly former: Yaml.Scalar;
+  /** The later block would replace all settings of the former. */
+  readonly isBlock: boolean;
+}
+
+function repeatedKeys(yaml: typeof Yaml, document: Yaml.Document | undefined): RepeatedKey[] {
+  const repeated: RepeatedKey[] = [];
+  yaml.visit(document ?? null, {
+    Pair(place, { key }, ancestors) {
+      const map = ancestors.at(-1);
+      // The value of the merge key `<<` is no text.
+      if (!yaml.isMap(map) || !yaml.isScalar(key) || typeof key.value !== 'string') return;
+      const former = map.items
+        .slice(0, Number(place))
+        .findLast((other) => yaml.isScalar(other.key) && other.key.value === key.value);
+      if (former !== undefined)
+        repeated.push({
+          key,
+          former: former.key as Yaml.Scalar,
+          isBlock: yaml.isMap(former.value) || yaml.isAlias(former.value),
+        });
+    },
+  });
+  return repeated;
 }
 
 /** Points out a no-break space, which looks like a blank and often comes from web pages and word processors. */

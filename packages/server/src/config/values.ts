@@ -1,6 +1,7 @@
 /** The values of all flags of one configuration. */
 import type { GivenValue, WorkingFlag } from '../flags/flag-table.ts';
 import { choiceOf } from '../flags/flag-values.ts';
+import { withHome } from '../flags/home-path.ts';
 import { FLAGS, type FlagName, type WorkingFlagName } from './flags.ts';
 import type { GivenFlags } from './given-flags.ts';
 
@@ -25,7 +26,8 @@ export class Values {
 
   of(name: WorkingFlagName): GivenValue {
     const given = this.given.get(name);
-    if (given !== undefined && (given.text !== '' || MAY_BE_EMPTY.has(name))) return given;
+    if (given !== undefined && (given.text !== '' || MAY_BE_EMPTY.has(name)))
+      return { ...given, text: withHome(name, given.text) };
     return { text: FLAGS[name].default, origin: `--${name}` };
   }
 

@@ -7,6 +7,7 @@ import pino from 'pino';
 import type { PrettyOptions } from 'pino-pretty';
 import { openLineOutput } from './line-output.ts';
 import type { Log } from './log.ts';
+import { withoutPasswords } from './without-passwords.ts';
 
 /** etcd's log options. Panic and fatal lines both come just before the process ends. */
 export interface LogConfig {
@@ -38,16 +39,24 @@ export function openLog(config: LogConfig): Log {
       base: null,
       messageKey: 'msg',
       timestamp: () => `,"ts":"${new Date().toISOString()}"`,
-      formatters: { level: (label) => ({ level: label }) },
+      formatters: { level: (label) => ({ level: label }), log: withoutPasswordsIn },
     },
     pino.multistream(streams),
   );
   return {
-    debug: (message, facts = {}) => logger.debug(facts, message),
-    info: (message, facts = {}) => logger.info(facts, message),
-    warn: (message, facts = {}) => logger.warn(facts, message),
-    error: (message, facts = {}) => logger.error(facts, message),
+    debug: (message, facts = {}) => logger.debug(facts, withoutPasswords(message)),
+    info: (message, facts = {}) => logger.info(facts, withoutPasswords(message)),
+    warn: (message, facts = {}) => logger.warn(facts, withoutPasswords(message)),
+    error: (message, facts = {}) => logger.error(facts, withoutPasswords(message)),
   };
+}
+
+function withoutPasswordsIn(facts: Record<string, unknown>): Record<string, unknown> {
+  const hidden = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.map(hidden);
+    return typeof value === 'string' ? withoutPasswords(value) : value;
+  };
+  return Object.fromEntries(Object.entries(facts).map(([name, value]) => [name, hidden(value)]));
 }
 
 const DESCRIPTORS: Readonly<Record<string, 1 | 2>> = {

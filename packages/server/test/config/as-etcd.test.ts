@@ -78,10 +78,9 @@ describe('keys of a configuration file', () => {
     ]);
   });
 
-  test('accepts upper case, repeated keys, merged mappings, and reads only the first document', () => {
+  test('accepts upper case, repeated keys and merged mappings', () => {
     assert.equal(inFile('NAME: x').name, 'x');
     assert.equal(inFile('name: a\nname: b').name, 'b');
-    assert.equal(inFile('name: a\n---\nname: b').name, 'a');
     assert.equal(inFile('x-all: &all {name: m}\n<<: *all\n').name, 'm');
   });
 

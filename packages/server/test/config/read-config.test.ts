@@ -72,7 +72,6 @@ describe('sources', () => {
     assert.deepEqual(config.keepalive, { minTimeMs: 7_000, intervalMs: 5_400_000, timeoutMs: 20_000 });
     assert.equal(config.dataDirectory, '/home/me/default.etcd');
     assert.equal(accepted('--config-file f', { files: { f: '{"name": "json"}' } }).name, 'json');
-    assert.equal(accepted('--config-file f', { files: { f: '' } }).name, 'default');
   });
 
   test('an unknown variable causes only a warning', () => {

@@ -86,3 +86,12 @@ test('a file that cannot be opened is an error at the start', (context) => {
   assert.throws(() => openLog({ level: 'info', format: 'json', outputs: [path] }), /EISDIR/);
   assert.throws(() => openLog({ level: 'info', format: 'json', outputs: [join(path, 'no', 'x')] }), /ENOENT/);
 });
+
+test('no line has the password of a URL', (context) => {
+  const path = join(directory(context), 'log');
+  withLog(
+    { level: 'info', format: 'json', outputs: [path] },
+    `const url = 'http://ann:s3cret@host'; log.warn(url, { url, urls: [url] });`,
+  );
+  assert.equal(readFileSync(path, 'utf8').match(/ann:\*{3}@host/g).length, 3);
+});

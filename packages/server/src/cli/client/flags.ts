@@ -2,6 +2,7 @@
  * Parses flags as etcdctl does: `--name value`, `--name=value`, `-n value` or `-nvalue`, anywhere before `--`. A command
  * declares its flags in a table, which help and completion use too.
  */
+import { withHome } from '../../flags/home-path.ts';
 import { parseDuration } from '../../go-values/durations.ts';
 
 export interface FlagKinds {
@@ -170,7 +171,7 @@ export function readValue(name: string, flag: Flag, text: string): FlagKinds[Fla
       throw new FlagProblem(`--${name} takes a duration such as 5s or 500ms, not ${JSON.stringify(text)}`);
     }
     case 'text':
-      return text;
+      return withHome(name, text);
   }
 }
 

@@ -1,6 +1,7 @@
 /** What a client command sees of its process: standard streams, the terminal and signals. Tests pass their own. */
 import { fstatSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
+import { withoutPasswords } from '../../log/without-passwords.ts';
 import { EXIT_FAILED, EXIT_INTERRUPTED } from './exit-codes.ts';
 
 export interface Terminal {
@@ -58,7 +59,7 @@ export function processTerminal(): ProcessTerminal {
     },
     error: (text) => {
       clearProgress();
-      process.stderr.write(text);
+      process.stderr.write(withoutPasswords(text));
     },
     progress: (text) => {
       clearProgress();

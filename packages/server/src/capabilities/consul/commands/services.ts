@@ -2,6 +2,7 @@
 
 import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../../../cli/process/exit-codes.ts';
 import { alignedText } from '../../../cli/process/help-layout.ts';
+import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
 import { ConsulFailure, ConsulHttp } from './consul-http.ts';
 import { consulUrl } from './consul-url.ts';
 
@@ -78,14 +79,14 @@ async function withServer(
 ): Promise<number> {
   const url = consulUrl(address);
   if (url === undefined) {
-    process.stderr.write(`synod ${command}: ${address} is no address: it must be HOST:PORT or a URL\n`);
+    sayOnStderr(`synod ${command}: ${address} is no address: it must be HOST:PORT or a URL`);
     return EXIT_USAGE;
   }
   try {
     return await act(new ConsulHttp({ url, token }));
   } catch (error) {
     if (!(error instanceof ConsulFailure)) throw error;
-    process.stderr.write(`synod ${command}: ${error.message}\n`);
+    sayOnStderr(`synod ${command}: ${error.message}`);
     return EXIT_FAILED;
   }
 }
