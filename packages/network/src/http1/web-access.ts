@@ -10,7 +10,7 @@ import { sendText } from './text-answers.ts';
 export interface WebAccess {
   /** Origins as browsers send them, such as `https://console.example.com`. */
   readonly origins: readonly string[] | 'any';
-  /** Names or IP addresses, without a port. */
+  /** Names or IP addresses, without a port. `*.NAME` stands for all names below NAME. */
   readonly hosts: readonly string[] | 'any';
 }
 
@@ -19,6 +19,7 @@ export const ANY_WEB_ACCESS: WebAccess = { origins: 'any', hosts: 'any' };
 
 const METHODS = 'POST, GET, OPTIONS, PUT, DELETE';
 const HEADERS = 'accept, content-type, authorization';
+const FORBIDDEN = 403;
 const MISDIRECTED = 421;
 
 /**
@@ -40,9 +41,24 @@ export function answersForAccess(
   }
   // The answer depends on the origin, which caches must know.
   if (access.origins !== 'any') response.setHeader('vary', 'Origin');
-  if (request.method !== 'OPTIONS') return false;
-  response.writeHead(200, { 'content-length': 0 }).end();
+  if (request.method === 'OPTIONS') response.writeHead(200, { 'content-length': 0 }).end();
+  else if (origin === undefined && isWriteOfForeignPage(request))
+    sendText(
+      response,
+      FORBIDDEN,
+      `this member does not serve web pages of ${JSON.stringify(request.headers.origin)}: name that origin in --cors\n`,
+    );
+  else return false;
   return true;
+}
+
+/**
+ * A browser sends a POST of plain text without asking first, and only hides the answer. A page that has pointed its own name at this
+ * member gets no `Sec-Fetch-Site`, which is sent only over TLS and to the browser's own machine.
+ */
+function isWriteOfForeignPage({ method, headers }: IncomingMessage): boolean {
+  if (method === 'GET' || method === 'HEAD') return false;
+  return headers.origin !== undefined && headers['sec-fetch-site'] !== 'same-origin';
 }
 
 /** Answers a request for a host that is not allowed, and returns true if it did. */
@@ -53,7 +69,9 @@ export function refusesHost(
   targetHost: string | undefined,
 ): boolean {
   const host = hostnameOf(targetHost ?? request.headers.host ?? '');
-  if (request.socket instanceof TLSSocket || access.hosts === 'any' || access.hosts.includes(host))
+  const isHost = (name: string): boolean =>
+    name.startsWith('*.') ? host.endsWith(name.slice(1)) : name === host;
+  if (request.socket instanceof TLSSocket || access.hosts === 'any' || access.hosts.some(isHost))
     return false;
   sendText(
     response,

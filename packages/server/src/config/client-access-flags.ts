@@ -6,6 +6,7 @@ import type { GivenValue } from '../flags/flag-table.ts';
 import { countOf, listOf, urlsOf } from '../flags/flag-values.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { WorkingFlagName } from './flags.ts';
+import type { Values } from './values.ts';
 
 /** `--cors` and `--host-whitelist`. As in etcd, an empty list, `*` as the only origin, and `*` among the hosts allow all. */
 export function webAccess(flagValue: (name: WorkingFlagName) => GivenValue): WebAccess {
@@ -13,12 +14,20 @@ export function webAccess(flagValue: (name: WorkingFlagName) => GivenValue): Web
   const origins = [...new Set(listOf(cors))];
   const hosts = listOf(flagValue('host-whitelist')).filter((host) => host !== '');
   const anyOrigin = cors.text === '' || cors.text === '*';
+  const urls = anyOrigin || cors.text === 'none' ? [] : urlsOf({ ...cors, text: origins.join(',') });
   return {
-    origins: anyOrigin
-      ? 'any'
-      : urlsOf({ ...cors, text: origins.join(',') }).map((url) => originOf(url, cors)),
+    origins: anyOrigin ? 'any' : urls.map((url) => originOf(url, cors)),
     hosts: hosts.length === 0 || hosts.includes('*') ? 'any' : hosts,
   };
+}
+
+/**
+ * The gateway reaches the data of every capability. Their own ports refuse web pages, so it does too, unless `--cors` says
+ * otherwise. A member that serves only etcd's clients has etcd's default.
+ */
+export function gatewayAccess(values: Values, hasOtherPorts: boolean): WebAccess {
+  const access = webAccess((name) => values.of(name));
+  return hasOtherPorts && !values.isGiven('cors') ? { ...access, origins: [] } : access;
 }
 
 /** The origin as browsers send it: without the default port of the scheme, which etcd's flag requires. */

@@ -192,7 +192,7 @@ export const FLAGS = {
   'auth-token-ttl': works('count', '300', 'simple tokens expire when not used for this many seconds'),
   'bcrypt-cost': works('count', '10', 'cost of password hashes, from 4 to 31; each step doubles the time'),
   'enable-grpc-gateway': works('boolean', 'true', 'serve the JSON gateway under /v3/'),
-  cors: works('list', '*', 'origins of web pages that may call over HTTP/1.1; *: any'),
+  cors: works('list', '*', 'origins of web pages that may call over HTTP/1.1; *: any; none'),
   'host-whitelist': works('list', '*', 'host names that HTTP/1.1 requests without TLS may use; *: any'),
   'cert-file': works('string', '', 'server certificate for clients (PEM file); https:// addresses need it'),
   'key-file': works('string', '', 'private key of cert-file (PEM file)'),

@@ -10,7 +10,7 @@ import { booleanOf, countOf, durationMsOf, listOf, wholeNumberOf } from '../flag
 import type { MemberConfig } from '../host/member-config.ts';
 import { authConfig } from './auth-flags.ts';
 import { backupSettings } from './backup-flags.ts';
-import { clientLimits, webAccess } from './client-access-flags.ts';
+import { clientLimits, gatewayAccess, webAccess } from './client-access-flags.ts';
 import { type ConfigSources, type GivenConfig, givenConfig } from './config-sources.ts';
 import { discoveryService } from './discovery-service.ts';
 import { featureGatesOf } from './feature-gates.ts';
@@ -161,6 +161,7 @@ function memberConfig(
     backups: backupSettings(values, sources),
     jsonGateway: booleanOf(values.of('enable-grpc-gateway')),
     webAccess: webAccess(flagValue),
+    gatewayAccess: gatewayAccess(values, capabilityUrls.length > 0),
     timesCalls: timesCalls(values, warn),
     slowRequests: {
       applyMs: durationMsOf(values.of('warning-apply-duration')),

@@ -129,6 +129,8 @@ export interface MemberConfig {
   readonly jsonGateway: boolean;
   /** Which web pages and host names may be used over HTTP/1.1. */
   readonly webAccess: WebAccess;
+  /** On the addresses for clients. */
+  readonly gatewayAccess: WebAccess;
   /** Include histograms of call durations in the metrics. */
   readonly timesCalls: boolean;
   readonly slowRequests: SlowRequestBounds;

@@ -91,7 +91,12 @@ for (const [how, revoke] of Object.entries(REVOCATIONS))
         sendSqs(member, sender, 'ReceiveMessage', { QueueUrl, WaitTimeSeconds: 20 });
       await member.own('queues CreateQueue', { QueueName: QueueUrl });
       const reply = receive(user);
-      await untilMetric(`synod_queue_waiting_receives{queue="${QueueUrl}"} 1`);
+      const { Queues } = await member.own('queues DescribeQueues', { QueueNamePrefix: QueueUrl });
+      await untilMetric(`synod_queue_waiting_receives{queue="#${Queues[0].Id}"} 1`);
+      assert.ok(
+        !(await member.host.metricsPage.metrics()).includes(`"${QueueUrl}"`),
+        'strangers see no name',
+      );
       await revoke(user);
       await member.own('queues SendMessage', { QueueUrl, MessageBody: SECRET });
       await refused(reply, /denied/);

@@ -3,13 +3,14 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, readFileSync } from 'node:fs';
-import { request } from 'node:http';
+import { createServer as createHttpServer, request } from 'node:http';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { describe, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { until } from '@synod/network/test/until.ts';
 import { FullPipe } from './full-pipe.ts';
 import { freeBasePort, MAIN_FILE, portIfFree, SynodProcess, scratchDirectory } from './synod-process.ts';
 
@@ -237,3 +238,29 @@ async function gone(processId: number): Promise<boolean> {
   }
   return false;
 }
+
+test('serves no web page and no foreign host, and checks the health of services on this machine', async (context) => {
+  const options = ['--with', 'consul', '--no-dashboard'];
+  const { basePort } = await started(context, 1, { options });
+  const ask = (port: number, line: string, headers = {}, body = '') =>
+    new Promise((resolve, reject) => {
+      const [method, path] = line.split(' ');
+      request({ host: '127.0.0.1', port, method, path, headers, agent: false }, async (answer) =>
+        resolve(`${answer.statusCode} ${await text(answer)}`),
+      )
+        .on('error', reject)
+        .end(body);
+    });
+  const [put, consul] = ['{"key":"YQ=="}', basePort + 3];
+  assert.match(await ask(basePort, 'POST /v3/kv/put', { origin: 'https://page.example' }, put), /^403/);
+  assert.match(await ask(basePort, 'POST /v3/kv/put', { host: 'page.example' }, put), /^421/);
+  assert.match(await ask(consul, 'GET /v1/kv/?keys', { host: 'page.example' }), /^421/);
+  assert.match(await ask(basePort, 'POST /v3/kv/put', { host: 'app.localhost' }, put), /^200/);
+
+  const service = createHttpServer((_, response) => response.end()).listen(0, '127.0.0.1');
+  context.after(() => service.close());
+  await once(service, 'listening');
+  const Check = { HTTP: `http://127.0.0.1:${service.address().port}/`, Interval: '1s' };
+  await ask(consul, 'PUT /v1/agent/service/register', {}, JSON.stringify({ Name: 'web', Check }));
+  await until(async () => /"passing"/.test(await ask(consul, 'GET /v1/health/checks/web')));
+});

@@ -50,6 +50,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'sqs-allow-unsigned',
       'sqs-cooldowns',
       'queue-groups',
+      'queue-names-in-metrics',
       'access-key-file',
       'listen-s3-urls',
       'listen-webdav-urls',

@@ -28,6 +28,8 @@ export const consul: Capability<ConsulSettings> = {
         tryIt: ([endpoint]) => `dig @${endpoint.replace(':', ' -p ')} consul.service.consul`,
       },
     ],
+    // The services are on this machine too.
+    prepare: async () => ['--consul-check-targets=network,127.0.0.0/8,::1'],
   },
   dashboard: async () => (await import('./dashboard-calls.ts')).DASHBOARD_PART,
   restore: async (_, site) => site.rewriteMain((await import('./restore-nodes.ts')).handOverNodes(site)),

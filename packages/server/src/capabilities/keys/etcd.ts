@@ -82,7 +82,7 @@ export class Etcd implements RunningCapability {
 
   async listen(): Promise<void> {
     const { config, listeners, routes, service, log, metricsPage } = this.host;
-    const pages = withRequestRate(routes.handler(config.webAccess), rateOf(config.requestsPerSecondMax));
+    const pages = withRequestRate(routes.handler(config.gatewayAccess), rateOf(config.requestsPerSecondMax));
     // Also without URLs: an embedding application connects through `acceptLocal`.
     await listeners.add('clients', config.listenClientUrls, async () => {
       this.clients = await listenForClients({

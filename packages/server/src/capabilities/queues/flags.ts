@@ -20,6 +20,11 @@ export const QUEUE_FLAGS = {
     'false',
     'as AWS, refuse a second purge, or the name of a deleted queue, for 60 seconds',
   ),
+  'queue-names-in-metrics': works(
+    'boolean',
+    'false',
+    'name queues in the metrics although authentication is on',
+  ),
   'queue-groups': works('count', '2', 'how many replicated logs new queues are spread over'),
 };
 
@@ -40,6 +45,7 @@ export function configureQueues(values: Values): Configured<SqsSettings> {
     groups: countOf(values.of('queue-groups'), 1, QUEUE_GROUPS_MAX),
     allowsUnsigned: booleanOf(values.of('sqs-allow-unsigned')),
     hasCooldowns: booleanOf(values.of('sqs-cooldowns')),
+    publishesNames: booleanOf(values.of('queue-names-in-metrics')),
   };
   return { settings, urls: listenUrls };
 }

@@ -17,9 +17,12 @@ const EVENTS = [
   ['expired', 'expired'],
 ] as const;
 
-export function addQueueMetrics(metrics: MetricFamilies, { broker, receivers }: QueueMember): void {
+export function addQueueMetrics(metrics: MetricFamilies, member: QueueMember): void {
+  const { broker, receivers, auth, settings } = member;
+  const labelOf = ({ id, name }: DefinedQueue): string =>
+    auth.isEnabled && !settings.publishesNames ? `#${id}` : name;
   const byQueue = (read: (queue: DefinedQueue) => number, labels?: Labels): [Labels, number][] =>
-    broker.all().map((queue) => [{ queue: queue.name, ...labels }, read(queue)]);
+    broker.all().map((queue) => [{ queue: labelOf(queue), ...labels }, read(queue)]);
   metrics.gauges('synod_queue_messages', 'Messages in a queue, by state.', () =>
     STATES.flatMap(([status, state]) => byQueue((queue) => broker.countOf(queue, status), { state })),
   );

@@ -88,7 +88,11 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
     if (admin === undefined) return;
     const routes = new HttpRoutes();
     routes.add(...adminRoutes(this.facts, settings, admin.path));
-    await host.listeners.http('zookeeperAdmin', [admin.url], routes.handler());
+    await host.listeners.http(
+      'zookeeperAdmin',
+      [admin.url],
+      routes.handler({ ...host.config.webAccess, origins: [] }),
+    );
   }
 
   serve(): void {

@@ -13,6 +13,7 @@ export interface DevOptions {
   readonly restart: boolean;
   readonly verbose?: boolean;
   readonly dashboard?: boolean;
+  readonly cors?: string;
   /** Of DEV_CHOICES. */
   readonly with?: readonly string[];
 }
@@ -42,11 +43,14 @@ export function memberSpecs({ members, basePort, dataDir, with: choices }: DevOp
   }));
 }
 
+/** No web site can point one of these names at this machine. Containers of Docker and Podman use the last two. */
+const OWN_HOSTS = '127.0.0.1,localhost,*.localhost,host.docker.internal,host.containers.internal';
+
 /** The flags of `synod start` for one member. */
 export function startFlags(
   spec: DevMemberSpec,
   all: readonly DevMemberSpec[],
-  { consensus, verbose }: Pick<DevOptions, 'consensus' | 'verbose'>,
+  { consensus, verbose, cors }: Pick<DevOptions, 'consensus' | 'verbose' | 'cors'>,
 ): string[] {
   const flags: Readonly<Record<string, string>> = {
     name: spec.name,
@@ -61,6 +65,8 @@ export function startFlags(
     'log-format': 'json',
     'log-level': verbose === true ? 'info' : 'warn',
     consensus,
+    'host-whitelist': OWN_HOSTS,
+    cors: cors ?? 'none',
     ...(spec.dashboardUrl && {
       'listen-dashboard-urls': spec.dashboardUrl,
       'dashboard-allow': 'edit,backup',

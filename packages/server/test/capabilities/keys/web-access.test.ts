@@ -95,3 +95,13 @@ test('a listed host is served with any port', async () => {
   for (const host of ['a.example', 'a.example:2379', '[::1]', '[::1]:2379'])
     assert.equal((await ask(SOME_HOSTS, { host })).status, 200, host);
 });
+
+test('a page of another origin cannot write, also not with a request that needs no preflight', async () => {
+  const refused = await ask(SOME_ORIGINS, { origin: 'https://other.example' }, 'POST');
+  assert.equal(refused.status, 403);
+  assert.match(refused.body, /"https:\/\/other.example": name that origin in --cors/);
+  const own = { origin: 'https://other.example', 'sec-fetch-site': 'same-origin' };
+  // The route has no POST.
+  for (const headers of [{ origin: ORIGIN }, own, {}])
+    assert.equal((await ask(SOME_ORIGINS, headers, 'POST')).status, 405);
+});

@@ -36,6 +36,7 @@ export async function describeQueues(call: ActionCall): Promise<object> {
   return {
     Queues: queues.map((queue) => ({
       Name: queue.name,
+      Id: queue.id,
       Ready: broker.countOf(queue, 'ready'),
       InFlight: broker.countOf(queue, 'inFlight'),
       Delayed: broker.countOf(queue, 'delayed'),
