@@ -91,7 +91,9 @@ for (const [how, revoke] of Object.entries(REVOCATIONS))
         sendSqs(member, sender, 'ReceiveMessage', { QueueUrl, WaitTimeSeconds: 20 });
       await member.own('queues CreateQueue', { QueueName: QueueUrl });
       const reply = receive(user);
-      const { Queues } = await member.own('queues DescribeQueues', { QueueNamePrefix: QueueUrl });
+      const { Queues } = (await member.own('queues DescribeQueues', { QueueNamePrefix: QueueUrl })) as {
+        Queues: [{ Id: number }];
+      };
       await untilMetric(`synod_queue_waiting_receives{queue="#${Queues[0].Id}"} 1`);
       assert.ok(
         !(await member.host.metricsPage.metrics()).includes(`"${QueueUrl}"`),

@@ -243,7 +243,7 @@ test('serves no web page and no foreign host, and checks the health of services 
   const options = ['--with', 'consul', '--no-dashboard'];
   const { basePort } = await started(context, 1, { options });
   const ask = (port: number, line: string, headers = {}, body = '') =>
-    new Promise((resolve, reject) => {
+    new Promise<string>((resolve, reject) => {
       const [method, path] = line.split(' ');
       request({ host: '127.0.0.1', port, method, path, headers, agent: false }, async (answer) =>
         resolve(`${answer.statusCode} ${await text(answer)}`),
@@ -260,7 +260,7 @@ test('serves no web page and no foreign host, and checks the health of services 
   const service = createHttpServer((_, response) => response.end()).listen(0, '127.0.0.1');
   context.after(() => service.close());
   await once(service, 'listening');
-  const Check = { HTTP: `http://127.0.0.1:${service.address().port}/`, Interval: '1s' };
+  const Check = { HTTP: `http://127.0.0.1:${(service.address() as AddressInfo).port}/`, Interval: '1s' };
   await ask(consul, 'PUT /v1/agent/service/register', {}, JSON.stringify({ Name: 'web', Check }));
   await until(async () => /"passing"/.test(await ask(consul, 'GET /v1/health/checks/web')));
 });

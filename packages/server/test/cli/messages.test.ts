@@ -11,7 +11,7 @@ test('passwords are hidden in URLs, also in malformed ones', () => {
     ['http://a:2379,http://:s3cret@b:2379', 'http://a:2379,http://:***@b:2379'],
     ['postgres://host/db?sslpassword=s3cret&user=ann', 'postgres://host/db?sslpassword=***&user=ann'],
     ['http://[::1]:2379 and ann@host', 'http://[::1]:2379 and ann@host'],
-  ])
+  ] as const)
     assert.equal(withoutPasswords(given), shown);
 });
 

@@ -93,5 +93,5 @@ test('no line has the password of a URL', (context) => {
     { level: 'info', format: 'json', outputs: [path] },
     `const url = 'http://ann:s3cret@host'; log.warn(url, { url, urls: [url] });`,
   );
-  assert.equal(readFileSync(path, 'utf8').match(/ann:\*{3}@host/g).length, 3);
+  assert.equal(readFileSync(path, 'utf8').match(/ann:\*{3}@host/g)?.length, 3);
 });

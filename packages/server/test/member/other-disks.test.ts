@@ -26,7 +26,7 @@ function repair(dataDirectory: string): void {
 }
 
 const filesIn = (directory: string) =>
-  readdirSync(directory, { recursive: true })
+  readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((path) => lstatSync(join(directory, path)).isFile())
     .sort();
 

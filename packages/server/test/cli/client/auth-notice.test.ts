@@ -7,7 +7,10 @@ import { run } from './recorded-terminal.ts';
 test('granting warns until authentication is enabled', async (context) => {
   const [member] = (await TestCluster.started(context, { size: 1 })).members;
   const synod = async (line: string) => {
-    const ending = await run([`--endpoints=127.0.0.1:${member.running.clientPorts[0]}`, ...line.split(' ')]);
+    const ending = await run([
+      `--endpoints=127.0.0.1:${member!.running!.clientPorts[0]}`,
+      ...line.split(' '),
+    ]);
     assert.equal(ending.code, 0, ending.stderr);
     return ending.stderr;
   };
