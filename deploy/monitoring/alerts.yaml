@@ -71,6 +71,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has found damaged copies of files."
           description: It fetches them again. Check its disk.
+      - alert: SynodTrashGivesWay
+        expr: increase(synod_files_trash_given_up_bytes_total{job=~".*synod.*"}[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has given up the trash of files early, to make room."
+          description: Its log names the bucket. Shorten that bucket's trash, or add space.
       - alert: SynodLeaderChangesOften
         expr: increase(etcd_server_leader_changes_seen_total{job=~".*synod.*"}[1h]) > 3
         for: 10m

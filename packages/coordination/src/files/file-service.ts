@@ -20,7 +20,9 @@ const WITHOUT_EFFECT: Readonly<Record<string, FileRefusalCode>> = {
   learner: 'unavailable',
   requestTooLarge: 'tooLarge',
   noSpace: 'noSpace',
-} satisfies Partial<Record<ServiceErrorCode, FileRefusalCode>>;
+  clusterVersionTooLow: 'badRequest',
+} satisfies Partial<Record<ServiceErrorCode | 'clusterVersionTooLow', FileRefusalCode>>;
+const TOO_NEW = 'a member runs an earlier release that cannot do this; upgrade all members first';
 
 export class FileService implements FileStatePort {
   private readonly service: CoordinationService;
@@ -57,7 +59,8 @@ export class FileService implements FileStatePort {
           else {
             const { code } = result.kind === 'failure' ? result.reason : result;
             const shortage = result.kind === 'failure' ? undefined : result.detail;
-            reject(new FileRefusal(WITHOUT_EFFECT[code] ?? 'outcomeUnknown', '', shortage));
+            const explanation = code === 'clusterVersionTooLow' ? TOO_NEW : shortage;
+            reject(new FileRefusal(WITHOUT_EFFECT[code] ?? 'outcomeUnknown', '', explanation));
           }
         },
       }),

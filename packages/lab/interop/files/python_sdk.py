@@ -2,10 +2,12 @@
 import base64
 import io
 import os
+import urllib.parse
 import urllib.request
 import zlib
 
 import boto3
+from awscrt import auth, http, s3 as crt
 from botocore.config import Config
 
 resource = boto3.resource(
@@ -30,6 +32,26 @@ def transfers_in_parallel():
     received = io.BytesIO()
     bucket.download_fileobj("copy", received)
     assert received.getvalue() == DATA
+
+
+def downloads_with_crt():
+    """It asks for a range first, and knows an empty object by the elements of the error."""
+    keys = auth.AwsCredentialsProvider.new_environment()
+    client = crt.S3Client(
+        region="us-east-1",
+        tls_mode=crt.S3RequestTlsMode.DISABLED,
+        signing_config=crt.create_default_s3_signing_config(region="us-east-1", credential_provider=keys),
+    )
+    host = urllib.parse.urlparse(os.environ["AWS_ENDPOINT_URL"]).netloc
+    bucket.put_object(Key="empty", Body=b"")
+    for key, data in [("empty", b""), ("large", DATA)]:
+        chunks = []
+        client.make_request(
+            type=crt.S3RequestType.GET_OBJECT,
+            request=http.HttpRequest("GET", f"/{bucket.name}/{key}", http.HttpHeaders([("Host", host)])),
+            on_body=lambda chunk, **_: chunks.append(chunk),
+        ).finished_future.result()
+        assert b"".join(chunks) == data
 
 
 def lists_odd_keys():
@@ -68,6 +90,7 @@ def keeps_versions():
 
 
 transfers_in_parallel()
+downloads_with_crt()
 lists_odd_keys()
 reads_settings_back()
 keeps_versions()

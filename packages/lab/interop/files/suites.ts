@@ -28,7 +28,7 @@ function installClients(): void {
     [existsSync('/usr/sbin/mount.davfs'), 'davfs2'],
   ]);
   installNpmClients('@aws-sdk/client-s3', '@aws-sdk/lib-storage', '@aws-sdk/s3-request-presigner');
-  installWithPip(pythonPackages('files'), ['boto3==1.45.8']);
+  installWithPip(pythonPackages('files'), ['awscrt==0.38.3', 'boto3==1.45.8']);
 }
 
 /** rclone's suites for its S3 and WebDAV backends, as the programs `s3.test` and `webdav.test`. */

@@ -1,28 +1,15 @@
 /** The state of the file store without a cluster: exact cases, and random changes against the reference. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FileRefusal, type FileRefusalCode } from '@synod/coordination/files/model/file-refusal.ts';
+import type { FileRefusalCode } from '@synod/coordination/files/model/file-refusal.ts';
 import { EMPTY_ETAG, type ListedVersion } from '@synod/coordination/files/model/file-values.ts';
 import { DAY_MS, PART_BYTES_MIN, UNNAMED_MS } from '@synod/coordination/files/model/limits.ts';
 import { drawChange, drawListing, drawPlace, SIMULATED_BUCKETS } from '../../src/files/drawn-changes.ts';
 import { describeEntry, type KnownChange, ReferenceNames } from '../../src/files/reference-names.ts';
 import { SeededRandom } from '../../src/random/seeded-random.ts';
-import { bucket, LoneState } from './lone-state.ts';
+import { bucket, LoneState, pair, unlessRefused } from './lone-state.ts';
 
 const refuses = (code: FileRefusalCode, act: () => unknown) => assert.throws(act, { code });
-const pair = (from: string, to: string) => ({
-  from: { bucket, key: from },
-  to: { bucket, key: to },
-  isFolder: from.endsWith('/'),
-});
-
-function unlessRefused(act: () => void): void {
-  try {
-    act();
-  } catch (error) {
-    if (!(error instanceof FileRefusal)) throw error;
-  }
-}
 
 /** Reads them in pages of two. */
 function versionsOf(files: LoneState, name = bucket) {
@@ -276,4 +263,18 @@ test('F1: receipts count once for each disk in service, and a disk that returns 
   refuses('foreignDisk', () => boot('c', 3));
   assert.equal(boot('b', 2).number, 1);
   files.put('a', 'x', { body: files.body(1, [0, 1]) });
+});
+
+test('the token of a move counts for 15 minutes, however many other moves come, and is then forgotten', () => {
+  const files = new LoneState();
+  files.auditInterval = Number.POSITIVE_INFINITY;
+  const move = (number: number) =>
+    files.change('move', { ...pair(`${number}`, `${number + 1}`), token: `${number ** 3}` });
+  files.put('0');
+  files.pass(14 * 60_000);
+  for (let number = 0; number < 600; number++) move(number);
+  files.pass(15 * 60_000);
+  for (let number = 0; number < 600; number++) assert.equal(move(number).file, undefined);
+  files.pass(30 * 60_000);
+  assert.equal(files.state.store.tables.recentMoves.first(), undefined);
 });

@@ -11,6 +11,7 @@ import type {
   StoreQuestions,
 } from '@synod/coordination/files/model/blob-upkeep.ts';
 import type { PutFile } from '@synod/coordination/files/model/file-changes.ts';
+import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import {
   EMPTY_BODY,
   type PastMoment,
@@ -24,6 +25,20 @@ import { describeEntry } from '../../src/files/reference-names.ts';
 import { auditRows } from '../../src/files/row-audit.ts';
 
 export const bucket = 'team';
+
+export const pair = (from: string, to: string) => ({
+  from: { bucket, key: from },
+  to: { bucket, key: to },
+  isFolder: from.endsWith('/'),
+});
+
+export function unlessRefused(act: () => void): void {
+  try {
+    act();
+  } catch (error) {
+    if (!(error instanceof FileRefusal)) throw error;
+  }
+}
 
 class CountingBackend extends MemoryBackend {
   writes = 0;

@@ -15,6 +15,7 @@ import { DiskWatch, type StoreView } from './disk-watch.ts';
 import { bootDisk, type KeeperLife } from './keeper-life.ts';
 import type { BlobAnswer, BlobRequest, KeeperPorts } from './keeper-ports.ts';
 import { followRoster, planCopies, sweepExpired } from './leader-upkeep.ts';
+import { RoomMaker } from './room-maker.ts';
 import { roomFor } from './store-health.ts';
 
 type Question<Kind extends keyof FileQuestions> = Parameters<FileQuestions[Kind]>[0];
@@ -33,9 +34,12 @@ export class BlobKeeper implements FileAccess {
       call: (member, request) =>
         member === outer.member ? this.answer(request) : outer.call(member, request),
     };
-    this.life = { ...booted, ports, watch: new DiskWatch(ports) };
+    const watch = new DiskWatch(ports);
+    const room = new RoomMaker(ports, watch);
+    this.life = { ...booted, ports, watch, room };
     this.writer = new BodyWriter(this.life);
-    this.change = (kind, change) => ports.state.change(kind, change as never) as never;
+    this.change = (kind, change) =>
+      room.withRoom('store', () => ports.state.change(kind, change as never)) as never;
   }
 
   /** Waits for a quorum. Rejects if the disk cannot be used. */
@@ -65,6 +69,7 @@ export class BlobKeeper implements FileAccess {
       this.repeat(() => followRoster(life)),
       this.repeat(() => planCopies(life)),
       this.repeat(() => sweepExpired(life), life.ports.tuning.sweepMs),
+      this.repeat(() => life.room.makeRoom('store'), life.ports.tuning.sweepMs),
     ]);
   }
 
@@ -170,9 +175,12 @@ export class BlobKeeper implements FileAccess {
     const { ports, watch } = this.life;
     const bucket = await ports.state.ask('mayPut', question);
     if (question.size <= ports.tuning.inlineBytesMax) return bucket;
-    const isFull = (view: StoreView) =>
-      answering(view) >= view.receiptsNeeded && roomFor(view, view.receiptsNeeded) < question.size;
-    if (isFull(watch.view) && isFull(await watch.probeAll())) throw new FileRefusal('noSpace');
+    const lacking = (view: StoreView) =>
+      answering(view) >= view.receiptsNeeded ? question.size - roomFor(view, view.receiptsNeeded) : 0;
+    if (lacking(watch.view) <= 0) return bucket;
+    // Trash gives way only when the bytes come, so that an announcement cannot empty it.
+    if (lacking(await watch.probeAll()) > (await this.life.room.blobBytesInTrash()))
+      throw new FileRefusal('noSpace');
     return bucket;
   }
 }

@@ -89,8 +89,8 @@ export class BodyWriter {
     body.firstNumber ??= blob.number;
     body.chunks = [];
     body.chunkBytes = 0;
-    body.storing = this.spreader
-      .spread(blob, file)
+    body.storing = this.life.room
+      .withRoom('blobs', () => this.spreader.spread(blob, file))
       .then((written) => void body.blobs.push(written))
       .finally(() => {
         this.bufferedBytes -= blob.size;

@@ -3,6 +3,7 @@ import { FileRefusal } from '../model/file-refusal.ts';
 import { type BlobShelf, IDENTITY } from './blob-shelf.ts';
 import type { DiskWatch } from './disk-watch.ts';
 import type { KeeperPorts } from './keeper-ports.ts';
+import type { RoomMaker } from './room-maker.ts';
 
 /** What the parts of a running keeper share. */
 export interface KeeperLife {
@@ -10,6 +11,7 @@ export interface KeeperLife {
   readonly ports: KeeperPorts;
   readonly shelf: BlobShelf;
   readonly watch: DiskWatch;
+  readonly room: RoomMaker;
   readonly disk: number;
   readonly life: number;
 }

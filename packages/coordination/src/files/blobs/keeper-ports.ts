@@ -1,5 +1,5 @@
 /** What the blob keeper of one member needs from its platform. The server and the simulator implement it. */
-import type { BlobId, FileStatePort } from '../model/blob-upkeep.ts';
+import type { BlobId, FileSpace, FileStatePort } from '../model/blob-upkeep.ts';
 import type { BlobTuning } from '../model/limits.ts';
 
 /** Files by relative path. A failure rejects with a `FileRefusal`: `noSpace` or `unavailable`. */
@@ -44,7 +44,15 @@ export interface ClusterRoster {
 
 export type KeeperEvent =
   | { readonly kind: 'written' | 'read' | 'copied' | 'scrubbed'; readonly bytes: number }
-  | { readonly kind: 'damaged' | 'collected' | 'detached'; readonly path: string };
+  | { readonly kind: 'damaged' | 'collected' | 'detached'; readonly path: string }
+  /** The trash of a bucket until that time was given up. */
+  | {
+      readonly kind: 'gaveWay';
+      readonly bytes: number;
+      readonly bucket: string;
+      readonly space: FileSpace;
+      readonly untilMs: number;
+    };
 
 export interface KeeperPorts {
   readonly member: string;
@@ -57,6 +65,12 @@ export interface KeeperPorts {
   isLeader(): Promise<boolean>;
   /** Whether a backup reads the blobs of an earlier state, so that no garbage may be deleted. */
   isHeld?(): Promise<boolean>;
+  /** Commits this member's store of names and small files, and measures it. A quota of 0 is none. */
+  storeSize?(): Promise<{
+    readonly usedBytes: number;
+    readonly quotaBytes: number;
+    readonly hasAlarm: boolean;
+  }>;
   /** A checksum of 32 bits that continues from `seed`. */
   checksum(bytes: Uint8Array, seed: number): number;
   /** Printable ASCII that no other call returns, on any machine. */

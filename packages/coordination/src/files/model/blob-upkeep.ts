@@ -89,6 +89,9 @@ export interface BlobBatch {
   readonly next: string;
 }
 
+/** What can run full: the store of names and small files, or the disks of blobs. */
+export type FileSpace = 'store' | 'blobs';
+
 export interface UpkeepQuestions {
   layout(question: object): BlobLayout;
   /** The bytes of a small part, or some blobs of a large one from an offset on. */
@@ -107,6 +110,13 @@ export interface UpkeepQuestions {
   /** The blobs that have lost a holder since this was last asked at this member. Undefined: any may have. */
   released(question: object): BlobId[] | undefined;
   isSweepDue(question: object): boolean;
+  /** About how much room `emptyTrash` with this `untilMs` would give. It ends after a page, or at `bytesMax`. */
+  trashWeight(question: {
+    readonly bucket: string;
+    readonly space: FileSpace;
+    readonly from: string;
+    readonly bytesMax: number;
+  }): { readonly bytes: number; readonly untilMs: number; readonly next: string | undefined };
   /** Some current files of which a blob is on none of these disks. */
   unreadable(question: {
     readonly bucket: string;

@@ -49,7 +49,7 @@ export interface FileWritten {
 
 export interface FileRemoval extends FileCondition {
   readonly key: string;
-  /** Removes this version or delete marker. The one before it may become current. */
+  /** Removes this version or delete marker, also from the past (F16). The one before it may become current. */
   readonly versionId?: string | undefined;
 }
 
@@ -150,4 +150,6 @@ export interface FileChanges {
   deleteSnapshot(change: { readonly bucket: string; readonly name: string }): void;
   /** Gives up a batch of what was removed until `untilMs`, and frees its blobs at once. Repeat it until it is done. */
   emptyTrash(change: { readonly bucket: string; readonly untilMs: number }): { readonly isDone: boolean };
+  /** Deletes all that ever had this key, also from snapshots. `isKeptElsewhere`: a copied or moved file still has the data. */
+  purge(change: FilePlace): { readonly isKeptElsewhere: boolean };
 }

@@ -21,7 +21,8 @@ const EXPLANATIONS = {
   partTooSmall: 'every part but the last must have at least 5 MiB',
   noSuchSnapshot: 'the snapshot does not exist',
   snapshotExists: 'the snapshot exists already',
-  pastExpired: "that moment is older than the bucket's trash; use a later one, or a snapshot",
+  pastExpired:
+    "that moment is older than the bucket's trash, which has expired, was emptied or gave way to new writes; use a later one, or a snapshot",
   badRequest: 'a value of the request is not valid',
   tooLarge: 'the request exceeds a limit',
   quotaExceeded: "the bucket's quota is used up; delete files or raise the quota",

@@ -42,6 +42,11 @@ export interface StoredFile {
   /** Without quotes. */
   readonly etag: string;
   readonly modifiedMs: number;
+  /**
+   * When it got its key, which is later if it was moved. Ages count from here. `find` and `versions` also see the moves of
+   * the folders above a current file.
+   */
+  readonly namedMs: number;
   readonly attributes: FileAttributes;
   /** The bytes of a small file, as `find` gives it. Otherwise empty. */
   readonly inline: Uint8Array;

@@ -1,4 +1,5 @@
 /** The limits of the file store. Those that `apply` reads are part of the format: all members must have the same. */
+import { FULL_STORE_SHARE } from '../../limits.ts';
 
 const MIB = 1024 * 1024;
 const MINUTE_MS = 60_000;
@@ -23,7 +24,9 @@ export const REMOVALS_MAX = 1000;
 /** For changes that touch each file of a folder. Other requests to the store wait meanwhile. */
 export const FOLDER_FILES_MAX = 20_000;
 export const FOLDER_ATTRIBUTES_LENGTH_MAX = 64 * MIB;
-export const RECENT_MOVES_MAX = 16_384;
+export const FOLDER_PARTS_MAX = 1_000_000;
+/** Before REVISED_IN, the tokens of moves shared this many rows. */
+export const EARLIER_MOVE_SLOTS = 16_384;
 export const LOCKS_OF_KEY_MAX = 64;
 export const LOCK_OWNER_LENGTH_MAX = 4096;
 
@@ -43,6 +46,18 @@ export const TRASH_MIN_MS = MINUTE_MS;
 /** How long data outlives its last name, for downloads that have begun (F12). */
 export const UNNAMED_MS = 60 * MINUTE_MS;
 export const UPLOAD_MS = 7 * DAY_MS;
+
+/** How much trash gives way to new writes (F17). */
+export const GIVING_WAY = {
+  /** Of the store's quota. The alarm of a full store ends only below the first. */
+  fromStoreShare: FULL_STORE_SHARE,
+  toStoreShare: FULL_STORE_SHARE - 0.05,
+  /** Each time that the disks refuse a blob: this share of all blobs' bytes, and at least so many full blobs. */
+  blobShare: 0.01,
+  blobsMin: 16,
+  /** How often a write is tried again meanwhile. */
+  rounds: 12,
+} as const;
 
 export interface BlobTuning {
   /** Up to this size, a body goes through the log. */

@@ -105,6 +105,7 @@ const FORMATS: {
   loseCopies: [184, COPIES],
   dropCopies: [185, COPIES],
   sweep: [186, {}],
+  purge: [187, PLACE],
 };
 
 export interface ChangeCodec {

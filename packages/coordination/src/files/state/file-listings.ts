@@ -13,7 +13,7 @@ import {
 } from '../model/file-values.ts';
 import { PAGE_ATTRIBUTES_LENGTH_MAX, PAGE_ENTRIES_MAX, QUESTION_ROWS_MAX } from '../model/limits.ts';
 import { attributesLength } from './file-attributes.ts';
-import type { BucketRow, FileRow, NameRow, VersionRow } from './file-tables.ts';
+import { type BucketRow, endOf, type FileRow, type NameRow, type VersionRow } from './file-tables.ts';
 import { storedFile, versionKey } from './file-versions.ts';
 import { isFolderName } from './name-tree.ts';
 import {
@@ -22,8 +22,6 @@ import {
   checkedKey,
   endedTextIn,
   fromByteText,
-  NUMBER_BYTES,
-  numberIn,
   numberKey,
   serialOf,
   toByteText,
@@ -51,11 +49,14 @@ export class FileListings {
       at === undefined
         ? versions.find(bucket, key, question.versionId)
         : { isDeleteMarker: false, file: tree.file(bucket, key, at) };
-    const file = version?.file && this.withInline(version.file);
+    const file = version?.file && {
+      ...this.withInline(version.file),
+      ...this.naming(bucket, key, version.file, at),
+    };
     const folderName = isFolderName(key) ? key : `${key}/`;
     const row = tree.folder(bucket, folderName, at);
     const folder =
-      key === '' ? { createdMs: bucket.createdMs, marker: undefined } : row && this.folderOf(row, at);
+      key === '' ? { createdMs: bucket.createdMs, marker: undefined } : row && this.folderOf(bucket, row, at);
     return {
       bucket: buckets.facts(bucket),
       file: version?.isDeleteMarker ? undefined : file,
@@ -96,7 +97,7 @@ export class FileListings {
           row.file,
         );
       else {
-        const folder = isShallow ? this.folderOf(row, at) : undefined;
+        const folder = isShallow ? this.folderOf(bucket, row, at) : undefined;
         page.add({ kind: 'prefix', key: fromByteText(group), folder }, folder?.marker);
       }
     }
@@ -129,7 +130,8 @@ export class FileListings {
         const isLatest =
           key !== previous && (key !== after || versions.find(bucket, key)?.file.serial === file.serial);
         const kind = isDeleteMarker ? 'deleteMarker' : 'file';
-        page.add({ kind, key: fromByteText(key), file: storedFile(file, NO_PARTS), isLatest }, file);
+        const listed = { ...storedFile(file, NO_PARTS), ...(isLatest && this.naming(bucket, key, file)) };
+        page.add({ kind, key: fromByteText(key), file: listed, isLatest }, file);
       }
       previous = key;
     }
@@ -138,8 +140,9 @@ export class FileListings {
 
   /** Also gives the removed folders above the prefix, since it may have gone with one of them. */
   trash(question: QuestionInput<'trash'>): QuestionOutput<'trash'> {
-    const { buckets, tables } = this.store;
-    const { id, horizon } = buckets.named(question.bucket);
+    const { buckets, tables, tree } = this.store;
+    const bucket = buckets.named(question.bucket);
+    const { id, horizon } = bucket;
     const prefix = toByteText(question.prefix);
     const rows = tables.trash.some(numberKey(id), {
       to: question.from ?? AFTER_ALL,
@@ -148,9 +151,12 @@ export class FileListings {
     });
     const entries: TrashedName[] = [];
     for (const [, { shownAs, ownedFolder, size, historyKey, removedMs }] of rows) {
-      const revision = numberIn(historyKey, -NUMBER_BYTES) - 1;
+      const revision = endOf(historyKey) - 1;
       const isFolder = ownedFolder !== 0;
       if (shownAs === undefined || revision < horizon) continue;
+      // An erased or purged file keeps its row in the trash.
+      if (!isFolder && tree.shown(bucket, tables.history.get(historyKey), revision)?.file === undefined)
+        continue;
       if (shownAs.startsWith(prefix) || (isFolder && prefix.startsWith(shownAs)))
         entries.push({ key: fromByteText(shownAs), isFolder, size, revision, removedMs });
     }
@@ -186,8 +192,19 @@ export class FileListings {
     return { ...storedFile(file), inline: this.store.parts.inline(part.id) };
   }
 
-  private folderOf({ folder, sinceMs }: NameRow, at: number | undefined): StoredFolder {
-    const marker = this.store.tree.child(folder, '', at)?.file;
+  /** Nothing for a noncurrent version, which has only the time in its own row. */
+  private naming(bucket: BucketRow, key: ByteText, { serial }: FileRow, at?: number): { namedMs?: number } {
+    const { tree, tables } = this.store;
+    const isNoncurrent =
+      at === undefined &&
+      bucket.versioning !== 'off' &&
+      tables.versions.get(numberKey(bucket.id) + versionKey(key, serial)) !== undefined;
+    return isNoncurrent ? {} : { namedMs: tree.namedMs(bucket, key, at) };
+  }
+
+  private folderOf(bucket: BucketRow, { folder, sinceMs }: NameRow, at: number | undefined): StoredFolder {
+    const { tree } = this.store;
+    const marker = tree.shown(bucket, tree.child(folder, '', at), at)?.file;
     return { createdMs: sinceMs, marker: marker && storedFile(marker, NO_PARTS) };
   }
 

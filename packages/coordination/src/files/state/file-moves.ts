@@ -2,7 +2,6 @@
  * Moves, copies and removals of files and whole folders. Without versioning, moving a folder within its bucket or
  * removing it changes one name. Otherwise each file is written or removed, still in one revision (F11).
  */
-import { crc32c, latin1Encode } from '@synod/consensus';
 import type { ChangeInput } from '../model/blob-upkeep.ts';
 import type { CopyFiles, FileWritten, MoveFiles } from '../model/file-changes.ts';
 import { FileRefusal } from '../model/file-refusal.ts';
@@ -10,8 +9,8 @@ import type { FilePlace } from '../model/file-values.ts';
 import {
   FOLDER_ATTRIBUTES_LENGTH_MAX,
   FOLDER_FILES_MAX,
+  FOLDER_PARTS_MAX,
   KEY_BYTES_MAX,
-  RECENT_MOVES_MAX,
 } from '../model/limits.ts';
 import { attributesLength, patched } from './file-attributes.ts';
 import { checkCondition, fileKey, keepParent } from './file-edits.ts';
@@ -19,7 +18,8 @@ import type { RowSteps } from './file-parts.ts';
 import type { BucketEdit, ChangeStamp, FileRow } from './file-tables.ts';
 import { storedFile } from './file-versions.ts';
 import { folderPath, isFolderName } from './name-tree.ts';
-import { type ByteText, checkedKey, numberKey } from './row-keys.ts';
+import { isRecentMove, rememberMove } from './recent-moves.ts';
+import { type ByteText, checkedKey } from './row-keys.ts';
 import type { FileStoreParts } from './store-parts.ts';
 
 /** A file, or a folder with everything below it. */
@@ -51,12 +51,10 @@ export class FileMoves {
   *move(stamp: ChangeStamp, change: ChangeInput<'move'>): RowSteps<FileWritten> {
     const { token, from, to } = change;
     if (token === undefined) return yield* this.moveOnce(stamp, change);
-    const { recentMoves } = this.store.tables;
     const move = JSON.stringify([token, from.bucket, from.key, to.bucket, to.key]);
-    const slot = numberKey(crc32c(latin1Encode(move)) % RECENT_MOVES_MAX);
-    if (recentMoves.get(slot) === move) return { file: undefined, hasReplaced: false };
+    if (isRecentMove(this.store, stamp, move)) return { file: undefined, hasReplaced: false };
     const written = yield* this.moveOnce(stamp, change);
-    recentMoves.put(slot, move);
+    rememberMove(this.store, stamp, move);
     return written;
   }
 
@@ -212,13 +210,19 @@ export class FileMoves {
       const file = tree.file(bucket, prefix, at);
       return file === undefined ? content : content.set('', file);
     }
-    let length = 0;
+    let [length, parts] = [0, 0];
     for (const { key, row } of tree.walk(bucket, { prefix, from: prefix, at })) {
       yield;
       if (row?.file === undefined) continue;
       content.set(key.slice(prefix.length), row.file);
       length += attributesLength(row.file.attributes);
-      if (content.size > FOLDER_FILES_MAX || length > FOLDER_ATTRIBUTES_LENGTH_MAX) throw tooManyFiles();
+      if (this.store.isRevised()) parts += row.file.parts.length;
+      if (
+        content.size > FOLDER_FILES_MAX ||
+        length > FOLDER_ATTRIBUTES_LENGTH_MAX ||
+        parts > FOLDER_PARTS_MAX
+      )
+        throw tooManyFiles();
     }
     return content;
   }
@@ -287,6 +291,6 @@ function contains(outer: Subject, inner: Subject): boolean {
 function tooManyFiles(): FileRefusal {
   return new FileRefusal(
     'tooLarge',
-    `more than ${FOLDER_FILES_MAX} files, or 64 MiB of attributes, in one step`,
+    `more than ${FOLDER_FILES_MAX} files, ${FOLDER_PARTS_MAX} parts or 64 MiB of attributes, in one step`,
   );
 }

@@ -52,6 +52,12 @@ export class FileParts {
     }
   }
 
+  /** How many rows still have a part that this edit has released. */
+  references({ bucket, nowMs }: BucketEdit, id: number): number {
+    const { sharedParts, unnamedParts } = this.tables;
+    return unnamedParts.get(numberKey(bucket.id, nowMs, id)) ? 0 : 1 + (sharedParts.get(numberKey(id)) ?? 0);
+  }
+
   /** Deletes the parts that lost their last reference until then. Yields before each change. */
   *free(bucket: number, untilMs: number): RowSteps {
     const { unnamedParts, extents, inlineParts } = this.tables;

@@ -1,13 +1,14 @@
 /**
- * Ends what has expired: trash, uploads, locks, and data without a name. All steps here yield *before* each change and
+ * Ends what has expired: trash, uploads, locks, tokens of moves, and data without a name. All steps here yield *before* each change and
  * leave a sound state there. So a command may stop after any number of them, and the first tells whether work is due.
  */
 import { present } from '../../state/present.ts';
 import { BATCH_MAX, TRASH_MIN_MS, UNNAMED_MS, UPLOAD_MS } from '../model/limits.ts';
 import type { RowSteps } from './file-parts.ts';
-import { type BucketEdit, type ChangeStamp, nextSerial, type TrashRow } from './file-tables.ts';
+import { type BucketEdit, type ChangeStamp, endOf, nextSerial, type TrashRow } from './file-tables.ts';
 import type { FileUploads } from './file-uploads.ts';
-import { NUMBER_BYTES, numberIn, numberKey } from './row-keys.ts';
+import { forgetMoves } from './recent-moves.ts';
+import { numberIn, numberKey } from './row-keys.ts';
 import type { FileStoreParts } from './store-parts.ts';
 
 const FOR_EVER = Number.POSITIVE_INFINITY;
@@ -43,6 +44,7 @@ export class FileSweep {
     const { tables, parts, locks } = this.store;
     const { nowMs } = stamp;
     yield* locks.expire(nowMs);
+    yield* forgetMoves(this.store, nowMs);
     for (const [, bucket] of tables.buckets.scan()) {
       yield* parts.free(bucket.id, nowMs - UNNAMED_MS);
       yield* this.uploads.expire({ ...stamp, bucket }, nowMs - UPLOAD_MS);
@@ -81,7 +83,7 @@ export class FileSweep {
     { ownedFolder: folder, historyKey, removedMs }: TrashRow,
   ): RowSteps {
     const { tables, tree } = this.store;
-    const removal = { bucket, revision: numberIn(historyKey, -NUMBER_BYTES), nowMs: removedMs };
+    const removal = { bucket, revision: endOf(historyKey), nowMs: removedMs };
     for (const [name, row] of tables.names.scan(numberKey(folder))) {
       yield;
       tables.wholeFolders.remove(numberKey(folder));
@@ -95,7 +97,7 @@ export class FileSweep {
       tables.history.get(trashed.historyKey),
       'a name in the trash has its row in the history',
     );
-    const until = numberIn(trashed.historyKey, -NUMBER_BYTES);
+    const until = endOf(trashed.historyKey);
     if (trashed.ownedFolder !== 0) tables.folders.remove(numberKey(trashed.ownedFolder));
     buckets.raiseHorizon(edit.bucket, until);
     const snapshot = tables.snapshots.first(numberKey(edit.bucket.id), numberKey(since))?.[1];

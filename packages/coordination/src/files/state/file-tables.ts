@@ -27,12 +27,14 @@ import { type ByteText, NUMBER_BYTES, numberIn } from './row-keys.ts';
 import { ROW_FORMAT, type RowStore, TypedRows } from './typed-rows.ts';
 
 /** Each row with a file holds one reference to each of its parts. */
-export interface FileRow extends Omit<StoredFile, 'inline' | 'versionId'> {
+export interface FileRow extends Omit<StoredFile, 'inline' | 'versionId' | 'namedMs'> {
   /** Orders the versions of a key. */
   readonly serial: number;
   readonly isNullVersion: boolean;
   /** The id of the upload in parts that made it, or empty. */
   readonly upload: string;
+  /** When a move gave it its key. Undefined: there was none, or it was before REVISED_IN. */
+  readonly movedMs: number | undefined;
 }
 
 /** What a name in a folder stands for. */
@@ -94,8 +96,7 @@ const SUM: FieldCodec<number> = {
 };
 export const BLOB_ID = fieldsOf<BlobId>({ life: COUNT, number: COUNT });
 const PART = { id: COUNT, size: COUNT, checksum: TEXT };
-const FILE = fieldsOf<FileRow>({
-  serial: COUNT,
+const FILE_REST = fieldsOf<Omit<FileRow, 'serial' | 'movedMs'>>({
   isNullVersion: FLAG,
   upload: TEXT,
   revision: COUNT,
@@ -105,6 +106,20 @@ const FILE = fieldsOf<FileRow>({
   attributes: ATTRIBUTES,
   parts: listOf(fieldsOf<FilePart>(PART)),
 });
+/** Begins with the serial, which is never 0. A moved file has a 0 and its `movedMs` before that. */
+const FILE: FieldCodec<FileRow> = {
+  write(writer, file) {
+    if (file.movedMs !== undefined) for (const number of [0, file.movedMs]) writer.varint(number);
+    writer.varint(file.serial);
+    FILE_REST.write(writer, file);
+  },
+  read(reader) {
+    const first = reader.varint();
+    const movedMs = first === 0 ? reader.varint() : undefined;
+    const serial = first || reader.varint();
+    return Object.assign(FILE_REST.read(reader), { serial, movedMs });
+  },
+};
 const NAME = fieldsOf<NameRow>({ since: COUNT, sinceMs: COUNT, folder: COUNT, file: optional(FILE) });
 const BUCKET = fieldsOf<BucketRow>({
   id: COUNT,
@@ -169,7 +184,7 @@ const TABLES = {
   names: [68, NAME],
   /** Folder. */
   folders: [69, fieldsOf<FolderSums>({ files: COUNT, bytes: SUM, longest: COUNT })],
-  /** Folder, ended name, the revision that ended this meaning. */
+  /** Folder, ended name, the revision that ended this meaning. Folder 0 has the ids of erased versions. */
   history: [70, NAME],
   /** Bucket, time, serial. */
   trash: [71, TRASH],
@@ -211,7 +226,7 @@ const TABLES = {
   placed: [89, BLOB_ID],
   /** Disk. */
   disks: [90, DISK],
-  /** One of a fixed number of slots → the token and paths of the last move that fell into it. */
+  /** Period, hash, revision → the token and paths of a move. Before REVISED_IN: one of a fixed number of slots. */
   recentMoves: [91, TEXT],
   /** Folder that lies in the trash as it was removed → its key in `trash`. */
   wholeFolders: [92, LATIN1],
@@ -244,6 +259,11 @@ export function openFileTables(backend: RowStore): FileTables {
     new TypedRows<unknown>(backend, number, codec),
   ]);
   return Object.fromEntries(opened) as FileTables;
+}
+
+/** The revision that ended the row of the history with this key. */
+export function endOf(historyKey: string): number {
+  return numberIn(historyKey, -NUMBER_BYTES);
 }
 
 /** A number from 1 that no bucket, folder, part, version or upload has had. */

@@ -40,6 +40,7 @@ export function storedFile(file: FileRow, parts = file.parts): StoredFile {
     size,
     etag,
     modifiedMs,
+    namedMs: file.movedMs ?? modifiedMs,
     attributes,
     inline: EMPTY_BODY.inline,
     parts,
@@ -56,6 +57,7 @@ interface VersionNeeds {
   readonly tree: NameTree;
   readonly parts: FileParts;
   readonly buckets: FileBuckets;
+  readonly isRevised: () => boolean;
 }
 
 export class FileVersions {
@@ -125,6 +127,9 @@ export class FileVersions {
     if (tree.file(bucket, key)?.serial === version.file.serial)
       tree.set(edit, filePath(key), undefined, 'trashed');
     else parts.release(edit, this.take(bucket, key, version.file).parts);
+    // Without versioning, tools name the null version when they mean the file, and the trash is its only protection.
+    if (bucket.versioning !== 'off' && !version.isDeleteMarker && this.store.isRevised())
+      tree.erase(edit, version.file);
     const latest = tree.file(bucket, key) === undefined ? this.find(bucket, key) : undefined;
     if (latest?.isDeleteMarker === false)
       tree.set(edit, filePath(key), { folder: 0, file: this.take(bucket, key, latest.file) }, 'hidden');
@@ -142,6 +147,7 @@ export class FileVersions {
       size,
       etag,
       modifiedMs,
+      movedMs: modifiedMs < nowMs && this.store.isRevised() ? nowMs : undefined,
       attributes,
       parts,
     };
@@ -160,7 +166,10 @@ export class FileVersions {
     }
     if (file === undefined || fate === 'hidden') return;
     parts.share(file.parts);
-    this.keep(bucket, key, { isDeleteMarker: false, file });
+    // The version no longer lies in the tree, which may be all that knows of its move.
+    const namedMs = this.store.isRevised() ? tree.namedMs(bucket, key) : 0;
+    const movedMs = namedMs > file.modifiedMs ? namedMs : undefined;
+    this.keep(bucket, key, { isDeleteMarker: false, file: { ...file, movedMs } });
   }
 
   private keep(bucket: BucketRow, key: ByteText, version: VersionRow): void {
@@ -172,7 +181,7 @@ export class FileVersions {
   }
 
   /** The caller gets the row's reference to the parts. */
-  private take(bucket: BucketRow, key: ByteText, file: FileRow): FileRow {
+  take(bucket: BucketRow, key: ByteText, file: FileRow): FileRow {
     const { tables, buckets } = this.store;
     tables.versions.remove(numberKey(bucket.id) + versionKey(key, file.serial));
     if (file.isNullVersion) tables.nullVersions.remove(numberKey(bucket.id) + key);

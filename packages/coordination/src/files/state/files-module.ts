@@ -31,6 +31,7 @@ const ROWS_OVERHEAD_BYTES = 512;
 export const filesModule: StateModule<FilesCommand, FilesResult, FilesState> = {
   name: 'files',
   since: 3,
+  newerCommands: { purge: 4 },
   revisedIn: REVISED_IN,
   tables: FILE_TABLE_NUMBERS.map((number) => ({ number, inNewCluster: 'kept' })),
   tags: [...BY_TAG.keys()],

@@ -18,11 +18,13 @@ import { checkPut, lockFile, patchFile, putFile, removeFiles } from './file-edit
 import { FileListings } from './file-listings.ts';
 import { FileMoves } from './file-moves.ts';
 import type { RowSteps } from './file-parts.ts';
+import { FilePurge } from './file-purge.ts';
 import { FileSweep } from './file-sweep.ts';
 import type { ChangeStamp } from './file-tables.ts';
 import { FileUploads } from './file-uploads.ts';
 import { checkedKey } from './row-keys.ts';
 import { type FileStoreParts, openStoreParts } from './store-parts.ts';
+import { weighTrash } from './trash-weights.ts';
 
 export interface FilesCommand<Kind extends keyof StoreChanges = keyof StoreChanges> {
   readonly module: 'files';
@@ -142,6 +144,7 @@ export class FilesState implements ModuleState<FilesCommand, FilesResult> {
       createSnapshot: (input, stamp) => buckets.createSnapshot(buckets.edit(stamp, input), input.name),
       deleteSnapshot: ({ bucket, name }) => buckets.deleteSnapshot(buckets.named(bucket), name),
       emptyTrash: (input, stamp) => sweep.emptyTrash(buckets.edit(stamp, input), input.untilMs),
+      purge: (input, stamp) => new FilePurge(store, buckets.edit(stamp, input)).run(input.key),
       boot: (input, { revision }) => disks.boot(revision, input),
       raiseFloor: (input) => disks.raiseFloor(input),
       roster: (input) => disks.follow(input, (disk) => ledger.holdsBlobs(disk)),
@@ -187,6 +190,7 @@ export class FilesState implements ModuleState<FilesCommand, FilesResult> {
       held: (input) => ledger.held(input),
       released: () => ledger.takeReleased(),
       isSweepDue: (_, nowMs) => sweep.isDue(nowMs),
+      trashWeight: (input) => weighTrash(store, input),
       unreadable: (input) => listings.unreadable(input),
     };
   }

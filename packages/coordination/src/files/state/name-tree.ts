@@ -14,7 +14,7 @@ import {
   nextSerial,
   type TrashRow,
 } from './file-tables.ts';
-import { AFTER_ALL, type ByteText, endedKey, endedTextIn, numberKey } from './row-keys.ts';
+import { AFTER_ALL, type ByteText, endedKey, endedTextIn, numberKey, publicId } from './row-keys.ts';
 
 /** The names that lead from a bucket to a file or folder. The first is that of the root folder. */
 export type NamePath = readonly ByteText[];
@@ -67,12 +67,44 @@ export class NameTree {
   }
 
   file(bucket: BucketRow, key: ByteText, at?: number): FileRow | undefined {
-    return this.lookUp(bucket, filePath(key), at)?.file;
+    return this.shown(bucket, this.lookUp(bucket.id, filePath(key), at), at)?.file;
+  }
+
+  /** When the file got its key, by its own move or by that of a folder above it. */
+  namedMs(bucket: BucketRow, key: ByteText, at?: number): number {
+    let [folder, namedMs] = [bucket.id, 0];
+    for (const name of filePath(key)) {
+      const row = present(this.child(folder, name, at), 'only a file that exists has a time');
+      // A later row of a file is that of new attributes, or of a version that was uncovered.
+      const { file } = row;
+      const isLater = file !== undefined && file.revision !== row.since;
+      namedMs = Math.max(namedMs, isLater ? (file.movedMs ?? file.modifiedMs) : row.sinceMs);
+      folder = row.folder;
+    }
+    return namedMs;
+  }
+
+  /** Hides a version from all of the past but the snapshots (F16). The mark expires with the trash that it hides. */
+  erase(edit: BucketEdit, { serial }: FileRow): void {
+    const row = { since: edit.revision, sinceMs: edit.nowMs, folder: 0, file: undefined };
+    this.archive(
+      edit,
+      { folder: 0, name: publicId(serial), row },
+      { shownAs: undefined, size: 0, ownedFolder: 0 },
+    );
+  }
+
+  /** The row, unless it is that of an erased version and `at` is no snapshot. */
+  shown(bucket: BucketRow, row: NameRow | undefined, at: number | undefined): NameRow | undefined {
+    if (at === undefined || row?.file === undefined) return row;
+    const { history, snapshots } = this.tables;
+    const isErased = history.first(numberKey(0) + endedKey(publicId(row.file.serial))) !== undefined;
+    return isErased && snapshots.get(numberKey(bucket.id, at)) === undefined ? undefined : row;
   }
 
   /** Undefined also for the root of an empty bucket. */
   folder(bucket: BucketRow, name: ByteText, at?: number): NameRow | undefined {
-    return this.lookUp(bucket, folderPath(name), at);
+    return this.lookUp(bucket.id, folderPath(name), at);
   }
 
   hasParent(bucket: BucketRow, key: ByteText, at?: number): boolean {
@@ -97,9 +129,9 @@ export class NameTree {
   *walk(bucket: BucketRow, walk: NameWalk): Generator<WalkedName> {
     const root = this.folder(bucket, '', walk.at);
     if (root === undefined) return;
-    for (const name of this.walkFolder(root.folder, '', walk)) {
-      if (!name.key.startsWith(walk.prefix)) return;
-      yield name;
+    for (const { key, row } of this.walkFolder(root.folder, '', walk)) {
+      if (!key.startsWith(walk.prefix)) return;
+      yield { key, row: this.shown(bucket, row, walk.at) };
     }
   }
 
@@ -113,9 +145,29 @@ export class NameTree {
     meaning: Pick<NameRow, 'folder' | 'file'> | undefined,
     fate: NameFate,
   ): void {
+    this.setBelow(edit, { top: edit.bucket.id, path }, meaning, fate);
+    this.tables.moments.put(numberKey(edit.bucket.id, Math.floor(edit.nowMs / 1000)), edit.revision);
+  }
+
+  /** Moves a file from a removed folder to the history, if it was there before `until`. Views of the past stay the same. */
+  takeOutOfRemoved(removal: BucketEdit, top: number, path: NamePath, until: number): void {
+    const row = this.lookUp(top, path, undefined);
+    if (row?.file === undefined || row.since >= until) return;
+    this.setBelow(removal, { top, path }, undefined, 'hidden');
+    if (this.addToSums(top, { files: -1, bytes: -row.file.size, longest: 0 }) === 0)
+      this.tables.wholeFolders.remove(numberKey(top));
+  }
+
+  /** Leaves the sums of `top` to the caller. */
+  private setBelow(
+    edit: BucketEdit,
+    { top, path }: { top: number; path: NamePath },
+    meaning: Pick<NameRow, 'folder' | 'file'> | undefined,
+    fate: NameFate,
+  ): void {
     /** The names of the folders on the way, from the top. */
     const above: { folder: number; name: ByteText }[] = [];
-    let folder = edit.bucket.id;
+    let folder = top;
     for (const name of path.slice(0, -1)) {
       above.push({ folder, name });
       folder = this.enter(edit, folder, name);
@@ -137,7 +189,6 @@ export class NameTree {
       if (this.addToSums(inner.folder, change) === 0) this.retire(edit, outer, undefined);
       inner = outer;
     }
-    this.tables.moments.put(numberKey(edit.bucket.id, Math.floor(edit.nowMs / 1000)), edit.revision);
   }
 
   /** Moves a row from the present to the history, where it ends at the edit's revision. */
@@ -182,10 +233,10 @@ export class NameTree {
     });
   }
 
-  private lookUp(bucket: BucketRow, path: NamePath, at: number | undefined): NameRow | undefined {
+  private lookUp(top: number, path: NamePath, at: number | undefined): NameRow | undefined {
     let row: NameRow | undefined;
     for (const name of path) {
-      row = this.child(row?.folder ?? bucket.id, name, at);
+      row = this.child(row?.folder ?? top, name, at);
       if (row === undefined) break;
     }
     return row;

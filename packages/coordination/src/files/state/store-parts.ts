@@ -29,6 +29,6 @@ export function openStoreParts(backend: Backend, isRevised: () => boolean): File
   const parts = new FileParts(tables, ledger);
   const tree = new NameTree(tables, parts);
   const buckets = new FileBuckets(tables, tree, isRevised);
-  const versions = new FileVersions({ tables, tree, parts, buckets });
+  const versions = new FileVersions({ tables, tree, parts, buckets, isRevised });
   return { tables, disks, ledger, parts, tree, buckets, versions, locks: new FileLocks(tables), isRevised };
 }

@@ -17,6 +17,7 @@ export const files: Capability<FileSettings> = {
       'files bucket': ['filesBucket', 'create a bucket, or set its quota and trash'],
       'files snapshot': ['filesSnapshot', 'create, list or delete snapshots of a bucket'],
       'files empty-trash': ['filesEmptyTrash', 'delete the trash of a bucket for good'],
+      'files purge': ['filesPurge', 'delete one file for good, with its versions and its past'],
       'files health': ['filesHealth', 'show the copies of files, and who may be switched off'],
     }),
     ...commandsOf(() => import('./commands/files-copy.ts'), {

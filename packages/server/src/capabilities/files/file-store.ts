@@ -178,6 +178,7 @@ export class FileStoreServer implements RunningCapability {
       call: async (member, request) => this.calls.move(await streams.call(member, request)),
       members: (isLinearizable) => this.members(isLinearizable),
       isFull: () => this.group?.machine.hasAlarm('noSpace') === true,
+      storeSize: () => this.storeSize(),
       isLeader: () => this.group?.service.status().leader === host.service.memberId,
       isHeld: () => this.holds.isHeld,
       log: (level, message, facts) => host.log[level](message, facts),
@@ -185,6 +186,21 @@ export class FileStoreServer implements RunningCapability {
         this.report = report;
       },
     };
+  }
+
+  private async storeSize(): ReturnType<MemberThreadCalls['storeSize']> {
+    const { group } = this;
+    if (group === undefined) throw new FileRefusal('unavailable');
+    const { machine, service, closing } = group;
+    // Removed rows give their room back only with a commit. If it fails, so does the member's next one.
+    if (machine.durableIndex < machine.appliedIndex)
+      await new Promise<unknown>((resolve) => {
+        closing.addEventListener('abort', resolve);
+        machine.persist(() => resolve(closing.removeEventListener('abort', resolve)));
+      });
+    if (closing.aborted) throw new FileRefusal('unavailable');
+    const { storeBytesUsed, storeBytesMax } = service.status();
+    return { usedBytes: storeBytesUsed, quotaBytes: storeBytesMax, hasAlarm: machine.hasAlarm('noSpace') };
   }
 
   private members(isLinearizable: boolean): Promise<readonly MemberFacts[]> {

@@ -74,6 +74,17 @@ test('restore undoes a replacement and a removal, and a snapshot outlives the tr
   assert.match(await files('ls -r past'), /^\S+ +5 B {2}d\/a\n$/);
 });
 
+test('purge deletes a file for good, also one that is only in the past', async () => {
+  await files('bucket leak');
+  await files('cp - files:leak/.env', 'password');
+  await files('snapshot leak before');
+  await files('rm leak/.env');
+  assert.equal(await files('purge leak/.env'), 'Purged leak/.env\n');
+  await fails('restore leak/.env', /not in the trash/);
+  await s3.play([['GET /leak_at_before/.env', '404 NoSuchKey']]);
+  await fails('purge leak/.env', /does not exist/);
+});
+
 test('a listing of the past gets through thousands of later names', async () => {
   await files('bucket many');
   await files('cp - files:many/z');

@@ -18,6 +18,8 @@ for (const line of [
   'role add ann',
   'role grant-permission ann readwrite --prefix //files/team/ann/',
   'role grant-permission ann read --prefix //files/team/shared/',
+  'role grant-permission ann read --prefix //past/team/shared/',
+  'role grant-permission ann read --prefix //past/team/secret/',
   'user grant-role ann ann',
   'auth enable',
 ])
@@ -173,6 +175,31 @@ test("a lock's token works only for its user", async () => {
     ['PUT /team/ann/held', 423, { if: `(${token})` }],
     ['UNLOCK /team/ann/held', 403, { 'lock-token': token }],
   ]);
+});
+
+test('the past needs a right of its own besides that to the file, at both doors', async () => {
+  await synod(endpoint, 'files snapshot team then --user root:root-password');
+  const past = '/team_at_then';
+  await ann.play([
+    [`GET ${past}/shared/s`, 200],
+    [`GET ${past}?prefix=shared%2F`, 200],
+    ['PUT /team/ann/restored', 200, { 'x-amz-copy-source': `${past}/shared/s` }],
+    [`GET ${past}/secret/x`, DENIED],
+    [`GET ${past}/ann/a`, DENIED],
+    [`GET ${past}/ann/a?attributes`, DENIED],
+    [`GET ${past}/ann/a?tagging`, DENIED],
+    [`GET ${past}?prefix=ann%2F`, DENIED],
+    [`GET ${past}?list-type=2&prefix=ann%2F`, DENIED],
+    ['PUT /team/ann/restored', DENIED, { 'x-amz-copy-source': `${past}/ann/a` }],
+  ]);
+  assert.match((await ann.send(`GET ${past}/ann/a`)).text, /the key \/\/past\/team\/ann\/a/);
+  await annsMount.play([
+    [`GET ${past}/shared/s`, 200],
+    [`GET ${past}/ann/a`, 403],
+    [`PROPFIND ${past}/ann/`, 403, { depth: '1' }],
+    [`COPY ${past}/ann/`, 403, { destination: '/team/ann/again/' }],
+  ]);
+  assert.doesNotMatch((await annsMount.ok(`PROPFIND ${past}/`, { depth: '1' })).text, /\/ann\//);
 });
 
 test('a deleted user loses both doors', async () => {

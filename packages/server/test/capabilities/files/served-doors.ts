@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { until } from '@synod/network/test/until.ts';
 import type { FileSettings } from '../../../src/capabilities/files/doors/door-config.ts';
-import { type Ending, TestCluster } from '../../member/test-cluster.ts';
+import { type ClusterOptions, type Ending, TestCluster } from '../../member/test-cluster.ts';
 import { type Credentials, DoorClient } from './door-client.ts';
 
 const ANY_PORT = ['http://127.0.0.1:0'];
@@ -24,8 +24,16 @@ export interface ServedDoors {
   readonly endpoint: string;
 }
 
-export async function serveDoors(ending: Ending, settings: Partial<FileSettings> = {}): Promise<ServedDoors> {
-  const cluster = await TestCluster.started(ending, { size: 1, files: { ...SETTINGS, ...settings } });
+export async function serveDoors(
+  ending: Ending,
+  settings: Partial<FileSettings> = {},
+  options: ClusterOptions = {},
+): Promise<ServedDoors> {
+  const cluster = await TestCluster.started(ending, {
+    ...options,
+    size: 1,
+    files: { ...SETTINGS, ...settings },
+  });
   const { protocolPorts, clientPorts } = cluster.members[0]!.running!;
   const s3 = new DoorClient(protocolPorts['s3']![0]!);
   await untilOutcome(s3, 'GET /', '200');

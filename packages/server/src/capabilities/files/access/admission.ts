@@ -3,11 +3,10 @@
 import type { IncomingMessage } from 'node:http';
 import type { AccessKey } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
-import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
 import { isLocalProgram } from '../../../host/http/local-program.ts';
 import { DoorRefusal } from '../exchange/door-refusal.ts';
 import type { AccountClaim, AccountSource } from './account-lookup.ts';
-import { type FileRight, type FileRights, guardOf, rightsOf } from './file-rights.ts';
+import { type FileRight, type FileRights, type GuardedPlace, guardsOf, rightsOf } from './file-rights.ts';
 import { ACCOUNT_LIFETIME_MS, CACHED_ACCOUNTS_MAX } from './limits.ts';
 
 export interface DoorVisitor {
@@ -16,7 +15,7 @@ export interface DoorVisitor {
   readonly accessKey: AccessKey | undefined;
   readonly may: FileRights;
   /** Rejects unless the user has the right. Sees a right that was granted a moment ago. */
-  require(right: FileRight, place: FilePlace): Promise<void>;
+  require(right: FileRight, place: GuardedPlace): Promise<void>;
 }
 
 export class DoorAdmission {
@@ -73,11 +72,11 @@ export class DoorAdmission {
   }
 }
 
-function denial(user: string, right: FileRight, place: FilePlace): DoorRefusal {
+function denial(user: string, right: FileRight, place: GuardedPlace): DoorRefusal {
   const access = right.startsWith('write') ? 'write' : 'read';
   const what = right === access ? 'key' : 'prefix';
   return new DoorRefusal(
     'denied',
-    `The user ${user} needs a role that may ${access} the ${what} ${guardOf(place)}, by a permission that begins with //. See \`synod role grant-permission\`.`,
+    `The user ${user} needs a role that may ${access} the ${what} ${guardsOf(place).join(` and the ${what} `)}, by a permission that begins with //. See \`synod role grant-permission\`.`,
   );
 }

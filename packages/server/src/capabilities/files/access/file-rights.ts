@@ -1,10 +1,11 @@
 /**
  * What a user may do with files. Roles have permissions for keys only, so each file stands for the key
- * `//files/BUCKET/KEY`. No such key is stored.
+ * `//files/BUCKET/KEY`, and its past also for `//past/BUCKET/KEY`. No such key is stored.
  */
 import type { Permission } from '@synod/coordination/auth/auth-commands.ts';
 import { reachesQueuesAndFiles } from '@synod/coordination/auth/guarded-names.ts';
 import { spansByAccess } from '@synod/coordination/auth/rights.ts';
+import type { FileLookup } from '@synod/coordination/files/model/file-questions.ts';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
 import { type Key, key } from '@synod/coordination/state/values.ts';
 
@@ -14,7 +15,9 @@ import { type Key, key } from '@synod/coordination/state/values.ts';
  */
 export type FileRight = 'read' | 'write' | 'readAll' | 'writeAll' | 'see';
 
-export type FileRights = (right: FileRight, place: FilePlace) => boolean;
+export type GuardedPlace = FilePlace & Pick<FileLookup, 'at'>;
+
+export type FileRights = (right: FileRight, place: GuardedPlace) => boolean;
 
 export function rightsOf(permissions: readonly Permission[] | 'all'): FileRights {
   if (permissions === 'all') return () => true;
@@ -29,10 +32,12 @@ export function rightsOf(permissions: readonly Permission[] | 'all'): FileRights
     see: (name) =>
       readable.has(name) || writable.has(name) || permissions.some(({ span }) => span.from.startsWith(name)),
   };
-  return (right, place) => checks[right](key(Buffer.from(guardOf(place)).toString('latin1')));
+  return (right, place) =>
+    guardsOf(place).every((guard) => checks[right](key(Buffer.from(guard).toString('latin1'))));
 }
 
-/** The key that a role needs a permission for. */
-export function guardOf(place: FilePlace): string {
-  return `//files/${place.bucket}/${place.key}`;
+/** The keys that a user needs permissions for. The past has what was deleted, so the right to read does not cover it. */
+export function guardsOf(place: GuardedPlace): string[] {
+  const trees = place.at === undefined ? ['files'] : ['files', 'past'];
+  return trees.map((tree) => `//${tree}/${place.bucket}/${place.key}`);
 }

@@ -1,4 +1,4 @@
-/** `synod files ls|rm|bucket|snapshot|empty-trash|health`. */
+/** `synod files ls|rm|bucket|snapshot|empty-trash|purge|health`. */
 import { DAY_MS } from '@synod/coordination/files/model/limits.ts';
 import type { FilesHealth } from '../../../capabilities/files/core/health-report.ts';
 import { clientCommand } from '../../../cli/client/client-command.ts';
@@ -142,6 +142,21 @@ export const filesEmptyTrash = clientCommand({
     let batch = await callFiles(context, 'emptyTrash', { bucket });
     while (!batch.isDone) batch = await callFiles(context, 'emptyTrash', { bucket, untilMs: batch.untilMs });
     return report(context, {}, [`The trash of ${bucket} is empty`]);
+  },
+});
+
+export const filesPurge = clientCommand({
+  usage: '<bucket>/<key>',
+  description:
+    'The file leaves the present, its versions, the trash and all snapshots. This cannot be undone. Backups keep it. The exit code is 1 if a copy keeps its data.',
+  flags: {},
+  examples: ['synod files purge site/.env'],
+  async run(context) {
+    const { bucket, key } = placeOf(firstWord(context, 'one path'));
+    const output = await callFiles(context, 'purge', { bucket, key });
+    const kept = `${bucket}/${key} was copied or moved, and another key still has its data: purge that one too`;
+    report(context, output, [output.isKeptElsewhere ? kept : `Purged ${bucket}/${key}`]);
+    return output.isKeptElsewhere ? EXIT_FAILED : EXIT_OK;
   },
 });
 

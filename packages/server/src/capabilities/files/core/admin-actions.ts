@@ -70,6 +70,7 @@ export function adminActions(keeper: ThreadKeeper, member: ThreadCalls<MemberThr
     async emptyTrash({ bucket, untilMs = Date.now() }: { bucket: string; untilMs?: number | undefined }) {
       return { ...(await files.change('emptyTrash', { bucket, untilMs })), untilMs };
     },
+    purge: (place: FilePlace) => files.change('purge', place),
     snapshots: async (question: Question<'snapshots'>) => ({
       snapshots: await files.ask('snapshots', question),
     }),

@@ -19,7 +19,7 @@ export interface KeeperReport {
   readonly totals: Readonly<Partial<Record<KeeperEvent['kind'], number>>>;
 }
 
-export interface MemberThreadCalls extends FileStatePort, Pick<KeeperPorts, 'call'> {
+export interface MemberThreadCalls extends FileStatePort, Required<Pick<KeeperPorts, 'call' | 'storeSize'>> {
   members(isLinearizable: boolean): Promise<readonly MemberFacts[]>;
   isLeader(): boolean;
   isHeld(): boolean;

@@ -11,6 +11,10 @@ const COUNTERS = {
   scrubbed: ['synod_files_scrubbed_bytes_total', 'Bytes that the scrub has checked on this member.'],
   damaged: ['synod_files_damaged_blobs_total', 'Copies on this member that were found missing or bad.'],
   collected: ['synod_files_collected_blobs_total', 'Blobs that this member has cleared away as garbage.'],
+  gaveWay: [
+    'synod_files_trash_given_up_bytes_total',
+    'Bytes of trash that this member gave up early, for new writes.',
+  ],
 } as const;
 
 export function addStoreMetrics(

@@ -23,6 +23,12 @@ const OPENING_WAIT_MS = 7_000;
 const OPENING_POLL_MS = 20;
 /** A failing disk may have millions of bad files. After this many, each thousandth is logged. */
 const DAMAGES_LOGGED = 100;
+const GAVE_WAY = {
+  store:
+    "old trash gave way, because the store of names and small files is nearly full: shorten the bucket's --trash, or raise --quota-backend-bytes",
+  blobs:
+    "old trash gave way, because the disks of blobs are full: shorten the bucket's --trash, or add space",
+} as const;
 
 export class ThreadKeeper {
   readonly files: FileAccess = {
@@ -98,6 +104,7 @@ export class ThreadKeeper {
       },
       isLeader: remote.isLeader,
       isHeld: remote.isHeld,
+      storeSize: remote.storeSize,
       checksum: crc32,
       uniqueText: () => randomUUID(),
       nowMs: () => performance.now(),
@@ -109,6 +116,12 @@ export class ThreadKeeper {
   private observe(event: KeeperEvent): void {
     const total = (this.totals[event.kind] ?? 0) + ('bytes' in event ? event.bytes : 1);
     this.totals[event.kind] = total;
+    if (event.kind === 'gaveWay')
+      this.log.warn(GAVE_WAY[event.space], {
+        bucket: event.bucket,
+        'removed-until': event.untilMs === 0 ? undefined : new Date(event.untilMs).toISOString(),
+        bytes: event.bytes,
+      });
     if (event.kind === 'detached')
       this.log.error(
         'the directory of blobs is gone or unreadable: mount it again, or restart this member with an empty one',

@@ -6,6 +6,12 @@ import type { DoorExchange } from './door-exchange.ts';
 import { DoorRefusal } from './door-refusal.ts';
 import { httpDate, isNotModified, quotedEtag } from './preconditions.ts';
 
+/** A stored page must not run scripts with the credentials, or in the network, of the user who opens it. */
+export const PAGE_POLICY = {
+  'content-security-policy': 'sandbox allow-downloads',
+  'x-content-type-options': 'nosniff',
+} as const;
+
 /** From `start` to before `end`. */
 export interface FileRange {
   readonly start: number;
@@ -27,7 +33,12 @@ export async function sendFile(
   download: FileDownload,
 ): Promise<void> {
   const { file, shownMs = file.modifiedMs } = download;
-  const headers = { etag: quotedEtag(file), 'last-modified': httpDate(shownMs), ...download.headers };
+  const headers = {
+    etag: quotedEtag(file),
+    'last-modified': httpDate(shownMs),
+    ...download.headers,
+    ...PAGE_POLICY,
+  };
   if (isNotModified((name) => exchange.header(name), { ...file, shownMs })) {
     const { etag, expires, 'cache-control': caching, 'last-modified': modified } = headers;
     return exchange.send(304, { etag, expires, 'cache-control': caching, 'last-modified': modified });

@@ -7,6 +7,8 @@ import { RACE_ATTEMPTS_MAX } from './limits.ts';
 export type HeaderSource = (name: string) => string | undefined;
 
 export interface FileValidators extends Pick<StoredFile, 'etag' | 'modifiedMs'> {
+  /** A move may have put the file in the place of a newer one. */
+  readonly namedMs?: number | undefined;
   /** The time that Last-Modified shows, if a client may have chosen it. It can fall, so only equality counts. */
   readonly shownMs?: number | undefined;
 }
@@ -17,13 +19,19 @@ export function isNotModified(header: HeaderSource, file: FileValidators | undef
     file !== undefined && (etags.includes('*') || etags.includes(file.etag));
   // A missing file and an invalid date are NaN, for which no comparison holds.
   const [modifiedMs, shownMs] = [wholeSeconds(file?.modifiedMs), wholeSeconds(file?.shownMs)];
+  const namedMs = wholeSeconds(file?.namedMs ?? file?.modifiedMs);
   const dateOf = (name: string): number => Date.parse(header(name) ?? '');
   const ifMatch = etagsOf(header('if-match'));
   const seenMs = dateOf('if-unmodified-since');
-  if (ifMatch === undefined ? modifiedMs > seenMs && shownMs !== seenMs : !matches(ifMatch))
+  if (
+    ifMatch === undefined
+      ? namedMs > seenMs && modifiedMs !== seenMs && shownMs !== seenMs
+      : !matches(ifMatch)
+  )
     throw preconditionFailed();
   const ifNoneMatch = etagsOf(header('if-none-match')?.replaceAll('W/', ''));
-  return ifNoneMatch === undefined ? modifiedMs <= dateOf('if-modified-since') : matches(ifNoneMatch);
+  const cachedMs = dateOf('if-modified-since');
+  return ifNoneMatch === undefined ? namedMs <= cachedMs || modifiedMs === cachedMs : matches(ifNoneMatch);
 }
 
 /** For requests other than reads, where every failed condition is a 412. */

@@ -1,7 +1,8 @@
 /** Writes XML from plain values. Every value is escaped unless it is `Markup`. */
 
 export const XML_DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
-export const XML_HEADERS = { 'content-type': 'application/xml; charset=utf-8' } as const;
+/** Without a charset, which the declaration has: the CRT client of AWS compares the whole header. */
+export const XML_HEADERS = { 'content-type': 'application/xml' } as const;
 
 /** Text that is XML already. */
 export class Markup {

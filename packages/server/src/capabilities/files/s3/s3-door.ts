@@ -5,21 +5,26 @@ import { ATTRIBUTE } from '../exchange/attribute-names.ts';
 import { requirePresent } from '../exchange/bucket-view.ts';
 import type { Door, DoorExchange } from '../exchange/door-exchange.ts';
 import { parseXml } from '../exchange/xml-reader.ts';
-import { legalInXml, toXml, XML_DECLARATION, XML_HEADERS } from '../exchange/xml-writer.ts';
+import { toXml, XML_DECLARATION, XML_HEADERS } from '../exchange/xml-writer.ts';
 import { operationOf } from './operations/operation-list.ts';
 import type { S3Parts } from './operations/s3-call.ts';
 import { corsHeaders, readCorsRules } from './rules/cors-rules.ts';
+import { errorElements } from './wire/error-elements.ts';
 import { refuseUnsupportedHeaders } from './wire/object-headers.ts';
 import { notImplemented, S3Error, s3ErrorOf } from './wire/s3-error.ts';
 import { S3Request } from './wire/s3-request.ts';
 import { S3Signers } from './wire/s3-signer.ts';
 
 const REQUEST_ID = 'x-amz-request-id';
+/** Clients show it beside the id of the request. */
+const HOST_ID = 'x-amz-id-2';
 
 export class S3Door implements Door {
   readonly name = 's3';
   private readonly parts: S3Parts;
   private readonly signers: S3Signers;
+  /** For the elements of errors. */
+  private readonly requests = new WeakMap<DoorExchange, S3Request>();
 
   constructor(parts: S3Parts) {
     this.parts = parts;
@@ -27,9 +32,11 @@ export class S3Door implements Door {
   }
 
   async answer(exchange: DoorExchange): Promise<void> {
+    const id = randomUUID();
     // Without Vary, a browser would reuse the answer to an image tag for a script's request.
-    exchange.response.setHeader(REQUEST_ID, randomUUID()).setHeader('vary', 'Origin');
+    exchange.response.setHeader(REQUEST_ID, id).setHeader(HOST_ID, id).setHeader('vary', 'Origin');
     const request = new S3Request(exchange, this.parts.settings.domains);
+    this.requests.set(exchange, request);
     if (request.method === 'OPTIONS') return await this.answerPreflight(request);
     const isPageInvited = await this.invitePage(request, request.method, []);
     // The signature of a form is in its body. Its sender must not be told that it has none.
@@ -44,12 +51,12 @@ export class S3Door implements Door {
   }
 
   refuse(exchange: DoorExchange, thrown: unknown): void {
-    const { status, code, message } = s3ErrorOf(thrown);
+    const { status } = s3ErrorOf(thrown);
     const fields = {
-      Code: code,
-      Message: legalInXml(message),
+      ...errorElements(thrown, this.requests.get(exchange)),
       Resource: exchange.sentPath,
       RequestId: String(exchange.response.getHeader(REQUEST_ID)),
+      HostId: String(exchange.response.getHeader(HOST_ID)),
     };
     exchange.send(
       status,

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import mime from 'mime/lite';
 import { ATTRIBUTE, PROPERTY_PREFIX } from '../exchange/attribute-names.ts';
 import type { DoorExchange } from '../exchange/door-exchange.ts';
-import { sendFile } from '../exchange/file-download.ts';
+import { PAGE_POLICY, sendFile } from '../exchange/file-download.ts';
 import { UNASKED_BODY_BYTES_MAX } from '../exchange/limits.ts';
 import { quotedEtag } from '../exchange/preconditions.ts';
 import { escapeXml } from '../exchange/xml-writer.ts';
@@ -19,12 +19,7 @@ import {
 } from './dav-resource.ts';
 import { describeChildren } from './folder-listing.ts';
 
-/** A stored page must not run scripts with the credentials of the user who opens it. */
-const BROWSER_HEADERS = {
-  'content-security-policy': 'sandbox allow-downloads',
-  'x-content-type-options': 'nosniff',
-  'cache-control': 'no-cache',
-};
+const BROWSER_HEADERS = { ...PAGE_POLICY, 'cache-control': 'no-cache' };
 const UNKNOWN_TYPE = 'application/octet-stream';
 
 export async function get(call: DavCall): Promise<void> {

@@ -110,6 +110,7 @@ export class WebdavDoor implements Door {
         ? {
             etag: resource.file?.etag ?? '*',
             modifiedMs: resource.modifiedMs,
+            namedMs: resource.file?.namedMs,
             shownMs: shownTimeMs(resource),
           }
         : undefined;

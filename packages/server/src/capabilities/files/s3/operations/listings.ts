@@ -135,11 +135,11 @@ export async function listUploads(call: S3Call): Promise<void> {
 
 /** Rejects unless the user may read everything with the prefix. */
 async function readListing(
-  { request, visitor, place: { bucket } }: S3Call,
+  { request, visitor, place: { bucket, at } }: S3Call,
   limitName: string,
 ): Promise<Listing> {
   const prefix = request.parameter('prefix') ?? '';
-  await visitor.require('readAll', { bucket, key: prefix });
+  await visitor.require('readAll', { bucket, key: prefix, at });
   const delimiter = request.parameter('delimiter') || undefined;
   const encoding = request.parameter('encoding-type') || undefined;
   if (encoding !== undefined && encoding !== 'url')

@@ -115,7 +115,11 @@ function requestedPart(request: S3Request, file: StoredFile): (FilePart & FileRa
     throw new S3Error('InvalidRequest', 'A request has either a Range or a partNumber.');
   if (number === 1 && (!isMultipart(file) || file.size === 0)) return undefined;
   const part = isMultipart(file) ? file.parts[number - 1] : undefined;
-  if (part === undefined) throw new S3Error('InvalidPartNumber', `The object has no part ${number}.`);
+  if (part === undefined)
+    throw new S3Error('InvalidPartNumber', `The object has no part ${number}.`, {
+      PartNumberRequested: number,
+      ActualPartCount: isMultipart(file) ? file.parts.length : 1,
+    });
   const start = file.parts.slice(0, number - 1).reduce((sum, { size }) => sum + size, 0);
   return { ...part, start, end: start + part.size };
 }

@@ -77,7 +77,7 @@ export async function findObject(
   if (lookup.versionId === undefined) throw new FileRefusal('noSuchKey', lookup.key);
   throw deleteMarker === undefined
     ? new FileRefusal('noSuchVersion', lookup.versionId)
-    : new S3Error('MethodNotAllowed', 'This version is a delete marker.');
+    : new S3Error('MethodNotAllowed', 'This version is a delete marker.', { ResourceType: 'DeleteMarker' });
 }
 
 /** The conditions of a write, which the store decides together with it. */

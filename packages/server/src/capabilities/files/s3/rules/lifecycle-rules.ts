@@ -26,7 +26,7 @@ export interface LifecycleRule {
 /** A version with its place among those of its key. */
 export interface PlacedVersion {
   readonly version: Exclude<ListedVersion, { readonly kind: 'prefix' }>;
-  /** How many newer versions there are, and when the oldest of them was written. */
+  /** How many newer versions there are, and when the oldest of them got the key. */
   readonly newerCount: number;
   readonly replacedMs: number;
   readonly isOldest: boolean;
@@ -73,10 +73,11 @@ export function expiryOf(
     return undefined;
   const thisVersion = { key, versionId: file.versionId, ifRevision: file.revision };
   if (!version.isLatest)
-    return newerCount > rule.keptVersions && nowMs >= dueMs(replacedMs, rule.noncurrentDays)
+    return newerCount > rule.keptVersions &&
+      nowMs >= dueMs(Math.max(replacedMs, file.namedMs), rule.noncurrentDays)
       ? thisVersion
       : undefined;
-  const isDue = nowMs >= Math.min(dueMs(file.modifiedMs, rule.currentDays), rule.currentUntilMs);
+  const isDue = nowMs >= Math.min(dueMs(file.namedMs, rule.currentDays), rule.currentUntilMs);
   if (version.kind === 'file') return isDue ? { key, ifRevision: file.revision } : undefined;
   return isOldest && (isDue || rule.removesLoneMarkers) ? thisVersion : undefined;
 }

@@ -1,6 +1,7 @@
 /** Removes what the buckets' lifecycle rules call expired. Two members may sweep at once: every removal is conditional. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
+import { ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import type { DoorHost } from '../../api/door-api.ts';
 import { ATTRIBUTE } from '../../exchange/attribute-names.ts';
 import { parseXml } from '../../exchange/xml-reader.ts';
@@ -65,7 +66,10 @@ export async function sweepBucket(files: FileAccess, bucket: string, nowMs: numb
   if (rules.length === 0) return;
   for await (const upload of allUploads(files, { bucket, prefix: '' }))
     if (rules.some((rule) => hasUploadExpired(rule, upload, nowMs)))
-      await files.change('abortUpload', { bucket, key: upload.key, uploadId: upload.uploadId });
+      // An upload that has ended meanwhile must not end the sweep.
+      await files
+        .change('abortUpload', { bucket, key: upload.key, uploadId: upload.uploadId })
+        .catch(ignoreRefusal);
   for await (const page of placedVersions(files, bucket)) {
     const expired = page.flatMap((placed) =>
       rules.flatMap((rule) => expiryOf(rule, placed, nowMs) ?? []).slice(0, 1),
@@ -94,7 +98,7 @@ async function* placedVersions(files: FileAccess, bucket: string): AsyncGenerato
       last = {
         version,
         newerCount: newer === undefined ? 0 : newer.newerCount + 1,
-        replacedMs: newer?.version.file.modifiedMs ?? Number.POSITIVE_INFINITY,
+        replacedMs: newer?.version.file.namedMs ?? Number.POSITIVE_INFINITY,
         isOldest: true,
       };
     }

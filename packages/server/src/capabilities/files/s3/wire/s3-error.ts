@@ -62,12 +62,17 @@ const STATUSES = {
 
 export type S3ErrorCode = keyof typeof STATUSES;
 
+export type ErrorElements = Readonly<Record<string, string | number | undefined>>;
+
 export class S3Error extends Error {
   readonly code: S3ErrorCode;
   readonly status: number;
+  /** Those that do not follow from the request (error-elements.ts). */
+  readonly elements: ErrorElements;
 
-  constructor(code: S3ErrorCode, message: string) {
+  constructor(code: S3ErrorCode, message: string, elements: ErrorElements = {}) {
     super(message);
+    this.elements = elements;
     this.code = code;
     this.status = STATUSES[code];
   }

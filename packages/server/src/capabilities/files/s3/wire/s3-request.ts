@@ -71,7 +71,10 @@ export class S3Request {
 export function placeOfPath(path: string): FilePlace {
   const [, bucket = '', key = ''] = /^\/?([^/]*)\/?(.*)$/s.exec(path) ?? [];
   if (Buffer.byteLength(key) > KEY_BYTES_MAX)
-    throw new S3Error('KeyTooLongError', `A key has at most ${KEY_BYTES_MAX} bytes.`);
+    throw new S3Error('KeyTooLongError', `A key has at most ${KEY_BYTES_MAX} bytes.`, {
+      Size: Buffer.byteLength(key),
+      MaxSizeAllowed: KEY_BYTES_MAX,
+    });
   return { bucket, key };
 }
 

@@ -64,6 +64,7 @@ export class S3Signers {
       throw new S3Error(
         'InvalidAccessKeyId',
         `The access key ${signature.keyId} does not exist. See \`synod access-key list\`.`,
+        { AWSAccessKeyId: signature.keyId },
       );
 
     const check = this.checkOf(visitor.accessKey);
@@ -72,6 +73,7 @@ export class S3Signers {
       throw new S3Error(
         isLink && refusal.code === 'expired' ? 'AccessDenied' : CODES[refusal.code],
         refusal.message,
+        { AWSAccessKeyId: signature.keyId },
       );
     // Otherwise the holder of a link for an upload could add `x-amz-copy-source`, and copy any file of its signer.
     const unsigned = Object.keys(message.headers).find(
@@ -79,7 +81,9 @@ export class S3Signers {
         name.startsWith('x-amz-') && name !== PAYLOAD_HEADER && !signature.signedHeaders.includes(name),
     );
     if (unsigned !== undefined)
-      throw new S3Error('AccessDenied', `The signature must cover the header ${unsigned}.`);
+      throw new S3Error('AccessDenied', `The signature must cover the header ${unsigned}.`, {
+        HeadersNotSigned: unsigned,
+      });
     if (!payload.startsWith('STREAMING-AWS4')) return { visitor, payload, chunkSignatures: undefined };
     const key = present(
       check.signingKeyOf(visitor.accessKey, signature.scope),
