@@ -1,15 +1,18 @@
 /**
  * Timeouts and shutdown of HTTP/1.1 connections, whichever port accepted them. Node's server manages only connections
  * that it accepted itself. Requests are the handler's business.
+ *
+ * An answer may come while the client still writes. Closing then would reset the connection, and the client would lose
+ * the answer (RFC 9112, section 9.6). So the connection lingers: it discards what arrives, for up to LINGER_MS.
  */
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { DEAD_PEER_MS, HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, TICK_MS } from './limits.ts';
+import { DEAD_PEER_MS, HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, LINGER_MS, TICK_MS } from './limits.ts';
 import { Pipeline } from './pipeline.ts';
 
 // An import would read all exports of the module, and its WebSocket loads Node's fetch: a tenth of the start of a member.
-const { createServer } = process.getBuiltinModule('node:http');
+const { createServer, STATUS_CODES } = process.getBuiltinModule('node:http');
 
 interface OpenConnection {
   readonly pipeline: Pipeline;
@@ -17,7 +20,17 @@ interface OpenConnection {
   bytesBeforeHead: number;
   /** When the head of the next request was first seen; undefined: it has not begun. */
   headSinceMs: number | undefined;
+  /** To the last request whose head has arrived. */
+  lastAnswer?: ServerResponse;
+  /** Since when it discards what arrives; undefined: it does not. */
+  lingersSinceMs?: number | undefined;
 }
+
+/** By the code of the parser's error. Other errors of the parser get 400. */
+const STATUS_OF_MALFORMED: Readonly<Record<string, number>> = {
+  HPE_HEADER_OVERFLOW: 431,
+  HPE_CHUNK_EXTENSIONS_OVERFLOW: 413,
+};
 
 export class Http1Connections {
   /** Gets its sockets by `connection` events. It never listens itself. */
@@ -44,6 +57,7 @@ export class Http1Connections {
       });
     });
     this.server.on('connect', (_: IncomingMessage, socket: Socket) => refuseTunnel(socket));
+    this.server.on('clientError', (error, socket) => this.fail(socket as Socket, error));
     this.timer = setInterval(() => this.tick(), TICK_MS);
     this.timer.unref();
   }
@@ -64,12 +78,14 @@ export class Http1Connections {
   tick(): void {
     const nowMs = this.clock();
     for (const [socket, connection] of this.open) {
-      if (!connection.pipeline.isEmpty) connection.pipeline.restoreTimeout();
+      if (connection.lingersSinceMs !== undefined) {
+        if (nowMs - connection.lingersSinceMs >= LINGER_MS) socket.destroy();
+      } else if (!connection.pipeline.isEmpty) connection.pipeline.restoreTimeout();
       else if (connection.headSinceMs === undefined) {
         if (socket.bytesRead > connection.bytesBeforeHead) connection.headSinceMs = nowMs;
       } else if (nowMs - connection.headSinceMs >= HEAD_MS) {
-        socket.write('HTTP/1.1 408 Request Timeout\r\nConnection: close\r\nContent-Length: 0\r\n\r\n');
-        socket.destroySoon();
+        socket.write(lastWords(408));
+        this.closeLingering(socket, connection);
       }
     }
   }
@@ -77,11 +93,16 @@ export class Http1Connections {
   private begin(socket: Socket): void {
     // The first bytes may have been read already and put back.
     const hasBegun = socket.readableLength > 0;
-    this.open.set(socket, {
+    const connection: OpenConnection = {
       pipeline: new Pipeline(socket),
       bytesBeforeHead: socket.bytesRead,
       headSinceMs: hasBegun ? this.clock() : undefined,
-    });
+    };
+    this.open.set(socket, connection);
+    // Node calls this after the last answer of a connection.
+    const closeSoon = socket.destroySoon.bind(socket);
+    socket.destroySoon = () =>
+      connection.lastAnswer?.req.complete === false ? this.closeLingering(socket, connection) : closeSoon();
     socket.setTimeout(IDLE_MS);
     socket.setKeepAlive(true, DEAD_PEER_MS);
     socket.on('close', () => this.open.delete(socket));
@@ -90,15 +111,54 @@ export class Http1Connections {
   private admit(socket: Socket, response: ServerResponse, serve: () => void): void {
     const connection = this.open.get(socket);
     if (connection === undefined) return;
+    if (socket.writableEnded) {
+      // The client has ignored that the connection closes. Node would keep each further request.
+      socket.destroy();
+      return;
+    }
     connection.headSinceMs = undefined;
+    connection.lingersSinceMs = undefined;
+    connection.lastAnswer = response;
     if (this.stopping) response.setHeader('connection', 'close');
     response.on('close', () => {
       connection.bytesBeforeHead = socket.bytesRead;
+      if (!response.req.complete) this.discardBody(socket, response, connection);
       connection.pipeline.answered();
       if (connection.pipeline.isEmpty && this.stopping) socket.destroySoon();
     });
     connection.pipeline.add(response, serve);
   }
+
+  /** A connection that is kept alive goes on after the body. */
+  private discardBody(socket: Socket, response: ServerResponse, connection: OpenConnection): void {
+    connection.lingersSinceMs ??= this.clock();
+    response.req.resume().on('end', () => {
+      connection.bytesBeforeHead = socket.bytesRead;
+      if (!socket.writableEnded && connection.lastAnswer === response) connection.lingersSinceMs = undefined;
+    });
+  }
+
+  /** Ends our direction. The socket closes when the client ends its own. */
+  private closeLingering(socket: Socket, connection: OpenConnection): void {
+    connection.lingersSinceMs ??= this.clock();
+    socket.end();
+  }
+
+  /** The socket broke, or its bytes are not HTTP. The parser repeats its error for all that it reads from then on. */
+  private fail(socket: Socket, { code = '' }: NodeJS.ErrnoException): void {
+    const connection = this.open.get(socket);
+    if (connection === undefined || !code.startsWith('HPE_')) socket.destroy();
+    else if (socket.writable) {
+      const { pipeline } = connection;
+      if (!pipeline.isAnswering) socket.write(lastWords(STATUS_OF_MALFORMED[code] ?? 400));
+      if (pipeline.isEmpty) this.closeLingering(socket, connection);
+      else socket.destroy();
+    }
+  }
+}
+
+function lastWords(status: number): string {
+  return `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`;
 }
 
 /** Refuses CONNECT. Node has released the socket, and no longer handles its errors and timeouts. */

@@ -15,6 +15,9 @@ export const HEAD_MS = 60_000;
 /** A client may pause this long while sending a request or reading an answer. Then the connection is closed. */
 export const STALL_MS = 60_000;
 
+/** After an early answer, what the client still sends is read and discarded for this long. Then the connection is closed. */
+export const LINGER_MS = 60_000;
+
 /** The longest head of a request. A longer one is answered with 431, as over HTTP/2. */
 export const HEAD_BYTES_MAX = 64 * 1024;
 

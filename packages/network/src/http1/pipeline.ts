@@ -26,6 +26,11 @@ export class Pipeline {
     return this.unanswered.length === 0;
   }
 
+  /** Whether a part of an answer is sent. */
+  get isAnswering(): boolean {
+    return this.unanswered[0]?.response.headersSent === true;
+  }
+
   private get isFull(): boolean {
     return this.unanswered.length > PIPELINED_MAX;
   }

@@ -7,7 +7,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Http1Connections } from '../../src/http1/connections.ts';
-import { HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, STALL_MS } from '../../src/http1/limits.ts';
+import { HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, LINGER_MS, STALL_MS } from '../../src/http1/limits.ts';
 import { RecordedEvents } from '../recorded-events.ts';
 
 const LIMIT = { timeout: 300_000 };
@@ -180,6 +180,37 @@ test(
     }
   },
 );
+
+test('LINGER_MS: the body of a refused request is discarded for a limited time', LIMIT, async (t) => {
+  for (const field of ['Connection: close', 'Connection: keep-alive']) {
+    const { connections, client, accepted, clock, until } = await serve(t);
+    client.allowHalfOpen = true;
+    client.write(`PUT /large HTTP/1.1\r\nHost: a\r\n${field}\r\nContent-Length: 1000000000\r\n\r\n`);
+    await until(/answer to/);
+    assert.ifError(await new Promise((resolve) => client.write(Buffer.alloc(2 ** 24), resolve)));
+    const socket = await accepted;
+    for (const nowMs of [LINGER_MS - 1, LINGER_MS]) {
+      clock.nowMs = nowMs;
+      connections.tick();
+      assert.equal(socket.destroyed, nowMs === LINGER_MS, field);
+    }
+  }
+});
+
+test('a connection is idle again after the body of a refused request', LIMIT, async (t) => {
+  const requests = new RecordedEvents<IncomingMessage>();
+  const { connections, client, clock, until } = await serve(t, (request, response) => {
+    requests.push(request);
+    response.end(`answer to ${request.url}`);
+  });
+  client.write('PUT /first HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\n');
+  await until(/answer to/);
+  client.write('body');
+  await once(await requests.until(() => true), 'end');
+  for (clock.nowMs = 0; clock.nowMs <= HEAD_MS + LINGER_MS; clock.nowMs += HEAD_MS) connections.tick();
+  client.write(get('/second'));
+  assert.match(await until(/HTTP/), /^HTTP\/1.1 200/);
+});
 
 test('CONNECT is refused with an answer', LIMIT, async (t) => {
   const { client, until } = await serve(t);

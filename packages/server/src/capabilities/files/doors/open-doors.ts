@@ -85,16 +85,12 @@ class ListeningDoors implements OpenDoors {
   }
 
   private fail(door: Door, exchange: DoorExchange, error: unknown): void {
-    const { request, response, operation } = exchange;
+    const { response, operation } = exchange;
     if (response.headersSent) {
       // Only a broken connection tells the client that the answer is incomplete.
       response.destroy();
       response.statusCode = 500;
-    } else {
-      // Many clients read no answer before they have sent their whole body.
-      request.resume();
-      door.refuse(exchange, error);
-    }
+    } else door.refuse(exchange, error);
     if (response.statusCode === 500)
       this.host.log.error('a request for files failed', {
         door: door.name,

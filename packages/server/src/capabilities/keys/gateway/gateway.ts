@@ -170,7 +170,6 @@ export class JsonGateway {
       if (kind === 'incomplete') return;
       // The rest of the body is not read.
       response.setHeader('connection', 'close');
-      response.on('finish', () => request.destroy());
       call.fail(kind === 'late' ? STATUS.deadlineExceeded : STATUS.resourceExhausted, message);
     };
     const limit = { bytesMax: this.bodyBytesMax, errorOf: (problem: BodyProblem) => problem };
