@@ -143,3 +143,6 @@ export const COMPACTION_HASHES_MAX = 10;
 /** How long a member is without a leader before it reports that, and the interval of further reports. */
 export const LEADERLESS_NOTICE_MS = 5_000;
 export const LEADERLESS_REPEAT_MS = 60_000;
+
+/** The highest revision, zxid or counter that an import may bring. Above it there is room to count on exactly. */
+export const IMPORTED_NUMBER_MAX: number = 2 ** 52;

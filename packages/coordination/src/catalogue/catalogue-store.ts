@@ -132,11 +132,11 @@ export class CatalogueStore {
   }
 
   /** Keeps all changes since the last `keep`: writes their rows, raises the indexes, and wakes who waits for them. */
-  keep(facts: Partial<Pick<CatalogueCounters, 'epoch' | 'assignment' | 'silent'>> = {}): Losses {
+  keep(facts: Partial<Pick<CatalogueCounters, 'index' | 'epoch' | 'assignment' | 'silent'>> = {}): Losses {
     const changed = [...this.touched.values()];
     this.touched.clear();
     if (changed.length === 0 && Object.keys(facts).length === 0) return NO_LOSSES;
-    const index = changed.length === 0 ? this.counters.index : this.counters.index + 1;
+    const index = changed.length === 0 ? (facts.index ?? this.counters.index) : this.counters.index + 1;
     const kinds = new Set(changed.map(({ kind }) => kind));
     const services = this.servicesOf(changed);
     for (const one of changed) this.writeRow(one);

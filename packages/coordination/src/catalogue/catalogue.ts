@@ -195,6 +195,11 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
       .map(({ facts }) => facts.name);
   }
 
+  /** Only while an entry is applied. */
+  raiseIndex(index: number): void {
+    if (index > this.store.counters.index) this.store.keep({ index });
+  }
+
   apply(): CatalogueResult {
     throw new Error('the catalogue is changed in steps');
   }

@@ -27,6 +27,8 @@ const FLAG_EXTENSION = 4;
 
 /** In the extension: a session's id follows. */
 const EXTENSION_SESSION = 1;
+/** In the extension: the source of an import follows. From cluster version 4. */
+const EXTENSION_IMPORTED = 2;
 
 /** A revision, and the place of one change among the changes of that revision. */
 export interface RowPlace {
@@ -94,12 +96,15 @@ export function encodeRecordRow(record: NewRecord): Uint8Array {
   return writer.finish();
 }
 
-function encodeLock({ session, takenCount, flags }: KeyLock): Uint8Array {
+function encodeLock({ session, takenCount, flags, importedFrom }: KeyLock): Uint8Array {
   const writer = new ByteWriter(32);
-  writer.u8(session === NO_SESSION ? 0 : EXTENSION_SESSION);
+  writer.u8(
+    (session === NO_SESSION ? 0 : EXTENSION_SESSION) | (importedFrom === undefined ? 0 : EXTENSION_IMPORTED),
+  );
   writeHexId(writer, flags);
   writer.varint(takenCount);
   if (session !== NO_SESSION) writeSessionId(writer, session);
+  if (importedFrom !== undefined) writer.varint(importedFrom);
   return writer.finish();
 }
 
@@ -109,7 +114,8 @@ function decodeLock(bytes: Uint8Array): KeyLock {
   const flags = readHexId(reader);
   const takenCount = reader.varint();
   const session = (parts & EXTENSION_SESSION) === 0 ? NO_SESSION : readSessionId(reader);
-  return { session, takenCount, flags };
+  const lock = { session, takenCount, flags };
+  return (parts & EXTENSION_IMPORTED) === 0 ? lock : { ...lock, importedFrom: reader.varint() };
 }
 
 export function encodeTombstoneRow(deleted: Key): Uint8Array {

@@ -30,9 +30,10 @@ export class KeyspaceWrite implements EntryInProgress {
   readonly index: LogIndex;
   private readonly store: KeyspaceStore;
   /** The revision that this entry makes if it changes something. */
-  readonly next: Revision;
+  next: Revision;
   readonly meter: ApplyMeter;
   readonly events: KeyEvent[] = [];
+  private hasSkipped = false;
 
   constructor(store: KeyspaceStore, index: LogIndex, meter: ApplyMeter) {
     this.index = index;
@@ -43,7 +44,14 @@ export class KeyspaceWrite implements EntryInProgress {
 
   /** The new revision once the entry has changed something, and the last one before (S3). */
   get current(): Revision {
-    return this.events.length > 0 ? this.next : this.store.revision;
+    return this.events.length > 0 || this.hasSkipped ? this.next : this.store.revision;
+  }
+
+  skipTo(revision: Revision): void {
+    if (this.events.length > 0 || revision < this.next) return;
+    this.next = revision;
+    this.store.indexRevision = revision;
+    this.hasSkipped = true;
   }
 
   /**
@@ -71,15 +79,16 @@ export class KeyspaceWrite implements EntryInProgress {
     return { kind: 'put', revision: this.next, previous: command.previous ? record : undefined };
   }
 
-  writeKey({ key, value, lock, isCreated }: KeyChange): void {
+  writeKey({ key, value, lock, isCreated, createRevision, version }: KeyChange): void {
     const entry = this.store.index.get(key);
     const before = entry?.isAlive && !isCreated ? entry : undefined;
     const written: KeyRecord = {
       key,
       value,
-      createRevision: before === undefined ? this.next : toRevision(before.createRevision),
+      createRevision:
+        createRevision ?? (before === undefined ? this.next : toRevision(before.createRevision)),
       modRevision: this.next,
-      version: before === undefined ? 1 : before.version + 1,
+      version: version ?? (before === undefined ? 1 : before.version + 1),
       lease: NO_LEASE,
     };
     this.write(lock === undefined ? written : { ...written, lock });

@@ -400,7 +400,7 @@ export class CoordinationMachine implements Machine {
   ): Generator<void, readonly CommandResult[]> {
     const index = logIndex(this.applied + 1);
     const write = this.keyspace.begin(index, this.meter);
-    const compactRevision = this.keyspace.compactRevision;
+    const { revision, compactRevision } = this.keyspace;
     const results: CommandResult[] = [];
     for (const command of commands) {
       const refusal = refusals?.[results.length];
@@ -410,7 +410,7 @@ export class CoordinationMachine implements Machine {
       else results.push((this.areSeparate(commands) ? yield* result : lastOf(result)) as CommandResult);
     }
     write.finish();
-    if (write.events.length > 0) this.outputs.events(this.keyspace.revision, write.events);
+    if (this.keyspace.revision !== revision) this.outputs.events(this.keyspace.revision, write.events);
     if (this.keyspace.compactRevision !== compactRevision)
       this.outputs.compacted(this.keyspace.compactRevision);
     return results;

@@ -8,6 +8,7 @@ import { TABLE, type Table } from '../backend/backend.ts';
 import { batchesModule } from '../batches/batches-module.ts';
 import { catalogueModule } from '../catalogue/catalogue-module.ts';
 import { groupsModule } from '../groups/groups-module.ts';
+import { importsModule } from '../imports/imports-module.ts';
 import { keyspaceModule } from '../keyspace/keyspace-module.ts';
 import { leasesModule } from '../leases/leases-module.ts';
 import { membersModule } from '../members/members-module.ts';
@@ -39,6 +40,7 @@ export const MODULES = [
   accessKeysModule,
   queueDirectoryModule,
   queuesModule,
+  importsModule,
 ] as const;
 
 /** The machine's own tables: the meta row, and which proposals were applied. */

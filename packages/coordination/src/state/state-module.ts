@@ -125,6 +125,8 @@ export interface EntryInProgress {
   unlockKeys(keys: readonly Key[]): Generator<void, void>;
   /** Writes a key in this entry's revision. An entry may write or delete each key once, since watchers get one event for it. */
   writeKey(change: KeyChange): void;
+  /** Makes this revision, even if no key changes. Without effect if it is not above the current one, or keys have changed. */
+  skipTo(revision: Revision): void;
 }
 
 export interface KeyChange {
@@ -133,6 +135,9 @@ export interface KeyChange {
   readonly lock: KeyLock | undefined;
   /** The key begins again at version 1, because the same entry deleted it before. */
   readonly isCreated: boolean;
+  /** These two replace what the keyspace would count. */
+  readonly createRevision?: Revision;
+  readonly version?: number | undefined;
 }
 
 export interface StateHost {

@@ -67,6 +67,8 @@ export interface KeyLock {
   readonly takenCount: number;
   /** 64 bits that the client chose, as 16 lower-case hex digits. */
   readonly flags: string;
+  /** The source of the import that wrote the key. Every other write leaves it out. */
+  readonly importedFrom?: number;
 }
 
 export const NO_FLAGS = '0000000000000000';

@@ -39,6 +39,31 @@ export type ZnodeOperation =
   /** Only in a multi. */
   | { readonly kind: 'check'; readonly path: string; readonly version: number };
 
+/** What a znode counts. The last three have 32 bits and a sign. */
+export interface ZnodeCounters
+  extends Pick<ZnodeStat, 'czxid' | 'mzxid' | 'pzxid' | 'ctimeMs' | 'mtimeMs' | 'version' | 'aversion'> {
+  /** Children that were ever created. */
+  readonly creations: number;
+}
+
+export interface ImportedZnode extends ZnodeCounters {
+  readonly data: Uint8Array | null;
+  readonly acl: Acl;
+}
+
+/** Makes a znode what it is in another ensemble. The counters of its parent stay, because they are imported too. */
+export interface ZnodeImport {
+  readonly path: string;
+  /** Undefined: the source has none, so it is deleted. */
+  readonly znode: ImportedZnode | undefined;
+  /** Stands for the other ensemble: 32 bits with a sign. */
+  readonly source: number;
+  /** The source's last change. Later changes of this tree get higher numbers. */
+  readonly sourceZxid: number;
+  /** Otherwise a znode is refused with `nodeExists` unless an import from this source wrote it last. */
+  readonly changesOthers: boolean;
+}
+
 /** What all writes of clients have. */
 export interface WriteOrigin {
   readonly session: ZkSessionId;
@@ -54,6 +79,7 @@ export interface WriteOrigin {
 
 export type TreeCommand =
   | ({ readonly module: 'tree'; readonly kind: 'write'; readonly operation: ZnodeOperation } & WriteOrigin)
+  | ({ readonly module: 'tree'; readonly kind: 'import'; readonly change: ZnodeImport } & WriteOrigin)
   /** All operations take effect, or none. */
   | ({
       readonly module: 'tree';

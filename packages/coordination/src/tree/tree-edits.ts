@@ -3,7 +3,7 @@
  * undone until `settle` writes the rows and tells the listeners. Decides nothing: see tree-verdicts.ts.
  */
 import { unreachable } from '@synod/consensus';
-import type { TreeChange } from './tree-commands.ts';
+import type { TreeChange, ZnodeCounters } from './tree-commands.ts';
 import type { TreeCounters, TreeRows } from './tree-rows.ts';
 import type { Acl, ZkSessionId } from './znode.ts';
 import { NARROW, type Slot, WIDE, type ZnodeTable } from './znode-table.ts';
@@ -108,6 +108,15 @@ export class TreeEdits {
     this.edits.push({ kind: 'aclSet', slot, acl: table.acl(slot) });
     table.setAcl(slot, acl);
     table.setNarrow(slot, NARROW.aversion, table.narrow(slot, NARROW.aversion) + 1);
+  }
+
+  /** Sets all counters of a znode. It cannot be undone. */
+  setCounters(slot: Slot, counters: ZnodeCounters): void {
+    for (const name of ['czxid', 'mzxid', 'pzxid', 'ctimeMs', 'mtimeMs'] as const)
+      this.table.setWide(slot, WIDE[name], counters[name]);
+    for (const name of ['version', 'aversion', 'creations'] as const)
+      this.table.setNarrow(slot, NARROW[name], counters[name]);
+    this.rows.childrenChanged(slot);
   }
 
   /** Undoes everything since the last `settle`. */

@@ -7,14 +7,17 @@ import {
   unreachable,
   writeHexId,
 } from '@synod/consensus';
+import { COUNT, type FieldCodec, FLAG, fieldsOf, LATIN1, optional } from '../state/field-codec.ts';
 import type { StateModule } from '../state/state-module.ts';
 import { readAcl, readIdentities, writeAcl, writeIdentities } from './acl-bytes.ts';
 import { Tree } from './tree.ts';
 import {
+  type ImportedZnode,
   singleWrite,
   type TreeCommand,
   type TreeResult,
   type WriteOrigin,
+  type ZnodeImport,
   type ZnodeLifetime,
   type ZnodeOperation,
 } from './tree-commands.ts';
@@ -34,6 +37,7 @@ const TREE_TAG = {
   expireSession: 117,
   announceClock: 118,
   reap: 119,
+  import: 120,
 } as const satisfies Readonly<Record<TreeCommand['kind'], number>>;
 
 export const treeModule: StateModule<TreeCommand, TreeResult, Tree> = {
@@ -41,12 +45,13 @@ export const treeModule: StateModule<TreeCommand, TreeResult, Tree> = {
   tables: [{ number: TREE_TABLE, inNewCluster: treeRowOfNewCluster }],
   tags: Object.values(TREE_TAG),
   since: 2,
+  newerCommands: { import: 4 },
   sharesEntries: true,
   write: writeTreeCommand,
   read: readTreeCommand,
   spaceOf: spaceOfTreeCommand,
   // Sessions go on, so that clients can still read.
-  changesKeys: ({ kind }) => kind === 'write' || kind === 'multi',
+  changesKeys: ({ kind }) => kind === 'write' || kind === 'multi' || kind === 'import',
   open: ({ backend }) => new Tree(backend),
 };
 
@@ -56,6 +61,10 @@ function spaceOfTreeCommand(command: TreeCommand): number {
       return spaceOfOperation(command.operation);
     case 'multi':
       return command.operations.reduce((sum, operation) => sum + spaceOfOperation(operation), 0);
+    case 'import': {
+      const { path, znode } = command.change;
+      return znode === undefined ? 0 : path.length + (znode.data?.length ?? 0) + ZNODE_BYTES;
+    }
     default:
       // Sessions count nothing, because a client needs one to delete znodes from a full store.
       return 0;
@@ -78,6 +87,10 @@ function writeTreeCommand(writer: ByteWriter, command: TreeCommand): void {
       writeOrigin(writer, command);
       writer.varint(command.operations.length);
       for (const operation of command.operations) writeOperation(writer, operation);
+      return;
+    case 'import':
+      writeOrigin(writer, command);
+      IMPORT.write(writer, command.change);
       return;
     case 'createSession':
     case 'attachSession':
@@ -117,6 +130,8 @@ function readTreeCommand(reader: ByteReader, tag: number): TreeCommand {
       return singleWrite(readOrigin(reader), readOperation(reader));
     case TREE_TAG.multi:
       return { module, kind: 'multi', ...readOrigin(reader), operations: readMany(reader, readOperation) };
+    case TREE_TAG.import:
+      return { module, kind: 'import', ...readOrigin(reader), change: IMPORT.read(reader) };
     case TREE_TAG.createSession:
     case TREE_TAG.attachSession: {
       const kind = tag === TREE_TAG.createSession ? 'createSession' : 'attachSession';
@@ -225,6 +240,32 @@ function readOperation(reader: ByteReader): ZnodeOperation {
       throw new MalformedBytes(`an operation on znodes numbered ${number}`);
   }
 }
+
+const INT: FieldCodec<number> = {
+  write: (writer, value) => writer.varint(value >>> 0),
+  read: (reader) => reader.varint() | 0,
+};
+
+const IMPORT = fieldsOf<ZnodeImport>({
+  path: LATIN1,
+  znode: optional(
+    fieldsOf<ImportedZnode>({
+      czxid: COUNT,
+      mzxid: COUNT,
+      pzxid: COUNT,
+      ctimeMs: COUNT,
+      mtimeMs: COUNT,
+      version: INT,
+      aversion: INT,
+      creations: INT,
+      acl: { write: writeAcl, read: readAcl },
+      data: { write: writeData, read: readData },
+    }),
+  ),
+  source: INT,
+  sourceZxid: COUNT,
+  changesOthers: FLAG,
+});
 
 const LIFETIMES = ['persistent', 'ephemeral', 'container', 'ttl'] as const;
 

@@ -23,6 +23,8 @@ const KIND = { counters: 0, znode: 1, children: 2, session: 3 } as const;
 const ROW_VERSION = 1;
 /** Flags of a znode's row, above the two bits of its lifetime. */
 const HAS_DATA = 4;
+/** From cluster version 4. */
+const HAS_IMPORT_MARK = 8;
 
 export interface TreeCounters {
   /** The number of the last change. Monotonic. */
@@ -63,8 +65,9 @@ export class TreeRows {
     const data = table.data(slot);
     const writer = new ByteWriter(path.length + (data?.length ?? 0) + 64);
     const lifetime = table.narrow(slot, NARROW.lifetime);
+    const importMark = table.narrow(slot, NARROW.importMark);
     writer.u8(ROW_VERSION);
-    writer.u8(lifetime + (data === null ? 0 : HAS_DATA));
+    writer.u8(lifetime + (data === null ? 0 : HAS_DATA) + (importMark === 0 ? 0 : HAS_IMPORT_MARK));
     writer.latin1(path);
     writer.varint(table.wide(slot, WIDE.czxid));
     writer.varint(table.wide(slot, WIDE.mzxid));
@@ -74,6 +77,7 @@ export class TreeRows {
     writer.varint(table.narrow(slot, NARROW.aversion) >>> 0);
     if (lifetime === LIFETIME.ephemeral) writeHexId(writer, table.owners.get(slot)!);
     if (lifetime === LIFETIME.ttl) writer.varint(table.ttls.get(slot)!);
+    if (importMark !== 0) writer.varint(importMark >>> 0);
     writeAcl(writer, table.acl(slot));
     if (data !== null) writer.raw(data);
     this.backend.put(TREE_TABLE, this.key(KIND.znode, slot), writer.finish());
@@ -82,7 +86,7 @@ export class TreeRows {
   removeZnode(slot: Slot): void {
     this.backend.remove(TREE_TABLE, this.key(KIND.znode, slot));
     this.changedParents.delete(slot);
-    if (this.table.narrow(slot, NARROW.creations) !== 0)
+    if (this.table.narrow(slot, NARROW.creations) !== 0 || this.table.narrow(slot, NARROW.importMark) !== 0)
       this.backend.remove(TREE_TABLE, this.key(KIND.children, slot));
   }
 
@@ -156,6 +160,7 @@ export class TreeRows {
     const lifetime = flags & 3;
     if (lifetime === LIFETIME.ephemeral) table.setLifetime(slot, lifetime, zkSessionId(readHexId(reader)));
     else table.setLifetime(slot, lifetime, lifetime === LIFETIME.ttl ? reader.varint() : undefined);
+    if ((flags & HAS_IMPORT_MARK) !== 0) table.setNarrow(slot, NARROW.importMark, reader.varint());
     table.setAcl(slot, readAcl(reader));
     table.setData(slot, (flags & HAS_DATA) === 0 ? null : reader.raw(reader.remaining));
     if (builtIn !== undefined) return;

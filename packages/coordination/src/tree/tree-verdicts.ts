@@ -19,7 +19,7 @@ export type OperationContext = EditMoment & Pick<WriteOrigin, 'session' | 'ident
 
 export const SYSTEM = '/zookeeper';
 export const CONFIG = '/zookeeper/config';
-const NEVER_DELETED: ReadonlySet<string> = new Set([ROOT, SYSTEM, CONFIG, QUOTAS]);
+export const NEVER_DELETED: ReadonlySet<string> = new Set([ROOT, SYSTEM, CONFIG, QUOTAS]);
 
 const DELETED: ZnodeOutcome = { kind: 'deleted' };
 const CHECKED: ZnodeOutcome = { kind: 'checked' };

@@ -12,6 +12,7 @@ import { QUOTAS, Quotas } from './quotas.ts';
 import type { TreeChange, TreeCommand, TreeResult, WriteOrigin, ZnodeOutcome } from './tree-commands.ts';
 import { TreeEdits } from './tree-edits.ts';
 import { TREE_ERROR, type TreeErrorCode } from './tree-errors.ts';
+import { TreeImports } from './tree-imports.ts';
 import type { TreeReading, ZkSessionFacts } from './tree-reading.ts';
 import { FRESH_COUNTERS, TREE_TABLE, type TreeCounters, TreeRows } from './tree-rows.ts';
 import { CONFIG, type OperationContext, refused, SYSTEM, TreeVerdicts } from './tree-verdicts.ts';
@@ -50,6 +51,7 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
   private readonly edits: TreeEdits;
   private readonly quotas: Quotas;
   private readonly verdicts: TreeVerdicts;
+  private readonly imports: TreeImports;
   private readonly zkSessions = new Map<ZkSessionId, ZkSessionFacts>();
   private readonly listeners = new Set<(change: TreeChange) => void>();
   /** Something changed since the rows were flushed. */
@@ -61,6 +63,11 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
     this.edits = new TreeEdits(this.table, this.rows, this.counters);
     this.quotas = new Quotas(this.table, this.edits);
     this.verdicts = new TreeVerdicts(this.table, this.edits, this.quotas);
+    this.imports = new TreeImports(this.table, {
+      edits: this.edits,
+      quotas: this.quotas,
+      verdicts: this.verdicts,
+    });
   }
 
   load(): void {
@@ -117,6 +124,8 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
     switch (command.kind) {
       case 'multi':
         return { kind: 'multiWritten', outcomes: this.multi(command) };
+      case 'import':
+        return { kind: 'written', outcome: this.import(command) };
       case 'createSession':
         return this.createSession(command);
       case 'attachSession':
@@ -137,6 +146,14 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
   private write(command: CommandOf<'write'>): ZnodeOutcome {
     const context = this.begin(command);
     const outcome = this.refusalOf(command) ?? this.verdicts.run(command.operation, context);
+    this.settle();
+    return outcome;
+  }
+
+  private import(command: CommandOf<'import'>): ZnodeOutcome {
+    const context = this.begin(command);
+    const outcome = this.refusalOf(command) ?? this.imports.run(command.change, context);
+    if (outcome.kind !== 'refused') this.counters.zxid = Math.max(context.zxid, command.change.sourceZxid);
     this.settle();
     return outcome;
   }

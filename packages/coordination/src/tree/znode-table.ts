@@ -38,6 +38,8 @@ export const NARROW = {
   nextSibling: 8,
   previousSibling: 9,
   lifetime: 10,
+  /** 0 unless an import wrote it: see tree-imports.ts. */
+  importMark: 11,
 } as const;
 const NARROW_COUNT = 12;
 type NarrowField = (typeof NARROW)[keyof typeof NARROW];

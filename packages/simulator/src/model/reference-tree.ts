@@ -87,6 +87,8 @@ export class ReferenceTree implements ModuleReference {
       case 'announceClock':
         this.clockEpoch = Math.max(this.clockEpoch, command.epoch);
         return { kind: 'clockAnnounced' };
+      case 'import':
+        throw new Error('simulated clients import nothing');
       case 'reap':
         throw new Error('simulated clients create no containers and no TTL znodes');
     }

@@ -255,12 +255,40 @@ const attached = (d) => {
   return { session, attachment, identities, timeMs: d.nowMs, enforcesQuotas: d.flag(), epoch: d.epoch };
 };
 const zkSession = (d) => ({ session: d.id(), password: 'p'.repeat(16), timeoutMs: d.whole(1, 9) });
+const importedZnode = (d) => ({
+  ...znodeOperation(d),
+  ...{ czxid: d.below(9), mzxid: d.below(9), pzxid: d.below(9), ctimeMs: d.nowMs, mtimeMs: d.nowMs },
+  ...{ version: d.of(0, 1, -1), aversion: d.below(2), creations: d.of(0, 0, 9, 2 ** 31 - 1) },
+});
+const importOrigin = (d) => ({ source: d.below(2), changesOthers: d.chance(0.3) });
 const tree = {
+  import: (d) => ({
+    ...attached(d),
+    change: {
+      ...importOrigin(d),
+      path: path(d),
+      znode: d.maybe(importedZnode(d), 0.7),
+      sourceZxid: 2 * d.index,
+    },
+  }),
   write: (d) => ({ ...attached(d), operation: znodeOperation(d) }),
   multi: (d) => ({ ...attached(d), operations: d.some(() => znodeOperation(d)) }),
   ...{ createSession: zkSession, attachSession: zkSession, closeSession: attached, expireSession: attached },
   announceClock: (d) => ({ epoch: d.epoch }),
   reap: (d) => ({ znodes: d.some(() => d.recall('mzxid', { path: path(d), mzxid: 0, pzxid: 0 })) }),
+};
+
+const importedRecord = (d) => ({
+  ...{ value: d.bytes(), flags: d.id(), takenCount: d.below(3) },
+  ...{ createRevision: d.recent(), version: d.maybe(d.below(9)) },
+});
+const imports = {
+  importKeys: (d) => ({
+    ...importOrigin(d),
+    revision: d.of(0, d.index, 2 * d.index),
+    changes: d.some(() => ({ ...importOrigin(d), key: d.name(), record: d.maybe(importedRecord(d), 0.7) })),
+  }),
+  raiseCatalogue: (d) => ({ index: d.recent() }),
 };
 
 const groups = {
@@ -449,7 +477,7 @@ const versions = { raise: (d) => ({ version: d.whole(1, d.latestVersion) }) };
 /** By module and kind: the fields of a command. */
 export const DRAWN_COMMANDS = {
   ...{ keyspace, leases, members, alarms, auth, versions, sessions, batches, tree, catalogue },
-  ...{ groups, accessKeys, queueDirectory, queues, files },
+  ...{ groups, accessKeys, queueDirectory, queues, files, imports },
 };
 
 /** Draws a command of a module, of this kind or any. */
@@ -474,10 +502,11 @@ export const MIXES = {
   versions: mix('versions keyspace.put tree.createSession groups'),
   sessions: mix('sessions sessions.create batches batches catalogue.change leases keyspace.put'),
   batches: mix('batches batches batches sessions.create catalogue.change keyspace'),
-  tree: mix('tree tree.write tree.write tree.write tree.write tree.multi'),
+  tree: mix('tree tree.write tree.write tree.write tree.write tree.multi tree.import'),
   catalogue: mix(
     'catalogue catalogue.change catalogue.change sessions.create sessions.create batches batches',
   ),
+  imports: mix('imports imports.importKeys keyspace leases batches sessions.create catalogue.change'),
   groups: mix('groups members'),
   accessKeys: mix('accessKeys auth.addUser auth.deleteUser'),
   queueDirectory: mix('queueDirectory'),

@@ -88,6 +88,7 @@ export class KeyspaceModel {
       case 'accessKeys':
       case 'queueDirectory':
       case 'queues':
+      case 'imports':
         throw new Error('not a part of this model');
       case 'leases': {
         if (command.kind === 'checkpoint') throw new Error('not a part of this model');
