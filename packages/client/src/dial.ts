@@ -31,7 +31,7 @@ export interface DialOptions {
   /** Aborts the attempt. */
   readonly signal?: AbortSignal | undefined;
   /** What to ask for over TLS. Default: HTTP/2. */
-  readonly protocol?: 'h2' | 'http/1.1';
+  readonly protocol?: 'h2' | 'http/1.1' | 'none';
   /** Default: flags of the command line. */
   readonly nameOf?: NameOfSetting | undefined;
 }
@@ -73,7 +73,7 @@ async function secured(
     const socket = connectSecure({
       socket: plain,
       host,
-      ALPNProtocols: [protocol],
+      ...(protocol === 'none' ? {} : { ALPNProtocols: [protocol] }),
       rejectUnauthorized: tls.isVerified,
       ...(isIP(host) === 0 ? { servername: host } : {}),
       ...(tls.authorities === undefined ? {} : { ca: tls.authorities }),

@@ -315,7 +315,7 @@ export const ANSWERS: Readonly<Record<string, readonly AnswerRow[]>> = {
       [{ KV: 1 }],
     ].map((body): AnswerRow => ['PUT /v1/txn', 400, UNPARSED, body]),
     ['PUT /v1/txn', 413, 'Transaction contains too many operations (129 > 128)', Array(129).fill(kv('get'))],
-    ['PUT /v1/txn', 413, 'Request body too large, max size: 524288 bytes', TOO_LARGE],
+    ['PUT /v1/txn', 413, /^Request body too large, max size: 524288 bytes/, TOO_LARGE],
   ],
   agent: [
     ...each(['/v1/agent/services', '/v1/agent/checks'], 200, {}),
@@ -404,6 +404,6 @@ export const ANSWERS: Readonly<Record<string, readonly AnswerRow[]>> = {
     ...each(['/v1/coordinate/nodes', '/v1/operator/keyring'], 200, []),
     ['/v1/operator/raft/configuration', 200, /"Leader":true/],
     ['/v1/operator/autopilot/health', 200, /^\{"Healthy":true,"FailureTolerance":1,/],
-    ['PUT /v1/snapshot', 500, /synod snapshot restore/, 'x'],
+    ['PUT /v1/snapshot', 400, /nothing was changed/, 'x'],
   ],
 };

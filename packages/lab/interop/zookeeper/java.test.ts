@@ -43,7 +43,13 @@ test('Kafka keeps its records after an import, and elects a controller when the 
   await before.ended;
   assert.match(before.output, /^read 200 records$/m);
 
-  await promisify(execFile)(SYNOD[0]!, [...SYNOD.slice(1), 'import-znodes', source, hosts[0]!]);
+  await promisify(execFile)(SYNOD[0]!, [
+    ...SYNOD.slice(1),
+    'import-znodes',
+    source,
+    hosts[0]!,
+    '--others=keep',
+  ]);
   await ensemble.destroy();
 
   const after = started(t, 'kafka', [

@@ -1,6 +1,7 @@
 /** A backup file: checks its structure and digest and reads its image. Knows nothing of the image's content. */
 import { createHash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
+import { GZIP_START, unpackBackup } from './backup-archive.ts';
 import {
   type BackupHead,
   BLOCK_BYTES,
@@ -36,7 +37,7 @@ export class BackupFile {
 
   /** @throws BackupProblem */
   static async open(path: string): Promise<BackupFile> {
-    const file = await open(path).catch((error: Error) => {
+    const file = await openUnpacked(path).catch((error: Error) => {
       throw new BackupProblem(`could not open ${path} (${error.message})`);
     });
     try {
@@ -102,6 +103,13 @@ export class BackupFile {
       yield { bytes: await bytesAt(this.file, at, end - at), end };
     }
   }
+}
+
+/** The file itself, or the backup that it carries if it is an archive. */
+async function openUnpacked(path: string): Promise<FileHandle> {
+  const file = await open(path);
+  if (!GZIP_START.equals(await bytesAt(file, 0, GZIP_START.length))) return file;
+  return await unpackBackup(file).finally(() => file.close());
 }
 
 /** Reads up to this many bytes; fewer at the end of the file. */

@@ -117,6 +117,9 @@ const CLIENT_COMMANDS = {
     'access-key list': ['accessKeyList', 'list the access keys'],
     'access-key delete': ['accessKeyDelete', 'delete an access key'],
   }),
+  ...commandsOf(() => import('./client/commands/import-etcd.ts'), {
+    'import-etcd': ['importEtcd', 'copy the keys of a running etcd with their revisions, and verify them'],
+  }),
   ...commandsOf(() => import('./client/commands/make-mirror.ts'), {
     'make-mirror': ['makeMirror', 'copy all keys and later changes to another cluster'],
   }),

@@ -178,6 +178,10 @@ export class ServingMember {
       const { answerAccessKeyCall } = await import('../access-keys/access-key-calls.ts');
       return await answerAccessKeyCall(service, config.accessKeyPassphrases, call);
     });
+    calls.serve('imports', async (call) => {
+      const { answerImportCall } = await import('../imports/import-calls.ts');
+      return await answerImportCall(service, call);
+    });
     return {
       config,
       service,

@@ -130,5 +130,11 @@ function bodiesFor(name: string): Readonly<Record<string, object>> {
     'PUT agent/check/register': { Name, ServiceID: name, TTL: '1000h' },
     'PUT agent/check/update/:id': { Status: 'critical' },
     'PUT acl/policy': { Name },
+    'PUT import/keys': {
+      source: 1,
+      revision: 0,
+      keys: [{ name: Name, value: '', createRevision: 1, modRevision: 1 }],
+    },
+    'PUT import/catalogue/:source': { prints: [name] },
   };
 }

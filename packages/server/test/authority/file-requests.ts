@@ -138,8 +138,10 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
   return {
     served: async () => [
       'health judge',
+      ...(await known('imports unknown')).map((action) => `imports ${action}`),
       ...(await known('unknown call')).filter(
-        (service) => !['files', 'access-keys', 'queues', 'backup', 'health', 'recover'].includes(service),
+        (service) =>
+          !['files', 'access-keys', 'queues', 'backup', 'health', 'recover', 'imports'].includes(service),
       ),
       ...(await known('files unknown')).map((action) => `files ${action}`),
       ...(await known('backup unknown')).map((action) => `backup ${action}`),
@@ -148,7 +150,12 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
         (action) => `access-keys ${action}`,
       ),
     ],
-    state: () => Promise.all([stateOfBucket(member, bucket), member.own('access-keys list')]),
+    state: () =>
+      Promise.all([
+        stateOfBucket(member, bucket),
+        member.own('access-keys list'),
+        member.host.service.revision,
+      ]),
     async prepare() {
       bucket = await seedBucket(member, [SECRET, `folder/${SECRET}`]);
       [{ id }] = await Promise.all([
@@ -160,6 +167,11 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
     send(call, sender) {
       const file = { bucket, key: 'file' };
       const input = {
+        'imports keys': {
+          source: 1,
+          revision: 0,
+          keys: [{ name: bucket, value: '', createRevision: 1, modRevision: 1 }],
+        },
         'access-keys add': { user: 'root' },
         'access-keys delete': { id },
         'files setBucket': { quotaBytes: 1_000 },

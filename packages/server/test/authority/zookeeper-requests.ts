@@ -147,6 +147,17 @@ function requestsAt(path: string): Record<Call, readonly [Pick<Format<never>, 'w
   const added = { path: `${path}/new` };
   const child = `${path}/${SECRET}`;
   const watches = { relativeZxid: 0, dataWatches: [child], existWatches: [child], childWatches: [child] };
+  const counters = {
+    czxid: 1,
+    mzxid: 1,
+    pzxid: 1,
+    ctimeMs: 1,
+    mtimeMs: 1,
+    version: 0,
+    aversion: 0,
+    creations: 1,
+  };
+  const znode = { ...counters, data: null, acl: ACL };
   return {
     create: [REQUESTS.create, added],
     create2: [REQUESTS.create, added],
@@ -156,6 +167,7 @@ function requestsAt(path: string): Record<Call, readonly [Pick<Format<never>, 'w
     deleteContainer: [REQUESTS.path, { path: child }],
     setData: [REQUESTS.setData],
     setAcl: [REQUESTS.setAcl],
+    importZnode: [REQUESTS.importZnode, { znode, source: 1, sourceZxid: 1, changesOthers: true }],
     check: [REQUESTS.version],
     multi: [multiOf(OPCODE.setData, REQUESTS.setData)],
     multiRead: [multiOf(OPCODE.getData, REQUESTS.watch)],

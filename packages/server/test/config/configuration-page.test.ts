@@ -63,6 +63,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'dashboard-hosts',
       'listen-consul-urls',
       'consul-datacenter',
+      'consul-kv-max-value-size',
       'consul-kv-prefix',
       'listen-postgres-urls',
       'listen-postgres-read-urls',

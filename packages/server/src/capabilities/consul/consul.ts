@@ -13,7 +13,9 @@ import { ConsulFront } from './http/front.ts';
 import { LeaderContact } from './http/leader-contact.ts';
 import { addStateGauges, ConsulMetrics } from './http/metrics.ts';
 import { RouteTable } from './http/route-table.ts';
+import { KvNames } from './kv/kv-names.ts';
 import { type Kv, openKv } from './kv/kv-routes.ts';
+import { movingRoutes } from './moving/moving-routes.ts';
 import { operatorRoutes } from './operator-endpoints.ts';
 import { CONSUL_ROUTES } from './route-list.ts';
 
@@ -28,6 +30,8 @@ export interface ConsulHttpSettings {
   readonly datacenter: string;
   /** All of Consul's keys are below this prefix. */
   readonly kvPrefix: string;
+  /** Of a value, and of the body of a transaction. */
+  readonly valueBytesMax: number;
   readonly nodeMeta: readonly { readonly name: string; readonly value: string }[];
   /** The addresses that health checks may connect to (`checks/target-rules.ts`). */
   readonly checkTargets: readonly string[];
@@ -47,7 +51,7 @@ export class Consul implements RunningCapability {
     this.host = host;
     this.settings = settings;
     // Already here, so that it hears of the lock-delays in what the member applies again.
-    this.kv = settings.http && openKv(host, settings.http.kvPrefix);
+    this.kv = settings.http && openKv(host, new KvNames(settings.http.kvPrefix), settings.http.valueBytesMax);
   }
 
   async listen(): Promise<void> {
@@ -94,6 +98,7 @@ export class Consul implements RunningCapability {
         ...kv.routes,
         ...CONSUL_ROUTES,
         ...operatorRoutes(host.metricsPage),
+        ...movingRoutes(new KvNames(settings.kvPrefix), config, settings.valueBytesMax),
         ...aclRoutes(settings.kvPrefix),
       ]),
       callers: new CallerFinder({ ...host, commonNameIsUser: config.clientTls?.commonNameIsUser === true }),

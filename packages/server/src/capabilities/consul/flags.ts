@@ -3,7 +3,7 @@
 import type { Configured } from '../../contract/capability.ts';
 import { refuse } from '../../flags/config-problem.ts';
 import { type FlagReader, works } from '../../flags/flag-table.ts';
-import { booleanOf, listOf, optionalUrlsOf } from '../../flags/flag-values.ts';
+import { booleanOf, countOf, listOf, optionalUrlsOf } from '../../flags/flag-values.ts';
 import { TargetRules } from './checks/target-rules.ts';
 import type { ConsulHttpSettings, ConsulSettings } from './consul.ts';
 import { DNS_FLAGS, dnsSettings } from './dns/dns-flags.ts';
@@ -15,6 +15,11 @@ export const CONSUL_FLAGS = {
     'string',
     '',
     'keep the keys of Consul’s clients below this prefix; empty: all protocols share all keys',
+  ),
+  'consul-kv-max-value-size': works(
+    'count',
+    '524288',
+    'maximum size in bytes of a value or a transaction of Consul’s clients; above --max-request-bytes, raise that too',
   ),
   'consul-node-meta': works(
     'list',
@@ -58,6 +63,7 @@ function httpSettings(values: Values, listenUrls: readonly string[]): ConsulHttp
     listenUrls,
     datacenter,
     kvPrefix: values.of('consul-kv-prefix').text,
+    valueBytesMax: countOf(values.of('consul-kv-max-value-size'), 1),
     nodeMeta: nodeMeta(values),
     hasNodesForClients: booleanOf(values.of('consul-client-nodes')),
     checkTargets: checkTargets(values),

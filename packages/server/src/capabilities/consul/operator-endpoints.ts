@@ -1,19 +1,13 @@
-/** What operators and their monitoring ask: who votes, whether the cluster is healthy, metrics and backups. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+/** What operators and their monitoring ask: who votes, whether the cluster is healthy, and metrics. */
 import { catalogueModule, type MemberFacts } from '@synod/coordination';
-import type { StateBackup } from '@synod/coordination/service/service-api.ts';
-import { BackupWriter } from '../../backup/backup-format.ts';
 import type { MetricsPage } from '../../metrics/metrics-page.ts';
 import { type ConsulAnswer, json } from './calls/answer.ts';
-import { type ConsulCall, promised } from './calls/consul-call.ts';
+import type { ConsulCall } from './calls/consul-call.ts';
 import { ConsulError } from './calls/consul-error.ts';
 import { CONSUL_VERSION } from './calls/consul-member.ts';
 import type { ConsulRoute } from './calls/route.ts';
 import { clusterOf } from './catalogue/agent-endpoints.ts';
 import { nodeIdOf, serverAddress } from './catalogue/agent-node.ts';
-
-const NO_RESTORE =
-  'a running cluster cannot be restored: use synod snapshot restore for a backup of Synod, and synod import-consul for the data of a Consul';
 
 export function operatorRoutes(page: MetricsPage): readonly ConsulRoute[] {
   return [
@@ -21,14 +15,6 @@ export function operatorRoutes(page: MetricsPage): readonly ConsulRoute[] {
     { method: 'GET', path: '/v1/operator/autopilot/health', access: 'user', handler: health },
     { method: 'GET', path: '/v1/operator/keyring', access: 'user', handler: () => json([]) },
     { method: 'GET', path: '/v1/agent/metrics', access: 'user', handler: (call) => metrics(call, page) },
-    { method: 'GET', path: '/v1/snapshot', access: 'root', handler: snapshot },
-    {
-      method: 'PUT',
-      path: '/v1/snapshot',
-      access: 'root',
-      bodyTooLarge: () => NO_RESTORE,
-      handler: () => Promise.reject(new ConsulError(500, NO_RESTORE)),
-    },
   ];
 }
 
@@ -83,30 +69,4 @@ async function metrics({ query, headers }: ConsulCall, page: MetricsPage): Promi
   if (query.get('format') !== 'prometheus' && !/openmetrics|version=0\.0\.4/.test(headers.accept ?? ''))
     throw new ConsulError(415, "metrics are served only in Prometheus's format: add ?format=prometheus");
   return { kind: 'bytes', bytes: Buffer.from(await page.metrics()), type: page.contentType };
-}
-
-/** The file is that of `synod snapshot save`. */
-async function snapshot(call: ConsulCall): Promise<ConsulAnswer> {
-  await permitOperator(call);
-  const backup = await promised<StateBackup>((completion) => call.service.backup(completion));
-  return {
-    kind: 'stream',
-    index: backup.revision,
-    headers: { 'content-type': 'application/octet-stream' },
-    pieces: piecesOf(backup, call),
-    close: () => backup.close(),
-  };
-}
-
-async function* piecesOf(backup: StateBackup, { service, ended }: ConsulCall): AsyncGenerator<Uint8Array> {
-  const writer = new BackupWriter();
-  const { clusterId, memberId } = service;
-  yield writer.begin({ index: backup.index, revision: backup.revision, clusterId, memberId });
-  for (;;) {
-    await nextTurn(undefined, { signal: ended });
-    const piece = backup.next();
-    if (piece === undefined) break;
-    yield writer.add(piece);
-  }
-  yield writer.end();
 }

@@ -22,16 +22,19 @@ export interface CertificateTexts {
   readonly key: Buffer | undefined;
 }
 
-/** @throws CommandFailure */
-export function readCertificateFiles({ cacert, cert, key }: ClientCertificatePaths): CertificateTexts {
+/** `prefix`: of the flags, for errors. @throws CommandFailure */
+export function readCertificateFiles(
+  { cacert, cert, key }: ClientCertificatePaths,
+  prefix = '--',
+): CertificateTexts {
   const read = <Kind extends Buffer>(flag: string, path: string, pem: (bytes: Buffer) => Kind) =>
-    path === '' ? undefined : usable(`${flag}: ${path}`, path, pem);
+    path === '' ? undefined : usable(`${prefix}${flag}: ${path}`, path, pem);
   const texts = {
-    authorities: read('--cacert', cacert, certificatePem),
-    certificate: read('--cert', cert, certificatePem),
-    key: read('--key', key, keyPem),
+    authorities: read('cacert', cacert, certificatePem),
+    certificate: read('cert', cert, certificatePem),
+    key: read('key', key, keyPem),
   };
-  if (texts.certificate !== undefined) checkPair(texts, { cert, key });
+  if (texts.certificate !== undefined) checkPair(texts, { cert, key }, prefix);
   return texts;
 }
 
@@ -86,19 +89,20 @@ function pemWith(begin: RegExp, what: string, bytes: Buffer): Buffer {
 function checkPair(
   { certificate, key }: CertificateTexts,
   paths: Pick<ClientCertificatePaths, 'cert' | 'key'>,
+  prefix: string,
 ): void {
   // OpenSSL's error for an encrypted key varies, so check first.
   if (key?.includes('ENCRYPTED') === true)
     throw unusable(
-      `--key: ${paths.key} is encrypted. "openssl pkey -in ${paths.key} -out FILE" writes a decrypted copy`,
+      `${prefix}key: ${paths.key} is encrypted. "openssl pkey -in ${paths.key} -out FILE" writes a decrypted copy`,
     );
   try {
     createSecureContext({ cert: certificate, key });
   } catch (error) {
     const { message } = error as Error;
     if (/key values mismatch/.test(message))
-      throw unusable(`--key: ${paths.key} is not the key of the certificate in ${paths.cert}`);
-    throw unusable(`--cert: ${paths.cert} and ${paths.key} cannot be used (${message})`);
+      throw unusable(`${prefix}key: ${paths.key} is not the key of the certificate in ${paths.cert}`);
+    throw unusable(`${prefix}cert: ${paths.cert} and ${paths.key} cannot be used (${message})`);
   }
 }
 

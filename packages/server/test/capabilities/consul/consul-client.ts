@@ -75,6 +75,7 @@ export const SETTINGS = {
   listenUrls: ['http://127.0.0.1:0'],
   datacenter: 'dc1',
   kvPrefix: '',
+  valueBytesMax: 512 * 1024,
   nodeMeta: [{ name: 'rack', value: '7' }],
   hasNodesForClients: true,
   checkTargets: ['127.0.0.1'],

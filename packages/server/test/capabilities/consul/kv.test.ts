@@ -205,10 +205,10 @@ const REFUSED: readonly (readonly [line: string, status: number, text: RegExp | 
   [
     'PUT /v1/kv/a',
     413,
-    /^Request body\(524289 bytes\) too large, max size: 524288 bytes\. See /,
+    /^Request body\(524289 bytes\) too large, max size: 524288 bytes\. Raise --consul-kv-max-value-size /,
     'x'.repeat(524_289),
   ],
-  ['PUT /v1/txn', 413, 'Request body too large, max size: 524288 bytes', ' '.repeat(524_289)],
+  ['PUT /v1/txn', 413, /^Request body too large, max size: 524288 bytes\. Raise /, ' '.repeat(524_289)],
 ];
 
 test('bad requests get Consul’s status and text', LIMIT, async () => {

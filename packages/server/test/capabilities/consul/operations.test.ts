@@ -1,15 +1,11 @@
-/** What operators rely on: reads without a quorum, backups, and the nodes of clients on other machines. */
+/** What operators rely on: reads without a quorum, and the nodes of clients on other machines. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import type { ConsulMember } from '../../../src/capabilities/consul/calls/consul-member.ts';
 import { JsonFields } from '../../../src/capabilities/consul/calls/json.ts';
 import { queryOptionsOf } from '../../../src/capabilities/consul/calls/query-options.ts';
 import { agentNodeOf } from '../../../src/capabilities/consul/catalogue/agent-node.ts';
 import { newSession } from '../../../src/capabilities/consul/sessions/new-session.ts';
-import { run } from '../../cli/synod-process.ts';
 import { clientOf, consulCluster } from './consul-client.ts';
 
 const LIMIT = { timeout: 120_000 };
@@ -40,24 +36,6 @@ test('a client says how old an answer may be', () => {
       mode,
       `${query} ${cacheControl}`,
     );
-});
-
-test('a snapshot is a backup that Synod restores', LIMIT, async (t) => {
-  const consul = clientOf((await consulCluster(t)).members[0]!);
-  for (const name of 'abc') await consul.send(`PUT /v1/kv/${name}`, { body: name.repeat(200_000) });
-  const directory = mkdtempSync(join(tmpdir(), 'synod-consul-'));
-  t.after(() => rmSync(directory, { recursive: true }));
-  const bytes = await (await fetch(`http://127.0.0.1:${consul.port}/v1/snapshot`)).bytes();
-  assert.ok(bytes.length > 600_000);
-  writeFileSync(join(directory, 'backup'), bytes);
-  const { code, stderr } = await run(t, [
-    'snapshot',
-    'restore',
-    join(directory, 'backup'),
-    '--data-dir',
-    join(directory, 'data'),
-  ]);
-  assert.equal(code, 0, stderr);
 });
 
 test('clients on other machines have nodes with different ids, and sessions with their own checks', () => {

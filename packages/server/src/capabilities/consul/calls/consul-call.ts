@@ -43,6 +43,7 @@ export interface ConsulCallParts {
   readonly headers: IncomingHttpHeaders;
   readonly options: QueryOptions;
   readonly body: Uint8Array;
+  readonly bodyStream: AsyncIterable<Uint8Array>;
   readonly caller: Caller | undefined;
   readonly remoteAddress: string;
   /** Aborted when the client has gone or the member stops. */
@@ -59,6 +60,8 @@ export class ConsulCall {
   readonly headers: IncomingHttpHeaders;
   readonly options: QueryOptions;
   readonly body: Uint8Array;
+  /** Instead of `body`, if the route streams it. */
+  readonly bodyStream: AsyncIterable<Uint8Array>;
   /** Pass it with every command and read. Undefined: nobody, who has no rights while authentication is enabled. */
   readonly caller: Caller | undefined;
   readonly remoteAddress: string;
@@ -71,6 +74,7 @@ export class ConsulCall {
     this.headers = parts.headers;
     this.options = parts.options;
     this.body = parts.body;
+    this.bodyStream = parts.bodyStream;
     this.caller = parts.caller;
     this.remoteAddress = parts.remoteAddress;
     this.ended = parts.ended;

@@ -35,7 +35,10 @@ const SERVICE_ERRORS: Readonly<Record<ServiceErrorCode, ConsulError>> = {
   badLeaderTransferee: new ConsulError(500, 'this member is no voter'),
   leaderTransferFailed: new ConsulError(500, 'the transfer of leadership did not succeed in time'),
   tooManyRequests: new ConsulError(429, 'rate limit exceeded, try again later'),
-  requestTooLarge: new ConsulError(413, 'the request is too large for one entry of the log'),
+  requestTooLarge: new ConsulError(
+    413,
+    'the request is too large for one entry of the log: raise --max-request-bytes on all members',
+  ),
   learner: new ConsulError(500, 'this member is a learner, which does not serve such requests: ask another'),
   notEnoughStarted: new ConsulError(500, 'a quorum would need members that never started'),
   unhealthy: new ConsulError(500, 'a quorum would need members that are not connected'),

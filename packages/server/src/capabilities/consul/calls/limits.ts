@@ -1,6 +1,6 @@
 /** The limits of Consul's protocol, each with what happens there. They are Consul's defaults. */
 
-/** The largest body of a request. A larger one is answered with 413. */
+/** The largest body of a request, unless its route says otherwise. A larger one is answered with 413. */
 export const BODY_BYTES_MAX = 512 * 1024;
 
 /** How long a blocking read waits if it does not say. */

@@ -16,7 +16,11 @@ export interface ConsulRoute {
   /** Such as `/v1/session/info/:id`. `:id` matches one part of the path, and `*key` at the end the whole rest, which may be empty. */
   readonly path: string;
   readonly access: RouteAccess;
-  /** What a body above BODY_BYTES_MAX is answered, with 413. `bytes`: its size. Default: a text of our own. */
+  /** Default: BODY_BYTES_MAX. */
+  readonly bodyBytesMax?: number;
+  /** The handler reads a body of any size from `bodyStream`. */
+  readonly streamsBody?: true;
+  /** What a larger body is answered, with 413. `bytes`: its size. Default: a text of our own. */
   readonly bodyTooLarge?: (bytes: number) => string;
   /** Throws ConsulError, or rejects with it, to refuse the request. */
   readonly handler: (call: ConsulCall) => ConsulAnswer | Promise<ConsulAnswer>;

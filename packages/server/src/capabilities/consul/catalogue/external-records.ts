@@ -28,7 +28,7 @@ const TEXTS = [
   'SessionName',
 ];
 const FLAGS = ['TLSSkipVerify', 'TCPUseTLS', 'GRPCUseTLS', 'H2PingUseTLS', 'DisableRedirects'];
-const DURATIONS = ['Interval', 'Timeout', 'DeregisterCriticalServiceAfter'];
+export const DURATIONS = ['Interval', 'Timeout', 'DeregisterCriticalServiceAfter'];
 
 /** @throws ConsulError, as do the others */
 export function externalNode(fields: JsonFields, metaField: 'Meta' | 'NodeMeta'): CatalogueNode {

@@ -1,160 +1,135 @@
-/** `synod import-consul`: copies the KV and the catalogue of a running Consul into a cluster that serves Consul's clients. */
-import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../../../cli/process/exit-codes.ts';
-import { ProgressLine } from '../../../cli/process/progress-line.ts';
-import { type CatalogueTally, importCatalogue } from './catalogue-import.ts';
-import { ConsulFailure, ConsulHttp } from './consul-http.ts';
-import { consulUrl } from './consul-url.ts';
+/** `synod import-consul`: makes the KV and the catalogue of a cluster that serves Consul's clients equal to those of a running Consul. */
+import type { Finding, Findings } from '../../../cli/imports/findings.ts';
+import type { ImportOptions, Side } from '../../../cli/imports/import-options.ts';
+import { changesTo, type KeyPrints, printOf, sendChanges } from '../../../cli/imports/key-copy.ts';
+import { type Copy, runImport, sourceNumberOf } from '../../../cli/imports/run-import.ts';
+import { ToolDialer } from '../../../cli/imports/tool-dialer.ts';
+import type { CopiedKey, KeysAnswer, KeysRequest } from '../../../imports/take-keys.ts';
+import { flagsOf } from '../calls/unsigned.ts';
+import type { KvPair } from '../kv/kv-pair.ts';
+import { importCatalogue } from './catalogue-import.ts';
+import { ConsulHttp, consulPlaceOf } from './consul-http.ts';
 
-export interface ImportConsulOptions {
+export interface ImportConsulOptions extends ImportOptions {
   readonly sourceToken?: string;
   readonly targetToken?: string;
   /** Only the keys that begin like this. */
   readonly prefix: string;
   /** Which nodes. Default: `external`, or `none` with a prefix. */
   readonly catalog?: 'external' | 'all' | 'none';
-  readonly overwrite?: boolean;
 }
 
-/** What the source says about a key. */
-interface Pair {
-  readonly Flags: number | bigint;
-  readonly Value: string | null;
-  readonly Session?: string;
-}
-
-interface Tally {
-  copied: number;
-  /** Was locked at the source. The lock belongs to a session there. */
-  locked: number;
-  /** Names of keys that the target has already. */
-  readonly kept: string[];
-  /** Names that the target refuses, or that a URL would turn into other names. */
-  readonly impossible: string[];
-}
-
-const IMPOSSIBLE_NAME = /^[\s/]|\s$|\/\/|(^|\/)\.\.?($|\/)|[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u;
-const AT_ONCE = 16;
-const SHOWN_MAX = 10;
+const LOCKED: Finding = {
+  text: 'that sessions of the source have locked, whose copies are not locked',
+  isHarmless: true,
+};
+const EPHEMERAL: Finding = {
+  text: 'that end with a session of the source, and were left out',
+  isHarmless: true,
+};
+const HIDDEN =
+  'the source has more than --source-token may read: give a token that reads all, or narrow the import with --prefix or --catalog none';
 
 /** @returns the exit code */
-export async function importConsul(
-  source: string,
-  target: string,
-  options: ImportConsulOptions,
-): Promise<number> {
-  const urls = [source, target].map(consulUrl);
-  const [from, to] = urls;
-  if (from === undefined || to === undefined) {
-    const wrong = from === undefined ? source : target;
-    process.stderr.write(`synod import-consul: ${wrong} is no address: it must be HOST:PORT or a URL\n`);
-    return EXIT_USAGE;
+export function importConsul(source: string, target: string, options: ImportConsulOptions): Promise<number> {
+  const dialerOf = (side: Side, text: string) =>
+    ToolDialer.ofSide(side, consulPlaceOf(text, `the ${side}`), options);
+  return runImport(
+    'import-consul',
+    options,
+    () => new ConsulCopy(dialerOf('source', source), dialerOf('target', target), options),
+  );
+}
+
+class ConsulCopy implements Copy {
+  private readonly source: ConsulHttp;
+  private readonly target: ConsulHttp;
+  private readonly sourceNumber: number;
+  private readonly options: ImportConsulOptions;
+  /** Of the keys that are imported. */
+  private readonly path: string;
+  /** The source's keys and their index when they were last copied. */
+  private copied: { readonly prints: KeyPrints; readonly index: number } = { prints: new Map(), index: 0 };
+
+  constructor(source: ToolDialer, target: ToolDialer, options: ImportConsulOptions) {
+    this.source = new ConsulHttp(source, options.sourceToken);
+    this.target = new ConsulHttp(target, options.targetToken);
+    this.sourceNumber = sourceNumberOf(source.name);
+    this.options = options;
+    this.path = `/v1/kv/${options.prefix.split('/').map(encodeURIComponent).join('/')}`;
   }
-  const progress = new ProgressLine({ quiet: false });
-  try {
-    const sides = {
-      source: new ConsulHttp({ url: from, token: options.sourceToken }),
-      target: new ConsulHttp({ url: to, token: options.targetToken }),
-    };
-    const showing = (what: string) => (done: number, all: number) =>
-      progress.show(() => `${done} of ${all} ${what}`);
-    const report = (lines: readonly string[]): void => {
-      progress.clear();
-      process.stdout.write(`${lines.join('\n')}\n`);
-    };
-    const tally = await copyKeys(sides.source, sides.target, { ...options, onProgress: showing('keys') });
-    report(linesOfKeys(tally));
-    const { prefix, catalog = prefix === '' ? 'external' : 'none', overwrite = false } = options;
+
+  async compare(findings: Findings, onProgress: (text: () => string) => void): Promise<void> {
+    const { source, target, sourceNumber, options } = this;
+    const { prefix, catalog = prefix === '' ? 'external' : 'none' } = options;
+    // First, because its note takes a revision, which the keys may need later.
     if (catalog !== 'none')
-      report(
-        linesOfCatalogue(
-          await importCatalogue({
-            ...sides,
-            copiesAgents: catalog === 'all',
-            overwrite,
-            onProgress: showing('nodes'),
-          }),
-        ),
+      await importCatalogue(
+        { source, target, sourceNumber, rules: options, copiesAgents: catalog === 'all' },
+        findings,
       );
-    if (sides.source.hasHidden)
-      report(['the source has more than --source-token may read, and that was not copied']);
-    if (tally.impossible.length > 0)
-      throw new ConsulFailure(
-        `${tally.impossible.length} keys were not copied, because no path can say their names. Rename them: ${some(tally.impossible)}`,
-      );
-    return EXIT_OK;
-  } catch (error) {
-    progress.clear();
-    if (!(error instanceof ConsulFailure)) throw error;
-    process.stderr.write(`synod import-consul: ${error.message}\n`);
-    return EXIT_FAILED;
+    const { items } = await target.list<KvPair>(`${this.path}?recurse&consistent`);
+    await this.copyKeys(printsOf(items.map(copiedKey)), findings, onProgress);
+  }
+
+  /** Consul has no stream of changes. The index of a short list tells whether to read all keys again. */
+  async catchUp(findings: Findings): Promise<void> {
+    const index = await this.source.indexOf(`${this.path}?keys&separator=/&consistent`);
+    if (index !== this.copied.index) await this.copyKeys(this.copied.prints, findings);
+  }
+
+  async finish(): Promise<void> {}
+
+  private async copyKeys(
+    known: KeyPrints,
+    findings: Findings,
+    onProgress?: (text: () => string) => void,
+  ): Promise<void> {
+    const { source, target, sourceNumber, options } = this;
+    const { items, index: revision } = await source.list<KvPair>(`${this.path}?recurse&consistent`);
+    const keys = (await this.lasting(items, findings)).map(copiedKey);
+    // What is hidden would count as deleted.
+    if (source.hasHidden) throw new Error(HIDDEN);
+    const changes = await changesTo(known, { keys, revision }, findings);
+    const send = (request: KeysRequest) => target.put('/v1/import/keys', request) as Promise<KeysAnswer>;
+    await sendChanges(
+      { source: sourceNumber, rules: options, send },
+      { changes, revision },
+      findings,
+      onProgress,
+    );
+    if (options.follow === true) this.copied = { prints: printsOf(keys), index: revision };
+  }
+
+  /** Without the keys that the end of their session deletes. Their copies would stay for ever. */
+  private async lasting(pairs: readonly KvPair[], findings: Findings): Promise<readonly KvPair[]> {
+    if (pairs.every(({ Session }) => !Session)) return pairs;
+    const { source } = this;
+    const { hasHidden } = source;
+    const { items } = await source.list<{ readonly ID: string; readonly Behavior: string }>(
+      '/v1/session/list',
+    );
+    // The keys of a hidden session are copied.
+    source.hasHidden = hasHidden;
+    const deleting = new Set(items.filter(({ Behavior }) => Behavior === 'delete').map(({ ID }) => ID));
+    return pairs.filter(({ Key, Session = '' }) => {
+      if (Session !== '') findings.add(deleting.has(Session) ? EPHEMERAL : LOCKED, Key);
+      return !deleting.has(Session);
+    });
   }
 }
 
-async function copyKeys(
-  source: ConsulHttp,
-  target: ConsulHttp,
-  {
-    prefix,
-    overwrite,
-    onProgress,
-  }: ImportConsulOptions & { readonly onProgress: (done: number, all: number) => void },
-): Promise<Tally> {
-  const all = await source.list<string>(`/v1/kv/${encoded(prefix)}?keys&consistent`);
-  const names = all.filter((name) => !IMPOSSIBLE_NAME.test(name));
-  const impossible = all.filter((name) => IMPOSSIBLE_NAME.test(name)).map((name) => JSON.stringify(name));
-  const tally: Tally = { copied: 0, locked: 0, kept: [], impossible };
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    while (next < names.length) {
-      const name = names[next++]!;
-      const [pair] = await source.list<Pair>(`/v1/kv/${encoded(name)}`);
-      // Deleted since the list was made.
-      if (pair === undefined) continue;
-      const condition = overwrite === true ? '' : '&cas=0';
-      const written = await target.put(
-        `/v1/kv/${encoded(name)}?flags=${pair.Flags}${condition}`,
-        Buffer.from(pair.Value ?? '', 'base64'),
-      );
-      if (written === true) tally.copied++;
-      else tally.kept.push(name);
-      if (pair.Session !== undefined) tally.locked++;
-      onProgress(tally.copied + tally.kept.length, names.length);
-    }
+function copiedKey({ Key, Value, Flags, LockIndex, CreateIndex, ModifyIndex }: KvPair): CopiedKey {
+  return {
+    name: Key,
+    value: Value ?? '',
+    flags: flagsOf(Flags),
+    takenCount: LockIndex,
+    createRevision: CreateIndex,
+    modRevision: ModifyIndex,
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, worker)).finally(() => {
-    // After a failure, the other workers stop too.
-    next = names.length;
-  });
-  return tally;
 }
 
-function linesOfKeys({ copied, locked, kept }: Tally): readonly string[] {
-  const lines = [`copied ${copied} keys`, ...linesOfKept(kept)];
-  if (locked > 0) lines.push(`${locked} were locked by sessions of the source; the copies are not locked`);
-  return lines;
-}
-
-function linesOfCatalogue({ nodes, services, checks, kept, ofAgents }: CatalogueTally): readonly string[] {
-  const lines = [`copied ${nodes} nodes, ${services} services and ${checks} checks`, ...linesOfKept(kept)];
-  if (ofAgents.length > 0)
-    lines.push(
-      `left the services of ${ofAgents.length} agents, which must register again (--catalog all copies them): ${some(ofAgents)}`,
-    );
-  return lines;
-}
-
-function linesOfKept(kept: readonly string[]): readonly string[] {
-  return kept.length === 0
-    ? []
-    : [`left ${kept.length} that the target has already (--overwrite replaces them): ${some(kept)}`];
-}
-
-function some(names: readonly string[]): string {
-  const more = names.length > SHOWN_MAX ? ` and ${names.length - SHOWN_MAX} more` : '';
-  return names.toSorted().slice(0, SHOWN_MAX).join(' ') + more;
-}
-
-/** Slashes stay, since they separate folders. */
-function encoded(name: string): string {
-  return name.split('/').map(encodeURIComponent).join('/');
+function printsOf(keys: readonly CopiedKey[]): KeyPrints {
+  return new Map(keys.map((key) => [key.name, printOf(key)]));
 }

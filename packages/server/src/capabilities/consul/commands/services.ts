@@ -1,12 +1,13 @@
 /** `synod services` and `synod check-health`: what the catalogue says about services, for people and for scripts. */
 
-import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../../../cli/process/exit-codes.ts';
+import { CommandFailure } from '../../../cli/client/command-failure.ts';
+import { type TlsFiles, ToolDialer } from '../../../cli/imports/tool-dialer.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../cli/process/exit-codes.ts';
 import { alignedText } from '../../../cli/process/help-layout.ts';
 import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
-import { ConsulFailure, ConsulHttp } from './consul-http.ts';
-import { consulUrl } from './consul-url.ts';
+import { ConsulHttp, consulPlaceOf } from './consul-http.ts';
 
-export interface ServicesOptions {
+export interface ServicesOptions extends TlsFiles {
   /** HOST:PORT or URL at which a member serves Consul's clients. */
   readonly address: string;
   readonly token?: string;
@@ -36,7 +37,7 @@ export function listServices(name: string | undefined, options: ServicesOptions)
   return withServer('services', options, async (server) => {
     if (name !== undefined) {
       const instances = await instancesOf(server, name);
-      if (instances.length === 0) throw new ConsulFailure(`there is no service ${name}`);
+      if (instances.length === 0) throw new CommandFailure(EXIT_FAILED, `there is no service ${name}`);
       show(instances.map((one) => [placeOf(one), statusOf(one), one.Node.Node, one.Service.Tags.join(',')]));
       return EXIT_OK;
     }
@@ -74,20 +75,15 @@ export function checkHealth(name: string, options: ServicesOptions): Promise<num
 
 async function withServer(
   command: string,
-  { address, token }: ServicesOptions,
+  { address, token, ...files }: ServicesOptions,
   act: (server: ConsulHttp) => Promise<number>,
 ): Promise<number> {
-  const url = consulUrl(address);
-  if (url === undefined) {
-    sayOnStderr(`synod ${command}: ${address} is no address: it must be HOST:PORT or a URL`);
-    return EXIT_USAGE;
-  }
   try {
-    return await act(new ConsulHttp({ url, token }));
+    return await act(new ConsulHttp(new ToolDialer(consulPlaceOf(address, '--address'), files), token));
   } catch (error) {
-    if (!(error instanceof ConsulFailure)) throw error;
+    if (!(error instanceof CommandFailure)) throw error;
     sayOnStderr(`synod ${command}: ${error.message}`);
-    return EXIT_FAILED;
+    return error.exitCode;
   }
 }
 

@@ -1,16 +1,18 @@
 /** The options and help of the commands that talk to Consul's HTTP API. */
 import { type Command, Option } from 'commander';
+import { addImportOptions, addTlsOptions } from '../../../cli/imports/import-options.ts';
 import type { ImportConsulOptions } from './import-consul.ts';
 import type { ServicesOptions } from './services.ts';
 
 const IMPORT_CONSUL_HELP_END = `
-The command reads as a client, so the source may be in use. It copies keys, values and flags, and
-prints what it left. Without --prefix it also copies external nodes (those without an agent).
+The command makes the target equal to the source: keys with values, flags and indexes, and without
+--prefix the external nodes (those without an agent). It deletes what an earlier import has brought
+and the source no longer has. It exits with 0 only if a comparison finds no difference.
 docs/use/consul.md has the steps of a migration.
 
 Examples:
-  synod import-consul consul1.example:8500 127.0.0.1:8500
-  synod import-consul https://consul1.example:8501 127.0.0.1:8500 --prefix service/ --overwrite
+  synod import-consul consul1.example:8500 127.0.0.1:8500 --follow
+  synod import-consul https://consul1.example:8501 127.0.0.1:8500 --source-cacert ca.pem
 `;
 
 export function addTools(program: Command): void {
@@ -19,7 +21,7 @@ export function addTools(program: Command): void {
 }
 
 function addImportConsul(program: Command): void {
-  program
+  const command = program
     .command('import-consul')
     .description('copy the keys and services of a running Consul into a cluster')
     .showHelpAfterError("See 'synod import-consul --help'.")
@@ -34,8 +36,8 @@ function addImportConsul(program: Command): void {
       ]),
     )
     .option('--source-token <token>', 'token for the source')
-    .option('--target-token <token>', 'token for the target, such as USER:PASSWORD')
-    .option('--overwrite', 'replace keys, nodes and services that the target has')
+    .option('--target-token <token>', 'token with the root role for the target, such as root:PASSWORD');
+  addImportOptions(command)
     .addHelpText('after', IMPORT_CONSUL_HELP_END)
     .action(async (source: string, target: string, options: ImportConsulOptions) => {
       const { importConsul } = await import('./import-consul.ts');
@@ -45,8 +47,7 @@ function addImportConsul(program: Command): void {
 
 function addServices(program: Command): void {
   const command = (name: string, description: string): Command =>
-    program
-      .command(name)
+    addTlsOptions(program.command(name), '--', 'the member')
       .description(description)
       .showHelpAfterError(`See 'synod ${name} --help'.`)
       .option(

@@ -6,6 +6,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { posix } from 'node:path';
 import { pipeline } from 'node:stream';
 import type { Caller } from '@synod/coordination';
+import { STALL_MS } from '@synod/network/http1/limits.ts';
 import { sendWhole, TEXT_TYPE } from '@synod/network/http1/text-answers.ts';
 import { answersForAccess, type WebAccess } from '@synod/network/http1/web-access.ts';
 import { type ArrivingBodies, receiveWholeBody } from '../../../host/http/whole-body.ts';
@@ -45,6 +46,7 @@ const ROOT_TEXT =
 const CACHEABLE = /^\/v1\/(catalog|health)\//;
 const NOT_PRINTABLE = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u;
 
+const NO_BODY = new Uint8Array(0);
 const BODY_STATUS = { tooLarge: 413, busy: 429, incomplete: 400, late: 408 } as const;
 
 export class ConsulFront {
@@ -111,16 +113,7 @@ export class ConsulFront {
       isCacheable: CACHEABLE.test(route.path),
       cacheControl: headers['cache-control'] ?? '',
     });
-    const body = await receiveWholeBody(request, this.unfinished, {
-      bytesMax: BODY_BYTES_MAX,
-      errorOf: ({ kind, message, bytes }) =>
-        new ConsulError(
-          BODY_STATUS[kind],
-          kind === 'tooLarge'
-            ? (route.bodyTooLarge?.(bytes) ?? `Request body too large, max size: ${BODY_BYTES_MAX} bytes`)
-            : message,
-        ),
-    });
+    const body = route.streamsBody ? NO_BODY : await this.bodyOf(request, route);
     // The start of the member, and a blocking read, may take minutes.
     request.socket.setTimeout(0);
     await serving;
@@ -128,7 +121,17 @@ export class ConsulFront {
     // An abort is costly, and nothing waits after the answer.
     response.on('close', () => response.writableEnded || ended.abort());
     const remoteAddress = request.socket.remoteAddress ?? '';
-    const parts = { member, parameters, query, headers, options, body, remoteAddress, ended: ended.signal };
+    const parts = {
+      member,
+      parameters,
+      query,
+      headers,
+      options,
+      body,
+      bodyStream: streamOf(request),
+      remoteAddress,
+      ended: ended.signal,
+    };
     for (let tries = 1; ; tries++) {
       const caller =
         route.access === 'public' ? undefined : await callers.find(request, query, options.mode !== 'stale');
@@ -138,11 +141,26 @@ export class ConsulFront {
       try {
         return await route.handler(new ConsulCall({ ...parts, caller }));
       } catch (error) {
-        if (!(error instanceof CallerOutdated) || tries === CALLER_TRIES_MAX) throw error;
+        if (!(error instanceof CallerOutdated) || tries === CALLER_TRIES_MAX || route.streamsBody)
+          throw error;
       } finally {
         this.blockingCount -= blocking;
       }
     }
+  }
+
+  private bodyOf(request: IncomingMessage, route: ConsulRoute): Promise<Buffer> {
+    const { bodyBytesMax: bytesMax = BODY_BYTES_MAX } = route;
+    return receiveWholeBody(request, this.unfinished, {
+      bytesMax,
+      errorOf: ({ kind, message, bytes }) =>
+        new ConsulError(
+          BODY_STATUS[kind],
+          kind === 'tooLarge'
+            ? (route.bodyTooLarge?.(bytes) ?? `Request body too large, max size: ${bytesMax} bytes`)
+            : message,
+        ),
+    });
   }
 
   private admit({ access }: ConsulRoute, caller: Caller | undefined): void {
@@ -198,6 +216,13 @@ export class ConsulFront {
     response.setHeader('x-consul-lastcontact', Math.round(contact.millisecondsAgo));
     response.setHeader('x-consul-default-acl-policy', member.service.authEnabled ? 'deny' : 'allow');
   }
+}
+
+/** A reader that stops early leaves the connection open for its answer. */
+async function* streamOf(request: IncomingMessage): AsyncGenerator<Uint8Array> {
+  request.socket.setTimeout(STALL_MS);
+  yield* request.iterator({ destroyOnReturn: false });
+  request.socket.setTimeout(0);
 }
 
 /** @throws ConsulError */

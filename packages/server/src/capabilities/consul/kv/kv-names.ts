@@ -24,6 +24,11 @@ export class KvNames {
     if (name.startsWith('/')) throw badRequest(LEADING_SLASH);
     if (PARENT_FOLDER.test(name)) throw badRequest('invalid key name, keys should not contain ".."');
     if (name.trim() !== name) throw badRequest('invalid key name, keys should not begin or end with a space');
+    return this.fullKeyOf(name);
+  }
+
+  /** For any name. */
+  fullKeyOf(name: string): Key {
     return key(this.prefix + latin1Of(name));
   }
 

@@ -2,10 +2,9 @@
 
 import { KeyWaits } from '@synod/coordination/recipes/key-waits.ts';
 import type { Host } from '../../../host/host.ts';
-import { BODY_BYTES_MAX } from '../calls/limits.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 import { BatchRunner } from './batch-runner.ts';
-import { KvNames } from './kv-names.ts';
+import type { KvNames } from './kv-names.ts';
 import { KvReads } from './kv-reads.ts';
 import { KvWrites } from './kv-writes.ts';
 import { Transactions } from './txn.ts';
@@ -15,14 +14,15 @@ export interface Kv {
   readonly stop: () => void;
 }
 
-export function openKv({ service, follow }: Host, prefix: string): Kv {
-  const names = new KvNames(prefix);
+export function openKv({ service, follow }: Host, names: KvNames, bodyBytesMax: number): Kv {
   const waits = new KeyWaits(service);
   const runner = new BatchRunner(follow);
   const reads = new KvReads(names, waits);
   const writes = new KvWrites(names, runner);
   const transactions = new Transactions(names, runner);
   const path = '/v1/kv/*key';
+  // Terraform looks for the first two words.
+  const tooLarge = `too large, max size: ${bodyBytesMax} bytes. Raise --consul-kv-max-value-size on all members.`;
   return {
     routes: [
       { method: 'GET', path, access: 'keys', handler: (call) => reads.get(call) },
@@ -31,11 +31,18 @@ export function openKv({ service, follow }: Host, prefix: string): Kv {
         path,
         access: 'keys',
         handler: (call) => writes.put(call),
-        bodyTooLarge: (bytes) =>
-          `Request body(${bytes} bytes) too large, max size: ${BODY_BYTES_MAX} bytes. See https://developer.hashicorp.com/docs/agent/config/config-files#kv_max_value_size.`,
+        bodyBytesMax,
+        bodyTooLarge: (bytes) => `Request body(${bytes} bytes) ${tooLarge}`,
       },
       { method: 'DELETE', path, access: 'keys', handler: (call) => writes.delete(call) },
-      { method: 'PUT', path: '/v1/txn', access: 'keys', handler: (call) => transactions.run(call) },
+      {
+        method: 'PUT',
+        path: '/v1/txn',
+        access: 'keys',
+        handler: (call) => transactions.run(call),
+        bodyBytesMax,
+        bodyTooLarge: () => `Request body ${tooLarge}`,
+      },
     ],
     stop: () => {
       waits.stop();

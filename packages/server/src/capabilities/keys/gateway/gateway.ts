@@ -170,7 +170,8 @@ export class JsonGateway {
       if (kind === 'incomplete') return;
       // The rest of the body is not read.
       response.setHeader('connection', 'close');
-      call.fail(kind === 'late' ? STATUS.deadlineExceeded : STATUS.resourceExhausted, message);
+      const text = kind === 'tooLarge' ? `${message}: raise --max-request-bytes` : message;
+      call.fail(kind === 'late' ? STATUS.deadlineExceeded : STATUS.resourceExhausted, text);
     };
     const limit = { bytesMax: this.bodyBytesMax, errorOf: (problem: BodyProblem) => problem };
     receiveWholeBody(request, this.unfinished, limit).then(translateSoon, refuse);

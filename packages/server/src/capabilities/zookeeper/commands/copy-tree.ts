@@ -1,209 +1,117 @@
-/**
- * Copies the znodes of one ZooKeeper server to another, through the protocol of clients. Says what it could not copy, and why.
- * Times, versions and zxids of the copies are new, because no client can set them.
- */
-import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
-import { type Acl, ALL_PERMISSIONS, NO_SESSION, OPEN_ACL } from '@synod/coordination/tree/znode.ts';
+/** The import of a tree: walks over both sides, or over the paths that a watch has named. znode-copy.ts treats each znode. */
+import { QUOTAS } from '@synod/coordination/tree/quotas.ts';
+import { parentEnd, ROOT } from '@synod/coordination/tree/znode-paths.ts';
+import type { Findings } from '../../../cli/imports/findings.ts';
+import type { ImportOptions } from '../../../cli/imports/import-options.ts';
+import type { Copy } from '../../../cli/imports/run-import.ts';
+import { ERROR } from '../records/error-codes.ts';
 import { OPCODE } from '../records/opcodes.ts';
 import { REPLIES, REQUESTS } from '../records/records.ts';
-import { creationsOf, raiseSequence } from './sequence-numbers.ts';
-import { RequestRefused, type ZooKeeperClient } from './zookeeper-client.ts';
+import { type LentRights, visitAll, ZnodeCopy } from './znode-copy.ts';
+import { codeOfRefusal, type ZooKeeperClient } from './zookeeper-client.ts';
 
-/** Why a znode was not copied as it is. */
-export type LeftReason =
-  | 'ephemeral'
-  | 'unreadable'
-  | 'hiddenPasswords'
-  | 'alreadyThere'
-  | 'refused'
-  | 'vanished'
-  | 'sequenceRestarts';
-
-export interface CopyOptions {
-  readonly source: ZooKeeperClient;
-  readonly target: ZooKeeperClient;
-  /** Replaces the data and the access lists of znodes that the target has already. */
-  readonly overwrite: boolean;
-  readonly onProgress: (copied: number) => void;
+export interface TreeCopyParts {
+  readonly openSource: () => Promise<ZooKeeperClient>;
+  readonly openTarget: () => Promise<ZooKeeperClient>;
+  readonly sourceNumber: number;
+  readonly options: ImportOptions;
 }
 
-export interface CopyReport {
-  readonly copied: number;
-  readonly bytes: number;
-  /** Paths that were changed in the source after the copy began. */
-  readonly changed: readonly string[];
-  readonly left: ReadonlyMap<LeftReason, readonly string[]>;
-}
+const RECURSIVE_WATCH = 1;
+const DATA_CHANGED = 3;
 
-/** Znodes that are copied at the same time. */
-const AT_ONCE_MAX = 256;
-/** Sequential znodes end with ten digits. */
-const SEQUENTIAL = /\d{10}$/;
-/** Restoring a count takes two operations for each former child. It is left above this, unless sequential children show a need. */
-const FORMER_CHILDREN_MAX = 1_000_000;
-/** Clients create it with a quota, and servers write into it what they count. */
-const QUOTA_COUNTS = /^\/zookeeper\/quota\/.*\/zookeeper_stats$/;
-const NOTHING_COUNTED = Buffer.from('count=0,bytes=0');
+export class TreeCopy implements Copy {
+  private readonly parts: TreeCopyParts;
+  private readonly lent: LentRights = new Map();
+  /** Paths whose change the watch has told, and that are not copied yet. It does not tell changes of access lists. */
+  private readonly changed = new Set<string>();
+  private source: ZooKeeperClient | undefined;
+  private target: ZooKeeperClient | undefined;
+  private isSuperuser = false;
+  /** Servers before 3.6 have no recursive watches. Then the whole tree is compared again and again. */
+  private watches: boolean;
 
-interface Znode {
-  readonly path: string;
-  readonly data: Uint8Array | null;
-  readonly acl: Acl;
-  readonly children: readonly string[];
-  /** Children that were ever created below it. */
-  readonly creations: number;
-}
-
-export async function copyTree(options: CopyOptions): Promise<CopyReport> {
-  const copy = new TreeCopy(options);
-  await copy.run();
-  return copy;
-}
-
-class TreeCopy implements CopyReport {
-  copied = 0;
-  bytes = 0;
-  readonly changed: string[] = [];
-  readonly left = new Map<LeftReason, string[]>();
-  private readonly options: CopyOptions;
-  /** The last change of the source when the copy began. */
-  private startZxid = 0;
-  /** Znodes to copy, the next one last, so that few are remembered at a time. */
-  private open: string[] = [];
-  /** Access lists that would keep the copy from creating children, and so come last. */
-  private readonly lateAcls: { readonly path: string; readonly acl: Acl }[] = [];
-  /** Znodes that may have had sequential children, and how many were ever created there. */
-  private readonly numbered: { readonly path: string; readonly creations: number }[] = [];
-
-  constructor(options: CopyOptions) {
-    this.options = options;
+  constructor(parts: TreeCopyParts) {
+    this.parts = parts;
+    this.watches = parts.options.follow === true;
   }
 
-  async run(): Promise<void> {
-    const { source, target } = this.options;
-    // The server may lag behind the others. From here on it has what was committed before.
-    await source.request(OPCODE.sync, [REQUESTS.sync, { path: '/' }], REPLIES.sync);
-    this.startZxid = source.zxid;
+  async compare(findings: Findings, onProgress: (text: () => string) => void): Promise<void> {
+    if (this.source?.isOpen !== true) this.source = await this.openSource();
+    if (this.target?.isOpen !== true) this.target = await this.openTarget();
+    const copy = await this.begin(findings);
+    this.changed.clear();
+    let count = 0;
+    findings.countEqual('znodes', 0);
     // The quotas come last, so that they count what is there.
-    for (const top of ['/', '/zookeeper/quota']) {
-      this.open = [top];
-      await this.copyAll();
-      for (const { path, creations } of this.numbered.splice(0))
-        if (!(await raiseSequence(target, path, creations))) this.leave('sequenceRestarts', path);
-    }
-    for (const { path, acl } of this.lateAcls.reverse())
-      await target.setAcl(path, acl).catch(this.unlessRefused(path));
+    for (const top of [ROOT, QUOTAS])
+      await visitAll([top], (path) => {
+        count++;
+        onProgress(() => `${count} znodes compared`);
+        return copy.mend(path, true);
+      });
   }
 
-  private async copyAll(): Promise<void> {
-    const running = new Set<Promise<void>>();
-    while (this.open.length > 0 || running.size > 0) {
-      const path = running.size < AT_ONCE_MAX ? this.open.pop() : undefined;
-      if (path === undefined) await Promise.race(running);
-      else {
-        const job: Promise<void> = this.copy(path).finally(() => running.delete(job));
-        running.add(job);
-      }
-    }
+  async catchUp(findings: Findings): Promise<void> {
+    if (!this.watches) return await this.compare(findings, () => {});
+    const copy = await this.begin(findings);
+    const byDepth = Map.groupBy(this.changed, (path) => (path === ROOT ? 0 : path.split('/').length));
+    this.changed.clear();
+    for (const [, paths] of [...byDepth].sort(([a], [b]) => a - b))
+      await visitAll(paths, (path) => copy.mend(path, false));
   }
 
-  private async copy(path: string): Promise<void> {
-    const znode = await this.read(path);
-    if (znode === undefined || !(await this.write(znode))) return;
-    const { children, creations } = znode;
-    // The former children may have been sequential, as those of an empty queue or a free lock.
-    const former = creations - children.length;
-    if (children.some((name) => SEQUENTIAL.test(name)) || (former > 0 && former <= FORMER_CHILDREN_MAX))
-      this.numbered.push({ path, creations });
-    else if (former > 0) this.leave('sequenceRestarts', path);
-    for (const name of children) {
-      const child = path === '/' ? `/${name}` : `${path}/${name}`;
-      if (child !== '/zookeeper') this.open.push(child);
-    }
-  }
-
-  /** Undefined: there is nothing to copy. */
-  private async read(path: string): Promise<Znode | undefined> {
-    const { source } = this.options;
+  async finish(): Promise<void> {
     try {
-      const [{ data, stat }, acl, children] = await Promise.all([
-        source.getData(path),
-        source.getAcl(path),
-        source.getChildren(path),
-      ]);
-      if (stat.ephemeralOwner !== NO_SESSION) return this.leave('ephemeral', path);
-      // Servers show the hash of a password only to those who may change the list.
-      if (acl.some(({ scheme, id }) => scheme === 'digest' && id.endsWith(':x')))
-        return this.leave('hiddenPasswords', path);
-      if (Math.max(stat.mzxid, stat.pzxid) > this.startZxid) this.changed.push(path);
-      return {
-        path,
-        data: QUOTA_COUNTS.test(path) ? NOTHING_COUNTED : data,
-        acl,
-        children,
-        creations: creationsOf(stat),
-      };
-    } catch (error) {
-      if (!(error instanceof RequestRefused)) throw error;
-      return this.leave(error.code === TREE_ERROR.noNode ? 'vanished' : 'unreadable', path);
+      if (this.lent.size === 0) return;
+      if (this.target?.isOpen !== true) this.target = await this.openTarget();
+      await this.znodeCopy(undefined).returnRights();
+    } finally {
+      await Promise.all([this.source?.close(), this.target?.close()]);
     }
   }
 
-  /** @returns whether the target has the znode now */
-  private async write(znode: Znode): Promise<boolean> {
-    const { target, onProgress } = this.options;
-    const { path, data, acl, children } = znode;
-    if (path === '/zookeeper/quota') return true;
-    const isOpen = children.length === 0 || isOpenAcl(acl);
-    try {
-      if (path === '/') await this.replace(znode);
-      else await target.create(path, data, isOpen ? acl : [...acl, OWN_RIGHTS]);
-      if (!isOpen) this.lateAcls.push({ path, acl });
-    } catch (error) {
-      if (!(error instanceof RequestRefused)) throw error;
-      if (error.code !== TREE_ERROR.nodeExists) {
-        this.leave('refused', path);
-        return false;
-      }
-      if (QUOTA_COUNTS.test(path)) return true;
-      if (!this.options.overwrite) {
-        this.leave('alreadyThere', path);
-        return true;
-      }
-      await this.replace(znode).catch(this.unlessRefused(path));
-      this.lateAcls.push({ path, acl });
-    }
-    this.copied++;
-    this.bytes += data?.length ?? 0;
-    onProgress(this.copied);
-    return true;
+  /** A server may lag behind the others. After a sync it has what was committed before, and has told the watch of it. */
+  private async begin(findings: Findings): Promise<ZnodeCopy> {
+    for (const side of [this.source!, this.target!])
+      await side.request(OPCODE.sync, [REQUESTS.sync, { path: ROOT }], REPLIES.sync);
+    return this.znodeCopy(findings);
   }
 
-  private async replace({ path, data }: Znode): Promise<void> {
-    if (path !== '/' || (data?.length ?? 0) > 0) await this.options.target.setData(path, data);
+  private znodeCopy(findings: Findings | undefined): ZnodeCopy {
+    const { lent, isSuperuser } = this;
+    return new ZnodeCopy({
+      ...this.parts,
+      source: this.source!,
+      target: this.target!,
+      lent,
+      isSuperuser,
+      findings,
+    });
   }
 
-  private unlessRefused(path: string): (error: unknown) => void {
-    return (error) => {
-      if (!(error instanceof RequestRefused)) throw error;
-      this.leave('refused', path);
+  private async openSource(): Promise<ZooKeeperClient> {
+    const source = await this.parts.openSource();
+    if (!this.watches) return source;
+    source.onEvent = ({ type, path }) => {
+      if (path.startsWith('/zookeeper/') && !path.startsWith(QUOTAS)) return;
+      this.changed.add(path);
+      if (type !== DATA_CHANGED) this.changed.add(path.slice(0, parentEnd(path)) || ROOT);
     };
+    try {
+      await source.addWatch(ROOT, RECURSIVE_WATCH);
+      return source;
+    } catch (error) {
+      await source.close();
+      if (codeOfRefusal(error) !== ERROR.unimplemented) throw error;
+      this.watches = false;
+      return await this.parts.openSource();
+    }
   }
 
-  private leave(reason: LeftReason, path: string): undefined {
-    const paths = this.left.get(reason);
-    if (paths === undefined) this.left.set(reason, [path]);
-    else paths.push(path);
+  private async openTarget(): Promise<ZooKeeperClient> {
+    const target = await this.parts.openTarget();
+    this.isSuperuser = (await target.schemes()).includes('super');
+    return target;
   }
-}
-
-/** Becomes the identity of the copy's own connection. */
-const OWN_RIGHTS = { permissions: ALL_PERMISSIONS, scheme: 'auth', id: '' } as const;
-
-function isOpenAcl(acl: Acl): boolean {
-  const [open] = OPEN_ACL;
-  return acl.some(
-    ({ permissions, scheme, id }) =>
-      permissions === open!.permissions && scheme === open!.scheme && id === open!.id,
-  );
 }

@@ -1,6 +1,8 @@
 /** A small client for ZooKeeper's protocol: one connection with a session, and as many requests at once as the caller wants. */
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
+import type { ZnodeImport } from '@synod/coordination/tree/tree-commands.ts';
 import { type Acl, NO_SESSION, type ZnodeStat } from '@synod/coordination/tree/znode.ts';
+import { ToolDialer } from '../../../cli/imports/tool-dialer.ts';
 import { FrameSplitter } from '../connection/frame-splitter.ts';
 import { ERROR } from '../records/error-codes.ts';
 import { type Format, framed, JuteReader, type JuteWriter, type ValueOf } from '../records/jute.ts';
@@ -30,6 +32,12 @@ export class RequestRefused extends Error {
   }
 }
 
+/** Throws every other error again. */
+export function codeOfRefusal(error: unknown): number {
+  if (error instanceof RequestRefused) return error.code;
+  throw error;
+}
+
 export type WatchedEvent = ValueOf<typeof WATCHER_EVENT>;
 
 interface Waiting {
@@ -51,6 +59,8 @@ export class ZooKeeperClient {
   private readonly waiting = new Map<number, Waiting>();
   private readonly pings: NodeJS.Timeout;
   private lastXid = 0;
+  /** Since the server last sent something. */
+  private pingCount = 0;
   private failure: Error | undefined;
   /** Of the latest answer. */
   zxid = 0;
@@ -58,16 +68,25 @@ export class ZooKeeperClient {
 
   private constructor(socket: Socket) {
     this.socket = socket;
-    this.pings = setInterval(() => this.write(PING_XID, OPCODE.ping), SESSION_TIMEOUT_MS / 3).unref();
+    this.pings = setInterval(() => this.ping(), SESSION_TIMEOUT_MS / 3).unref();
+  }
+
+  get isOpen(): boolean {
+    return this.failure === undefined;
   }
 
   /** Rejects if no session comes about. */
   static open(place: ServerPlace): Promise<ZooKeeperClient> {
-    return new Promise((resolve, reject) => {
-      const socket = connect(place);
+    return ZooKeeperClient.openWith(new ToolDialer({ ...place, isSecure: false }));
+  }
+
+  static async openWith(dialer: ToolDialer): Promise<ZooKeeperClient> {
+    const socket = (await dialer.connect('none')) as Socket;
+    return await new Promise((resolve, reject) => {
       const client = new ZooKeeperClient(socket);
+      let advice = dialer.hangUpAdvice;
       const fail = (why: string): void => {
-        client.end(new Error(`${place.host}:${place.port}: ${why}`));
+        client.end(new Error(`${dialer.name}: ${why}`));
         reject(client.failure);
       };
       let take = (frame: Buffer): void => {
@@ -76,6 +95,7 @@ export class ZooKeeperClient {
           fail('the server refused a session');
           return;
         }
+        advice = 'it may have stopped, or a request is above its jute.maxbuffer';
         socket.setTimeout(0);
         take = (later) => client.receive(later);
         resolve(client);
@@ -85,10 +105,10 @@ export class ZooKeeperClient {
         onBadLength: () => fail('the answer is not of ZooKeeper’s protocol'),
       });
       socket.setNoDelay(true).setTimeout(CONNECT_TIMEOUT_MS, () => fail('no answer in time'));
-      socket.on('connect', () => client.send((writer) => CONNECT_REQUEST.write(writer, FIRST_REQUEST)));
       socket.on('data', (bytes: Buffer) => splitter.push(bytes));
-      socket.on('error', (error) => fail(error.message));
-      socket.on('close', () => fail('the server closed the connection'));
+      for (const event of ['error', 'close'])
+        socket.on(event, () => fail(`the server closed the connection; ${advice}`));
+      client.send((writer) => CONNECT_REQUEST.write(writer, FIRST_REQUEST));
     });
   }
 
@@ -120,7 +140,29 @@ export class ZooKeeperClient {
   }
 
   async getAcl(path: string): Promise<Acl> {
-    return (await this.request(OPCODE.getAcl, [REQUESTS.path, { path }], REPLIES.acl)).acl;
+    return (await this.getAclAndStat(path)).acl;
+  }
+
+  getAclAndStat(path: string): Promise<{ readonly acl: Acl; readonly stat: ZnodeStat }> {
+    return this.request(OPCODE.getAcl, [REQUESTS.path, { path }], REPLIES.acl);
+  }
+
+  async addWatch(path: string, mode: number): Promise<void> {
+    await this.request(OPCODE.addWatch, [REQUESTS.addWatch, { path, mode }], NOTHING);
+  }
+
+  /** Of this client's identities. */
+  async schemes(): Promise<string[]> {
+    const { clientInfo } = await this.request(OPCODE.whoAmI, [NOTHING, undefined], REPLIES.clientInfo);
+    return clientInfo.map(({ authScheme }) => authScheme);
+  }
+
+  /** Resolves to the error code. */
+  importZnode(change: ZnodeImport): Promise<number> {
+    return this.request(OPCODE.importZnode, [REQUESTS.importZnode, change], NOTHING).then(
+      () => ERROR.ok,
+      codeOfRefusal,
+    );
   }
 
   async getChildren(path: string, watch = false): Promise<readonly string[]> {
@@ -149,6 +191,12 @@ export class ZooKeeperClient {
     if (this.failure === undefined)
       await this.exchange(++this.lastXid, OPCODE.closeSession, () => {}, NOTHING).catch(() => {});
     this.end(new Error('the client is closed'));
+  }
+
+  private ping(): void {
+    if (++this.pingCount <= 3) this.write(PING_XID, OPCODE.ping);
+    else
+      this.end(new Error(`a server has been silent for ${SESSION_TIMEOUT_MS / 1000} s: check the network`));
   }
 
   private exchange<Reply>(
@@ -190,6 +238,7 @@ export class ZooKeeperClient {
   private receive(frame: Buffer): void {
     const reader = new JuteReader(frame);
     const { xid, zxid, err } = REPLY_HEADER.read(reader);
+    this.pingCount = 0;
     if (zxid > 0) this.zxid = zxid;
     if (xid === EVENT_XID) {
       this.onEvent(WATCHER_EVENT.read(reader));

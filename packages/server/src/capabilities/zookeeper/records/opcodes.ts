@@ -32,6 +32,8 @@ export const OPCODE = {
   setWatches2: 105,
   addWatch: 106,
   whoAmI: 107,
+  /** Synod's own, far from the numbers of ZooKeeper and ClickHouse Keeper. */
+  importZnode: 21_000,
 } as const;
 
 export type Opcode = (typeof OPCODE)[keyof typeof OPCODE];

@@ -2,6 +2,7 @@
  * The records of ZooKeeper's client protocol, with their fields in the order of the wire. Fields have the protocol's names, but for
  * those of stats and access lists: these are named as in the replicated state, whose values are written as they are.
  */
+import type { ImportedZnode } from '@synod/coordination/tree/tree-commands.ts';
 import type { Acl, AclEntry, ZnodeStat } from '@synod/coordination/tree/znode.ts';
 import {
   boolean,
@@ -92,6 +93,27 @@ export const WATCHER_EVENT = record({ type: int, state: int, path: text });
 
 const ACL_LIST: Format<Acl | null> = nullableVector(ACL_ENTRY);
 
+const IMPORTED_ZNODE: Format<ImportedZnode> = record({
+  data: buffer,
+  acl: vector(ACL_ENTRY),
+  czxid: long,
+  mzxid: long,
+  pzxid: long,
+  ctimeMs: long,
+  mtimeMs: long,
+  version: int,
+  aversion: int,
+  creations: int,
+});
+
+const ZNODE_OR_NONE: Format<ImportedZnode | undefined> = {
+  read: (reader) => (boolean.read(reader) ? IMPORTED_ZNODE.read(reader) : undefined),
+  write(writer, znode) {
+    boolean.write(writer, znode !== undefined);
+    if (znode !== undefined) IMPORTED_ZNODE.write(writer, znode);
+  },
+};
+
 /** What a request carries behind its header, by the name of its record. */
 export const REQUESTS = {
   path: record({ path: text }),
@@ -127,6 +149,13 @@ export const REQUESTS = {
   }),
   auth: record({ type: int, scheme: text, auth: buffer }),
   sasl: record({ token: buffer }),
+  importZnode: record({
+    path: text,
+    znode: ZNODE_OR_NONE,
+    source: int,
+    sourceZxid: long,
+    changesOthers: boolean,
+  }),
 } as const;
 
 export type SetWatches = ValueOf<typeof REQUESTS.setWatches2>;

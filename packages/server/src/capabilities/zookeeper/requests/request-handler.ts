@@ -7,6 +7,7 @@ import {
   type WriteOrigin,
 } from '@synod/coordination/tree/tree-commands.ts';
 import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
+import { hasValidNumbers } from '@synod/coordination/tree/tree-imports.ts';
 import type { TreeReading } from '@synod/coordination/tree/tree-reading.ts';
 import { ERROR } from '../records/error-codes.ts';
 import { type JuteReader, type JuteWriter, UndecodableRecord } from '../records/jute.ts';
@@ -97,6 +98,7 @@ export class RequestHandler {
     else if (read !== undefined) this.read(request, read);
     else if (isSingleWrite(opcode)) this.write(request);
     else if (opcode === OPCODE.multi) this.multi(request);
+    else if (opcode === OPCODE.importZnode) this.importZnode(request);
     else if (opcode === OPCODE.multiRead) this.read(request, multiRead);
     else if (opcode === OPCODE.setWatches || opcode === OPCODE.setWatches2) this.setWatches(request);
     else if (opcode === OPCODE.closeSession) this.closeSession(request);
@@ -181,6 +183,19 @@ export class RequestHandler {
         return ERROR.ok;
       },
     );
+  }
+
+  private importZnode(request: ClientRequest): void {
+    const change = valueOrError(() => REQUESTS.importZnode.read(request.body));
+    if (typeof change === 'number') this.answer(request, () => change);
+    else if (!hasValidNumbers(change)) this.answer(request, () => ERROR.badArguments);
+    else
+      this.submit(
+        request,
+        () => ({ module: 'tree', kind: 'import', change, ...this.origin() }),
+        (result) =>
+          result.kind === 'written' && result.outcome.kind === 'refused' ? result.outcome.error : ERROR.ok,
+      );
   }
 
   private multi(request: ClientRequest): void {
@@ -284,7 +299,7 @@ function needsLeader(opcode: number): boolean {
 
 /** Whether the request changes znodes. */
 export function isUpdate(opcode: number): boolean {
-  return isSingleWrite(opcode) || opcode === OPCODE.multi;
+  return isSingleWrite(opcode) || opcode === OPCODE.multi || opcode === OPCODE.importZnode;
 }
 
 /** Commands that certainly had no effect. */
@@ -292,6 +307,7 @@ const KNOWN_FAILURES: Readonly<Record<string, number>> = {
   noSpace: ERROR.quotaExceeded,
   tooManyRequests: ERROR.throttled,
   requestTooLarge: ERROR.badArguments,
+  clusterVersionTooLow: ERROR.unimplemented,
 };
 const OLD_KNOWN_FAILURES: typeof KNOWN_FAILURES = {
   ...KNOWN_FAILURES,

@@ -7,6 +7,7 @@ import { bytesOf } from '../argument-bytes.ts';
 import { clientCommand } from '../client-command.ts';
 import { clientOptions } from '../client-options.ts';
 import { badArguments } from '../command-failure.ts';
+import { DESTINATION_FLAGS, destinationOf } from '../destination-flags.ts';
 import { booleanFlag, numberFlag, textFlag } from '../flags.ts';
 
 const REPORT_INTERVAL_MS = 30_000;
@@ -21,14 +22,7 @@ Continues after restarts of either cluster. Does not copy leases, users and hist
     'max-txn-ops': numberFlag('maximum number of keys per transaction', { default: 128 }),
     'dest-prefix': textFlag('replaces --prefix in the destination; empty: keep it'),
     'no-dest-prefix': booleanFlag('remove --prefix in the destination'),
-    'dest-cacert': textFlag('like --cacert, for the destination'),
-    'dest-cert': textFlag('like --cert, for the destination'),
-    'dest-key': textFlag('like --key, for the destination'),
-    'dest-insecure-transport': booleanFlag('like --insecure-transport, for the destination', {
-      default: true,
-    }),
-    'dest-user': textFlag('like --user, for the destination'),
-    'dest-password': textFlag('password of --dest-user'),
+    ...DESTINATION_FLAGS,
   },
   examples: [
     'synod --endpoints old:2379 make-mirror new:2379',
@@ -41,18 +35,7 @@ Continues after restarts of either cluster. Does not copy leases, users and hist
     if (flags['no-dest-prefix'] && flags['dest-prefix'] !== '')
       throw badArguments('`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one');
     if (flags['max-txn-ops'] < 1) throw badArguments('--max-txn-ops must be at least 1');
-    const there = {
-      ...globals,
-      endpoints,
-      'discovery-srv': '',
-      'auth-jwt-token': '',
-      cacert: flags['dest-cacert'],
-      cert: flags['dest-cert'],
-      key: flags['dest-key'],
-      'insecure-transport': flags['dest-insecure-transport'],
-      user: flags['dest-user'],
-      password: flags['dest-password'],
-    };
+    const there = destinationOf(endpoints, flags, globals);
     const destination = new EtcdClient(await clientOptions(there, terminal, dns));
     const prefix = bytesOf(flags.prefix);
     const inPlace = flags['no-dest-prefix'] ? '' : bytesOf(flags['dest-prefix']) || prefix;

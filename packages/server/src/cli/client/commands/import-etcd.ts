@@ -1,0 +1,51 @@
+/** `synod import-etcd`. */
+import { EtcdClient } from '@synod/client/etcd-client.ts';
+import { rangeOf } from '@synod/client/key-range.ts';
+import { EtcdCopy } from '../../imports/etcd-copy.ts';
+import { IMPORT_HELP } from '../../imports/import-options.ts';
+import { runImport, sourceNumberOf } from '../../imports/run-import.ts';
+import { bytesOf } from '../argument-bytes.ts';
+import { clientCommand } from '../client-command.ts';
+import { clientOptions } from '../client-options.ts';
+import { badArguments } from '../command-failure.ts';
+import { DESTINATION_FLAGS, destinationOf } from '../destination-flags.ts';
+import { booleanFlag, textFlag } from '../flags.ts';
+
+export const importEtcd = clientCommand({
+  usage: '[options] <destination>',
+  description: `Makes the keys of a Synod cluster equal to those at --endpoints, with versions and revisions, and verifies that.
+Deletes what an earlier import has brought and the source no longer has. Leaves out keys with a lease, users and history.`,
+  flags: {
+    prefix: textFlag('only keys with this prefix'),
+    follow: booleanFlag(IMPORT_HELP.follow),
+    overwrite: booleanFlag(IMPORT_HELP.overwrite),
+    others: textFlag(IMPORT_HELP.others),
+    ...DESTINATION_FLAGS,
+  },
+  examples: ['synod --endpoints old:2379 import-etcd --follow new1:2379,new2:2379'],
+  async run({ words, flags, globals, client, terminal, dns }) {
+    const [endpoints, ...more] = words;
+    if (endpoints === undefined || more.length > 0)
+      throw badArguments('import-etcd takes one destination argument');
+    const others = (['keep', 'delete'] as const).find((fate) => fate === flags.others);
+    if (others === undefined && flags.others !== '') throw badArguments('--others must be keep or delete');
+    const options = { follow: flags.follow, overwrite: flags.overwrite, others };
+    const target = new EtcdClient(
+      await clientOptions(destinationOf(endpoints, flags, globals), terminal, dns),
+    );
+    const parts = {
+      source: client,
+      target,
+      sourceNumber: sourceNumberOf(globals['discovery-srv'] || globals.endpoints),
+      range: rangeOf(bytesOf(flags.prefix), '', { isPrefix: true, isFromKey: false }),
+      isWhole: flags.prefix === '',
+      options,
+    };
+    try {
+      const run = options.follow ? { ...options, stop: terminal.interrupted } : options;
+      return await runImport('import-etcd', run, () => new EtcdCopy(parts));
+    } finally {
+      target.close();
+    }
+  },
+});
