@@ -1,5 +1,8 @@
 /** Reads the state of an idle session from one primary, and sets it up at the next. Both run with the client's own rights. */
+import { createHash } from 'node:crypto';
 import {
+  ANSWER,
+  describeMessage,
   executeMessages,
   message,
   parseMessage,
@@ -13,12 +16,16 @@ import type { SqlConnection } from '../wire/sql-connection.ts';
 
 export interface SqlSessionState {
   readonly settings: Readonly<Record<string, string>> | null;
+  /** Settings that the session has not made itself, with whether each is kept even if only the members differ in it. */
+  readonly defaults?: readonly { name: string; value: string | null; is_kept: boolean }[];
   readonly sessionUser: string;
   readonly role: string;
   readonly encoding: string;
   readonly statements:
     | readonly { name: string; statement: string; types: number[]; from_sql: boolean }[]
     | null;
+  /** Digests of the statements' parameters and columns. A member of the previous release sends none. */
+  readonly shapes?: { readonly named: string; readonly unnamed: string | null };
 }
 
 export interface MovedSession {
@@ -37,26 +44,58 @@ export interface MovedSession {
 export const SETS_CUSTOM_PARAMETER =
   /set_config"?\s*\((?![^()]*,\s*true\s*\))|(^|\W)set(\s+session)?\s*(\/\*|--|[\s"](\w|%)+"?\s*\.|\s%)/i;
 
+/** SQL that leaves state in the session which PostgreSQL does not show. The pattern is valid in PostgreSQL too. */
+export const SETS_HIDDEN_STATE =
+  /setseed"?\s*\(|(^|[;\0])\s*set\s+(session\s+)?seed\W|pg_replication_origin_session_setup/i;
+
 /** Objects that initdb makes have lower ids. */
 const FIRST_USER_OID = 16_384;
+/** Where the settings of ALTER ROLE and ALTER DATABASE come from. A session keeps those of its login. */
+const FROM_LOGIN = "('global', 'database', 'user', 'database user')";
 
 /** The state is in hex, so that it does not depend on the session's encoding. */
-const CAPTURE = `select case
+const CAPTURE = `with functions as (
+    select lanname, coalesce(pg_get_function_sqlbody(p.oid), prosrc) as body
+    from pg_proc p join pg_language l on l.oid = prolang where p.oid >= ${FIRST_USER_OID}
+  ), settings as (
+    select * from pg_settings where name not in
+      ('client_encoding', 'transaction_isolation', 'transaction_read_only', 'transaction_deferrable')
+  ), defaults as (
+    select name, setting as value,
+      source in ${FROM_LOGIN} or name = 'search_path' or category ~ 'Formatting|Compatibility' as is_kept
+    from settings where source <> 'session' and (context = 'user' or name = 'session_replication_role')
+    union select name, current_setting(name, true), true
+    from pg_db_role_setting, unnest(setconfig) pair, split_part(pair, '=', 1) name
+    where name like '%.%' and name not in (select name from settings)
+  ) select case
     when exists (select from pg_listening_channels()) then 'it listens for notifications'
     when exists (select from pg_cursors where is_holdable) then 'it has an open cursor'
     when exists (select from pg_locks where pid = pg_backend_pid() and locktype = 'advisory') then 'it holds an advisory lock'
     when exists (select from pg_depend where refclassid = 'pg_namespace'::regclass and refobjid = pg_my_temp_schema())
       then 'it has temporary objects'
-    when exists (select from pg_proc where oid >= ${FIRST_USER_OID} and coalesce(pg_get_function_sqlbody(oid), prosrc) ~* $1)
-      then 'a function may have set a custom parameter'
+    when exists (select from pg_class where relpersistence = 'u'
+      and case relkind when 'r' then pg_relation_size(oid) > 0 else relkind = 'S' end)
+      then 'its database has unlogged tables or sequences, which begin anew there'
+    when exists (select from functions where body ~* $1) then 'a function may have set a custom parameter'
+    when exists (select from functions where body ~* $2 or lanname ~ '^pl(perl|python)' and body ~ $3)
+      then 'a function may have left state in it'
   end,
   encode(convert_to(json_build_object(
-    'settings', (select json_object_agg(name, setting) from pg_settings where source = 'session' and name not in
-      ('client_encoding', 'transaction_isolation', 'transaction_read_only', 'transaction_deferrable')),
+    'settings', (select json_object_agg(name, setting) from settings where source = 'session'),
+    'defaults', (select json_agg(defaults) from defaults),
     'sessionUser', session_user, 'role', current_setting('role'), 'encoding', current_setting('client_encoding'),
     'statements', (select json_agg(s) from
       (select name, statement, parameter_types::oid[]::int8[] as types, from_sql from pg_prepared_statements) s)
   )::text, 'UTF8'), 'hex')`;
+/** The variables in which PL/Perl and PL/Python keep values for a session. */
+const SESSION_VARIABLES = String.raw`\m(_SHARED|GD|SD)\M`;
+
+const RESTORE_DEFAULTS = `select pg_catalog.set_config(name, coalesce(value, ''), false)
+  from pg_catalog.json_to_recordset($1) old (name text, value text, is_kept bool)
+  left join pg_catalog.pg_settings using (name)
+  where (is_kept or source in ${FROM_LOGIN})
+  and coalesce(value, '') <> coalesce(setting, pg_catalog.current_setting(name, true), '')`;
+const SHAPE: readonly string[] = [ANSWER.parameterTypes, ANSWER.columns, ANSWER.noColumns];
 
 export function cannotMove(reason: string): SqlFailure {
   return new SqlFailure(
@@ -65,23 +104,32 @@ export function cannotMove(reason: string): SqlFailure {
   );
 }
 
-/** Rejects with the reason if the session has state that cannot be moved. */
+/** Rejects with the reason if the session has state that cannot be moved. Afterwards the session is of no more use. */
 export async function captureSession(connection: SqlConnection): Promise<SqlSessionState> {
-  const [obstacle, state = ''] = await connection.row(CAPTURE, SETS_CUSTOM_PARAMETER.source);
+  // The next query replaces the unnamed statement.
+  const unnamed = await shapeOf(connection, ['']).catch(() => null);
+  const patterns = [SETS_CUSTOM_PARAMETER.source, SETS_HIDDEN_STATE.source, SESSION_VARIABLES];
+  const [obstacle, hex = ''] = await connection.row(CAPTURE, ...patterns);
   if (obstacle !== '') throw new Error(obstacle);
-  return JSON.parse(Buffer.from(state, 'hex').toString());
+  const state: SqlSessionState = JSON.parse(Buffer.from(hex, 'hex').toString());
+  // PostgreSQL refuses a statement whose columns have changed. Prepared anew, it would answer with the new ones.
+  const named = await shapeOf(connection, namesIn(state), set('client_encoding', 'UTF8')).catch(
+    ({ message }: Error) => {
+      throw new Error(`one of its prepared statements is outdated (${message})`);
+    },
+  );
+  return { ...state, shapes: { named, unnamed } };
 }
 
 export async function restoreSession(
   connection: SqlConnection,
   { state, unnamedStatement }: MovedSession,
 ): Promise<void> {
-  const run = (sql: string, ...values: string[]): Buffer =>
-    Buffer.concat([parseMessage('', sql), executeMessages('', values)]);
-  const set = (name: string, value: string): Buffer =>
-    run('select pg_catalog.set_config($1, $2, false)', name, value);
-  await connection.exchange(
+  const named = await shapeOf(
+    connection,
+    namesIn(state),
     set('client_encoding', 'UTF8'),
+    run(RESTORE_DEFAULTS, JSON.stringify(state.defaults ?? [])),
     ...Object.entries(state.settings ?? {}).map(([name, value]) => set(name, value)),
     set('session_authorization', state.sessionUser),
     set('role', state.role),
@@ -89,14 +137,40 @@ export async function restoreSession(
     ...(state.statements ?? []).map(({ name, statement, types, from_sql }) =>
       from_sql ? run(statement) : parseMessage(name, statement, types),
     ),
-    set('client_encoding', state.encoding),
-    SYNC,
   );
-  // A simple query drops the unnamed statement.
+  const { shapes } = state;
+  if (shapes !== undefined && named !== shapes.named)
+    throw new Error('the parameters or columns of one of its prepared statements have changed');
+  await connection.exchange(set('client_encoding', state.encoding), SYNC);
+  if (unnamedStatement !== undefined) {
+    const parse = message(REQUEST.parse, Buffer.from(unnamedStatement, 'base64'));
+    const unnamed = await shapeOf(connection, [''], parse).catch(() => undefined);
+    if (unnamed !== undefined && (shapes === undefined || unnamed === shapes.unnamed)) return;
+  }
+  // A simple query drops the unnamed statement. Few clients use it again, and those get an error.
   await connection.query('');
-  // If this fails, it would have failed at the old primary too.
-  if (unnamedStatement !== undefined)
-    await connection
-      .exchange(message(REQUEST.parse, Buffer.from(unnamedStatement, 'base64')), SYNC)
-      .catch(() => {});
+}
+
+/** A digest of what a client knows of these statements. Drivers encode values and decode rows by it. */
+async function shapeOf(
+  connection: SqlConnection,
+  names: readonly string[],
+  ...first: readonly Buffer[]
+): Promise<string> {
+  const digest = createHash('sha256');
+  for (const { type, body } of await connection.answersTo(...first, ...names.map(describeMessage), SYNC))
+    if (SHAPE.includes(type)) digest.update(message(type, body));
+  return digest.digest('base64');
+}
+
+function namesIn({ statements }: SqlSessionState): string[] {
+  return (statements ?? []).map(({ name }) => name);
+}
+
+function run(sql: string, ...values: readonly string[]): Buffer {
+  return Buffer.concat([parseMessage('', sql), executeMessages('', values)]);
+}
+
+function set(name: string, value: string): Buffer {
+  return run('select pg_catalog.set_config($1, $2, false)', name, value);
 }

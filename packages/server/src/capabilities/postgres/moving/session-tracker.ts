@@ -1,7 +1,7 @@
 /** Watches both directions of a session, to know when it is idle and what it needs at another primary. Safety does not depend on it. */
 import { MessageScanner } from '../wire/message-scanner.ts';
 import { ANSWER, AUTHENTICATION, COPY, REQUEST } from '../wire/messages.ts';
-import { type MovedSession, SETS_CUSTOM_PARAMETER } from './session-state.ts';
+import { type MovedSession, SETS_CUSTOM_PARAMETER, SETS_HIDDEN_STATE } from './session-state.ts';
 
 const WEAKENS_COMMIT = /\bset\s+(local\s+|session\s+)?synchronous_commit\s*(=|to)\s*'?(off|local)/i;
 
@@ -28,7 +28,10 @@ export class SessionTracker {
   private readonly login: string[] = [];
   private cancelKey = '';
   private unnamedStatement: Buffer | undefined;
+  /** Parse messages that the server has not confirmed. It skips those that follow an error. */
+  private unparsed = 0;
   private maySetCustomParameter = false;
+  private maySetHiddenState = false;
   /** The last message of either side explains why the connection ends. */
   isEndExplained = false;
   /** The server streams WAL or changes, so the session will not become idle. */
@@ -52,6 +55,7 @@ export class SessionTracker {
   /** What only the proxy knows of the session. @throws Error if the session cannot be moved */
   belongings(): Omit<MovedSession, 'state'> {
     if (this.maySetCustomParameter) throw new Error('it may have set a custom parameter');
+    if (this.maySetHiddenState) throw new Error('it may have set a random seed or a replication origin');
     const [clientFirst = '', serverFirst = '', clientFinal = ''] = this.login;
     return {
       login: [clientFirst, serverFirst, clientFinal],
@@ -74,22 +78,28 @@ export class SessionTracker {
     this.isInRequest = type !== REQUEST.query && type !== REQUEST.sync && type !== REQUEST.call;
     if (!this.isInRequest) this.unanswered++;
     if (type !== REQUEST.query && type !== REQUEST.parse) return;
+    if (type === REQUEST.parse) this.unparsed++;
     if (type === REQUEST.query) this.unnamedStatement = undefined;
     else if (body[0] === 0) this.unnamedStatement = body;
     const sql = body.toString('latin1');
     this.maySetCustomParameter ||= !isWhole || SETS_CUSTOM_PARAMETER.test(sql);
+    this.maySetHiddenState ||= SETS_HIDDEN_STATE.test(sql);
     this.hasWeakenedCommit ||= WEAKENS_COMMIT.test(sql);
   }
 
   private answered(type: string, body: Buffer): void {
     this.isEndExplained = type === ANSWER.error;
     if (type === ANSWER.copyIn) this.isCopying = true;
+    else if (type === ANSWER.parsed) this.unparsed--;
     else if (type === ANSWER.copyBoth) this.isStreaming = true;
     else if (type === ANSWER.complete || type === ANSWER.error) this.commandEnded(type === ANSWER.complete);
     else if (type === ANSWER.ready) {
       this.unanswered--;
       this.isStreaming = false;
       this.isInTransaction = body.toString('latin1') !== 'I';
+      if (this.awaitsAnswer || this.unparsed === 0) return;
+      this.unparsed = 0;
+      this.unnamedStatement = undefined;
     } else if (type === ANSWER.cancelKey) this.cancelKey = body.toString('hex');
     else if (type === ANSWER.authentication && body.readInt32BE() === AUTHENTICATION.saslContinue)
       this.login.push(body.toString('utf8', 4));

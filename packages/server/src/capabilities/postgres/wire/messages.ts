@@ -15,6 +15,7 @@ export const REQUEST = {
   query: 'Q',
   parse: 'P',
   bind: 'B',
+  describe: 'D',
   execute: 'E',
   sync: 'S',
   call: 'F',
@@ -29,7 +30,10 @@ export const ANSWER = {
   parameter: 'S',
   cancelKey: 'K',
   ready: 'Z',
+  parsed: '1',
+  parameterTypes: 't',
   columns: 'T',
+  noColumns: 'n',
   row: 'D',
   complete: 'C',
   error: 'E',
@@ -185,6 +189,11 @@ export function singleRow(row: Readonly<Record<string, string | number>>): Buffe
 
 export function parseMessage(name: string, sql: string, types: readonly number[] = []): Buffer {
   return message(REQUEST.parse, name, sql, int16(types.length), ...types.map(int32));
+}
+
+/** Asks for the parameters and the columns of a prepared statement. */
+export function describeMessage(name: string): Buffer {
+  return message(REQUEST.describe, Buffer.from('S'), name);
 }
 
 /** Runs a prepared statement with values in text form. */

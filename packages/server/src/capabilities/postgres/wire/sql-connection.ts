@@ -15,6 +15,7 @@ import {
   type StartupRequest,
   SYNC,
   startupMessage,
+  type WireMessage,
 } from './messages.ts';
 import { SCRAM_MECHANISM, ScramLogin, type ScramSecret } from './scram.ts';
 
@@ -57,19 +58,25 @@ export class SqlConnection extends MessageStream {
     return (await this.query(sql, ...values))[0]?.[0] ?? '';
   }
 
-  /** Sends messages, and reads until the server is ready again. */
+  /** Sends messages, and resolves to the rows that they give. */
   async exchange(...requests: readonly Buffer[]): Promise<string[][]> {
+    const answers = await this.answersTo(...requests);
+    return answers.filter(({ type }) => type === ANSWER.row).map(({ body }) => readRow(body));
+  }
+
+  /** Sends messages, and reads until the server is ready again. */
+  async answersTo(...requests: readonly Buffer[]): Promise<WireMessage[]> {
     this.stream.write(Buffer.concat(requests));
-    const rows: string[][] = [];
+    const answers: WireMessage[] = [];
     let failure: SqlFailure | undefined;
     for (;;) {
-      const { type, body } = await this.nextOfAnyType().catch((error) => Promise.reject(failure ?? error));
-      if (type === ANSWER.row) rows.push(readRow(body));
-      if (type === ANSWER.error) failure = readFailure(body);
-      if (type !== ANSWER.ready) continue;
-      if (failure !== undefined) throw failure;
-      return rows;
+      const answer = await this.nextOfAnyType().catch((error) => Promise.reject(failure ?? error));
+      if (answer.type === ANSWER.ready) break;
+      if (answer.type === ANSWER.error) failure = readFailure(answer.body);
+      answers.push(answer);
     }
+    if (failure !== undefined) throw failure;
+    return answers;
   }
 
   close(): void {
