@@ -1,6 +1,9 @@
 /** Faults for a cluster that serves PostgreSQL. Each is over when it resolves, except that killed members are still down. */
 import { existsSync } from 'node:fs';
+import { connect as connectSocket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { OPENING } from '../../../server/src/capabilities/postgres/wire/messages.ts';
+import { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';
 import { eventually, isAlive, type PostgresCluster, type PostgresMember, valueAt } from './cluster.ts';
 
 type Fault = (cluster: PostgresCluster, primary: PostgresMember) => Promise<unknown>;
@@ -30,13 +33,16 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     });
   },
   'PostgreSQL is killed alone, with commits that the tap has not read': async (_, primary) => {
-    const rebuilds = await primary.metric('rebuilds_total');
+    const { postmasterId } = primary;
     const sender = await senderOf(primary);
     process.kill(sender, 'SIGSTOP');
     await sleep(TAP_DELAY_MS);
-    process.kill(primary.postmasterId, 'SIGKILL');
+    process.kill(postmasterId, 'SIGKILL');
     process.kill(sender, 'SIGKILL');
-    await eventually('a rebuild', async () => (await primary.metric('rebuilds_total')) > rebuilds);
+    await eventually('it starts again', () => primary.postmasterId !== postmasterId);
+  },
+  'a backend is killed, again and again': async (cluster) => {
+    for (let count = 0; count < 3; count++) await killBackend(await cluster.primary());
   },
   'the next leader is killed in its promotion': async (cluster, primary) => {
     await cluster.settled();
@@ -64,6 +70,24 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
   'all members are killed at once': (cluster) => cluster.base.killAll(),
 };
+
+/** As the system does when memory runs out. Resolves when PostgreSQL has started again. */
+export async function killBackend(member: PostgresMember): Promise<void> {
+  const { postmasterId } = member;
+  const session = await behindGate(member);
+  process.kill(Number(await session.value('select pg_backend_pid()')), 'SIGKILL');
+  session.close();
+  await eventually('it starts again', () => member.postmasterId !== postmasterId);
+}
+
+/** A view behind the gate, which only the owner of the data directory can have. */
+export function behindGate(member: PostgresMember): Promise<SqlConnection> {
+  const parameters = { user: 'synod_member', database: 'postgres' };
+  return SqlConnection.open(connectSocket(member.pathOf('server/run/.s.PGSQL.5432')), {
+    version: OPENING.version3,
+    parameters,
+  });
+}
 
 /** The process of PostgreSQL that sends WAL to the tap. */
 export function senderOf({ url }: PostgresMember): Promise<number> {

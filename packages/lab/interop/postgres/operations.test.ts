@@ -102,6 +102,8 @@ test('a backup follows the log through a crash, and restores a moment before a m
   ]);
   context.after(() => following.child.kill('SIGKILL'));
   await eventually('the first part is saved', () => existsSync(file));
+  // Without this file it cannot recover in place, so a new timeline begins.
+  rmSync(member.pathOf('server/data/global/pg_control'));
   process.kill(member.postmasterId, 'SIGKILL');
   await eventually('a rebuild', async () => (await member.metric('rebuilds_total')) === 2);
   await valueAt((await source.settled()).url, "insert into notes values ('second')");

@@ -225,6 +225,8 @@ export class Postgres implements RunningCapability {
       replica: group.replica,
       listeners: this.logListeners,
       peers: new PostgresPeers(host.streams),
+      reaches: (member) => host.reaches(member),
+      electionTimeoutMs: host.config.electionTimeoutMs,
       log: host.log,
       disk: host.disk,
       stopped: AbortSignal.any([this.stopping.signal, group.closing]),

@@ -1,26 +1,23 @@
-/** Asks the primary for a position in its WAL that lies after every commit that a session can have seen. */
+/** Asks the primary for a position in its WAL that lies after everything that a session can have seen. */
 import { parseLsn } from '../log/positions.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 
 /**
- * A transaction writes its commit record before it becomes visible, and becoming visible changes the snapshot. So if
- * the snapshot is that of the last probe, all visible commits are flushed. If not, the probe flushes all WAL, by an
- * empty message behind it. Before version 17 only a message in a transaction of its own is flushed.
+ * A change is in the WAL before a session can see it. That goes for commits, and for sequences, whose numbers one open
+ * transaction logs for all. The probe flushes all WAL, by an empty message behind it. Before version 17 only a message
+ * in a transaction of its own is flushed.
  */
 function probeSql(major: number): string {
   const flush =
     major >= 17 ? "pg_logical_emit_message(false, '', '', true)" : "pg_logical_emit_message(true, '', '')";
-  return `prepare probe(text) as select pg_current_snapshot()::text,
-    case when pg_current_snapshot()::text <> $1 and pg_current_wal_insert_lsn() > pg_current_wal_flush_lsn()
+  return `prepare probe as select case when pg_current_wal_insert_lsn() > pg_current_wal_flush_lsn()
     then ${flush} else pg_current_wal_flush_lsn() end`;
 }
 
 export class CommitProbe {
   private readonly server: ServerProcess;
   private connection: SqlConnection | undefined;
-  /** Of the last probe that succeeded. It has only digits, colons and commas. */
-  private snapshot = '';
 
   constructor(server: ServerProcess) {
     this.server = server;
@@ -37,8 +34,7 @@ export class CommitProbe {
         });
         await this.connection.query(probeSql(this.server.directory.programs.major));
       }
-      const [snapshot = '', lsn = ''] = await this.connection.row(`execute probe('${this.snapshot}')`);
-      this.snapshot = snapshot;
+      const [lsn = ''] = await this.connection.row('execute probe');
       return parseLsn(lsn);
     } catch (error) {
       this.connection?.close();

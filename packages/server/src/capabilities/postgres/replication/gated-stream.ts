@@ -24,7 +24,7 @@ export class GatedStream extends Duplex {
   private isLastRequestBegin = false;
   private isReaderFull = false;
 
-  constructor(socket: Duplex, gate: AnswerGate, rewrites?: Rewrites) {
+  constructor(socket: Duplex, gate: AnswerGate, rewrites?: Rewrites, isInDoubt = (): boolean => false) {
     super({ allowHalfOpen: false });
     this.socket = socket;
     this.rewrites = rewrites;
@@ -38,9 +38,10 @@ export class GatedStream extends Duplex {
       const end = chunk.toString('latin1', Math.max(0, chunk.length - COMMITTED_BYTES_MAX));
       gate.hold((mayPass) => this.pass(mayPass, chunk), COMMITTED.test(end));
     });
-    // The `close` event follows. It waits its turn behind the last answers.
+    // The `close` event follows. It waits its turn behind the last answers, unless these may never pass.
     socket.on('error', () => {});
     socket.on('close', () => {
+      if (isInDoubt()) this.destroy();
       if (!this.destroyed) gate.hold((mayPass) => this.pass(mayPass, null));
     });
   }

@@ -89,6 +89,8 @@ async function stream(
         reign.proposeWal({ kind: 'timeline', id: timeline.id, lsn, capacities: server.capacities }, bytes);
       else reign.proposeWal({ kind: 'wal', lsn }, bytes);
       await reign.room();
+      // The next run of the server has a tap of its own.
+      if (connection.stream.destroyed) server.checkRunning();
     }
   } finally {
     clearTimeout(timer);

@@ -31,6 +31,7 @@ export const ROLES = [
   'standby',
   'promoting',
   'primary',
+  'recovering',
 ] as const;
 
 export interface PostgresReport {

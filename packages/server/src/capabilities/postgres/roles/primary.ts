@@ -23,11 +23,13 @@ import { provenSecret } from '../wire/scram.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
 import type { SqlSessionRequest } from './peers.ts';
+import { QuorumWatch } from './quorum-watch.ts';
 import type { RoleParts } from './role-parts.ts';
 import { WriteBrake } from './write-brake.ts';
 
 export class Primary {
   readonly reign: Reign;
+  readonly quorum: QuorumWatch;
   private readonly parts: RoleParts;
   private readonly server: ServerProcess;
   private readonly gate: AnswerGate;
@@ -58,6 +60,7 @@ export class Primary {
     this.parts = parts;
     this.server = server;
     this.reign = reign;
+    this.quorum = new QuorumWatch(parts, server, reign);
     const probe = new CommitProbe(server);
     this.gate = new AnswerGate(reign, () => probe.measure());
     const broke = ({ message }: Error): void =>
@@ -78,7 +81,6 @@ export class Primary {
   watch(): void {
     const { gate, reign } = this;
     const nowMs = performance.now();
-    this.server.checkRunning();
     if (gate.expire(nowMs))
       this.parts.log.warn(
         "no quorum confirms PostgreSQL's answers: closed the connections that waited. Start or reconnect the other members",
@@ -136,7 +138,7 @@ export class Primary {
     if (reign !== this.reign.number || this.parts.archive.state.phase !== 'serving')
       throw new Error('the primary is changing');
     const socket = moved === undefined ? this.server.openSession(startup) : await this.resume(startup, moved);
-    const session = new GatedStream(socket, this.gate, this.brake.rewrites());
+    const session = new GatedStream(socket, this.gate, this.brake.rewrites(), () => this.quorum.isInDoubt);
     this.sessions.add(session);
     return session.once('close', () => this.sessions.delete(session));
   }
@@ -166,6 +168,7 @@ export class Primary {
   }
 
   close(): void {
+    this.quorum.close();
     this.brake.close();
     this.gate.close();
     for (const session of this.sessions) session.destroy();

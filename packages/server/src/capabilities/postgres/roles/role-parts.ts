@@ -19,6 +19,9 @@ export interface RoleParts extends ReignPorts {
   readonly settings: PostgresSettings;
   readonly disk: HostDisk;
   readonly peers: PostgresPeers;
+  /** Whether this member has a link to another. */
+  readonly reaches: (member: MemberId) => boolean;
+  readonly electionTimeoutMs: number;
   /** Notified when a role, the leader or the log's state changes, except by more WAL. */
   readonly changes: Changes;
   readonly log: Log;

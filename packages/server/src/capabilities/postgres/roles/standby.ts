@@ -13,7 +13,7 @@ import { identify } from '../server/base-copy.ts';
 import { quoted } from '../server/server-directory.ts';
 import { BEYOND_MAX_CONNECTIONS, ServerProcess } from '../server/server-process.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
-import { MEMBER_NAME } from '../settings/settings.ts';
+import { MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
 import { inTime } from '../waiting/changes.ts';
 import type { StartupRequest } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
@@ -26,7 +26,8 @@ const HAS_REPLAYED_ALL = `select wait_event = 'RecoveryWalStream' or pg_last_wal
   from pg_stat_activity where backend_type = 'startup'`;
 
 export class Standby {
-  readonly server: ServerProcess;
+  /** Replaced when the server starts again on the same files. */
+  server: ServerProcess;
   readonly feed: StandbyFeed;
   private readonly parts: RoleParts;
   private readonly readers = new Set<Duplex>();
@@ -36,21 +37,33 @@ export class Standby {
   isPromoted = false;
 
   constructor(parts: RoleParts, feed: StandbyFeed) {
-    const { directory, settings, archive, log, changes } = parts;
+    const { directory } = parts;
     this.parts = parts;
     this.feed = feed;
     directory.writeFile('data/standby.signal', '');
-    this.server = new ServerProcess(directory, {
-      parameters: {
-        ...settings.parameters,
-        // Until it has caught up. It would write and sync 16 MiB of zeros for each segment and timeline.
-        wal_init_zero: 'off',
-        primary_conninfo: `host=${quoted(directory.inside)} port=5432 user=${MEMBER_NAME}`,
-      },
+    this.server = this.start({
+      // Until it has caught up. It would write and sync 16 MiB of zeros for each segment and timeline.
+      wal_init_zero: 'off',
+      primary_conninfo: `host=${quoted(directory.inside)} port=5432 user=${MEMBER_NAME}`,
+    });
+  }
+
+  private start(more: ServerParameters): ServerProcess {
+    const { directory, settings, archive, log, changes } = this.parts;
+    const server = new ServerProcess(directory, {
+      parameters: { ...settings.parameters, ...more },
       capacitiesMin: databaseOf(archive.state).capacities,
       printed: printTo(log),
     });
-    void this.server.ended.then(changes.notify);
+    void server.ended.then(changes.notify);
+    return server;
+  }
+
+  /** After the promotion. @throws Error (as a rejection) if the files cannot be relied on */
+  async restartAsPrimary(more: ServerParameters): Promise<ServerProcess> {
+    await this.server.vacate();
+    this.server = this.start({ ...more, fsync: 'off' });
+    return this.server;
   }
 
   /** @throws Error if this run of the server cannot go on */

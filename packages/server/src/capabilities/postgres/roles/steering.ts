@@ -10,7 +10,7 @@ import type { PostgresReport } from './peers.ts';
 import { otherVoters, type RoleParts } from './role-parts.ts';
 
 export function reigns(role: PostgresReport['role'] | undefined): boolean {
-  return role === 'primary' || role === 'promoting' || role === 'founding';
+  return role === 'primary' || role === 'promoting' || role === 'recovering' || role === 'founding';
 }
 
 /**

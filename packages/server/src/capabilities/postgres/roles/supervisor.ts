@@ -1,16 +1,18 @@
 /**
- * Leads a member's PostgreSQL through its roles. Every run of the server begins as a standby. Files that a primary has
- * used are rebuilt from the archive, unless the log has all of its WAL up to a clean stop.
+ * Leads a member's PostgreSQL through its roles. Every run of the server begins as a standby. A primary whose server
+ * crashes recovers in place. Once its reign is over, its files are rebuilt from the archive, unless the log has all of its
+ * WAL up to a clean stop.
  */
 
 import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
 import { type DatabaseFacts, foundedDatabase, lastTimeline } from '../log/log-state.ts';
-import { SEGMENT_BYTES } from '../log/positions.ts';
+import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { StandbyFeed } from '../replication/feed.ts';
 import { catchUp, Reign } from '../replication/reign.ts';
 import { unpackBaseCopy } from '../server/base-copy.ts';
 import { checkFits } from '../server/programs.ts';
+import type { ServerProcess } from '../server/server-process.ts';
 import {
   FIRST_PRIMARY_WAIT_MS,
   HAND_OVER_MS,
@@ -30,6 +32,7 @@ import { type CopyPurpose, DiskKeeper } from './disk-keeper.ts';
 import { finishFounding, found, hasRestored } from './founding.ts';
 import type { PostgresReport } from './peers.ts';
 import { Primary } from './primary.ts';
+import { recoverPrimary, skipTransactionIds } from './recovery.ts';
 import { otherVoters, type RoleParts } from './role-parts.ts';
 import { Standby } from './standby.ts';
 import { reigns, steer } from './steering.ts';
@@ -39,6 +42,11 @@ const FAILURES_BEFORE_REBUILD = 3;
 
 /** WAL in the archive still has to reach a standby's own WAL, and its tables. */
 const REPLAY_AMPLIFICATION = 2;
+
+const INTERRUPTIONS = {
+  crashed: 'a process of PostgreSQL has crashed or was killed. Its log says which',
+  cutOff: 'no quorum confirms this primary. Start or reconnect the other members',
+};
 
 export class Supervisor {
   readonly parts: RoleParts;
@@ -267,19 +275,44 @@ export class Supervisor {
 
   /** Resolves to whether the server has stopped with all of its WAL in the log, and its files are durable. */
   private async lead(standby: Standby, reign: Reign): Promise<boolean> {
-    const { parts, disk } = this;
+    const { parts } = this;
     const timeline = await standby.promote(reign);
-    parts.log.info('PostgreSQL is the primary', { timeline: timeline.id });
-    const primary = new Primary(parts, standby.server, reign, timeline, disk);
-    this.primary = primary;
+    const check = (): void => {
+      parts.stopped.throwIfAborted();
+      reign.check();
+      if (this.isStopping) throw new Error('the member stops');
+    };
     this.successor = undefined;
+    for (;;) {
+      await skipTransactionIds(standby.server);
+      const ending = await this.serve(standby.server, reign, timeline);
+      if (typeof ending === 'boolean') return ending;
+      this.problem = INTERRUPTIONS[ending];
+      this.become('recovering');
+      parts.log.warn(`ended all sessions, because ${this.problem}`);
+      await recoverPrimary(parts, { standby, reign, timelineId: timeline.id, check }, ending === 'cutOff');
+    }
+  }
+
+  /** Resolves as `lead` does, or to the reason why the server must recover. */
+  private async serve(
+    server: ServerProcess,
+    reign: Reign,
+    timeline: WalTimeline,
+  ): Promise<boolean | keyof typeof INTERRUPTIONS> {
+    const { parts, disk } = this;
+    parts.log.info('PostgreSQL is the primary', { timeline: timeline.id });
+    const primary = new Primary(parts, server, reign, timeline, disk);
+    this.primary = primary;
     this.problem = undefined;
     this.become('primary');
     try {
       while (this.successor === undefined && !this.isStopping) {
         parts.stopped.throwIfAborted();
         reign.check();
+        if (!server.isRunning) return 'crashed';
         primary.watch();
+        if (primary.quorum.isCutOff) return 'cutOff';
         this.copyIfDue('archive');
         if (disk.isBetterElsewhere && (await this.handOver())) break;
         await Promise.all([

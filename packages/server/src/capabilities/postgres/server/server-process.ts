@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
-import { CLEAN_STOP_MS, POLL_MS, STALL_MS } from '../settings/limits.ts';
+import { CLEAN_STOP_MS, POLL_MS, QUESTION_MS, STALL_MS } from '../settings/limits.ts';
 import { CAPACITIES, FIXED_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
 import { inTime } from '../waiting/changes.ts';
 import {
@@ -65,7 +65,10 @@ export class ServerProcess {
   private readonly connections = new Set<{ destroy(): void }>();
   /** How the process ended. Undefined while it runs. */
   private ending: string | undefined;
+  /** Resolves when the server's other processes have ended too. They share its pipe. */
+  private readonly closed: Promise<unknown>;
   private lastComplaint = '';
+  private hasPanicked = false;
   private takesConnections = false;
 
   constructor(directory: ServerDirectory, { parameters, capacitiesMin = {}, printed }: ServerRunOptions) {
@@ -94,9 +97,11 @@ export class ServerProcess {
     createInterface({ input: this.child.stderr ?? Readable.from([]) }).on('line', (line) => {
       if (/^(FATAL|PANIC):(?! +(the database system is|terminating))/.test(line))
         this.lastComplaint = `: ${line}`;
+      this.hasPanicked ||= line.startsWith('PANIC:');
       this.takesConnections ||= line.includes('ready to accept');
       printed(line);
     });
+    this.closed = new Promise((resolve) => this.child.once('close', resolve));
     const watchdog = endWithThisProcess(this.child);
     this.ended = new Promise((resolve) => {
       const end = (how: string): void => {
@@ -175,6 +180,16 @@ export class ServerProcess {
     const isClean = await inTime(this.ended, timeoutMs, 'stopping').catch(() => false);
     if (!isClean) await this.kill();
     return isClean;
+  }
+
+  /** Makes way for another run on the same files. Rejects if a fault of the disk or a lasting process forbids one. */
+  async vacate(): Promise<void> {
+    // The stop would wait for a tap, which may have no quorum.
+    const stopping = this.stop();
+    for (const connection of this.connections) connection.destroy();
+    await stopping;
+    await inTime(this.closed, QUESTION_MS, "the end of PostgreSQL's processes");
+    if (this.hasPanicked) this.checkRunning();
   }
 
   async kill(): Promise<void> {

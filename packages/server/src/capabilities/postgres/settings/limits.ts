@@ -83,6 +83,8 @@ export const PRIMARY_WAIT_MS = 15_000;
 export const FIRST_PRIMARY_WAIT_MS = 120_000;
 /** Answers wait this long for a log that does not move. Then their connections end. */
 export const QUORUM_WAIT_MS = 10_000;
+/** How often a primary asks a quorum whether it still is one. */
+export const QUORUM_CHECK_MS = 100;
 /** A PostgreSQL that neither answers nor makes progress for this time counts as failed. */
 export const STALL_MS = 30_000;
 /** How often a member checks that its primary takes new connections. */

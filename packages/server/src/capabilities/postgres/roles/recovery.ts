@@ -1,0 +1,82 @@
+/**
+ * Starts a primary again on its own files, in the same reign and timeline. Its machine has not crashed, so the files have
+ * all that it wrote. The next `Primary` has a gate and a tap of its own, so no answer from before the crash can pass.
+ */
+import { databaseOf, lastTimeline } from '../log/log-state.ts';
+import { lsnText, parseLsn } from '../log/positions.ts';
+import { isUnfinishedRecord } from '../log/wal-tail.ts';
+import { catchUp, type Reign } from '../replication/reign.ts';
+import { identify } from '../server/base-copy.ts';
+import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
+import { QUESTION_MS, STALL_MS, WATCH_MS } from '../settings/limits.ts';
+import type { ServerParameters } from '../settings/settings.ts';
+import type { RoleParts } from './role-parts.ts';
+import type { Standby } from './standby.ts';
+
+/** Subscriptions and jobs act on the world outside, where no gate holds them. */
+const WITHOUT_WORKERS = { max_logical_replication_workers: '0', 'cron.launch_active_jobs': 'off' };
+
+export interface Recovery {
+  readonly standby: Standby;
+  readonly reign: Reign;
+  readonly timelineId: number;
+  /** Ends the recovery by throwing. */
+  readonly check: () => void;
+}
+
+/** Call it after the last `Primary` is closed. Resolves when the server may serve again. */
+export async function recoverPrimary(parts: RoleParts, recovery: Recovery, isCutOff: boolean): Promise<void> {
+  const { reign, check } = recovery;
+  const { archive, changes, replica } = parts;
+  let recoveredLsn = Number.POSITIVE_INFINITY;
+  const restartWith = async (parameters: ServerParameters): Promise<void> => {
+    recoveredLsn = Math.min(recoveredLsn, await restart(recovery, parameters));
+  };
+  const isConfirmed = async (): Promise<boolean> =>
+    (await catchUp(replica)) &&
+    (await changes.until(() => reign.acceptedLsn >= reign.proposedLsn, QUESTION_MS));
+  if (isCutOff || !(await isConfirmed())) {
+    // Until then the server only checks the password of `synod postgres status`.
+    await restartWith(WITHOUT_WORKERS);
+    while (!(await isConfirmed())) {
+      check();
+      await changes.next(WATCH_MS);
+    }
+  }
+  check();
+  await restartWith({});
+  const read = (lsn: number): Buffer => archive.files.readWal(databaseOf(archive.state), lsn, lsn + 4).bytes;
+  if (!isUnfinishedRecord(read, { fromLsn: recoveredLsn, endLsn: reign.proposedLsn }))
+    throw new Error(
+      `PostgreSQL has recovered its WAL only to ${lsnText(recoveredLsn)} of ${lsnText(reign.proposedLsn)}, so its files are damaged`,
+    );
+}
+
+/** Resolves to the end of the WAL that PostgreSQL has replayed. Infinite after a clean stop, which needs no replay. */
+async function restart({ standby, timelineId, check }: Recovery, more: ServerParameters): Promise<number> {
+  const server = await standby.restartAsPrimary(more);
+  const deadline = performance.now() + STALL_MS;
+  await server.untilStarted(() => {
+    check();
+    if (performance.now() > deadline) throw new Error(`its recovery took more than ${STALL_MS} ms`);
+  });
+  if (lastTimeline(await identify(server)).id !== timelineId)
+    throw new Error('PostgreSQL has recovered to another timeline');
+  const lsn = await server.withConnection((connection) =>
+    connection.value('select pg_last_wal_replay_lsn()'),
+  );
+  return lsn === '' ? Number.POSITIVE_INFINITY : parseLsn(lsn);
+}
+
+/**
+ * A transaction that has written nothing leaves its id out of the WAL, although its client may have read it. Each process
+ * had one at most. Skipping as many makes `pg_xact_status` say that they were aborted.
+ */
+export async function skipTransactionIds(server: ServerProcess): Promise<void> {
+  const { max_connections = 0, max_wal_senders = 0, max_worker_processes = 0 } = server.capacities;
+  const count = max_connections + max_wal_senders + max_worker_processes;
+  await server.withConnection(
+    (connection) => connection.query('begin; select pg_current_xact_id(); rollback;'.repeat(count)),
+    BEYOND_MAX_CONNECTIONS,
+  );
+}
