@@ -99,6 +99,16 @@ export interface StateMachine {
   capture(): StateImage;
   /** Begins to replace the whole state. The old state stays in force until `finish`. */
   beginRestore(index: LogIndex): StateRestore;
+  /** For a large state that mostly grows. Without it every snapshot is the whole state. */
+  readonly partialImages?: PartialImages | undefined;
+}
+
+/** Images that leave out what their receiver has. `beginRestore` takes them too. */
+export interface PartialImages {
+  /** Finds out what a member holds durably. Calls back with what replaces `capture` for it, or with undefined. */
+  plan(member: MemberId, done: (capture: (() => StateImage) | undefined) => void): void;
+  /** Whether this state has what the image with this first piece leaves out. If not, the snapshot is refused. */
+  fits(firstPiece: Uint8Array): boolean;
 }
 
 export interface StateImage {

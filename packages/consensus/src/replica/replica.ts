@@ -6,7 +6,16 @@
 import type { ConsensusCore } from '../core/core.ts';
 import type { Effect, LogRecord } from '../core/effects.ts';
 import type { PeerMessage } from '../core/messages.ts';
-import type { Clock, Disk, DiskError, Lane, Observer, StateMachine, Transport } from '../core/ports.ts';
+import type {
+  Clock,
+  Disk,
+  DiskError,
+  Lane,
+  Observer,
+  StateImage,
+  StateMachine,
+  Transport,
+} from '../core/ports.ts';
 import type { Journal } from '../journal/journal.ts';
 import { DiskFailure, describeDiskError } from '../journal/journal-error.ts';
 import { unreachable } from '../vocabulary/assert.ts';
@@ -115,7 +124,7 @@ export class Replica implements ReplicaApi {
       ...options,
       group: this.group,
       incarnation: journal.incarnation,
-      capture: () => this.capture(),
+      capture: (partial) => this.capture(partial),
       transferred: (to, index) => this.stepper.run({ kind: 'snapshotSent', to, index }),
       install: (from, message) => this.inbox.receiveConsensus(from, message),
       mayGiveState: options.mayGiveState ?? (() => true),
@@ -400,13 +409,13 @@ export class Replica implements ReplicaApi {
   }
 
   /** An image needs the meta of its index, which the core only knows after the `applied` input. */
-  private capture() {
+  private capture(partial: (() => StateImage) | undefined) {
     if (!this.driver.isIdle || this.appliedIndex === NO_INDEX) return undefined;
     if (this.appliedIndex !== this.options.machine.appliedIndex) return undefined;
     if (this.options.hasRoomForSnapshot?.() === false) return undefined;
     const meta = this.core.snapshotMeta(this.appliedIndex);
     try {
-      return { image: this.options.machine.capture(), meta };
+      return { image: partial?.() ?? this.options.machine.capture(), meta };
     } catch (error) {
       this.fatal(`the state could not be copied for another member: ${(error as Error).message}`);
       return undefined;

@@ -1,12 +1,12 @@
 /** Manages snapshot files while a replica runs: sending, receiving and removing them. */
 import type { SnapshotMeta } from '../core/effects.ts';
-import type { Clock, Disk, DiskError, Observer, StateImage, StateMachine, Transport } from '../core/ports.ts';
+import type { Clock, Disk, DiskError, Observer, StateMachine, Transport } from '../core/ports.ts';
 import { type GroupNumber, type LogIndex, logIndex, type MemberId } from '../vocabulary/numbers.ts';
 import type { ReplicaActivity } from './replica-api.ts';
 import { SNAPSHOT_DIRECTORY, snapshotNameIndex, snapshotPath } from './snapshot-files.ts';
 import { encodeSnapshotMessage, type SnapshotMessage } from './snapshot-messages.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
-import { SnapshotSender } from './snapshot-sender.ts';
+import { SnapshotSender, type SnapshotSenderPorts } from './snapshot-sender.ts';
 
 const NOTHING_TO_INSTALL = new Uint8Array(0);
 
@@ -19,7 +19,7 @@ export interface SnapshotExchangePorts {
   readonly machine: StateMachine;
   readonly electionTimeoutTicks: number;
   readonly incarnation: number;
-  capture(): { readonly image: StateImage; readonly meta: SnapshotMeta } | undefined;
+  readonly capture: SnapshotSenderPorts['capture'];
   /** A transfer ended: with the index of the snapshot, or with 0 if it failed. */
   transferred(to: MemberId, index: LogIndex): void;
   install(from: MemberId, message: Uint8Array): void;
@@ -51,8 +51,11 @@ export class SnapshotExchange {
       incarnation: ports.incarnation,
       send,
       // A slow removal of an old file would hit a new one of the same name.
-      capture: () =>
-        this.removing.has(snapshotPath(ports.machine.appliedIndex, group)) ? undefined : ports.capture(),
+      capture: (partial) =>
+        this.removing.has(snapshotPath(ports.machine.appliedIndex, group))
+          ? undefined
+          : ports.capture(partial),
+      partialImages: ports.machine.partialImages,
       finished: (to, index, bytes, milliseconds) => {
         observer.observe({ kind: 'snapshotSent', to, index, bytes, ok: index > 0, milliseconds });
         ports.transferred(to, index);
@@ -70,6 +73,7 @@ export class SnapshotExchange {
       group,
       send,
       appliedIndex: () => ports.machine.appliedIndex,
+      partialImages: ports.machine.partialImages,
       install: ports.install,
       wantsState: ports.wantsState,
       stateArrived: ports.stateArrived,

@@ -4,7 +4,7 @@
  */
 import { MalformedBytes } from '../bytes/malformed.ts';
 import type { SnapshotMeta } from '../core/effects.ts';
-import type { Clock, Disk, DiskError, StateImage } from '../core/ports.ts';
+import type { Clock, Disk, DiskError, PartialImages, StateImage } from '../core/ports.ts';
 import { DiskFailure } from '../journal/journal-error.ts';
 import { groupPrefix } from '../journal/segment-name.ts';
 import { SnapshotFileEncoder, SnapshotFileReader } from '../journal/snapshot-file.ts';
@@ -31,7 +31,7 @@ interface SealPorts {
 
 /** Completes a file: syncs it, verifies it, and gives it its final name. */
 export function sealSnapshotFile(
-  ports: SealPorts & { readonly clock: Pick<Clock, 'nowMs'> },
+  ports: SealPorts & { readonly clock: Pick<Clock, 'nowMs'>; readonly fits?: PartialImages['fits'] },
   partPath: string,
   done: (result: SealResult) => void,
 ): void {
@@ -40,8 +40,12 @@ export function sealSnapshotFile(
   disk.sync(partPath, (syncError) => {
     const syncMs = clock.nowMs() - startedMs;
     if (syncError !== undefined) return done({ kind: 'disk', error: syncError });
+    let pieces = 0;
     readWholeFile(ports, partPath, {
-      piece: () => {},
+      piece: (bytes) => {
+        if (pieces++ === 0 && ports.fits?.(bytes) === false)
+          throw new MalformedBytes('the image leaves out what this member lacks');
+      },
       end: (meta) => {
         const path = snapshotPath(meta.index, group);
         disk.rename(partPath, path, (error) => {

@@ -4,7 +4,7 @@
  * transfer stalls; otherwise two senders would keep restarting each other's transfer.
  */
 
-import type { Clock, Disk, DiskError } from '../core/ports.ts';
+import type { Clock, Disk, DiskError, PartialImages } from '../core/ports.ts';
 import { type GroupNumber, type LogIndex, logIndex, type MemberId } from '../vocabulary/numbers.ts';
 import { SNAPSHOT_BYTES_PER_SYNC } from './limits.ts';
 import { sealSnapshotFile, snapshotPartPath } from './snapshot-files.ts';
@@ -54,6 +54,7 @@ export interface SnapshotReceiverPorts {
   send(to: MemberId, message: SnapshotMessage): void;
   /** The last entry in the state machine. */
   appliedIndex(): number;
+  readonly partialImages?: PartialImages | undefined;
   /** The file is durable under its final name. Passes the message that came with it to the core. */
   install(from: MemberId, message: Uint8Array): void;
   /** Whether this member lost its state and can use one that reaches `index`. */
@@ -189,7 +190,8 @@ export class SnapshotReceiver {
   private verify(arrival: Arrival): void {
     arrival.stage = 'verifying';
     this.answer(arrival.from, arrival.file, 'verifying', arrival.written);
-    sealSnapshotFile(this.ports, arrival.path, (result) => {
+    const fits = (piece: Uint8Array): boolean => this.ports.partialImages?.fits(piece) ?? true;
+    sealSnapshotFile({ ...this.ports, fits }, arrival.path, (result) => {
       if (this.stopped) return;
       this.arrival = undefined;
       switch (result.kind) {

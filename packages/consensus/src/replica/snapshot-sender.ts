@@ -1,9 +1,9 @@
 /**
- * Sends snapshots to replicas that lag behind the log. All receivers get the same file, in chunks within a window, and
- * a transfer resumes where the receiver's acknowledgement says. Reports to the core how each transfer ended.
+ * Sends snapshots to replicas that lag behind the log. All receivers of the whole state get the same file, in chunks within
+ * a window, and a transfer resumes where the receiver's acknowledgement says. Reports to the core how each transfer ended.
  */
 import type { SnapshotMeta } from '../core/effects.ts';
-import type { Clock, Disk, DiskError, StateImage } from '../core/ports.ts';
+import type { Clock, Disk, DiskError, PartialImages, StateImage } from '../core/ports.ts';
 import { type GroupNumber, type LogIndex, type MemberId, NO_INDEX } from '../vocabulary/numbers.ts';
 import {
   SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS,
@@ -25,6 +25,8 @@ interface Transfer {
   readonly to: MemberId;
   atLeast: LogIndex;
   encodeInstall: (meta: SnapshotMeta) => Uint8Array;
+  /** Which image the receiver gets. A function captures one for it alone. */
+  image: 'planning' | 'whole' | (() => StateImage);
   /** Undefined until there is a file that is new enough. */
   file: SnapshotFile | undefined;
   /** The receiver has all bytes below this offset. */
@@ -52,7 +54,10 @@ export interface SnapshotSenderPorts {
   readonly incarnation: number;
   send(to: MemberId, message: SnapshotMessage): void;
   /** An image of the state with its meta. Undefined if none can be made now; the sender asks again later. */
-  capture(): { readonly image: StateImage; readonly meta: SnapshotMeta } | undefined;
+  capture(
+    partial?: () => StateImage,
+  ): { readonly image: StateImage; readonly meta: SnapshotMeta } | undefined;
+  readonly partialImages?: PartialImages | undefined;
   /** A transfer ended: with the index of the snapshot, or with 0 if it failed. */
   finished(to: MemberId, index: LogIndex, bytes: number, milliseconds: number): void;
   produced(index: LogIndex, facts: ProductionFacts): void;
@@ -62,7 +67,7 @@ export interface SnapshotSenderPorts {
 export class SnapshotSender {
   private readonly ports: SnapshotSenderPorts;
   private readonly transfers = new Map<MemberId, Transfer>();
-  /** The newest file made since this start of the member. */
+  /** The newest file with the whole state, made since this start of the member. */
   private file: SnapshotFile | undefined;
   /** The final path of the file that is being made. The file appears there before the disk reports the rename. */
   private producingPath: string | undefined;
@@ -82,16 +87,23 @@ export class SnapshotSender {
       running.encodeInstall = encodeInstall;
       return;
     }
-    this.transfers.set(to, {
+    const { partialImages } = this.ports;
+    const transfer: Transfer = {
       to,
       atLeast,
       encodeInstall,
+      image: partialImages === undefined ? 'whole' : 'planning',
       file: undefined,
       acknowledged: 0,
       sent: 0,
       accepted: false,
       silentTicks: 0,
       offeredAtMs: 0,
+    };
+    this.transfers.set(to, transfer);
+    partialImages?.plan(to, (capture) => {
+      // The next tick goes on.
+      transfer.image = capture ?? 'whole';
     });
     this.assignFiles();
   }
@@ -184,21 +196,33 @@ export class SnapshotSender {
   private assignFiles(): void {
     if (this.stopped) return;
     for (const transfer of this.transfers.values()) {
-      if (transfer.file !== undefined) continue;
-      if (this.file !== undefined && this.file.meta.index >= transfer.atLeast) {
-        transfer.file = this.file;
-        transfer.offeredAtMs = this.ports.clock.nowMs();
-        this.offer(transfer, this.file);
-      } else this.produce();
+      if (transfer.file !== undefined || transfer.image === 'planning') continue;
+      if (transfer.image === 'whole' && this.file !== undefined && this.file.meta.index >= transfer.atLeast)
+        this.assign(transfer, this.file);
+      else this.produce(transfer);
     }
   }
 
-  private produce(): void {
+  private assign(transfer: Transfer, file: SnapshotFile): void {
+    transfer.file = file;
+    transfer.offeredAtMs = this.ports.clock.nowMs();
+    this.offer(transfer, file);
+  }
+
+  private produce(transfer: Transfer): void {
     if (this.producingPath !== undefined) return;
-    const captured = this.ports.capture();
+    const partial = typeof transfer.image === 'function' ? transfer.image : undefined;
+    const captured = this.ports.capture(partial);
     if (captured === undefined) return;
     const { meta, image } = captured;
-    this.producingPath = snapshotPath(meta.index, this.ports.group);
+    const path = snapshotPath(meta.index, this.ports.group);
+    // Different images of one index have the same path, so they take turns.
+    if ([...this.transfers.values()].some(({ file }) => file?.path === path)) {
+      image.close();
+      return;
+    }
+    if (this.file?.path === path) this.file = undefined;
+    this.producingPath = path;
     const startedMs = this.ports.clock.nowMs();
     new SnapshotProduction(this.ports, image, meta, (result, written) => {
       this.producingPath = undefined;
@@ -212,7 +236,10 @@ export class SnapshotSender {
           return;
         case 'sealed': {
           const id = { incarnation: this.ports.incarnation, number: this.nextNumber++ };
-          this.file = { id, path: result.path, meta, sizeBytes: written.bytes };
+          const file = { id, path, meta, sizeBytes: written.bytes };
+          if (partial === undefined) this.file = file;
+          else if (this.transfers.get(transfer.to) === transfer && meta.index >= transfer.atLeast)
+            this.assign(transfer, file);
           const milliseconds = this.ports.clock.nowMs() - startedMs;
           this.ports.produced(meta.index, { ...written, milliseconds, syncMs: result.syncMs });
           this.assignFiles();

@@ -5,8 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ProtocolName } from '../../src/core/core.ts';
+import type { PartialImages } from '../../src/core/ports.ts';
 import { decodeSnapshotMessage } from '../../src/replica/snapshot-messages.ts';
 import { Cluster, type Member } from './cluster-harness.ts';
+import { ToyMachine } from './toy-machine.ts';
 
 const TRIMMING = { snapshotCount: 20, catchUpEntries: 5 };
 
@@ -45,6 +47,35 @@ function kinds(member: Member): string[] {
 }
 
 for (const protocol of ['raft', 'paxos'] as const) {
+  test(`${protocol}: a partial image is made for each transfer, and refused if it does not fit`, (context) => {
+    const plans: Parameters<PartialImages['plan']>[1][] = [];
+    let fits = false;
+    ToyMachine.partialImages = { plan: (_member, done) => plans.push(done), fits: () => fits };
+    context.after(() => {
+      ToyMachine.partialImages = undefined;
+    });
+    const { cluster, leader, laggard } = laggingCluster(protocol);
+    let captures = 0;
+    const answerPlans = (): void => {
+      for (const done of plans.splice(0))
+        done(() => {
+          captures++;
+          return leader.machine.capture();
+        });
+      cluster.tick(60);
+    };
+    cluster.start(laggard);
+    cluster.tick(20);
+    assert(!kinds(leader).includes('snapshotWritten'));
+    answerPlans();
+    assert.deepEqual([captures, laggard.machine.restores], [1, 0]);
+    fits = true;
+    answerPlans();
+    assert.equal(laggard.machine.restores, 1);
+    assert(captures > 1);
+    assertSameState(laggard, leader);
+  });
+
   test(`${protocol}: a replica that lags behind the trim gets a snapshot and continues from there`, () => {
     const { cluster, leader, laggard } = laggingCluster(protocol);
     cluster.start(laggard);

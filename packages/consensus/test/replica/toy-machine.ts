@@ -4,7 +4,7 @@
  */
 import { ByteReader, latin1Decode, latin1Encode } from '../../src/bytes/reader.ts';
 import { ByteWriter } from '../../src/bytes/writer.ts';
-import type { StateImage, StateMachine, StateRestore } from '../../src/core/ports.ts';
+import type { PartialImages, StateImage, StateMachine, StateRestore } from '../../src/core/ports.ts';
 import { decodeEnvelope } from '../../src/replica/proposals.ts';
 import type { Entry } from '../../src/vocabulary/entry.ts';
 import { type LogIndex, logIndex, NO_INDEX } from '../../src/vocabulary/numbers.ts';
@@ -40,6 +40,9 @@ export class ToyMachine implements StateMachine {
   /** Counts entries that did not follow the previous one. Must stay 0. */
   gaps = 0;
   restores = 0;
+  /** What the `partialImages` of all machines do, if a test wants any. */
+  static partialImages: PartialImages | undefined;
+  readonly partialImages = ToyMachine.partialImages;
 
   constructor(options: ToyMachineOptions, durable: ToyState = EMPTY) {
     this.options = options;

@@ -21,7 +21,7 @@ import {
   synodPostgres,
   valueAt,
 } from './cluster.ts';
-import { behindGate, killBackend, whilePaused } from './faults.ts';
+import { behindGate, killBackend, senderOf, whilePaused } from './faults.ts';
 
 let cluster: PostgresCluster;
 
@@ -39,7 +39,12 @@ async function sessionAfter(sql: string, url = cluster.url): Promise<SqlConnecti
 
 describe('PostgreSQL across changes of the primary', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
   before(async () => {
-    cluster = await PostgresCluster.prepare({ isCuttable: true });
+    cluster = await PostgresCluster.prepare({
+      isCuttable: true,
+      extraFlags: [
+        '--postgres-settings=wal_level=logical;hot_standby_feedback=on;max_slot_wal_keep_size=48MB',
+      ],
+    });
     await cluster.start();
   });
   after(() => cluster.destroy());
@@ -89,6 +94,118 @@ describe('PostgreSQL across changes of the primary', { skip, timeout: SUITE_TIME
       ['mail', 'Asia/Tokyo', 'ISO, MDY', '1'],
     );
     for (const session of [kept, unnamed, skipped]) session.close();
+  });
+
+  test('PG11 a logical slot gives each change once across a hand-over and a fail-over', async () => {
+    const sql = (text: string): Promise<string> => valueAt(cluster.url, text);
+    const changes = (): Promise<string> =>
+      sql(
+        "select string_agg(substring(data from '\\d+$'), ' ') from pg_logical_slot_get_changes('feed', null, null) where data like 'table%'",
+      );
+    await sql('create table events (id int)');
+    await sql(
+      "select pg_create_logical_replication_slot(name, 'test_decoding') from unnest('{feed,gone}'::text[]) name",
+    );
+    // The slot restarts where transactions are open, so it needs its snapshot.
+    const first = await sessionAfter('begin; insert into events values (1)');
+    await sql('checkpoint');
+    const second = await sessionAfter('begin; insert into events values (2)');
+    await first.query('commit');
+    await sql('checkpoint');
+    assert.equal(await changes(), '1');
+    await second.query('commit');
+    await handOver();
+    assert.equal(await changes(), '2');
+    // Standbys remove the segment with these changes, and a vacuum would remove their table's columns.
+    await sql('insert into events values (3); drop table events; create table events (id int)');
+    const old = await cluster.settled();
+    for (const step of [
+      'select pg_switch_wal()',
+      'checkpoint',
+      'vacuum pg_class, pg_attribute',
+      'checkpoint',
+    ])
+      await sql(step);
+    const lsn = await sql('select pg_current_wal_flush_lsn()');
+    for (const { readUrl } of cluster.others(old)) {
+      await eventually('the replay', () =>
+        valueAt(readUrl, `select 1 where pg_last_wal_replay_lsn() >= '${lsn}'`),
+      );
+      await valueAt(readUrl, 'checkpoint');
+    }
+    await sql(
+      "select pg_drop_replication_slot('gone'), pg_create_logical_replication_slot('late', 'test_decoding')",
+    );
+    await old.kill();
+    await cluster.primary();
+    await sql('insert into events values (4)');
+    assert.equal(await changes(), '3 4');
+    const logical = "from pg_replication_slots where slot_type = 'logical'";
+    assert.equal(await sql(`select string_agg(slot_name, ' ' order by slot_name) ${logical}`), 'feed late');
+    await sql(`select pg_drop_replication_slot(slot_name) ${logical}`);
+    for (const session of [first, second]) session.close();
+    await cluster.start();
+  });
+
+  test('max_slot_wal_keep_size ends a slot that nobody reads, and spares the tap', {
+    skip: skipLong,
+  }, async () => {
+    const primary = await cluster.settled();
+    const takeovers = await primary.metric('takeovers_total');
+    await valueAt(primary.url, "select pg_create_logical_replication_slot('idle', 'test_decoding')");
+    const inside = await behindGate(primary);
+    const showsLimit = (limit: string) => async () =>
+      (await inside.value('show max_slot_wal_keep_size')) === limit;
+    await eventually('the limit holds', showsLimit('48MB'));
+    await whilePaused([await senderOf(primary)], async () => {
+      for (let count = 0; count < 6; count++)
+        await inside.query("select pg_logical_emit_message(false, '', ''), pg_switch_wal()");
+      await eventually('the limit is lifted', showsLimit('-1'));
+      await inside.query('checkpoint');
+    });
+    inside.close();
+    const isLost = "select 1 from pg_replication_slots where slot_name = 'idle' and wal_status = 'lost'";
+    await eventually('the slot is lost', () => valueAt(primary.url, `checkpoint; ${isLost}`));
+    assert.equal(await primary.metric('takeovers_total'), takeovers);
+    await handOver();
+    assert.equal(await valueAt(cluster.url, isLost), '1');
+    await valueAt(cluster.url, "select pg_drop_replication_slot('idle')");
+  });
+
+  test('with hot_standby_feedback a vacuum leaves the rows that a standby reads', async () => {
+    const primary = await cluster.settled();
+    const { readUrl } = cluster.others(primary)[0]!;
+    await valueAt(primary.url, 'create table old as select generate_series(1, 100)');
+    await eventually('the replay', () => valueAt(readUrl, 'table old'));
+    const reader = await sessionAfter('begin isolation level repeatable read; table old', readUrl);
+    const held = (condition: string) => () =>
+      valueAt(primary.url, `select 1 from pg_replication_slots where ${condition}`);
+    const xmin = await reader.value('select pg_snapshot_xmin(pg_current_snapshot())');
+    await valueAt(primary.url, 'delete from old');
+    await eventually('the feedback', held(`xmin::text::int8 <= ${xmin}`));
+    await valueAt(primary.url, 'vacuum (truncate off) old');
+    const lsn = await valueAt(primary.url, 'select pg_current_wal_flush_lsn()');
+    await eventually('the replay', () =>
+      valueAt(readUrl, `select 1 where pg_last_wal_replay_lsn() >= '${lsn}'`),
+    );
+    assert.equal(await reader.value('select count(*) from old'), '100');
+    reader.close();
+    await eventually('the hold moves on', held(`xmin::text::int8 > ${xmin}`));
+  });
+
+  test('the log names the user, the database and the client', async () => {
+    const primary = await cluster.settled();
+    const standby = cluster.others(primary)[0]!;
+    const from = String.raw`postgres@postgres from 127\.0\.0\.1\(\d+\)`;
+    await assert.rejects(valueAt(standby.url, 'select 1 / 0'));
+    await assert.rejects(valueAt(standby.readUrl, 'select 1 / 0'));
+    await assert.rejects(valueAt(standby.url.replace(/:[^:]+@/, ':wrong@'), 'select'));
+    for (const [member, text] of [
+      [primary, 'ERROR: +division by zero'],
+      [standby, 'ERROR: +division by zero'],
+      [primary, 'is refused: password authentication failed'],
+    ] as const)
+      await eventually(text, () => new RegExp(`${from} ${text}`).test(member.log()));
   });
 
   test('PG9 a primary whose backend is killed recovers in place, and gives no answer from before', async () => {
@@ -156,6 +273,41 @@ describe('PostgreSQL across changes of the primary', { skip, timeout: SUITE_TIME
     } finally {
       cluster.network.heal();
     }
+  });
+
+  test('PG10 a subscription confirms nothing to its publisher that a fail-over takes back', {
+    skip: skipLong,
+  }, async (context) => {
+    const source = await PostgresCluster.prepare({
+      memberCount: 1,
+      extraFlags: ['--postgres-settings=wal_level=logical'],
+    });
+    context.after(() => source.destroy());
+    const { url, port } = await source.start();
+    const old = await cluster.settled();
+    await valueAt(
+      url,
+      "create table orders (id int); create publication orders for table orders; create role reader superuser login password 'pw'",
+    );
+    await valueAt(url, 'insert into orders values (1)');
+    await valueAt(old.url, 'create table orders (id int)');
+    await valueAt(
+      old.url,
+      `create subscription orders connection 'postgres://reader:pw@127.0.0.1:${port}/postgres' publication orders`,
+    );
+    await eventually('it is ready', () =>
+      valueAt(old.url, "select 1 from pg_subscription_rel where srsubstate = 'r'"),
+    );
+    await eventually('it waits', () =>
+      valueAt(old.url, "select 1 from pg_subscription where subsynccommit = 'on'"),
+    );
+    cluster.network.cut(old.id);
+    await valueAt(url, 'insert into orders values (2)');
+    const next = await cluster.primary(cluster.others(old)).finally(() => cluster.network.heal());
+    await valueAt(url, 'insert into orders values (3)');
+    await eventually('the last order', () => valueAt(next.url, 'select 1 from orders where id = 3'));
+    assert.equal(await valueAt(next.url, 'select count(*) from orders'), '3');
+    await valueAt(next.url, 'drop subscription orders');
   });
 
   test('PG10 a primary without a quorum gives up its sessions, workers and role, and resumes without a rebuild', {

@@ -196,6 +196,28 @@ test('a new member and one that was away get the database after the log is trimm
     assert.equal(await valueAt(readUrl, 'select count(*) from bulk'), '150000');
 });
 
+test('PG12 a member that was away gets only the WAL that it has missed', {
+  skip: skipLong,
+}, async (context) => {
+  const cluster = await prepared(context);
+  const primary = await cluster.start();
+  const away = cluster.others(primary)[0]!;
+  await valueAt(primary.url, BULK_INSERT);
+  await eventually('the replay', () => valueAt(away.readUrl, 'table bulk limit 1'));
+  const before = await away.metric('wal_position_bytes');
+  await away.stop();
+  await valueAt(primary.url, 'create table more with (autovacuum_enabled = off) as table bulk');
+  await cluster.start();
+  const missedBytes = (await primary.metric('wal_position_bytes')) - before;
+  const received = away
+    .log()
+    .split('\n')
+    .find((line) => line.includes('received a snapshot'));
+  assert.ok(JSON.parse(received!).bytes < missedBytes + MIB, received);
+  assert.equal(await away.metric('rebuilds_total'), 0);
+  assert.equal(await valueAt(away.readUrl, 'select count(*) from more'), '80000');
+});
+
 test('PG7 a member ends a server that has outlived it and its watchdog', {
   skip: skipLong,
 }, async (context) => {

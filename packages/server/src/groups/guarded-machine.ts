@@ -16,6 +16,7 @@ export function guardedMachine(machine: StateMachine, guard: (work: () => void) 
     apply: (entries) => guard(() => machine.apply(entries)),
     persist: (done) => guard(() => machine.persist(done)),
     capture: () => machine.capture(),
+    partialImages: machine.partialImages,
     beginRestore(index) {
       const restore = machine.beginRestore(index);
       return {

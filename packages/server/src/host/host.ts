@@ -23,6 +23,8 @@ export interface Host {
   /** Group 0. `service-calls.ts` submits to it and reads it. */
   readonly service: CoordinationService;
   readonly follow: Follow;
+  /** All members know what this version has added. */
+  clusterVersion(): number;
   /** Resolves when the member has applied everything that was committed before it started. Requests must wait until then. */
   readonly serving: Promise<void>;
   /** Opens ports. The member reports and closes them. */

@@ -186,6 +186,7 @@ export class ServingMember {
       config,
       service,
       follow: follower(service, this.stopped.signal),
+      clusterVersion: () => this.parts.machine.clusterVersion,
       serving: this.serving.promise,
       listeners: this.listeners,
       reaches: (member) =>

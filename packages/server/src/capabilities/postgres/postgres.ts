@@ -2,6 +2,7 @@
 
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
+import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
@@ -23,6 +24,7 @@ import { ProxiedSession } from './proxy/client-session.ts';
 import { OperatorDesk } from './proxy/operator.ts';
 import { OPERATOR_PARAMETER, type PostgresStatus } from './proxy/operator-requests.ts';
 import { hangUp, PrimaryRouter } from './proxy/router.ts';
+import { VacuumHolds } from './replication/vacuum-holds.ts';
 import { PostgresPeers, STREAM_NAME } from './roles/peers.ts';
 import type { RoleParts } from './roles/role-parts.ts';
 import { Supervisor } from './roles/supervisor.ts';
@@ -39,12 +41,13 @@ import {
 import { GROUP_NAME, type PostgresSettings, walSizesFor } from './settings/settings.ts';
 import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';
-import { OPENING, readStartup } from './wire/messages.ts';
+import { OPENING, readStartup, type StartupRequest } from './wire/messages.ts';
 
 export class Postgres implements RunningCapability {
   private readonly host: Host;
   private settings: PostgresSettings;
   private readonly listeners: readonly [toPrimary: SqlPorts, toOwnCopy: SqlPorts];
+  private readonly peers: PostgresPeers;
   private readonly changes = new Changes();
   private readonly logListeners = new Set<() => void>();
   private readonly stopping = new AbortController();
@@ -58,10 +61,13 @@ export class Postgres implements RunningCapability {
   /** Of the last time that the group was open. */
   private ended: Promise<void> | undefined;
   private isLeaving = false;
+  /** Set while the group has no leader that this member knows. */
+  private leaderless: NodeJS.Timeout | undefined;
 
   constructor(host: Host, settings: PostgresSettings) {
     this.host = host;
     this.settings = settings;
+    this.peers = new PostgresPeers(host.streams);
     const portsFor = (urls: readonly string[], isForReads: boolean): SqlPorts =>
       new SqlPorts({
         host,
@@ -184,6 +190,7 @@ export class Postgres implements RunningCapability {
       return new WalArchive(join(home, 'archive'), {
         changed: (isOnlyWal) => this.logChanged(isOnlyWal),
         failed: (error) => fail('written', error),
+        positionAt: (member) => this.peers.position(member),
       });
     } catch (error) {
       fail('read', error as Error);
@@ -206,6 +213,7 @@ export class Postgres implements RunningCapability {
   private async runGroup(files: Pick<RoleParts, 'home' | 'directory' | 'archive'>): Promise<void> {
     const { host, changes, settings } = this;
     const { archive } = files;
+    const holds = new VacuumHolds();
     const group = await host.groups.openLog({
       name: GROUP_NAME,
       machine: archive,
@@ -213,8 +221,9 @@ export class Postgres implements RunningCapability {
       trimming: LOG_TRIMMING,
       thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
       diskTimeoutMs: SLOW_DISK_MS,
-      observe: ({ kind }) => {
-        if (kind === 'roleChanged') changes.notify();
+      hear: (member, feedback) => holds.hear(member, feedback),
+      observe: (event) => {
+        if (event.kind === 'roleChanged') this.leaderChanged(event.leader !== undefined);
       },
     });
     if (group === undefined || group.closing.aborted || this.stopping.signal.aborted)
@@ -224,7 +233,10 @@ export class Postgres implements RunningCapability {
       self: memberId(host.service.memberId),
       replica: group.replica,
       listeners: this.logListeners,
-      peers: new PostgresPeers(host.streams),
+      peers: this.peers,
+      holds,
+      tell: group.tell,
+      clusterVersion: () => host.clusterVersion(),
       reaches: (member) => host.reaches(member),
       electionTimeoutMs: host.config.electionTimeoutMs,
       log: host.log,
@@ -248,6 +260,17 @@ export class Postgres implements RunningCapability {
     if (!this.stopping.signal.aborted) for (const session of this.sessions) session.abandon();
     await supervisor.ended;
     await (this.stopping.signal.aborted ? archive.close() : archive.abandon());
+  }
+
+  private leaderChanged(hasLeader: boolean): void {
+    this.changes.notify();
+    if (hasLeader) {
+      clearTimeout(this.leaderless);
+      this.leaderless = undefined;
+    } else
+      this.leaderless ??= setTimeout(() => {
+        for (const session of this.sessions) session.abandonIfLocking();
+      }, this.host.config.electionTimeoutMs).unref();
   }
 
   private logChanged(isOnlyWal: boolean): void {
@@ -277,7 +300,11 @@ export class Postgres implements RunningCapability {
       ]);
       return hangUp(stream);
     }
-    let startup = readStartup(opening);
+    const { remoteAddress: host, remotePort: port } = stream as Socket;
+    let startup: StartupRequest = {
+      ...readStartup(opening),
+      client: host === undefined ? undefined : { host, port },
+    };
     if (OPERATOR_PARAMETER in startup.parameters) return desk.serve(client, startup);
     if (isForReads)
       startup = { ...startup, parameters: { ...startup.parameters, default_transaction_read_only: 'on' } };

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
-import { type Epoch, logIndex, memberId } from '@synod/consensus';
+import { type Epoch, logIndex, memberId, type StateImage } from '@synod/consensus';
 import { WalArchive } from '../../../src/capabilities/postgres/log/archive.ts';
 import { ArchiveFiles } from '../../../src/capabilities/postgres/log/archive-files.ts';
 import { assertStep } from '../../../src/capabilities/postgres/log/invariants.ts';
@@ -137,6 +137,60 @@ test('an image is unaffected by a later timeline and base copy, and survives a r
   assert.equal(restarted.wal, 'abcdef');
   assert.equal(restarted.archive.appliedIndex, image.index);
   assert.equal(String(archive.files.read(restarted.archive.content.baseName, 0, 4)), 'base');
+});
+
+/** Resolves to the size of the image. */
+async function transfer(image: StateImage, { archive }: TestLog): Promise<number> {
+  const restore = archive.beginRestore(image.index);
+  let bytes = 0;
+  for (let piece = image.next(); piece !== undefined; piece = image.next()) {
+    restore.write(piece);
+    bytes += piece.length;
+  }
+  image.close();
+  await promisify(restore.finish)();
+  return bytes;
+}
+
+test('PG12 a member that has the database gets only the WAL that it lacks, also across timelines', async (context) => {
+  const stored = 'x'.repeat(100_000);
+  const source = new TestLog(context).found(`${stored}abc`);
+  const laggard = new TestLog(context).found(`${stored}ab`);
+  source.add(2, { kind: 'takeover', member: TWO }).add(2, timeline(2, stored.length + 1), 'XYZ');
+  const since = await laggard.archive.durablePosition();
+  const firstPiece = source.archive.capture(since).next()!;
+  for (const other of [new TestLog(context), new TestLog(context).found(stored)]) {
+    assert.equal(other.archive.partialImages.fits(firstPiece), false);
+    assert.throws(() => other.archive.beginRestore(logIndex(9)).write(firstPiece), /not valid in its place/);
+  }
+  // A crash after the question does not take the position back.
+  const restarted = new TestLog(context, laggard.archive.files.directory);
+  assert.equal(restarted.archive.partialImages.fits(firstPiece), true);
+  assert.ok((await transfer(source.archive.capture(since), restarted)) < 1_000);
+  const { archive, wal } = new TestLog(context, laggard.archive.files.directory);
+  assert.equal(wal, `${stored}aXYZ`);
+  assert.equal(String(archive.files.read(archive.content.baseName, 0, 4)), 'base');
+});
+
+test('PG11 slots outlast a takeover, and keep their WAL in the archive and in a snapshot', async (context) => {
+  const slots = (number: number, lsn: number) =>
+    ({
+      kind: 'slots',
+      slots: { number, list: [{ name: 's', files: {}, needs: { lsn, transactionId: 7 } }] },
+    }) as const;
+  const later = { ...BASE, startLsn: START + SEGMENT_BYTES, endLsn: START + SEGMENT_BYTES };
+  const source = new TestLog(context).found('abc').add(1, slots(1, START));
+  source.add(1, slots(1, later.startLsn)).add(1, slots(3, later.startLsn));
+  source.add(2, { kind: 'takeover', member: TWO }).add(1, slots(2, later.startLsn));
+  source.add(2, timeline(2, SEGMENT_BYTES), 'XYZ');
+  await source.archive.adoptBase(source.archive.content.baseName, later, 0);
+  const recruit = new TestLog(context);
+  await transfer(source.archive.capture(), recruit);
+  assert.deepEqual(recruit.archive.state.slots, slots(1, START).slots);
+  assert.equal(recruit.archive.content.firstLsn, START);
+  assert.equal(recruit.wal.slice(0, 3), 'abc');
+  await source.add(2, slots(2, later.startLsn)).archive.adoptBase('other.base', later, 0);
+  assert.equal(source.archive.content.firstLsn, later.startLsn);
 });
 
 test('applying touches no file, and readers get bytes from both the file and the queue', async (context) => {

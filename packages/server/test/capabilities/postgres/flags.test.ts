@@ -23,6 +23,7 @@ test('parameters are read, except those that replication depends on', () => {
     work_mem: '8MB',
     search_path: 'a, b',
   });
+  assert.ok(settingsOf(settings("max_slot_wal_keep_size=1GB;log_line_prefix='%u '")));
   for (const text of [
     'FSYNC=off',
     'listen_addresses=*',

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { AnswerGate } from '../../../src/capabilities/postgres/replication/gate.ts';
+import { AnswerGate, type Probed } from '../../../src/capabilities/postgres/replication/gate.ts';
 import { GatedStream } from '../../../src/capabilities/postgres/replication/gated-stream.ts';
 import { QUORUM_WAIT_MS } from '../../../src/capabilities/postgres/settings/limits.ts';
 import { message } from '../../../src/capabilities/postgres/wire/messages.ts';
 
 function world() {
-  const probes: ((lsn: number) => void)[] = [];
+  const probes: ((probed: Probed) => void)[] = [];
   const questions: ((isConfirmed: boolean) => void)[] = [];
   const verdicts: string[] = [];
   const reign = {
@@ -28,9 +28,9 @@ function world() {
       gate.hold((mayPass) => verdicts.push(mayPass ? name : `not ${name}`), expectsWal);
       return nextTurn();
     },
-    async probed(lsn: number) {
+    async probed(lsn: number, recorded?: Promise<void>) {
       while (probes.length === 0) await nextTurn();
-      probes.shift()!(lsn);
+      probes.shift()!({ lsn, recorded });
       return nextTurn();
     },
     accept(lsn: number) {
@@ -39,6 +39,18 @@ function world() {
     },
   };
 }
+
+test('PG11 an answer waits for the record of the slots', async () => {
+  const { hold, probed, accept, verdicts } = world();
+  const record = Promise.withResolvers<void>();
+  await hold('created');
+  await probed(110, record.promise);
+  accept(110);
+  assert.deepEqual(verdicts, []);
+  record.resolve();
+  await nextTurn();
+  assert.deepEqual(verdicts, ['created']);
+});
 
 test('PG1 an answer waits for the WAL of a probe that began after it', async () => {
   const { hold, probed, accept, verdicts } = world();

@@ -111,6 +111,14 @@ export class ArchiveFiles {
     return { place, bytes: this.read(walFileName(place), lsn % SEGMENT_BYTES, length) };
   }
 
+  /** A whole segment as PostgreSQL keeps it, with zeros from `endLsn` on. */
+  readSegment(database: DatabaseFacts, startLsn: number, endLsn: number): Buffer {
+    const segment = Buffer.alloc(SEGMENT_BYTES);
+    for (let lsn = startLsn; lsn < Math.min(endLsn, startLsn + SEGMENT_BYTES); )
+      lsn += this.readWal(database, lsn, endLsn).bytes.copy(segment, lsn - startLsn);
+    return segment;
+  }
+
   /** As `readWal`, in larger pieces and without blocking. */
   async fetchWal(database: DatabaseFacts, lsn: number, endLsn: number): Promise<Uint8Array> {
     const { place, length } = pieceOfWal(database, { lsn, endLsn }, FEED_BYTES);

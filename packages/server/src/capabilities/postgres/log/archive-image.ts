@@ -4,7 +4,8 @@
  *     record = length (4 bytes) · CRC-32 of the rest (4) · version (1) · JSON · bytes
  *
  * Pieces of the base copy and of WAL come first. A `state` record says that they are complete up to its position.
- * A backup that follows the log goes on with more WAL and more states.
+ * A backup that follows the log goes on with more WAL and more states. A snapshot for a member that has the database
+ * begins with a `since` record, and has only later WAL.
  */
 import { randomUUID } from 'node:crypto';
 import { crc32 } from 'node:zlib';
@@ -15,14 +16,17 @@ import {
   type BaseCopy,
   databaseOf,
   decodeEntry,
+  EMPTY_STATE,
+  foundedDatabase,
   lastTimeline,
+  neededBySlots,
   readJson,
   readPadded,
   stateAfter,
   type WalLogState,
   writePadded,
 } from './log-state.ts';
-import { segmentStart } from './positions.ts';
+import { segmentStart, timelineAfter } from './positions.ts';
 
 /** What one member holds. The state is the same at all members. Each takes its own base copies. */
 export interface ArchiveContent {
@@ -34,10 +38,23 @@ export interface ArchiveContent {
   readonly firstLsn: number;
 }
 
+/** How far an archive has the WAL of a founded database. */
+export interface ArchivePosition {
+  readonly systemId: string;
+  readonly timeline: number;
+  readonly lsn: number;
+}
+
 type ImageRecord =
+  | ({ readonly kind: 'since' } & ArchivePosition)
   | { readonly kind: 'base'; readonly offset: number }
   | ({ readonly kind: 'wal' } & WalPlace)
-  | { readonly kind: 'state'; readonly state: WalLogState; readonly base?: BaseCopy | undefined }
+  | {
+      readonly kind: 'state';
+      readonly state: WalLogState;
+      readonly base?: BaseCopy | undefined;
+      readonly firstLsn?: number;
+    }
   /** Like the last `state`, with another end. */
   | { readonly kind: 'end'; readonly endLsn: number };
 
@@ -53,7 +70,7 @@ export function newBaseName(): string {
 
 export function* wholeImage(
   files: ArchiveFiles,
-  { state, base, baseName }: ArchiveContent,
+  { state, base, baseName, firstLsn: keptLsn }: ArchiveContent,
 ): Generator<Buffer> {
   const size = base?.bytes ?? state.seedBytes;
   for (let offset = 0; offset < size; offset += PIECE_BYTES)
@@ -61,8 +78,52 @@ export function* wholeImage(
       { kind: 'base', offset },
       files.read(baseName, offset, Math.min(PIECE_BYTES, size - offset)),
     );
-  if (base !== undefined) yield* walRecords(files, state, segmentStart(base.startLsn));
-  yield encodeRecord({ kind: 'state', state, base });
+  const firstLsn = Math.max(
+    keptLsn,
+    segmentStart(Math.min(base?.startLsn ?? 0, neededBySlots(state, 'lsn'))),
+  );
+  if (base !== undefined) yield* walRecords(files, state, firstLsn);
+  yield encodeRecord({ kind: 'state', state, base, firstLsn });
+}
+
+/** What an archive at this position lacks. Undefined: this one does not reach back so far. */
+export function partialImage(
+  files: ArchiveFiles,
+  content: ArchiveContent,
+  since: ArchivePosition,
+): Generator<Buffer> | undefined {
+  const lsn = resumeLsn(content, since);
+  if (lsn === undefined || since.systemId !== content.state.database?.systemId) return undefined;
+  return (function* () {
+    yield encodeRecord({ kind: 'since', ...since });
+    yield* continuedImage(files, content.state, lsn, false);
+  })();
+}
+
+/** Where a copy that ends at this position goes on. Undefined: the archive does not have that WAL. */
+export function resumeLsn(
+  { state, firstLsn }: ArchiveContent,
+  since: Pick<ArchivePosition, 'timeline' | 'lsn'>,
+): number | undefined {
+  const next = timelineAfter(state.database?.timelines ?? [], since.timeline);
+  const lsn = Math.min(since.lsn, next?.startLsn ?? since.lsn);
+  return lsn >= firstLsn && lsn <= state.endLsn ? lsn : undefined;
+}
+
+export function positionOf(state: WalLogState): ArchivePosition | undefined {
+  const database = foundedDatabase(state);
+  return database && { systemId: database.systemId, timeline: lastTimeline(database).id, lsn: state.endLsn };
+}
+
+/** Whether an archive in this state has what the image with this first record leaves out. */
+export function fitsImage(state: WalLogState, firstRecord: Uint8Array): boolean {
+  const [record] = decodeRecord(firstRecord.subarray(PREFIX_BYTES));
+  return record.kind !== 'since' || hasReached(state, record);
+}
+
+function hasReached(state: WalLogState, { systemId, timeline, lsn }: ArchivePosition): boolean {
+  const own = positionOf(state);
+  return own?.systemId === systemId && (own.timeline === timeline ? own.lsn >= lsn : own.timeline > timeline);
 }
 
 /** Continues an image that ends at `lsn`. */
@@ -117,17 +178,29 @@ function encodeRecord(record: ImageRecord, bytes: Uint8Array = new Uint8Array())
   return Buffer.concat([prefix, body]);
 }
 
+/** @throws MalformedBytes */
+function decodeRecord(body: Uint8Array): [ImageRecord, Uint8Array] {
+  const reader = new ByteReader(body);
+  if (reader.u8() !== IMAGE_VERSION) throw new MalformedBytes('its format needs a newer Synod');
+  return [readJson(reader), readPadded(reader)];
+}
+
 /** Writes an image into the files of an archive. */
 export class ArchiveImageReader {
   private readonly files: ArchiveFiles;
+  private readonly own: WalLogState;
   private readonly baseName = newBaseName();
   private rest: Buffer = Buffer.alloc(0);
   private endsInState = false;
   /** As of the last complete state. Undefined before the first. */
   content: ArchiveContent | undefined;
+  /** Whether the image adds to what the files hold. Then only the state of `content` counts. */
+  isPartial = false;
 
-  constructor(files: ArchiveFiles) {
+  /** @param own the state of the archive that has these files */
+  constructor(files: ArchiveFiles, own = EMPTY_STATE) {
     this.files = files;
+    this.own = own;
   }
 
   /** Whether nothing has come after the last state. */
@@ -145,9 +218,7 @@ export class ArchiveImageReader {
       const body = this.rest.subarray(PREFIX_BYTES, end);
       if (crc32(body) !== this.rest.readUInt32BE(4))
         throw new MalformedBytes('a record has a wrong checksum');
-      const reader = new ByteReader(body);
-      if (reader.u8() !== IMAGE_VERSION) throw new MalformedBytes('its format needs a newer Synod');
-      this.take(readJson(reader), readPadded(reader));
+      this.take(...decodeRecord(body));
       this.rest = this.rest.subarray(end);
     }
   }
@@ -157,11 +228,13 @@ export class ArchiveImageReader {
     if (!partsOfNames(record).every(Number.isSafeInteger))
       throw new MalformedBytes('a record has an invalid number');
     this.endsInState = record.kind === 'state' || record.kind === 'end';
-    if (record.kind === 'base') this.files.write(baseName, record.offset, bytes);
+    if (record.kind === 'since' && hasReached(this.own, record)) this.isPartial = true;
+    else if (record.kind === 'base') this.files.write(baseName, record.offset, bytes);
     else if (record.kind === 'wal') this.files.writeWal(record, bytes);
     else if (record.kind === 'state') {
       const base = record.base ?? content?.base;
-      this.content = { state: record.state, base, baseName, firstLsn: segmentStart(base?.startLsn ?? 0) };
+      const { firstLsn = segmentStart(base?.startLsn ?? 0) } = record;
+      this.content = { state: record.state, base, baseName, firstLsn };
     } else if (record.kind === 'end' && content !== undefined)
       this.content = { ...content, state: { ...content.state, endLsn: record.endLsn } };
     else throw new MalformedBytes('a record is not valid in its place');

@@ -10,7 +10,9 @@ import {
   type Entry,
   type LogIndex,
   MalformedBytes,
+  type MemberId,
   NO_INDEX,
+  type PartialImages,
   type StateImage,
   type StateMachine,
   type StateRestore,
@@ -18,13 +20,24 @@ import {
 import { replaceFile } from '@synod/network/files/durable-files.ts';
 import { KEPT_WAL_BYTES } from '../settings/limits.ts';
 import { ArchiveFiles, placeOfWalFile } from './archive-files.ts';
-import { type ArchiveContent, ArchiveImageReader, newBaseName, wholeImage } from './archive-image.ts';
+import {
+  type ArchiveContent,
+  ArchiveImageReader,
+  type ArchivePosition,
+  fitsImage,
+  newBaseName,
+  partialImage,
+  positionOf,
+  resumeLsn,
+  wholeImage,
+} from './archive-image.ts';
 import {
   type BaseCopy,
   databaseOf,
   decodeEntry,
   EMPTY_STATE,
   lastTimeline,
+  neededBySlots,
   stateAfter,
   type WalEntry,
   type WalLogState,
@@ -32,10 +45,12 @@ import {
 import { segmentStart } from './positions.ts';
 
 export interface ArchiveEvents {
-  /** The state has changed. `isOnlyWal`: only its end has moved. */
+  /** The state has changed. `isOnlyWal`: only its end or the slots have moved. */
   changed(isOnlyWal: boolean): void;
   /** A file could not be used. The archive takes nothing more, and its group must close. */
   failed(error: Error): void;
+  /** Asks a member for its `durablePosition`. Never rejects. */
+  positionAt?(member: MemberId): Promise<ArchivePosition | undefined>;
 }
 
 const MANIFEST = 'manifest.json';
@@ -79,7 +94,7 @@ export class WalArchive implements StateMachine {
       for (const { kind, payload, index } of entries) {
         if (kind === 'command') {
           const entry = decodeEntry(payload);
-          isOnlyWal &&= entry.command.kind === 'wal';
+          isOnlyWal &&= entry.command.kind === 'wal' || entry.command.kind === 'slots';
           this.accept(entry);
         }
         this.appliedIndex = index;
@@ -112,13 +127,18 @@ export class WalArchive implements StateMachine {
   }
 
   /** Replaces the base copy by a durable file, whose WAL the log has accepted. */
-  async adoptBase(baseName: string, base: BaseCopy, keptWalBytes = KEPT_WAL_BYTES): Promise<void> {
-    const { state, firstLsn } = this.content;
+  async adoptBase(baseName: string, base: BaseCopy, spareWalBytes?: number): Promise<void> {
     // A snapshot has arrived since the copy began.
-    if (base.startLsn < firstLsn) return;
-    const neededLsn = segmentStart(Math.min(base.startLsn, Math.max(firstLsn, state.endLsn - keptWalBytes)));
-    this.content = { state, base, baseName, firstLsn: neededLsn };
+    if (base.startLsn < this.content.firstLsn) return;
+    this.content = trimmed({ ...this.content, base, baseName }, spareWalBytes);
     await this.save().catch((error) => this.fail(error));
+  }
+
+  /** What this archive has whatever happens to the machine. */
+  async durablePosition(): Promise<ArchivePosition | undefined> {
+    const position = positionOf(this.state);
+    await this.save();
+    return position;
   }
 
   /** Keeps all files until the returned function is called. */
@@ -128,13 +148,22 @@ export class WalArchive implements StateMachine {
     return () => this.pins.delete(pin);
   }
 
-  capture(): StateImage {
-    const records = wholeImage(this.files, this.content);
+  capture(since?: ArchivePosition): StateImage {
+    const { files, content } = this;
+    const records = (since && partialImage(files, content, since)) ?? wholeImage(files, content);
     return { index: this.appliedIndex, next: () => records.next().value, close: this.pin() };
   }
 
+  readonly partialImages: PartialImages = {
+    plan: async (member, done) => {
+      const since = await this.events.positionAt?.(member);
+      done(since && resumeLsn(this.content, since) !== undefined ? () => this.capture(since) : undefined);
+    },
+    fits: (firstPiece) => fitsImage(this.state, firstPiece),
+  };
+
   beginRestore(index: LogIndex): StateRestore {
-    const reader = new ArchiveImageReader(this.files);
+    const reader = new ArchiveImageReader(this.files, this.state);
     const unpin = this.pin();
     return {
       write: (piece) => {
@@ -149,7 +178,7 @@ export class WalArchive implements StateMachine {
         unpin();
         if (!reader.isComplete || reader.content === undefined)
           return done(this.failure ?? new Error('the snapshot is incomplete'));
-        this.content = reader.content;
+        this.content = reader.isPartial ? { ...this.content, state: reader.content.state } : reader.content;
         this.appliedIndex = index;
         this.events.changed(false);
         this.persist(done);
@@ -170,6 +199,7 @@ export class WalArchive implements StateMachine {
 
   private save(): Promise<void> {
     this.saving = this.saving.then(async () => {
+      this.content = trimmed(this.content);
       const { appliedIndex: index, content, files } = this;
       await files.sync();
       await replaceFile(
@@ -199,6 +229,18 @@ export class WalArchive implements StateMachine {
     this.failure = error;
     this.events.failed(error);
   }
+}
+
+/**
+ * Drops the WAL that neither the base copy nor a slot needs. By default as much as the base copy's size is spared, so a
+ * member gets the whole archive only if it has missed more than that.
+ */
+function trimmed(content: ArchiveContent, spareWalBytes?: number): ArchiveContent {
+  const { state, base, firstLsn } = content;
+  if (base === undefined) return content;
+  const sparedLsn = state.endLsn - (spareWalBytes ?? Math.max(KEPT_WAL_BYTES, base.bytes));
+  const neededLsn = Math.min(base.startLsn, sparedLsn, neededBySlots(state, 'lsn'));
+  return { ...content, firstLsn: segmentStart(Math.max(firstLsn, neededLsn)) };
 }
 
 function needs({ baseName, state, firstLsn }: ArchiveContent, name: string): boolean {

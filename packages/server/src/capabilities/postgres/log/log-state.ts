@@ -18,6 +18,22 @@ export interface WalLogState {
   readonly database?: DatabaseFacts | undefined;
   /** The log has all WAL below this position. It falls only when a timeline drops an unfinished record. */
   readonly endLsn: number;
+  /** The logical replication slots, as a primary last recorded them. */
+  readonly slots?: SlotRecord | undefined;
+}
+
+export interface SlotRecord {
+  /** Counts records. */
+  readonly number: number;
+  readonly list: readonly LogicalSlot[];
+}
+
+export interface LogicalSlot {
+  readonly name: string;
+  /** By their paths in PostgreSQL's directory, in base64. */
+  readonly files: Readonly<Record<string, string>>;
+  /** The oldest WAL and the oldest rows of the catalogue that it reads. Undefined: PostgreSQL has invalidated it. */
+  readonly needs?: { readonly lsn: number; readonly transactionId: number } | undefined;
 }
 
 export interface DatabaseFacts {
@@ -67,6 +83,8 @@ export type WalCommand =
       readonly capacities: DatabaseFacts['capacities'];
     }
   | { readonly kind: 'wal'; readonly lsn: number }
+  /** From cluster version 4 on. */
+  | { readonly kind: 'slots'; readonly slots: SlotRecord }
   | { readonly kind: 'drain'; readonly successor: MemberId | undefined };
 
 export interface WalEntry {
@@ -80,6 +98,11 @@ export const EMPTY_STATE: WalLogState = { reign: 0, phase: 'claimed', seedBytes:
 /** Undefined until the log has enough WAL to make the first base copy consistent. */
 export function foundedDatabase({ database, endLsn }: WalLogState): DatabaseFacts | undefined {
   return database !== undefined && endLsn >= database.foundedLsn ? database : undefined;
+}
+
+/** The least that the slots need of one kind. Infinite if they need nothing. */
+export function neededBySlots({ slots }: Pick<WalLogState, 'slots'>, kind: 'lsn' | 'transactionId'): number {
+  return Math.min(...(slots?.list ?? []).flatMap(({ needs }) => needs?.[kind] ?? []));
 }
 
 /** For work that begins only when there is a database. */
@@ -100,10 +123,17 @@ export function stateAfter(state: WalLogState, entry: WalEntry): WalLogState | u
 
 function applied(state: WalLogState, { reign, command, bytes }: WalEntry): WalLogState | undefined {
   if (reign !== state.reign + (command.kind === 'takeover' ? 1 : 0)) return undefined;
-  const { database, phase, endLsn, seedBytes } = state;
+  const { database, phase, endLsn, seedBytes, slots } = state;
   switch (command.kind) {
     case 'takeover':
-      return { ...EMPTY_STATE, reign, primary: command.member, database: foundedDatabase(state), endLsn };
+      return {
+        ...EMPTY_STATE,
+        reign,
+        primary: command.member,
+        database: foundedDatabase(state),
+        endLsn,
+        ...(slots && { slots }),
+      };
     case 'seed':
       if (database !== undefined || command.offset !== seedBytes) return undefined;
       return { ...state, seedBytes: seedBytes + bytes.length };
@@ -128,6 +158,9 @@ function applied(state: WalLogState, { reign, command, bytes }: WalEntry): WalLo
     case 'wal':
       if (phase === 'claimed' || command.lsn !== endLsn) return undefined;
       return { ...state, endLsn: endLsn + bytes.length };
+    case 'slots':
+      if (phase === 'claimed' || command.slots.number !== (slots?.number ?? 0) + 1) return undefined;
+      return { ...state, slots: command.slots };
     case 'drain':
       return phase === 'serving' ? { ...state, phase: 'draining', successor: command.successor } : undefined;
     default:

@@ -4,6 +4,7 @@ import { ANSWER, AUTHENTICATION, COPY, REQUEST } from '../wire/messages.ts';
 import { type MovedSession, SETS_CUSTOM_PARAMETER, SETS_HIDDEN_STATE } from './session-state.ts';
 
 const WEAKENS_COMMIT = /\bset\s+(local\s+|session\s+)?synchronous_commit\s*(=|to)\s*'?(off|local)/i;
+const TAKES_LOCK = /advisory_(xact_)?lock/i;
 
 export class SessionTracker {
   readonly requests = new MessageScanner(
@@ -38,6 +39,8 @@ export class SessionTracker {
   isStreaming = false;
   /** The client has asked for commits that do not wait. */
   hasWeakenedCommit = false;
+  /** The client's SQL has asked for an advisory lock. */
+  mayHoldLock = false;
 
   get awaitsAnswer(): boolean {
     return this.unanswered > 0 || this.isInRequest;
@@ -84,6 +87,7 @@ export class SessionTracker {
     const sql = body.toString('latin1');
     this.maySetCustomParameter ||= !isWhole || SETS_CUSTOM_PARAMETER.test(sql);
     this.maySetHiddenState ||= SETS_HIDDEN_STATE.test(sql);
+    this.mayHoldLock ||= TAKES_LOCK.test(sql);
     this.hasWeakenedCommit ||= WEAKENS_COMMIT.test(sql);
   }
 

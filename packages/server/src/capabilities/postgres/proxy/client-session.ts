@@ -52,6 +52,11 @@ export class ProxiedSession {
     this.lost();
   }
 
+  /** This member has no leader. The primary may soon give this session up, and grant its lock to another. */
+  abandonIfLocking(): void {
+    if (this.tracker.mayHoldLock && this.upstream?.reign !== undefined) this.lost();
+  }
+
   /** Called when the log's state or the session's has changed. */
   review(): void {
     if (this.upstream === undefined) return;

@@ -3,9 +3,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type MemberId, memberId } from '@synod/consensus';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { present } from '@synod/coordination/state/present.ts';
-import { continuedImage, wholeImage } from '../log/archive-image.ts';
+import { continuedImage, resumeLsn, wholeImage } from '../log/archive-image.ts';
 import { foundedDatabase, lastTimeline } from '../log/log-state.ts';
-import { lsnText, timelineAfter } from '../log/positions.ts';
+import { lsnText } from '../log/positions.ts';
 import { catchUp } from '../replication/reign.ts';
 import {
   HAND_OVER_MS,
@@ -157,7 +157,7 @@ export class OperatorDesk {
     if (founded === undefined || content.base === undefined)
       throw new SqlFailure(SQL_STATE.cannotConnectNow, 'the database is still being created. Try again');
     const database = { ...founded, initialPassword: undefined };
-    const state = { ...content.state, database };
+    const state = { ...content.state, database, slots: undefined };
     const position = {
       database: `${database.systemId}/${database.foundedLsn}${database.lineage ?? ''}`,
       timeline: lastTimeline(database).id,
@@ -166,11 +166,8 @@ export class OperatorDesk {
     };
     let records = wholeImage(files, { ...content, state });
     if (since !== undefined) {
-      const lsn = Math.min(
-        since.lsn,
-        timelineAfter(database.timelines, since.timeline)?.startLsn ?? since.lsn,
-      );
-      if (since.database !== position.database || !(lsn >= content.firstLsn && lsn <= state.endLsn))
+      const lsn = resumeLsn(content, since);
+      if (since.database !== position.database || lsn === undefined)
         throw new SqlFailure(
           SQL_STATE.wrongState,
           'the member does not have the WAL that continues this backup. Begin a new backup',

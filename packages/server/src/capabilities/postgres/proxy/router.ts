@@ -83,6 +83,8 @@ export class PrimaryRouter {
     switch (question.kind) {
       case 'report':
         return this.supervisor.report();
+      case 'position':
+        return (await this.supervisor.parts.archive.durablePosition()) ?? null;
       case 'cancel':
         await this.supervisor.primary?.cancel(question.key);
         return null;

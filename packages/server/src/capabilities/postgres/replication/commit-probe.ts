@@ -1,7 +1,33 @@
-/** Asks the primary for a position in its WAL that lies after everything that a session can have seen. */
+/** Asks the primary for a position in its WAL that lies after everything that a session can have seen, and for its logical slots. */
 import { parseLsn } from '../log/positions.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
+import { MEMBER_NAME } from '../settings/settings.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
+
+export interface Sighting {
+  /** It is flushed, so the tap will get it. */
+  readonly lsn: number;
+  readonly slots: readonly SeenSlot[];
+  /** The oldest rows of the catalogue that the tap's slot holds, without the epoch. Known only if there are slots. */
+  readonly heldTransactionId: number | null;
+  readonly nextTransactionId: number;
+}
+
+export interface SeenSlot {
+  readonly name: string;
+  readonly active: boolean;
+  readonly confirmed: string;
+  readonly lost: boolean | null;
+}
+
+const NO_SLOTS = { slots: [], heldTransactionId: null, nextTransactionId: 0 };
+/** Only logical slots have a confirmed position, and only when they are complete. */
+const IS_KEPT = 'confirmed_flush_lsn is not null and not temporary';
+const SLOTS = `select json_build_object(
+    'slots', (select json_agg(json_build_object('name', slot_name, 'active', active, 'confirmed', confirmed_flush_lsn,
+      'lost', wal_status = 'lost') order by slot_name) from pg_replication_slots where ${IS_KEPT}),
+    'heldTransactionId', (select catalog_xmin::text::int8 from pg_replication_slots where slot_name = '${MEMBER_NAME}'),
+    'nextTransactionId', pg_snapshot_xmax(pg_current_snapshot())::text::int8)`;
 
 /**
  * A change is in the WAL before a session can see it. That goes for commits, and for sequences, whose numbers one open
@@ -12,19 +38,28 @@ function probeSql(major: number): string {
   const flush =
     major >= 17 ? "pg_logical_emit_message(false, '', '', true)" : "pg_logical_emit_message(true, '', '')";
   return `prepare probe as select case when pg_current_wal_insert_lsn() > pg_current_wal_flush_lsn()
-    then ${flush} else pg_current_wal_flush_lsn() end`;
+    then ${flush} else pg_current_wal_flush_lsn() end,
+    exists (select from pg_get_replication_slots() where ${IS_KEPT}); prepare slots as ${SLOTS}`;
 }
 
 export class CommitProbe {
   private readonly server: ServerProcess;
   private connection: SqlConnection | undefined;
+  /** Probes run in turn. */
+  private last: Promise<unknown> = Promise.resolve();
 
   constructor(server: ServerProcess) {
     this.server = server;
   }
 
-  /** The position is flushed, so the tap will get it. One call at a time. After a failure the next call connects again. */
-  async measure(): Promise<number> {
+  /** After a failure the next call connects again. */
+  measure(): Promise<Sighting> {
+    const sighting = this.last.then(() => this.ask());
+    this.last = sighting.catch(() => {});
+    return sighting;
+  }
+
+  private async ask(): Promise<Sighting> {
     try {
       if (this.connection === undefined) {
         this.connection = await this.server.connect({
@@ -34,8 +69,9 @@ export class CommitProbe {
         });
         await this.connection.query(probeSql(this.server.directory.programs.major));
       }
-      const [lsn = ''] = await this.connection.row('execute probe');
-      return parseLsn(lsn);
+      const [lsn = '', hasSlots] = await this.connection.row('execute probe');
+      const seen = hasSlots === 't' ? JSON.parse(await this.connection.value('execute slots')) : NO_SLOTS;
+      return { ...seen, slots: seen.slots ?? [], lsn: parseLsn(lsn) };
     } catch (error) {
       this.connection?.close();
       this.connection = undefined;

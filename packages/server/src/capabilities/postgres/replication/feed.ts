@@ -22,6 +22,7 @@ import {
   REQUEST,
   singleRow,
 } from '../wire/messages.ts';
+import { FEEDBACK } from './vacuum-holds.ts';
 
 /** PostgreSQL counts microseconds from here. */
 const EPOCH_MS = Date.UTC(2000, 0, 1);
@@ -29,6 +30,8 @@ const EPOCH_MS = Date.UTC(2000, 0, 1);
 export class StandbyFeed {
   private readonly archive: WalArchive;
   private readonly changes: Changes;
+  /** Gets what the standby sends with `hot_standby_feedback`. */
+  private readonly feedback: (body: Buffer) => void;
   private readonly listener = createServer();
   private readonly sockets = new Set<Socket>();
   /** The timeline that the standby reads, and how far it has synced it. */
@@ -38,7 +41,8 @@ export class StandbyFeed {
   /** Why the archive cannot serve this standby. Its files must be rebuilt. */
   failure: Error | undefined;
 
-  constructor(archive: WalArchive, changes: Changes) {
+  constructor(archive: WalArchive, changes: Changes, feedback: (body: Buffer) => void) {
+    this.feedback = feedback;
     this.archive = archive;
     this.changes = changes;
   }
@@ -149,7 +153,9 @@ export class StandbyFeed {
     for (;;) {
       const { type, body } = await standby.next();
       if (type === COPY.done) return;
-      if (body.toString('latin1', 0, 1) !== 'r') continue;
+      const kind = body.toString('latin1', 0, 1);
+      if (kind === FEEDBACK) this.feedback(body);
+      if (kind !== 'r') continue;
       flushed.lsn = Number(body.readBigUInt64BE(9));
       this.replayedLsn = Number(body.readBigUInt64BE(17));
     }

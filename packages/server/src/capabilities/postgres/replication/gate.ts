@@ -1,7 +1,7 @@
 /**
  * The rule that carries the promise: bytes from the primary go to a client only after
  *
- * 1. the log has accepted every commit that was visible when they arrived, and
+ * 1. the log has accepted every change that was visible when they arrived, and
  * 2. a quorum has shown since then that no other member has taken over.
  *
  * The rule does not look at SQL. So it holds for cancelled commits, for any `synchronous_commit`, for notifications and
@@ -16,16 +16,23 @@ type Verdict = (mayPass: boolean) => void;
 
 export type GateReign = Pick<Reign, 'acceptedLsn' | 'proposedLsn' | 'onAccepted' | 'confirm'>;
 
+export interface Probed {
+  readonly lsn: number;
+  /** Resolves when the log has what PostgreSQL keeps outside its WAL. Undefined: it has. */
+  readonly recorded?: Promise<void> | undefined;
+}
+
 interface Round {
   readonly verdicts: Verdict[];
   /** What the log must have accepted. Infinite until the probe has answered. */
   lsn: number;
   isConfirmed: boolean;
+  isRecorded: boolean;
 }
 
 export class AnswerGate {
   private readonly reign: GateReign;
-  private readonly probe: () => Promise<number>;
+  private readonly probe: () => Promise<Probed>;
   /** Those that wait for the next probe. */
   private gathered: Verdict[] = [];
   /** In the order in which they began, and in which they pass. */
@@ -41,7 +48,7 @@ export class AnswerGate {
   /** When PostgreSQL last answered a probe, and with which position. */
   lastProbe = { atMs: performance.now(), lsn: 0 };
 
-  constructor(reign: GateReign, probe: () => Promise<number>) {
+  constructor(reign: GateReign, probe: () => Promise<Probed>) {
     this.reign = reign;
     this.probe = probe;
     reign.onAccepted.add(() => {
@@ -96,14 +103,25 @@ export class AnswerGate {
 
   private async runRound(): Promise<void> {
     if (this.isClosed) return;
-    const round: Round = { verdicts: this.gathered, lsn: Number.POSITIVE_INFINITY, isConfirmed: false };
+    const round: Round = {
+      verdicts: this.gathered,
+      lsn: Number.POSITIVE_INFINITY,
+      isConfirmed: false,
+      isRecorded: false,
+    };
     const { expectsWal } = this;
     this.gathered = [];
     this.expectsWal = false;
     this.rounds.push(round);
     const proposedBefore = this.reign.proposedLsn;
     if (!expectsWal) this.confirm(round);
-    round.lsn = await this.measure();
+    const { lsn, recorded } = await this.measure();
+    round.lsn = lsn;
+    round.isRecorded = recorded === undefined;
+    void recorded?.then(() => {
+      round.isRecorded = true;
+      this.release();
+    });
     this.isProbing = false;
     // An entry that is proposed after the round began, and accepted, proves the reign as well as a question does.
     if (round.lsn > proposedBefore) round.isConfirmed = true;
@@ -111,18 +129,18 @@ export class AnswerGate {
     this.release();
   }
 
-  private async measure(): Promise<number> {
+  private async measure(): Promise<Probed> {
     while (!this.isClosed) {
       try {
-        const lsn = await this.probe();
-        this.lastProbe = { atMs: performance.now(), lsn };
-        return lsn;
+        const probed = await this.probe();
+        this.lastProbe = { atMs: performance.now(), lsn: probed.lsn };
+        return probed;
       } catch {
         // The primary gives up if `lastProbe` gets too old.
         await delay(RETRY_FIRST_MS);
       }
     }
-    return Number.POSITIVE_INFINITY;
+    return { lsn: Number.POSITIVE_INFINITY };
   }
 
   private confirm(round: Round): void {
@@ -137,7 +155,9 @@ export class AnswerGate {
   /** A round that may pass takes the earlier ones with it, because it began after them. */
   private release(): void {
     const count =
-      this.rounds.findLastIndex(({ isConfirmed, lsn }) => isConfirmed && lsn <= this.reign.acceptedLsn) + 1;
+      this.rounds.findLastIndex(
+        ({ isConfirmed, isRecorded, lsn }) => isConfirmed && isRecorded && lsn <= this.reign.acceptedLsn,
+      ) + 1;
     if (count > 0) this.progressAtMs = performance.now();
     for (const { verdicts } of this.rounds.splice(0, count)) for (const verdict of verdicts) verdict(true);
     this.planRound();

@@ -8,6 +8,7 @@ import { MEMBER_NAME } from '../settings/settings.ts';
 import { ANSWER, COPY, int64, message, REQUEST } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 import type { Reign } from './reign.ts';
+import { feedbackMessages, type Horizon, NO_HORIZON, type VacuumHolds } from './vacuum-holds.ts';
 
 export interface TapOptions {
   readonly server: ServerProcess;
@@ -17,6 +18,7 @@ export interface TapOptions {
   readonly broke: (error: Error) => void;
   /** The last position that the gate has flushed. */
   readonly probedLsn?: () => number;
+  readonly holds?: VacuumHolds;
 }
 
 /** Its kind, the position of its bytes, the end of the WAL, and a time. */
@@ -50,7 +52,7 @@ export async function runTap(options: TapOptions): Promise<boolean> {
 
 async function stream(
   connection: SqlConnection,
-  { server, reign, timeline, fromLsn, probedLsn }: TapOptions,
+  { server, reign, timeline, fromLsn, probedLsn, holds }: TapOptions,
 ): Promise<void> {
   const nextLsn = (): number => Math.max(fromLsn, reign.proposedLsn);
   let timer: NodeJS.Timeout | undefined;
@@ -72,6 +74,7 @@ async function stream(
     ),
   );
   reign.onAccepted.add(accepted);
+  const stopHolding = holds && passHolds(connection, holds);
   try {
     for (;;) {
       const { type, body } = await connection.next();
@@ -95,5 +98,20 @@ async function stream(
   } finally {
     clearTimeout(timer);
     reign.onAccepted.delete(accepted);
+    stopHolding?.();
   }
+}
+
+/** Sends the horizon whenever it changes, until the returned function is called. */
+function passHolds(connection: SqlConnection, holds: VacuumHolds): () => void {
+  let sent: Horizon | undefined;
+  const send = (): void => {
+    const { horizon } = holds;
+    if (horizon.rows === sent?.rows && horizon.catalogue === sent.catalogue) return;
+    connection.stream.write(feedbackMessages(sent ?? NO_HORIZON, horizon));
+    sent = horizon;
+  };
+  send();
+  holds.listeners.add(send);
+  return () => holds.listeners.delete(send);
 }

@@ -9,7 +9,6 @@ import { SEGMENT_BYTES } from '../log/positions.ts';
 import { takeBaseCopy } from '../server/base-copy.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import {
-  KEPT_WAL_BYTES,
   REBASE_AFTER,
   REBASE_RETRY_MS,
   REBASE_TIMELINES,
@@ -106,7 +105,7 @@ export class DiskKeeper {
       const { state } = archive;
       this.copied = { lsn: state.endLsn, timeline: lastTimeline(databaseOf(state)).id };
       unpin();
-      await archive.adoptBase(name, base, this.isNearFloor ? 0 : KEPT_WAL_BYTES);
+      await archive.adoptBase(name, base, this.isNearFloor ? 0 : undefined);
       log.info('took a new base copy of PostgreSQL', { bytes: base.bytes });
     } catch (error) {
       this.retryAtMs = performance.now() + REBASE_RETRY_MS;

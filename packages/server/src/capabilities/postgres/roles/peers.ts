@@ -1,10 +1,13 @@
 /** What members ask each other about PostgreSQL. Each request has a stream of its own, and gets JSON or an error. */
+import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
 import type { MemberStreams } from '../../../groups/groups-api.ts';
+import type { ArchivePosition } from '../log/archive-image.ts';
 import type { MovedSession } from '../moving/session-state.ts';
+import { RETRY_FIRST_MS, SLOW_DISK_MS } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
-import type { StartupRequest } from '../wire/messages.ts';
+import { SqlFailure, type StartupRequest } from '../wire/messages.ts';
 
 /** The number is the version of the requests. */
 export const STREAM_NAME = 'postgres/1';
@@ -18,6 +21,8 @@ export interface SqlSessionRequest {
 
 export type PostgresPeerRequest =
   | { readonly kind: 'report' }
+  /** A member of the previous release answers with an error, and gets whole snapshots. */
+  | { readonly kind: 'position' }
   | { readonly kind: 'cancel'; readonly key: string }
   | { readonly kind: 'handOver'; readonly to: MemberId | undefined }
   /** After the answer, the stream carries the session. */
@@ -87,6 +92,23 @@ export class PostgresPeers {
   /** Undefined: no answer in time. */
   report(member: MemberId, timeoutMs: number): Promise<PostgresReport | undefined> {
     return this.ask<PostgresReport>(member, { kind: 'report' }, timeoutMs).catch(() => undefined);
+  }
+
+  /** How far a member's archive is durable. A member that has just started needs some time before it answers. */
+  async position(member: MemberId): Promise<ArchivePosition | undefined> {
+    for (
+      const deadline = performance.now() + SLOW_DISK_MS;
+      performance.now() < deadline;
+      await delay(RETRY_FIRST_MS)
+    )
+      try {
+        return (
+          (await this.ask<ArchivePosition | null>(member, { kind: 'position' }, SLOW_DISK_MS)) ?? undefined
+        );
+      } catch (error) {
+        if (error instanceof SqlFailure) break;
+      }
+    return undefined;
   }
 
   /** The members whose report passes a test, in the given order. */

@@ -17,6 +17,7 @@ import {
   QUESTION_MS,
   STALL_MS,
 } from '../settings/limits.ts';
+import { applySlotLimit } from '../slots/slot-limit.ts';
 import { inTime } from '../waiting/changes.ts';
 import { SqlFailure, type StartupRequest } from '../wire/messages.ts';
 import { provenSecret } from '../wire/scram.ts';
@@ -25,6 +26,8 @@ import type { DiskKeeper } from './disk-keeper.ts';
 import type { SqlSessionRequest } from './peers.ts';
 import { QuorumWatch } from './quorum-watch.ts';
 import type { RoleParts } from './role-parts.ts';
+import { SlotRecorder } from './slot-recorder.ts';
+import { HASTY_SUBSCRIPTIONS, makeSubscriptionsWait } from './subscriptions.ts';
 import { WriteBrake } from './write-brake.ts';
 
 export class Primary {
@@ -33,6 +36,7 @@ export class Primary {
   private readonly parts: RoleParts;
   private readonly server: ServerProcess;
   private readonly gate: AnswerGate;
+  private readonly slots: SlotRecorder;
   private readonly tap: Promise<boolean>;
   private readonly sessions = new Set<Duplex>();
   /** For moved sessions: the key that the client has, and the one that this server knows. */
@@ -62,7 +66,12 @@ export class Primary {
     this.reign = reign;
     this.quorum = new QuorumWatch(parts, server, reign);
     const probe = new CommitProbe(server);
-    this.gate = new AnswerGate(reign, () => probe.measure());
+    this.slots = new SlotRecorder(parts, { server, reign, probe });
+    this.gate = new AnswerGate(reign, async () => {
+      const sighting = await probe.measure();
+      return { lsn: sighting.lsn, recorded: this.slots.cover(sighting) };
+    });
+    void applySlotLimit(parts.settings.parameters, { server, reign, probe });
     const broke = ({ message }: Error): void =>
       parts.log.warn(`reads PostgreSQL's WAL again after an error: ${message}`);
     this.tap = runTap({
@@ -71,6 +80,7 @@ export class Primary {
       timeline,
       fromLsn: timeline.startLsn,
       broke,
+      holds: parts.holds,
       probedLsn: () => this.gate.lastProbe.lsn,
     });
     this.gate.hold(() => {});
@@ -91,21 +101,30 @@ export class Primary {
     if (!isTapDue || reign.proposedLsn !== this.tapSeen.lsn)
       this.tapSeen = { lsn: reign.proposedLsn, atMs: nowMs };
     if (nowMs - this.tapSeen.atMs > STALL_MS) throw new Error('PostgreSQL does not send its WAL');
+    this.slots.watch();
+    this.parts.holds.review();
     this.watchAdmission(nowMs);
     this.watchDisk(nowMs);
   }
 
-  /** The probe's session goes on working when the server's main process hangs. A refusal counts as an answer. */
+  /**
+   * The probe's session goes on working when the server's main process hangs. A refusal counts as an answer.
+   * The same connection looks for new subscriptions.
+   */
   private watchAdmission(nowMs: number): void {
     const { admission } = this;
     if (nowMs - admission.answeredAtMs > STALL_MS) throw new Error('PostgreSQL takes no connections');
     if (nowMs - admission.triedAtMs < ADMISSION_CHECK_MS) return;
     admission.triedAtMs = nowMs;
-    const answered = async (): Promise<void> => {
+    const answered = (): void => {
       admission.answeredAtMs = performance.now();
     };
     this.server
-      .withConnection(answered)
+      .withConnection((connection) => {
+        answered();
+        return connection.query(HASTY_SUBSCRIPTIONS);
+      })
+      .then((rows) => makeSubscriptionsWait(this.server, rows, this.parts.log))
       .catch((error) => (error instanceof SqlFailure ? answered() : undefined));
   }
 
@@ -163,12 +182,14 @@ export class Primary {
     reign.propose({ kind: 'drain', successor }, ({ phase }) => phase === 'draining');
     if (!(await changes.until(() => archive.state.phase === 'draining', QUESTION_MS))) return false;
     await changes.until(() => this.sessions.size === 0, DRAIN_MS);
+    await inTime(this.slots.record(), QUESTION_MS, 'recording the slots').catch(() => {});
     this.close();
     return (await server.stop()) && inTime(this.tap, QUESTION_MS, 'the last WAL').catch(() => false);
   }
 
   close(): void {
     this.quorum.close();
+    this.slots.close();
     this.brake.close();
     this.gate.close();
     for (const session of this.sessions) session.destroy();
@@ -179,7 +200,7 @@ export class Primary {
     const verifier = await this.verifierOf(
       Buffer.from(startup.parameters['user'] ?? '', 'latin1').toString(),
     );
-    const socket = this.server.directory.connect();
+    const socket = this.server.connectFor(startup);
     try {
       const connection = await SqlConnection.open(socket, startup, provenSecret(moved.login, verifier));
       await restoreSession(connection, moved);

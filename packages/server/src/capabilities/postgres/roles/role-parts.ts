@@ -5,7 +5,9 @@ import type { GroupLog } from '../../../groups/groups-api.ts';
 import type { Log } from '../../../log/log.ts';
 import type { WalArchive } from '../log/archive.ts';
 import type { ReignPorts } from '../replication/reign.ts';
+import type { VacuumHolds } from '../replication/vacuum-holds.ts';
 import type { ServerDirectory } from '../server/server-directory.ts';
+import { complaintIn } from '../server/server-log.ts';
 import type { PostgresSettings } from '../settings/settings.ts';
 import type { Changes } from '../waiting/changes.ts';
 import type { PostgresPeers } from './peers.ts';
@@ -22,6 +24,9 @@ export interface RoleParts extends ReignPorts {
   /** Whether this member has a link to another. */
   readonly reaches: (member: MemberId) => boolean;
   readonly electionTimeoutMs: number;
+  readonly clusterVersion: () => number;
+  readonly tell: GroupLog['tell'];
+  readonly holds: VacuumHolds;
   /** Notified when a role, the leader or the log's state changes, except by more WAL. */
   readonly changes: Changes;
   readonly log: Log;
@@ -34,5 +39,5 @@ export function otherVoters({ replica, self }: RoleParts): MemberId[] {
 
 /** Passes PostgreSQL's own log on. */
 export function printTo(log: Log): (line: string) => void {
-  return (line) => log[line.startsWith('PANIC:') ? 'error' : 'info'](`PostgreSQL: ${line}`);
+  return (line) => log[complaintIn(line)?.startsWith('PANIC') ? 'error' : 'info'](`PostgreSQL: ${line}`);
 }

@@ -1,6 +1,6 @@
 /** A member's PostgreSQL while it replays the log, and its promotion. */
 
-import { symlink, unlink } from 'node:fs/promises';
+import { rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { databaseOf, lastTimeline } from '../log/log-state.ts';
@@ -14,6 +14,7 @@ import { quoted } from '../server/server-directory.ts';
 import { BEYOND_MAX_CONNECTIONS, ServerProcess } from '../server/server-process.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
+import { installSlots } from '../slots/slot-files.ts';
 import { inTime } from '../waiting/changes.ts';
 import type { StartupRequest } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
@@ -22,6 +23,9 @@ import { printTo, type RoleParts } from './role-parts.ts';
 const PROMOTION_FILE = 'promote';
 const END_READERS = `select pg_terminate_backend(pid) from pg_stat_activity
   where backend_type in ('client backend', 'walsender') and pid <> pg_backend_pid()`;
+/** Otherwise it would not start with them. From version 19 on, a slot raises the level of the WAL by itself. */
+const TAKES_SLOTS = `select (current_setting('wal_level') = 'logical' or current_setting('server_version_num')::int >= 190000)
+  and current_setting('max_replication_slots')::int - (select count(*) from pg_replication_slots)`;
 const HAS_REPLAYED_ALL = `select wait_event = 'RecoveryWalStream' or pg_last_wal_replay_lsn() >= $1
   from pg_stat_activity where backend_type = 'startup'`;
 
@@ -41,17 +45,18 @@ export class Standby {
     this.parts = parts;
     this.feed = feed;
     directory.writeFile('data/standby.signal', '');
-    this.server = this.start({
-      // Until it has caught up. It would write and sync 16 MiB of zeros for each segment and timeline.
-      wal_init_zero: 'off',
-      primary_conninfo: `host=${quoted(directory.inside)} port=5432 user=${MEMBER_NAME}`,
-    });
+    // Until it has caught up. It would write and sync 16 MiB of zeros for each segment and timeline.
+    this.server = this.start({ wal_init_zero: 'off' });
   }
 
   private start(more: ServerParameters): ServerProcess {
     const { directory, settings, archive, log, changes } = this.parts;
     const server = new ServerProcess(directory, {
-      parameters: { ...settings.parameters, ...more },
+      parameters: {
+        ...settings.parameters,
+        ...more,
+        primary_conninfo: `host=${quoted(directory.inside)} port=5432 user=${MEMBER_NAME}`,
+      },
       capacitiesMin: databaseOf(archive.state).capacities,
       printed: printTo(log),
     });
@@ -118,6 +123,7 @@ export class Standby {
     const database = databaseOf(archive.state);
     this.isPromoted = true;
     for (const reader of this.readers) reader.destroy();
+    await this.takeSlots();
     await this.server.withConnection(async (connection) => {
       const ask = (sql: string): Promise<string> => inTime(connection.value(sql), STALL_MS, 'the promotion');
       await ask(`${END_READERS}; select pg_wal_replay_resume(); ${CREATE_SLOT}`);
@@ -126,7 +132,7 @@ export class Standby {
       await directory.distrust();
       // A crash discards these files from here on, so syncing them would only delay commits.
       this.server.reload({ fsync: 'off' });
-      await unlink(join(directory.data, PROMOTION_FILE));
+      await rm(join(directory.data, PROMOTION_FILE), { force: true });
       // A session that waits inside pg_promote can hold up the replay that it waits for.
       await ask('select pg_promote(false)');
       await this.whileReplaying(
@@ -145,6 +151,27 @@ export class Standby {
         `PostgreSQL has replayed the WAL only to ${lsnText(timeline.startLsn)} of ${lsnText(endLsn)}. If this happens again, this member's copy is damaged: replace the member`,
       );
     return timeline;
+  }
+
+  /** PostgreSQL reads slots only when it starts. They must be there before the promotion lets a vacuum run. */
+  private async takeSlots(): Promise<void> {
+    const { archive, directory, log } = this.parts;
+    const count = archive.state.slots?.list.length ?? 0;
+    if (count === 0) return;
+    const fits = await this.server.withConnection(
+      (connection) => connection.value(`${TAKES_SLOTS} > ${count}`),
+      BEYOND_MAX_CONNECTIONS,
+    );
+    if (fits !== 't')
+      return log.error(
+        `drops ${count} logical slots, because this member's wal_level or max_replication_slots is too low. Give all members the same --postgres-settings`,
+      );
+    await directory.distrust();
+    this.server.reload({ fsync: 'off' });
+    await this.server.vacate();
+    await installSlots(directory, archive).finally(archive.pin());
+    this.server = this.start({ fsync: 'off' });
+    await this.server.untilStarted(this.check);
   }
 
   /** Waits for a condition as long as the replay makes progress. */

@@ -232,9 +232,12 @@ export class Supervisor {
   }
 
   private async runServer({ systemId }: DatabaseFacts): Promise<void> {
-    const { directory, archive, changes } = this.parts;
+    const { directory, archive, changes, tell } = this.parts;
     this.become('starting');
-    const feed = new StandbyFeed(archive, changes);
+    const feed = new StandbyFeed(archive, changes, (feedback) => {
+      // The next primary needs it from its first moment.
+      for (const member of otherVoters(this.parts)) tell(member, feedback);
+    });
     let standby: Standby | undefined;
     try {
       await feed.listen(directory);

@@ -135,12 +135,11 @@ function writeSegments(
   const database = databaseOf(state);
   for (const { id, startLsn } of database.timelines) {
     const endLsn = timelineAfter(database.timelines, id)?.startLsn ?? state.endLsn;
-    for (let start = Math.max(firstLsn, segmentStart(startLsn)); start < endLsn; start += SEGMENT_BYTES) {
-      const segment = Buffer.alloc(SEGMENT_BYTES);
-      for (let lsn = start; lsn < Math.min(endLsn, start + SEGMENT_BYTES); )
-        lsn += files.readWal(database, lsn, endLsn).bytes.copy(segment, lsn - start);
-      directory.writeFile(`data/pg_wal/${segmentName(id, start)}`, segment);
-    }
+    for (let start = Math.max(firstLsn, segmentStart(startLsn)); start < endLsn; start += SEGMENT_BYTES)
+      directory.writeFile(
+        `data/pg_wal/${segmentName(id, start)}`,
+        files.readSegment(database, start, endLsn),
+      );
   }
 }
 

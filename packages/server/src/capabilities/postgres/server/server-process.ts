@@ -7,7 +7,13 @@ import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import { CLEAN_STOP_MS, POLL_MS, QUESTION_MS, STALL_MS } from '../settings/limits.ts';
-import { CAPACITIES, FIXED_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
+import {
+  CAPACITIES,
+  FIXED_PARAMETERS,
+  MEMBER_NAME,
+  type ServerParameters,
+  SLOT_LIMIT,
+} from '../settings/settings.ts';
 import { inTime } from '../waiting/changes.ts';
 import {
   int32,
@@ -20,6 +26,7 @@ import {
 } from '../wire/messages.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
 import type { ServerDirectory } from './server-directory.ts';
+import { complaintIn, ServerLog } from './server-log.ts';
 
 export interface ServerRunOptions {
   readonly parameters: ServerParameters;
@@ -61,6 +68,7 @@ export class ServerProcess {
   /** Resolves to whether the server ended without an error. */
   readonly ended: Promise<boolean>;
   private parameters: ServerParameters;
+  private readonly log: ServerLog;
   private readonly child: ChildProcess;
   private readonly connections = new Set<{ destroy(): void }>();
   /** How the process ended. Undefined while it runs. */
@@ -68,19 +76,19 @@ export class ServerProcess {
   /** Resolves when the server's other processes have ended too. They share its pipe. */
   private readonly closed: Promise<unknown>;
   private lastComplaint = '';
-  private hasPanicked = false;
   private takesConnections = false;
 
   constructor(directory: ServerDirectory, { parameters, capacitiesMin = {}, printed }: ServerRunOptions) {
     this.directory = directory;
-    this.parameters = parameters;
+    this.log = new ServerLog(printed, parameters['log_line_prefix']);
+    this.parameters = { ...parameters, log_line_prefix: this.log.prefix, [SLOT_LIMIT]: '-1' };
     this.capacities = Object.fromEntries(
       Object.entries(CAPACITIES).map(([name, usual]) => [
         name,
         Math.max(Number(parameters[name] ?? usual), capacitiesMin[name] ?? 0),
       ]),
     );
-    directory.configure(parameters);
+    directory.configure(this.parameters);
     // ALTER SYSTEM would change one member only, until its files are rebuilt.
     directory.writeFile('data/postgresql.auto.conf', '');
     const fixed = {
@@ -95,11 +103,11 @@ export class ServerProcess {
     ]);
     // Without a free descriptor the child has no pipe, and its `error` event says so.
     createInterface({ input: this.child.stderr ?? Readable.from([]) }).on('line', (line) => {
-      if (/^(FATAL|PANIC):(?! +(the database system is|terminating))/.test(line))
-        this.lastComplaint = `: ${line}`;
-      this.hasPanicked ||= line.startsWith('PANIC:');
+      const complaint = complaintIn(line);
+      if (complaint !== undefined && !/^\w+: +(the database system is|terminating)/.test(complaint))
+        this.lastComplaint = `: ${complaint}`;
       this.takesConnections ||= line.includes('ready to accept');
-      printed(line);
+      this.log.print(line);
     });
     this.closed = new Promise((resolve) => this.child.once('close', resolve));
     const watchdog = endWithThisProcess(this.child);
@@ -154,9 +162,16 @@ export class ServerProcess {
   /** Begins a client's session. The client must still log in. */
   openSession(startup: StartupRequest): Socket {
     refuseMemberRole(startup);
+    const socket = this.connectFor(startup);
+    socket.write(startupMessage(startup));
+    return socket;
+  }
+
+  /** A connection on behalf of a client. Nothing is sent yet. */
+  connectFor(startup: StartupRequest): Socket {
     // The `close` event follows an error.
     const socket = this.directory.connect().on('error', () => {});
-    socket.write(startupMessage(startup));
+    this.log.follow(socket, startup);
     return socket;
   }
 
@@ -189,7 +204,7 @@ export class ServerProcess {
     for (const connection of this.connections) connection.destroy();
     await stopping;
     await inTime(this.closed, QUESTION_MS, "the end of PostgreSQL's processes");
-    if (this.hasPanicked) this.checkRunning();
+    if (this.lastComplaint.startsWith(': PANIC')) this.checkRunning();
   }
 
   async kill(): Promise<void> {

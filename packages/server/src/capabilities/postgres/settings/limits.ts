@@ -31,7 +31,7 @@ export const ARCHIVE_QUEUED_BYTES_MAX = 128 * MIB;
 /** A primary syncs its files this often, to learn of failed writes. This is PostgreSQL's usual time between checkpoints. */
 export const PRIMARY_SYNC_MS = 300_000;
 
-/** A snapshot is the whole database, so this group keeps more of its log than others. The log is in memory. */
+/** A snapshot may be the whole database, so this group keeps more of its log than others. The log is in memory. */
 export const LOG_TRIMMING = {
   logBytesMax: 128 * MIB,
   catchUpEntries: 200_000,
@@ -49,7 +49,7 @@ export const REBASE_TIMELINES = 8;
 export const REBASE_REPLAY_MS = 60_000;
 /** The pause after a base copy has failed. */
 export const REBASE_RETRY_MS = 30_000;
-/** WAL that is kept even if the base copy does not need it, for backups that follow the log. */
+/** The least WAL that is kept even if the base copy does not need it, for members and backups that lag. */
 export const KEPT_WAL_BYTES = 128 * MIB;
 /** Near the floor of free disk, a member looks this often whether a new base copy would give room back. */
 export const RECLAIM_CHECK_MS = 2_000;
@@ -63,6 +63,12 @@ export const BRAKE_INTERVAL_MS = 25;
 export const BRAKE_LOOKBACK_MS = 400;
 /** Below the floor, running writes are cancelled again after this much WAL. */
 export const BRAKE_WAL_BYTES = MIB;
+/** The position of a reader that streams from a logical slot is recorded this often. */
+export const SLOT_RECORD_MS = 1_000;
+/** How often a primary with `max_slot_wal_keep_size` looks how far its tap is behind. */
+export const SLOT_LIMIT_CHECK_MS = 50;
+/** A standby repeats its feedback every second. The primary keeps its rows for this long after the last one. */
+export const FEEDBACK_LIFE_MS = 10_000;
 /** A standby that has more to replay lets another one take over. */
 export const TAKEOVER_LAG_BYTES_MAX = 64 * MIB;
 

@@ -26,6 +26,8 @@ export const INITIAL_PASSWORD_FILE = 'initial-password';
 /** The name of the role, the database and the replication slot that members use. Clients cannot use the role. */
 export const MEMBER_NAME = 'synod_member';
 
+export const SLOT_LIMIT = 'max_slot_wal_keep_size';
+
 /** A standby needs at least the primary's value of each. These are the defaults. */
 export const CAPACITIES: Readonly<Record<string, number>> = {
   max_connections: 100,
@@ -60,7 +62,6 @@ export const FIXED_PARAMETERS: ServerParameters = {
   full_page_writes: 'on',
   restart_after_crash: 'off',
   synchronous_standby_names: MEMBER_NAME,
-  max_slot_wal_keep_size: '-1',
   hot_standby: 'on',
   max_standby_archive_delay: '0',
   wal_retrieve_retry_interval: '20ms',
@@ -69,7 +70,6 @@ export const FIXED_PARAMETERS: ServerParameters = {
   password_encryption: 'scram-sha-256',
   logging_collector: 'off',
   log_destination: 'stderr',
-  log_line_prefix: '',
   log_min_messages: 'warning',
   lc_messages: 'C',
 };

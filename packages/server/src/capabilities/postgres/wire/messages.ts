@@ -114,6 +114,8 @@ export interface StartupRequest {
   readonly version: number;
   /** One character for each byte, because the client has not named its encoding yet. */
   readonly parameters: Readonly<Record<string, string>>;
+  /** Where the proxy got it from, for the log. It is not sent to PostgreSQL. */
+  readonly client?: { readonly host: string; readonly port: number | undefined } | undefined;
 }
 
 export function startupMessage({ version, parameters }: StartupRequest): Buffer {

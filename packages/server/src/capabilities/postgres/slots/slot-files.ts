@@ -1,0 +1,74 @@
+/** Reads a logical slot from a primary's files, and puts it into those of the next. PostgreSQL keeps slots outside its WAL. */
+import { existsSync, readFileSync } from 'node:fs';
+import { endianness } from 'node:os';
+import { dirname, join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { crc32c } from '@synod/consensus';
+import type { WalArchive } from '../log/archive.ts';
+import { databaseOf, type LogicalSlot, lastTimeline, neededBySlots } from '../log/log-state.ts';
+import { lsnText, parseLsn, SEGMENT_BYTES, segmentName, segmentStart } from '../log/positions.ts';
+import type { SeenSlot } from '../replication/commit-probe.ts';
+import { withEpoch } from '../replication/vacuum-holds.ts';
+import type { ServerDirectory } from '../server/server-directory.ts';
+
+/** Offsets in PostgreSQL's `ReplicationSlotOnDisk`. The checksum covers all that follows it. */
+const AT = { checksum: 4, checked: 8, catalogXmin: 92, restartLsn: 96, confirmedLsn: 112 } as const;
+const IS_LITTLE_ENDIAN = endianness() === 'LE';
+
+/** Undefined: the slot was dropped meanwhile. */
+export function readSlot(data: string, seen: SeenSlot, nextTransactionId: number): LogicalSlot | undefined {
+  const statePath = `pg_replslot/${seen.name}/state`;
+  const state = contentOf(join(data, statePath));
+  if (state === undefined) return undefined;
+  const view = new DataView(state.buffer, state.byteOffset, state.length);
+  const lsn = Number(view.getBigUint64(AT.restartLsn, IS_LITTLE_ENDIAN));
+  // Without the snapshot at its position, a slot would skip transactions until it has built one.
+  const snapshotPath = `pg_logical/snapshots/${lsnText(lsn).replace('/', '-')}.snap`;
+  const snapshot = contentOf(join(data, snapshotPath));
+  if (contentOf(join(data, statePath))?.equals(state) !== true)
+    return readSlot(data, seen, nextTransactionId);
+  // PostgreSQL saves the reader's position only now and then.
+  const confirmedLsn = BigInt(parseLsn(seen.confirmed));
+  if (confirmedLsn > view.getBigUint64(AT.confirmedLsn, IS_LITTLE_ENDIAN)) {
+    view.setBigUint64(AT.confirmedLsn, confirmedLsn, IS_LITTLE_ENDIAN);
+    view.setUint32(AT.checksum, crc32c(state, AT.checked), IS_LITTLE_ENDIAN);
+  }
+  const transactionId = withEpoch(view.getUint32(AT.catalogXmin, IS_LITTLE_ENDIAN), nextTransactionId);
+  return {
+    name: seen.name,
+    files: {
+      [statePath]: state.toString('base64'),
+      ...(snapshot && { [snapshotPath]: snapshot.toString('base64') }),
+    },
+    needs: seen.lost || lsn === 0 ? undefined : { lsn, transactionId },
+  };
+}
+
+/** Gives a stopped standby the log's slots, and the WAL for them that it has removed or never had. */
+export async function installSlots(directory: ServerDirectory, archive: WalArchive): Promise<void> {
+  const { state, firstLsn } = archive.content;
+  const database = databaseOf(state);
+  for (const { files } of state.slots?.list ?? [])
+    for (const [path, content] of Object.entries(files)) {
+      directory.makeDirectory(join(directory.data, dirname(path)));
+      directory.writeFile(`data/${path}`, Buffer.from(content, 'base64'));
+    }
+  const fromLsn = segmentStart(Math.max(firstLsn, Math.min(neededBySlots(state, 'lsn'), state.endLsn)));
+  for (let start = fromLsn; start + SEGMENT_BYTES <= state.endLsn; start += SEGMENT_BYTES) {
+    // PostgreSQL reads a segment from the last timeline that has a part of it.
+    const timelines = database.timelines.filter(({ startLsn }) => startLsn < start + SEGMENT_BYTES);
+    const name = `data/pg_wal/${segmentName(lastTimeline({ timelines }).id, start)}`;
+    if (existsSync(join(directory.path, name))) continue;
+    directory.writeFile(name, archive.files.readSegment(database, start, state.endLsn));
+    await nextTurn();
+  }
+}
+
+function contentOf(path: string): Buffer | undefined {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
+}
