@@ -84,7 +84,8 @@ export class QueueCluster {
 
   private async synod(line: string): Promise<string> {
     const { stdout, stderr } = await run([`--endpoints=${this.cluster.endpoints}`, ...line.split(' ')]);
-    assert.equal(stderr, '');
+    // These clusters have access keys and no authentication, of which the commands warn.
+    assert.match(stderr, /^(Warning: authentication is off.*\n)?$/);
     return stdout;
   }
 }

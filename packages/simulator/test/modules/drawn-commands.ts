@@ -445,6 +445,7 @@ const files = {
   abortUpload: upload,
   ...{ lock, refreshLock: heldLock, unlock: heldLock, createSnapshot: bucket, deleteSnapshot: bucket },
   emptyTrash: (d) => ({ ...bucket(d), untilMs: d.nowMs - d.below(9e4) }),
+  purge: (d) => drawPlace(d),
   boot: (d) => {
     const member = d.of('a', 'b', 'c');
     return { member, token: member, lastLife: 0, run: d.of('1', '1', '1', '2'), voters: 3 };
