@@ -515,7 +515,4 @@ export const MIXES = {
   files: mix('files files files files files.put files.putPart files.copy files.createBucket files.boot'),
 };
 
-export const LARGEST_FILES = [
-  ...mix('files files.createBucket files.boot'),
-  one('files', undefined, largestFiles),
-];
+export const LARGEST_FILES = [...mix('files.createBucket files.boot'), one('files', undefined, largestFiles)];
