@@ -19,7 +19,7 @@ try {
   const site = await Site.create({ directory, consensus, release, say });
   const operator = new Operator(site);
   // Both releases of an upgrade run the same programs.
-  const programs = await findPrograms({ binDirectory: undefined, systemUser: undefined });
+  const programs = await findPrograms({ binDirectory: 'npm', systemUser: undefined });
   for (const { settings } of site.machines) settings['postgres-bin'] = programs.directory;
   drill.mount?.(site);
   await site.found();

@@ -25,7 +25,7 @@ export async function launch(
   if (plan.everything) {
     installBundle();
     // The earlier release would not find the bundle by itself.
-    const { directory } = await findPrograms({ binDirectory: undefined, systemUser: undefined });
+    const { directory } = await findPrograms({ binDirectory: 'npm', systemUser: undefined });
     plan.memberFlags = [`--postgres-bin=${directory}`, ...plan.memberFlags];
   }
   // In a user namespace the members would be root, and PostgreSQL would find no other user to run as.

@@ -40,12 +40,12 @@ const SET_UP = `
   grant all on app to owner`;
 
 describe('authority', { skip }, () => {
-  if (POSTGRES_BIN === undefined) installBundle();
+  if (POSTGRES_BIN === 'npm') installBundle();
   const member = new GuardedMember([
     '--listen-postgres-urls=tls://127.0.0.1:0',
     '--listen-postgres-read-urls=tls://127.0.0.1:0',
     '--postgres-password-file=password',
-    `--postgres-bin=${POSTGRES_BIN ?? ''}`,
+    `--postgres-bin=${POSTGRES_BIN}`,
   ]);
   checkTable('PostgreSQL', member, postgresSurface);
 });

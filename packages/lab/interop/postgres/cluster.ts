@@ -15,7 +15,7 @@ import { isOnce, target } from '../../harness/target.ts';
 import { CuttableNetwork } from './cuttable-network.ts';
 
 export const PASSWORD = "it's \\ a sécret";
-export const POSTGRES_BIN = process.env['SYNOD_POSTGRES_BIN'];
+export const POSTGRES_BIN = process.env['SYNOD_POSTGRES_BIN'] ?? 'npm';
 export const skip = target.name === 'etcd' && 'etcd has no PostgreSQL';
 export const skipLong = skip || (isOnce && 'runs without --once');
 
@@ -103,7 +103,7 @@ export class PostgresCluster {
   static async prepare(
     options: ClusterOptions & { readonly isCuttable?: boolean } = {},
   ): Promise<PostgresCluster> {
-    if (POSTGRES_BIN === undefined) installBundle();
+    if (POSTGRES_BIN === 'npm') installBundle();
     const cluster = new PostgresCluster(await Cluster.prepare(options));
     for (const plain of [...cluster.members]) {
       const member = await cluster.equip(plain);
@@ -129,7 +129,7 @@ export class PostgresCluster {
     this.members[this.base.members.indexOf(plain)] = member;
     const passwordFile = join(this.base.directory, 'password');
     writeFileSync(passwordFile, `${PASSWORD}\n`);
-    member.addFlags(`--postgres-password-file=${passwordFile}`, `--postgres-bin=${POSTGRES_BIN ?? ''}`);
+    member.addFlags(`--postgres-password-file=${passwordFile}`, `--postgres-bin=${POSTGRES_BIN}`);
     member.port = await this.unusedPort();
     member.addFlags(`--listen-postgres-urls=tcp://127.0.0.1:${member.port}`);
     member.readPort = await this.unusedPort();

@@ -122,7 +122,7 @@ test('a backup follows the log through a crash, and restores a moment before a m
       from,
       '--data-dir',
       copy.members[0]!.options.dataDir,
-      ...(POSTGRES_BIN ? ['--postgres-bin', POSTGRES_BIN] : []),
+      `--postgres-bin=${POSTGRES_BIN}`,
       ...flags,
     );
   await assert.rejects(restore(file, '--to-time', '2001-01-01T00:00:00Z'), /reaches back only to/);

@@ -28,7 +28,8 @@ import { VacuumHolds } from './replication/vacuum-holds.ts';
 import { PostgresPeers, STREAM_NAME } from './roles/peers.ts';
 import type { RoleParts } from './roles/role-parts.ts';
 import { Supervisor } from './roles/supervisor.ts';
-import { checkFits, findPrograms } from './server/programs.ts';
+import { buildFindings } from './server/builds.ts';
+import { findPrograms } from './server/programs.ts';
 import { ServerDirectory } from './server/server-directory.ts';
 import {
   DRAIN_MS,
@@ -88,13 +89,12 @@ export class Postgres implements RunningCapability {
 
   async prepare(): Promise<void> {
     const { host, settings } = this;
-    const programs = await findPrograms(settings);
     const home = host.groups.directoryOf(GROUP_NAME);
     await rm(join(home, REPLAYS_DIRECTORY), { recursive: true, force: true });
+    const database = foundedDatabase(this.openArchive(home)?.state ?? EMPTY_STATE);
+    const programs = await findPrograms(settings, database);
     const directory = new ServerDirectory(join(home, 'server'), programs);
     this.files = { home, directory };
-    const database = foundedDatabase(this.openArchive(home)?.state ?? EMPTY_STATE);
-    if (database !== undefined) checkFits(database, programs);
     const { floorBytes } = host.disk.figures(GROUP_NAME);
     this.settings = { ...settings, parameters: { ...walSizesFor(floorBytes), ...settings.parameters } };
     await directory.endOrphan();
@@ -330,6 +330,7 @@ function databaseFindings({ primary, members }: PostgresStatus, without: readonl
       ? []
       : degraded(`PostgreSQL at ${name} is ${role}.`, remedy);
   });
+  findings.push(...buildFindings(left, primary));
   if (primary === undefined) return [failure('PostgreSQL has no primary.', remedy), ...findings];
   if (without.includes(primary) && !left.some(({ role }) => role === 'standby'))
     return [failure(`No standby of PostgreSQL is ready to take over from ${primary}.`, remedy), ...findings];

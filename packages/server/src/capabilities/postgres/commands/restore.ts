@@ -1,13 +1,12 @@
 /** `synod postgres restore`: recovers a backup in a member's data directory. Needs no cluster. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
 import { groupDirectory } from '../../../groups/group-directory.ts';
 import { lsnText, parseLsn } from '../log/positions.ts';
-import { findPrograms } from '../server/programs.ts';
 import { RESTORED_DIRECTORY, type RecoveryTarget, restoreDatabase } from '../server/restore-backup.ts';
-import { GROUP_NAME } from '../settings/settings.ts';
+import { binDirectoryOf, GROUP_NAME } from '../settings/settings.ts';
 import { microsecondsOf } from './target-time.ts';
 
 interface Options {
@@ -29,12 +28,10 @@ export async function restore(file: string, options: Options): Promise<void> {
       throw new Error(
         `${used} has a database already. Restore into the new data directories of a new cluster`,
       );
-  const programs = await findPrograms({
-    binDirectory: options.postgresBin && resolve(options.postgresBin),
-    systemUser: options.postgresUser,
-  });
+  const binDirectory = binDirectoryOf(options.postgresBin ?? '', process.cwd());
+  const choice = { binDirectory, systemUser: options.postgresUser };
   makeDirectory(home);
-  const lsn = await restoreDatabase({ file, home, programs, target, warn: sayOnStderr });
+  const lsn = await restoreDatabase({ file, home, choice, target, warn: sayOnStderr });
   process.stdout.write(
     `Restored up to ${lsnText(lsn)}. Do the same for the other members, and then start all of them.\n`,
   );

@@ -43,6 +43,8 @@ export interface DatabaseFacts {
   /** Files and WAL fit only this major version and this system and processor. */
   readonly major: number;
   readonly platform: string;
+  /** Those of the founder's build. Undefined: an earlier release founded the database. */
+  readonly features?: readonly string[] | undefined;
   /** The founding is complete when the log reaches this position. */
   readonly foundedLsn: number;
   readonly isRestored: boolean;

@@ -76,11 +76,12 @@ export class OperatorDesk {
     const describe = async ([id, name]: [MemberId, string]): Promise<PostgresMemberStatus> => {
       const report = id === self ? supervisor.report() : await peers.report(id, QUESTION_MS);
       if (report === undefined) return { name, role: 'unreachable' };
-      const { role, version, freeBytes, problem, lsn } = report;
+      const { role, version, build, freeBytes, problem, lsn } = report;
       return {
         name,
         role,
         version,
+        build,
         freeBytes,
         problem,
         lagBytes: role === 'standby' ? Math.max(0, endLsn - lsn) : undefined,

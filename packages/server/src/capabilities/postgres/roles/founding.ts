@@ -11,7 +11,7 @@ import { segmentStart } from '../log/positions.ts';
 import type { Reign } from '../replication/reign.ts';
 import { CREATE_SLOT, DROP_SLOTS, runTap } from '../replication/tap.ts';
 import { identify, takeBaseCopy } from '../server/base-copy.ts';
-import { PLATFORM } from '../server/programs.ts';
+import { PLATFORM } from '../server/builds.ts';
 import { RESTORED_DIRECTORY } from '../server/restore-backup.ts';
 import { quoted, ServerDirectory } from '../server/server-directory.ts';
 import { ServerProcess } from '../server/server-process.ts';
@@ -131,6 +131,7 @@ async function copyIntoLog(
     founding: reign.number,
     major: server.directory.programs.major,
     platform: PLATFORM,
+    features: server.directory.programs.features,
     foundedLsn: base.endLsn,
     capacities: server.capacities,
   };

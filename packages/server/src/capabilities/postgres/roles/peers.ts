@@ -4,6 +4,7 @@ import type { MemberId } from '@synod/consensus';
 import type { MemberStreams } from '../../../groups/groups-api.ts';
 import type { ArchivePosition } from '../log/archive-image.ts';
 import type { MovedSession } from '../moving/session-state.ts';
+import type { BuildFacts } from '../server/builds.ts';
 import { RETRY_FIRST_MS, SLOW_DISK_MS } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
@@ -42,6 +43,8 @@ export const ROLES = [
 export interface PostgresReport {
   readonly role: (typeof ROLES)[number];
   readonly version: string;
+  /** Undefined: the member runs an earlier release. */
+  readonly build?: BuildFacts | undefined;
   /** Whether it is a good choice for the next primary. */
   readonly isFit: boolean;
   readonly isStopping: boolean;

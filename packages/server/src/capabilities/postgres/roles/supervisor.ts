@@ -11,7 +11,6 @@ import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { StandbyFeed } from '../replication/feed.ts';
 import { catchUp, Reign } from '../replication/reign.ts';
 import { unpackBaseCopy } from '../server/base-copy.ts';
-import { checkFits } from '../server/programs.ts';
 import type { ServerProcess } from '../server/server-process.ts';
 import {
   FIRST_PRIMARY_WAIT_MS,
@@ -91,10 +90,12 @@ export class Supervisor {
     const { role, isStopping, disk, parts } = this;
     const lsn = this.primary?.reign.acceptedLsn ?? this.standby?.feed.replayedLsn ?? 0;
     const problem = this.problem ?? disk.ownShortage;
+    const { version, features, extras } = parts.directory.programs;
     const isClose = parts.archive.state.endLsn - lsn < TAKEOVER_LAG_BYTES_MAX;
     return {
       role,
-      version: parts.directory.programs.version,
+      version,
+      build: { features, extras },
       isFit: role === 'standby' && isClose && !isStopping && problem === undefined,
       isStopping,
       hasRestored: role === 'waiting' && hasRestored(parts),
@@ -193,7 +194,7 @@ export class Supervisor {
     const isCurrent = await catchUp(parts.replica);
     const database = foundedDatabase(parts.archive.state);
     if (isCurrent && database !== undefined) {
-      checkFits(database, parts.directory.programs);
+      await parts.directory.fit(database, parts.settings);
       await finishFounding(parts, database);
       await this.prepareFiles(database);
       return this.runServer(database);

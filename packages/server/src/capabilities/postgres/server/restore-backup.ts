@@ -14,7 +14,7 @@ import { isUnfinishedRecord } from '../log/wal-tail.ts';
 import { RETRY_FIRST_MS, STALL_MS } from '../settings/limits.ts';
 import type { ServerParameters } from '../settings/settings.ts';
 import { identify, unpackBaseCopy } from './base-copy.ts';
-import { checkFits, type PostgresPrograms } from './programs.ts';
+import { findPrograms, type ProgramChoice } from './programs.ts';
 import { ServerDirectory } from './server-directory.ts';
 import { ServerProcess } from './server-process.ts';
 
@@ -33,7 +33,7 @@ export interface DatabaseRestore {
   readonly file: string;
   /** The group's directory. */
   readonly home: string;
-  readonly programs: PostgresPrograms;
+  readonly choice: ProgramChoice;
   readonly target: RecoveryTarget;
   readonly warn: (text: string) => void;
 }
@@ -42,19 +42,19 @@ export interface DatabaseRestore {
 export async function restoreDatabase({
   file,
   home,
-  programs,
+  choice,
   target,
   warn,
 }: DatabaseRestore): Promise<number> {
   const aside = join(home, 'restoring');
   await rm(aside, { recursive: true, force: true });
-  const directory = new ServerDirectory(aside, programs);
+  const directory = new ServerDirectory(aside, await findPrograms(choice));
   const files = new ArchiveFiles(join(aside, 'archive'));
   try {
     const content = await readBackup(file, files, warn);
     const { endLsn } = content.state;
     const database = databaseOf(content.state);
-    checkFits(database, programs);
+    await directory.fit(database, choice);
     const parameters = targetParameters(target, content.base);
     await unpackBaseCopy(directory, files, content, () => {});
     writeSegments(directory, files, content);

@@ -30,7 +30,8 @@ import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import { SEGMENT_BYTES } from '../log/positions.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
-import type { PostgresPrograms } from './programs.ts';
+import { type DatabaseNeeds, misfitOf } from './builds.ts';
+import { findPrograms, type PostgresPrograms, type ProgramChoice } from './programs.ts';
 
 export const SOCKET = '.s.PGSQL.5432';
 /** While this file exists, `data` holds nothing that the log lacks. It names the database. */
@@ -43,7 +44,7 @@ const ACCESS_RULES = `local all,replication ${MEMBER_NAME} trust\nlocal all,repl
 export class ServerDirectory {
   readonly path: string;
   readonly data: string;
-  readonly programs: PostgresPrograms;
+  programs: PostgresPrograms;
   /** The directory as the server names it. */
   readonly inside: string;
   private readonly shortPath: string;
@@ -60,6 +61,11 @@ export class ServerDirectory {
     this.descriptor = openSync(path, 'r');
     this.inside = HAS_DESCRIPTOR_PATHS ? '/proc/self/fd/3' : path;
     this.shortPath = HAS_DESCRIPTOR_PATHS ? `/proc/self/fd/${this.descriptor}` : path;
+  }
+
+  /** Takes other programs if these cannot read the database. Only while no server runs. Rejects if there are none. */
+  async fit(database: DatabaseNeeds, choice: ProgramChoice): Promise<void> {
+    if (misfitOf(database, this.programs) !== undefined) this.programs = await findPrograms(choice, database);
   }
 
   /** Where a standby asks the member for WAL. */
