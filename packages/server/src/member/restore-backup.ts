@@ -3,8 +3,8 @@
  * in a new cluster. Members restored from the same file continue from the same state. Others get it from them as a snapshot.
  */
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, lstatSync, readdirSync, realpathSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { basename, dirname, join, relative } from 'node:path';
 import {
   type Disk,
   describeJournalError,
@@ -28,11 +28,13 @@ import {
   BackupImage,
   type RevisionChange,
 } from '@synod/coordination';
+import { isDirectory, makeDirectory } from '@synod/network/files/durable-files.ts';
 import type { BackupFile } from '../backup/backup-file.ts';
 import { BackupProblem } from '../backup/backup-problem.ts';
 import type { FoundedCluster } from '../config/initial-cluster.ts';
 import { syncDirectory } from '../storage/lmdb-environment.ts';
 import { LOCK_FILE, PROCESS_ID_FILE } from '../storage/node-disk-lock.ts';
+import { otherDisksIn } from '../storage/other-disks.ts';
 import { CLOCK } from './clock.ts';
 import { writeIdentityFile } from './identity-file.ts';
 import { type MemberStorage, openStorage } from './storage.ts';
@@ -42,7 +44,7 @@ export interface Restoration extends RestoredMember {
 }
 
 export interface RestoredMember {
-  /** Absolute; must not exist, or be empty. */
+  /** Absolute; must have no files. */
   readonly dataDirectory: string;
   /** Likewise; undefined if the journal is in the data directory. */
   readonly journalDirectory: string | undefined;
@@ -76,15 +78,9 @@ export async function createDataDirectory(
   fill: (directory: string, storage: MemberStorage) => Promise<BackupFacts>,
 ): Promise<BackupFacts> {
   const { dataDirectory, journalDirectory } = member;
-  for (const [flag, directory] of [
-    ['data-dir', dataDirectory],
-    ['wal-dir', journalDirectory],
-  ] as const)
-    if (pathsIn(directory).length > 0)
-      throw new BackupProblem(
-        `${flag} ${JSON.stringify(directory)} not empty or could not be read. Give a new one with --${flag}.`,
-      );
-  makeWay(dataDirectory);
+  requireNoFiles('data-dir', dataDirectory);
+  requireNoFiles('wal-dir', journalDirectory);
+  const links = linksIn(dataDirectory);
   const partial = `${dataDirectory}.part`;
   const storage = openStorage(
     { dataDirectory: partial, journalDirectory, finalDirectory: dataDirectory },
@@ -92,12 +88,17 @@ export async function createDataDirectory(
   );
   let made = partial;
   try {
+    for (const { name, disk } of links) {
+      makeDirectory(dirname(join(partial, name)));
+      symlinkSync(disk, join(partial, name));
+    }
     const facts = await fill(partial, storage);
     await beginJournal(storage.disk, member, { ...facts, group: GROUP_ZERO });
     const { clusterId, founders, self } = member.cluster;
     // With this file, the member can be started without the flags that found a cluster.
     writeIdentityFile(partial, { memberId: self.id, clusterId, founders, acquaintances: founders });
     // Everything is durable now. The lock is still held, so no other process can use it under either name.
+    rmSync(dataDirectory, { recursive: true, force: true });
     renameSync(partial, dataDirectory);
     made = dataDirectory;
     await new Promise<void>((resolve, reject) =>
@@ -109,8 +110,9 @@ export async function createDataDirectory(
   } catch (error) {
     await storage.close();
     rmSync(made, { recursive: true, force: true });
-    // It was empty before, so these files are all from here. The directory itself stays, because it may be a mount point.
-    for (const path of pathsIn(journalDirectory)) rmSync(path);
+    // They had no files before. The directories themselves stay, because they may be mount points.
+    for (const directory of [journalDirectory, ...links.map(({ disk }) => disk)])
+      for (const path of filesIn(directory)) rmSync(path);
     if (error instanceof MalformedBytes)
       throw new BackupProblem(`${source} is damaged: ${error.message}. Take another backup.`);
     if (error instanceof DiskFailure || (error as NodeJS.ErrnoException).syscall !== undefined)
@@ -119,25 +121,35 @@ export async function createDataDirectory(
   }
 }
 
-/** Removes an empty directory with the final name. A mount point cannot be replaced. */
-function makeWay(directory: string): void {
-  try {
-    rmdirSync(directory);
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    if (code === 'ENOENT') return;
+function requireNoFiles(flag: string, directory: string | undefined): void {
+  const [found] = filesIn(directory);
+  if (found !== undefined)
     throw new BackupProblem(
-      code === 'EBUSY' || code === 'ENOTEMPTY'
-        ? `data-dir ${JSON.stringify(directory)} is where a disk is mounted. Give a directory in it with --data-dir.`
-        : `data-dir ${JSON.stringify(directory)} cannot be made anew (${message}). Give a new one with --data-dir.`,
+      `${flag} ${JSON.stringify(directory)} not empty or could not be read: it has ${found}. Give a new one with --${flag}.`,
     );
-  }
 }
 
-/** A new disk has `lost+found`, which does not count. */
-function pathsIn(directory: string | undefined): string[] {
-  if (directory === undefined || !existsSync(directory)) return [];
-  return readdirSync(directory).flatMap((name) => (name === 'lost+found' ? [] : join(directory, name)));
+/** Follows links. A link whose disk is missing counts as a file. A new disk has `lost+found`, which does not count. */
+function* filesIn(path: string | undefined): Generator<string> {
+  if (path === undefined || lstatSync(path, { throwIfNoEntry: false }) === undefined) return;
+  if (!isDirectory(path)) yield path;
+  else for (const name of readdirSync(path)) if (name !== 'lost+found') yield* filesIn(join(path, name));
+}
+
+/** The operator's links to other disks, which the new directory gets too. It cannot take the place of a mount. */
+function linksIn(dataDirectory: string): { readonly name: string; readonly disk: string }[] {
+  if (!existsSync(dataDirectory)) return [];
+  return otherDisksIn(dirname(dataDirectory), [basename(dataDirectory)]).map((path) => {
+    if (path === dataDirectory)
+      throw new BackupProblem(
+        `data-dir ${JSON.stringify(path)} is a link, or where a disk is mounted. Give a directory in it with --data-dir.`,
+      );
+    if (!lstatSync(path).isSymbolicLink())
+      throw new BackupProblem(
+        `a disk is mounted at ${path}. Mount it elsewhere, and put a link to it there.`,
+      );
+    return { name: relative(dataDirectory, path), disk: realpathSync(path) };
+  });
 }
 
 export async function fillStore(

@@ -13,8 +13,8 @@ export function otherDisksIn(directory: string, names: readonly string[]): strin
       .filter(({ name }) => (depth === 1 ? names.includes(name) : !isForeign(name)))
       .flatMap((entry) => {
         const path = join(parent, entry.name);
-        const target = statSync(path, { throwIfNoEntry: false });
-        if (target === undefined) return [path];
+        if (!existsSync(path)) return [path];
+        const target = statSync(path);
         if (!target.isDirectory()) return [];
         const isOther =
           entry.isSymbolicLink() || target.dev !== statSync(parent).dev || mounts.has(realpathSync(path));

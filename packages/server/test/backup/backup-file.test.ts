@@ -6,7 +6,9 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -184,4 +186,17 @@ test('invalid arguments of a restoration', async () => {
   assert.equal((await line()).code, 0);
   assert.match((await line()).stderr, /not empty or could not be read/);
   assert.ok(readFileSync(path).equals(whole));
+});
+
+test('a restoration keeps the link to another disk, if that is empty', async () => {
+  const path = fileWith(whole);
+  const [disk, link] = [`${path}.disk`, `${path}.x/groups/files-blobs`];
+  for (const directory of [disk, `${path}.x/groups`]) mkdirSync(directory, { recursive: true });
+  symlinkSync(disk, link);
+  writeFileSync(`${disk}/identity`, '');
+  const restore = () => run(['snapshot', 'restore', path, '--data-dir', `${path}.x`]);
+  assert.match((await restore()).stderr, /not empty.*files-blobs\/identity/);
+  rmSync(`${disk}/identity`);
+  assert.equal((await restore()).code, 0);
+  assert.equal(realpathSync(link), realpathSync(disk));
 });

@@ -32,7 +32,7 @@ export async function restoreFiles(
   for await (const [blob, data] of blobsIn(blobs.read())) {
     if (!restoredHolders(blob, disks.length).includes(site.members.indexOf(site.self))) continue;
     const path = join(directory, blobPath(blob));
-    if (!folders.has(dirname(path))) mkdirSync(dirname(path), { mode: 0o700 });
+    if (!folders.has(dirname(path))) mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     folders.add(dirname(path));
     batch.push([path, BLOB_FORMAT.encode(blob, data)]);
     const bytes = batch.reduce((sum, [, file]) => sum + file.length, 0);
