@@ -199,7 +199,7 @@ test('a new member and one that was away get the database after the log is trimm
 test('PG12 a member that was away gets only the WAL that it has missed', {
   skip: skipLong,
 }, async (context) => {
-  const cluster = await prepared(context);
+  const cluster = await prepared(context, { extraFlags: ['--snapshot-count=50'] });
   const primary = await cluster.start();
   const away = cluster.others(primary)[0]!;
   await valueAt(primary.url, BULK_INSERT);
