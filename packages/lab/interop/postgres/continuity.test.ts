@@ -109,6 +109,7 @@ describe('PostgreSQL across changes of the primary', { skip, timeout: SUITE_TIME
     // The slot restarts where transactions are open, so it needs its snapshot.
     const first = await sessionAfter('begin; insert into events values (1)');
     await sql('checkpoint');
+    assert.equal(await changes(), '');
     const second = await sessionAfter('begin; insert into events values (2)');
     await first.query('commit');
     await sql('checkpoint');
@@ -216,7 +217,7 @@ describe('PostgreSQL across changes of the primary', { skip, timeout: SUITE_TIME
     const writer = await sessionAfter("create table notes as select 'answered' as note", primary.url);
     const inside = await behindGate(primary);
     const flushers = await inside.query(
-      "select pid from pg_stat_activity where backend_type = 'walwriter' or query = 'execute probe'",
+      "select pid from pg_stat_activity where backend_type = 'walwriter' or query like 'execute probe%'",
     );
     const ids = flushers.flat().map(Number);
     // The commit stays in PostgreSQL's memory, and its answer waits at the gate.

@@ -30,14 +30,17 @@ const SLOTS = `select json_build_object(
     'nextTransactionId', pg_snapshot_xmax(pg_current_snapshot())::text::int8)`;
 
 /**
- * A change is in the WAL before a session can see it. That goes for commits, and for sequences, whose numbers one open
- * transaction logs for all. The probe flushes all WAL, by an empty message behind it. Before version 17 only a message
- * in a transaction of its own is flushed.
+ * A change is in the WAL before a session can see it. A commit becomes visible by changing the snapshot. A sequence's
+ * numbers are visible while the transaction that has logged them is still open, and has an id. In both cases the probe
+ * flushes all WAL, by an empty message behind it. Other WAL, such as that of pruning, holds up no answer. Before
+ * version 17 only a message in a transaction of its own is flushed.
  */
 function probeSql(major: number): string {
   const flush =
     major >= 17 ? "pg_logical_emit_message(false, '', '', true)" : "pg_logical_emit_message(true, '', '')";
-  return `prepare probe as select case when pg_current_wal_insert_lsn() > pg_current_wal_flush_lsn()
+  return `prepare probe(text) as select pg_current_snapshot()::text,
+    case when pg_current_wal_insert_lsn() > pg_current_wal_flush_lsn()
+      and (pg_current_snapshot()::text <> $1 or age(pg_snapshot_xmin(pg_current_snapshot())::xid) > 0)
     then ${flush} else pg_current_wal_flush_lsn() end,
     exists (select from pg_get_replication_slots() where ${IS_KEPT}); prepare slots as ${SLOTS}`;
 }
@@ -45,6 +48,8 @@ function probeSql(major: number): string {
 export class CommitProbe {
   private readonly server: ServerProcess;
   private connection: SqlConnection | undefined;
+  /** Of the last probe that succeeded. It has only digits, colons and commas. */
+  private snapshot = '';
   /** Probes run in turn. */
   private last: Promise<unknown> = Promise.resolve();
 
@@ -69,7 +74,10 @@ export class CommitProbe {
         });
         await this.connection.query(probeSql(this.server.directory.programs.major));
       }
-      const [lsn = '', hasSlots] = await this.connection.row('execute probe');
+      const [snapshot = '', lsn = '', hasSlots] = await this.connection.row(
+        `execute probe('${this.snapshot}')`,
+      );
+      this.snapshot = snapshot;
       const seen = hasSlots === 't' ? JSON.parse(await this.connection.value('execute slots')) : NO_SLOTS;
       return { ...seen, slots: seen.slots ?? [], lsn: parseLsn(lsn) };
     } catch (error) {
