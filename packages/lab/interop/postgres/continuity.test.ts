@@ -270,7 +270,7 @@ describe('PostgreSQL across changes of the primary', { skip, timeout: SUITE_TIME
       assert.equal(await valueAt(next.url, `select pg_xact_status('${transactionId}')`), 'aborted');
       await eventually('the lock ends', () => holder.stream.destroyed);
       await ended;
-      assert.match(old.log(), /ended 1 sessions with advisory locks/);
+      await eventually('the log says why', () => old.log().includes('ended 1 sessions with advisory locks'));
     } finally {
       cluster.network.heal();
     }
