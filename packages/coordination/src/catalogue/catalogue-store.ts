@@ -2,7 +2,6 @@
  * The catalogue's records, their rows in the backend, and the indexes that blocking reads compare. Changes are collected and then kept
  * or undone together. Knows no rules about what may change.
  */
-import { assert } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
 import type { Losses } from '../sessions/node-checks.ts';
 import type { ChangeWaiters } from '../state/change-waiters.ts';
@@ -227,6 +226,5 @@ export class CatalogueStore {
 function keyOf(kind: RecordKind, facts: unknown): string {
   if (kind === 'nodes') return plain((facts as CatalogueNode).name);
   const { node, id } = facts as CatalogueService | CatalogueCheck;
-  assert(node !== '', 'services and checks are on a node');
   return onNode(node, id);
 }

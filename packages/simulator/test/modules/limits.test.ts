@@ -117,3 +117,10 @@ test('finds a planted bug: queue time can pass 2^53', (context) => {
   });
   assert.throws(() => search('queues'), /a varint is a safe integer/);
 });
+
+test('catalogue: a node without a name can have a check', () => {
+  const run = new ModuleRun('catalogue', 1);
+  const node = { name: '', id: '', address: '', member: '1'.repeat(16) };
+  run.commit({ module: 'catalogue', kind: 'change', steps: [{ kind: 'setNode', node }] });
+  assert.ok(!isRefusal(run.commit({ module: 'catalogue', kind: 'assign', epoch: 1, silent: [node.member] })));
+});
