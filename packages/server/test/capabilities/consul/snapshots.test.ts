@@ -94,3 +94,26 @@ test('the limit of a value can be raised, and each refusal names its flag', LIMI
   assert.match(await put(4_000_000), /too large.*--max-request-bytes/);
   assert.match(await put(4_000_001), /too large.*--consul-kv-max-value-size/);
 });
+
+test('a restore leaves held keys, and brings none back that would have ended', LIMIT, async (t) => {
+  const member = (await consulCluster(t)).members[0]!;
+  const consul = clientOf(member);
+  const lock = async (name: string, Behavior: string): Promise<string> => {
+    const body = JSON.stringify({ Behavior, LockDelay: '1ms', Checks: [] });
+    const { ID } = JSON.parse((await consul.send('PUT /v1/session/create', { body })).text);
+    assert.equal((await consul.send(`PUT /v1/kv/${name}?acquire=${ID}`)).text.trim(), 'true');
+    return ID;
+  };
+  const synod = async (line: string) =>
+    (await run(t, [`--endpoints=127.0.0.1:${member.running!.clientPorts[0]}`, ...line.split(' ')])).stdout;
+  const lease = (await synod('lease grant 600')).split(' ')[1];
+  await synod(`put leased-before x --lease ${lease}`);
+  const ended = await lock('ephemeral', 'delete');
+  const body = Buffer.from(await (await fetch(`http://127.0.0.1:${consul.port}/v1/snapshot`)).bytes());
+  await consul.send(`PUT /v1/session/destroy/${ended}`);
+  await consul.send('DELETE /v1/kv/leased-before');
+  await synod(`put leased-after x --lease ${lease}`);
+  await lock('held', 'release');
+  assert.equal((await consul.send('PUT /v1/snapshot', { body })).status, 200);
+  assert.deepEqual(JSON.parse((await consul.send('/v1/kv/?keys')).text), ['held', 'leased-after']);
+});

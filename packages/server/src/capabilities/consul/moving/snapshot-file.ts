@@ -10,7 +10,7 @@ import { ConsulError } from '../calls/consul-error.ts';
 import { JsonFields } from '../calls/json.ts';
 import { bytesHead, packed, Unpacker } from './message-pack.ts';
 
-export const RECORD_TYPE = { registration: 0, key: 2, tombstone: 5 } as const;
+export const RECORD_TYPE = { registration: 0, key: 2, session: 3, tombstone: 5 } as const;
 
 export interface SnapshotRecord<Fields = object> {
   readonly type: number;
@@ -80,7 +80,7 @@ export async function readSnapshot(
     const index = new JsonFields(state.value()).unsigned('LastIndex');
     for (let count = 1; !state.isAtEnd; count++) {
       const [type, value] = [state.unsigned(1), state.value()];
-      if (type === RECORD_TYPE.key || type === RECORD_TYPE.registration)
+      if (type === RECORD_TYPE.key || type === RECORD_TYPE.registration || type === RECORD_TYPE.session)
         take({ type, fields: new JsonFields(value) });
       if (count % RECORDS_A_TURN === 0) await nextTurn();
     }

@@ -8,6 +8,8 @@ import {
   type Key,
   type KeyRecord,
   NO_FLAGS,
+  NO_LEASE,
+  NO_SESSION,
   plain,
 } from '@synod/coordination';
 import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
@@ -55,10 +57,16 @@ export class SnapshotRestore {
     try {
       const keys = new Map<Key, DatedImport>();
       const nodes: Registrations = new Map();
+      /** Sessions whose keys end with them. They stand before the keys. */
+      const deleting = new Set<string | undefined>();
       const lastIndex = await readSnapshot(call.bodyStream, this.limits.storeBytesMax, ({ type, fields }) => {
         if (type === RECORD_TYPE.registration) return addRegistration(nodes, fields);
-        const change = this.changeOf(fields);
-        keys.set(change.key, change);
+        if (type === RECORD_TYPE.session) {
+          if (fields.text('Behavior') === 'delete') deleting.add(fields.text('ID'));
+        } else if (!deleting.has(fields.text('Session'))) {
+          const change = this.changeOf(fields);
+          keys.set(change.key, change);
+        }
       });
       const index = countOf(lastIndex);
       await this.restoreKeys(call, keys, index);
@@ -103,7 +111,9 @@ export class SnapshotRestore {
     for (const [, record] of present) {
       const { key } = record;
       const wanted = keys.get(key)?.record;
-      if (wanted === undefined)
+      // Its holder relies on it, and is not told of a restore.
+      if (record.lease !== NO_LEASE || (record.lock?.session ?? NO_SESSION) !== NO_SESSION) keys.delete(key);
+      else if (wanted === undefined)
         keys.set(key, { key, record: undefined, modRevision: revision, changesOthers: true });
       else if (isSame(record, wanted)) keys.delete(key);
     }

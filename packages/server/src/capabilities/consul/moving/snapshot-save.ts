@@ -2,12 +2,13 @@
 import { pipeline } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { constants, createGzip } from 'node:zlib';
-import { catalogueModule, type KeyRecord, NO_FLAGS } from '@synod/coordination';
+import { catalogueModule, type KeyRecord, NO_FLAGS, NO_LEASE } from '@synod/coordination';
 import type { KeyReads } from '@synod/coordination/batches/batches.ts';
 import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
 import type { Catalogue } from '@synod/coordination/catalogue/catalogue.ts';
 import type { StateBackup } from '@synod/coordination/service/service-api.ts';
 import { NODE_ALIVE } from '@synod/coordination/sessions/node-checks.ts';
+import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
 import { BackupWriter } from '../../../backup/backup-format.ts';
 import type { ConsulAnswer } from '../calls/answer.ts';
 import { type ConsulCall, promised, readModule } from '../calls/consul-call.ts';
@@ -21,10 +22,14 @@ import { RECORD_TYPE, type SnapshotRecord, snapshotArchive } from './snapshot-fi
 export async function saveSnapshot(call: ConsulCall, names: KvNames): Promise<ConsulAnswer> {
   const { service, member } = call;
   const catalogue = await call.read(catalogueModule, (state) => state);
-  // In one turn, so that both are of one moment.
+  const sessions = await readModule(service, sessionsModule, false, (state) => state);
+  // Restored without its lease or session, such a key would never end.
+  const lasts = ({ lease, lock }: KeyRecord): boolean =>
+    lease === NO_LEASE && (lock && sessions.find(lock.session))?.atEnd !== 'delete';
+  // In one turn, so that all are of one moment.
   const { index, keys, registrations } = await readModule(service, batchesModule, false, (batches) => ({
     index: Math.max(batches.keys.revision, ...Object.values(catalogue.indexes)),
-    keys: namedRecords(batches.keys, names),
+    keys: namedRecords(batches.keys, names).filter(([, record]) => lasts(record)),
     registrations: [...registrationsOf(catalogue, member.datacenter)],
   }));
   function* records(): Generator<SnapshotRecord> {
