@@ -80,7 +80,7 @@ async function initialize(directory: ServerDirectory): Promise<void> {
   const locale =
     directory.programs.major >= 17 ? ['--locale-provider=builtin', '--builtin-locale=C.UTF-8'] : [];
   const characters = process.platform === 'linux' ? 'C.UTF-8' : 'UTF-8';
-  await directory.run('initdb', [
+  const args = [
     `--pgdata=${directory.inside}/data`,
     `--username=${MEMBER_NAME}`,
     '--auth=reject',
@@ -90,7 +90,28 @@ async function initialize(directory: ServerDirectory): Promise<void> {
     ...locale,
     '--data-checksums',
     '--no-sync',
-  ]);
+  ];
+  await directory.run('initdb', args).catch((error: Error) => {
+    if (!error.message.includes('could not look up effective user ID')) throw error;
+    return initializeWithoutName(directory, args);
+  });
+}
+
+/** Only `initdb` needs its user to have a name. A container may have none, so nss_wrapper makes one up. */
+async function initializeWithoutName(directory: ServerDirectory, args: readonly string[]): Promise<void> {
+  const [uid, gid] = [process.getuid?.(), process.getgid?.()];
+  directory.writeFile('passwd', `postgres:x:${uid}:${gid}::/:/bin/false\n`);
+  const variables = {
+    LD_PRELOAD: 'libnss_wrapper.so',
+    NSS_WRAPPER_PASSWD: join(directory.path, 'passwd'),
+    NSS_WRAPPER_GROUP: '/etc/group',
+  };
+  await directory.run('initdb', args, variables).catch(({ message }: Error) => {
+    if (!message.includes('libnss_wrapper')) throw new Error(message);
+    throw new Error(
+      `a new database needs a user with a name, and user ${uid} has none. Add it to /etc/passwd, or install the package libnss-wrapper`,
+    );
+  });
 }
 
 function createRoleAndDatabase(server: ServerProcess, password: string): Promise<void> {

@@ -148,11 +148,16 @@ export class ServerDirectory {
   }
 
   /** The program gets none of the member's environment, and no signal from its terminal. */
-  spawn(program: string, args: readonly string[]): ChildProcess {
+  spawn(program: string, args: readonly string[], variables: NodeJS.ProcessEnv = {}): ChildProcess {
     const { directory, account } = this.programs;
     return spawnWithoutFiles(join(directory, program), args, {
       cwd: '/',
-      env: { LC_ALL: 'C', PATH: '/usr/bin:/bin', LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'] },
+      env: {
+        LC_ALL: 'C',
+        PATH: '/usr/bin:/bin',
+        LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'],
+        ...variables,
+      },
       stdio: ['ignore', 'ignore', 'pipe', this.descriptor],
       detached: true,
       uid: account?.uid,
@@ -161,8 +166,8 @@ export class ServerDirectory {
   }
 
   /** Runs a program to its end. Rejects with what it has printed. */
-  async run(program: string, args: readonly string[]): Promise<void> {
-    const child = this.spawn(program, args);
+  async run(program: string, args: readonly string[], variables?: NodeJS.ProcessEnv): Promise<void> {
+    const child = this.spawn(program, args, variables);
     const [printed, [code]] = await Promise.all([child.stderr?.toArray() ?? [], once(child, 'close')]);
     if (code !== 0) throw new Error(`${program} failed: ${printed.join('').trim().replace(/\s+/g, ' ')}`);
   }
