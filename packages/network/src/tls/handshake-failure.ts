@@ -26,7 +26,7 @@ const PROTOCOL_REASONS: Readonly<Record<string, string>> = {
   ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: 'it showed no certificate, and one is required here',
   ERR_SSL_HTTP_REQUEST: 'plaintext came to an address that speaks TLS; use https://',
   ERR_SSL_WRONG_VERSION_NUMBER:
-    'plaintext came to an address that speaks TLS, or the other way round; use https:// on both sides',
+    'plaintext came to an address that speaks TLS, or the other way round; use TLS (https:// or tls://) on both sides',
   ERR_SSL_NO_SHARED_CIPHER: 'both sides have no cipher suite in common (--cipher-suites)',
   ERR_SSL_UNSUPPORTED_PROTOCOL:
     'both sides have no version of TLS in common (--tls-min-version, --tls-max-version)',

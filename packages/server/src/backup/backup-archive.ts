@@ -60,7 +60,7 @@ export async function* archivePieces(compressed: AsyncIterable<Uint8Array>): Asy
   }
 }
 
-/** Unpacks the backup into a temporary file without a name. It is empty if the archive has none. */
+/** Unpacks the backup into a temporary file without a name. Rejects if the archive has none. */
 export async function unpackBackup(archive: FileHandle): Promise<FileHandle> {
   const path = join(tmpdir(), `synod-${randomUUID()}`);
   const file = await open(path, 'wx+', 0o600);
@@ -70,6 +70,10 @@ export async function unpackBackup(archive: FileHandle): Promise<FileHandle> {
       archive.createReadStream({ start: 0, autoClose: false }),
     ))
       if (owner === BACKUP_OWNER) await file.appendFile(bytes);
+    if ((await file.stat()).size === 0)
+      throw new Error(
+        'the archive has no backup of Synod. Restore it into a running cluster, with the program that saved it',
+      );
     return file;
   } catch (error) {
     await file.close();

@@ -5,7 +5,7 @@
 
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { CAPABILITIES } from '../capabilities/list.ts';
-import { withHome } from '../flags/home-path.ts';
+import { pathWithHome } from '../flags/home-path.ts';
 import { withoutPasswords } from '../log/without-passwords.ts';
 import type { CommandTable } from './command-table.ts';
 import type { DevOptions } from './dev/dev-options.ts';
@@ -145,7 +145,7 @@ function addRebuild(program: Command): void {
     .command('rebuild')
     .description('make a stopped member fetch all its data from the others at its next start')
     .showHelpAfterError("See 'synod rebuild --help'.")
-    .requiredOption('--data-dir <directory>', 'data directory of the member', directory)
+    .requiredOption('--data-dir <directory>', 'data directory of the member', pathWithHome)
     .option('--yes', 'do not ask for confirmation')
     .option('--from-journal', 'rebuild the data from the member’s own journal, if it is complete')
     .option('--group <name>', 'rebuild the store of this group instead')
@@ -171,7 +171,7 @@ function addDev(program: Command): void {
     .showHelpAfterError("See 'synod dev --help'.")
     .option('--members <n>', 'number of members', wholeNumber(1, MEMBERS_MAX), 3)
     .option('--base-port <port>', 'client port of the first member', wholeNumber(1, PORT_MAX), 2379)
-    .option('--data-dir <directory>', 'parent of the members’ data directories', directory, '.synod')
+    .option('--data-dir <directory>', 'parent of the members’ data directories', pathWithHome, '.synod')
     .addOption(
       new Option('--consensus <protocol>', 'consensus protocol').choices(['raft', 'paxos']).default('raft'),
     )
@@ -181,6 +181,7 @@ function addDev(program: Command): void {
         .argParser(addDevChoices),
     )
     .option('--cors <origins>', 'web origins that may use the JSON gateway, such as http://localhost:5173')
+    .option('--host-whitelist <names>', 'host names for HTTP besides those of this machine')
     .option('--no-dashboard', 'do not serve the dashboard')
     .option('--no-restart', 'do not restart members that die')
     .option('--verbose', 'show the complete logs, not only warnings')
@@ -250,10 +251,6 @@ function addSim(program: Command): void {
       const { sim } = await import('./sim/sim.ts');
       process.exitCode = await sim(words);
     });
-}
-
-function directory(text: string): string {
-  return withHome('data-dir', text);
 }
 
 function fail(message: string): never {

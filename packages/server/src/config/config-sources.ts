@@ -2,7 +2,7 @@
 
 import { refuse } from '../flags/config-problem.ts';
 import type { GivenValue } from '../flags/flag-table.ts';
-import { withHome } from '../flags/home-path.ts';
+import { pathWithHome } from '../flags/home-path.ts';
 import { flagsOfFile } from './file-flags.ts';
 import { flagsOfArguments, flagsOfEnvironment, type GivenFlags } from './given-flags.ts';
 
@@ -45,7 +45,7 @@ export function givenConfig(sources: ConfigSources, warn: (message: string) => v
 
 function contentOf(file: string, { readFile }: ConfigSources): string | Uint8Array {
   try {
-    return readFile(withHome('config-file', file));
+    return readFile(pathWithHome(file));
   } catch (error) {
     refuse(`cannot read the configuration file ${file}: ${(error as Error).message}`);
   }

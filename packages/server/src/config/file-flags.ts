@@ -34,7 +34,8 @@ export function flagsOfFile(file: string | Uint8Array, path: string, warn: Warn)
     const where = group === undefined ? path : `${group} of ${path}`;
     if (name === undefined) {
       const meant = group === undefined ? closestFlag(key) : closestKey(group, key);
-      if (meant === undefined) warn(`unknown key "${key}" in ${where} is ignored`);
+      const hint = flagNamed(key) === undefined ? '' : ': it counts only if it is not indented';
+      if (meant === undefined) warn(`unknown key "${key}" in ${where} is ignored${hint}`);
       else mistyped.push(`unknown key "${key}" in ${where}. Did you mean ${meant}?`);
     } else if (name === 'config-file') refuse(`${path}: a configuration file cannot name another one`);
     else if (name !== IGNORED && !isEmpty(value)) {
@@ -49,15 +50,16 @@ export function flagsOfFile(file: string | Uint8Array, path: string, warn: Warn)
     }
   }
   if (mistyped.length > 0) refuse(mistyped.join(' '));
+  if (values.size === 0)
+    refuse(
+      `${path} has no settings, so this member would begin a new cluster. Give flags such as "name: m1", not indented, or leave out --config-file.`,
+    );
   return values;
 }
 
 function* settingsOf(file: string | Uint8Array, path: string, warn: Warn): Generator<Setting> {
   const content = contentOf(file, path, warn);
-  if (content === null)
-    refuse(
-      `${path} has no settings, so this member would begin a new cluster. Fill it in, or leave out --config-file.`,
-    );
+  if (content === null) return;
   if (typeof content === 'string' && /(^|\s)ETCD_\w+=/.test(content))
     refuse(`${path} has variables, not YAML: give them to the process, as with EnvironmentFile= in its unit`);
   if (!isMapping(content)) refuse(`${path} must hold flags and their values, such as "name: m1"`);

@@ -1,16 +1,21 @@
-/** `~` in the values of flags. No shell expands it in a file, in a unit of systemd, or after `--flag=`. */
+/** `~` in paths. No shell expands it in a file, in a unit of systemd, or after `--flag=`. */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { refuse } from './config-problem.ts';
 
 const TAKES_PATH = /(^|-)(dir|file|bin|cert|key|cacert|backup-target|log-outputs)$/;
 
-/** A path that exists as it is written stays so: earlier releases put their data into a directory named `~`. @throws ConfigFailure */
+/** The value of a flag, which may be a path. @throws ConfigFailure */
 export function withHome(flag: string, text: string): string {
-  if (!/^~(\/|$)/.test(text) || !TAKES_PATH.test(flag) || existsSync(text)) return text;
+  return TAKES_PATH.test(flag) ? pathWithHome(text) : text;
+}
+
+/** A path that exists as it is written stays so: earlier releases put their data into a directory named `~`. @throws ConfigFailure */
+export function pathWithHome(path: string): string {
+  if (!/^~(\/|$)/.test(path) || existsSync(path)) return path;
   try {
-    return homedir() + text.slice(1);
+    return homedir() + path.slice(1);
   } catch {
-    refuse(`--${flag} begins with ~, and this user has no home directory. Give the whole path.`);
+    refuse(`${path} begins with ~, and this user has no home directory. Give the whole path.`);
   }
 }

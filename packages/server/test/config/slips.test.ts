@@ -38,7 +38,7 @@ test('a second document is refused, unless one of them is empty', () => {
 });
 
 test('a file without settings is refused', () => {
-  for (const text of ['', '\n', '# name: a\n', '---\n'])
+  for (const text of ['', '\n', '# name: a\n', '---\n', '{}', 'name:', 'etcd:\n  name: a'])
     assert.match(refused(...inFile(text)).message, /^f has no settings/);
 });
 

@@ -68,8 +68,10 @@ const IS_PAST_LIMIT = {
   leases: ({ kind, ttlSeconds }) => kind === 'grant' && ttlSeconds > keyLimits.LEASE_TTL_SECONDS_MAX,
   sessions: ({ leaseSeconds }) => leaseSeconds > keyLimits.LEASE_TTL_SECONDS_MAX,
   members: ({ kind, isLearner, learnersMax }) => kind === 'add' && isLearner && learnersMax === 0,
-  queues: ({ kind, receipts }) =>
-    kind === 'hide' && receipts.every(({ hiddenMs }) => hiddenMs > queueLimits.HIDDEN_MS_MAX),
+  queues: ({ kind, demand, receipts }) =>
+    kind === 'hide' &&
+    demand === 'held' &&
+    receipts.every(({ hiddenMs }) => hiddenMs > queueLimits.HIDDEN_MS_MAX),
   files: ({ kind, input }) =>
     input.body?.size > fileLimits.FILE_BYTES_MAX ||
     (kind === 'put' && input.key.length > fileLimits.KEY_BYTES_MAX) ||

@@ -1,4 +1,5 @@
 /** Finds the target for an address. */
+import { pathWithHome } from '../../flags/home-path.ts';
 import type { BackupTarget } from './backup-target.ts';
 import { DirectoryTarget } from './directory-target.ts';
 import { s3Place, type TargetVariables } from './s3-place.ts';
@@ -7,5 +8,5 @@ import { S3Target } from './s3-target.ts';
 /** @throws BackupProblem */
 export function openTarget(address: string, variables: TargetVariables): BackupTarget {
   const place = s3Place(address, variables);
-  return place === undefined ? new DirectoryTarget(address) : new S3Target(place);
+  return place === undefined ? new DirectoryTarget(pathWithHome(address)) : new S3Target(place);
 }

@@ -14,6 +14,7 @@ export interface DevOptions {
   readonly verbose?: boolean;
   readonly dashboard?: boolean;
   readonly cors?: string;
+  readonly hostWhitelist?: string;
   /** Of DEV_CHOICES. */
   readonly with?: readonly string[];
 }
@@ -50,7 +51,12 @@ const OWN_HOSTS = '127.0.0.1,localhost,*.localhost,host.docker.internal,host.con
 export function startFlags(
   spec: DevMemberSpec,
   all: readonly DevMemberSpec[],
-  { consensus, verbose, cors }: Pick<DevOptions, 'consensus' | 'verbose' | 'cors'>,
+  {
+    consensus,
+    verbose,
+    cors,
+    hostWhitelist,
+  }: Pick<DevOptions, 'consensus' | 'verbose' | 'cors' | 'hostWhitelist'>,
 ): string[] {
   const flags: Readonly<Record<string, string>> = {
     name: spec.name,
@@ -65,7 +71,7 @@ export function startFlags(
     'log-format': 'json',
     'log-level': verbose === true ? 'info' : 'warn',
     consensus,
-    'host-whitelist': OWN_HOSTS,
+    'host-whitelist': [OWN_HOSTS, hostWhitelist ?? []].flat().join(),
     cors: cors ?? 'none',
     ...(spec.dashboardUrl && {
       'listen-dashboard-urls': spec.dashboardUrl,

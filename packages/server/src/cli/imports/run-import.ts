@@ -99,7 +99,7 @@ async function follow(
       report.progress.show(() => `${mendedCount} changes in the last round`);
     } catch (error) {
       const { message } = error as Error;
-      if (message !== trouble) report.complain(`${message}. Trying again`);
+      if (message !== trouble) report.complain(`tries again, because ${message}`);
       trouble = message;
       isBehind = true;
     }

@@ -1,6 +1,6 @@
 /** How the commands for other protocols than etcd's connect: plain, or over TLS with the files of their options. */
 import type { Duplex } from 'node:stream';
-import { clientCertificateText, dial, type NameOfSetting, type TlsOptions } from '@synod/client/dial.ts';
+import { clientCertificateText, dial, type TlsOptions } from '@synod/client/dial.ts';
 import { readCertificateFiles } from '../client/certificate-files.ts';
 import { CommandFailure } from '../client/command-failure.ts';
 import { EXIT_FAILED, EXIT_USAGE } from '../process/exit-codes.ts';
@@ -25,7 +25,7 @@ export class ToolDialer {
   readonly place: DialedPlace;
   readonly isSecure: boolean;
   private readonly tls: TlsOptions;
-  private readonly nameOf: NameOfSetting;
+  readonly nameOf: (setting: string) => string;
 
   /** `prefix`: of the options that name the files. @throws CommandFailure */
   constructor(place: DialedPlace, { cacert = '', cert = '', key = '' }: TlsFiles = {}, prefix = '--') {
@@ -70,7 +70,8 @@ export class ToolDialer {
   /** For a server that ends the connection before its first answer. With TLS 1.3, it refuses a certificate like that. */
   get hangUpAdvice(): string {
     if (!this.isSecure) return `if it speaks TLS, give ${this.nameOf('cacert')}`;
-    return clientCertificateText({ hasCertificate: this.tls.certificate !== undefined, nameOf: this.nameOf });
+    const hasCertificate = this.tls.certificate !== undefined;
+    return `unless it has just stopped, ${clientCertificateText({ hasCertificate, nameOf: this.nameOf })}`;
   }
 
   failure(cause: string): CommandFailure {

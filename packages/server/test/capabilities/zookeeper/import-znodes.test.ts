@@ -108,7 +108,7 @@ test('follows the source until it is stopped, also over a restart of the target'
   const command = new SynodProcess(t, [...words, '--follow', '--source-auth=owner:secret']);
   await command.line(/^following/);
   await targetCluster.stop(targetCluster.members[0]!);
-  await command.line(/Trying again/);
+  await command.line(/tries again/);
   await targetCluster.start(targetCluster.members[0]!);
   await command.line(/^following/);
   const target = await clientOf(t, targetCluster);

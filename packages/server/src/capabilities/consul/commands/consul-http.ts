@@ -113,7 +113,7 @@ export class ConsulHttp {
     const line = body.toString('utf8', 0, 1_000).trim().split('\n')[0];
     throw new CommandFailure(
       EXIT_FAILED,
-      `${method} ${dialer.name}${path.replace(/\?.*/, '')}: ${status} ${line}`,
+      `${method} ${dialer.name}${path.replace(/\?.*/, '')}: ${status} ${line}${status === 403 ? `. Check ${dialer.nameOf('token')}` : ''}`,
     );
   }
 }

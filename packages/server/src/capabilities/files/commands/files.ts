@@ -153,6 +153,10 @@ export const filesPurge = clientCommand({
   examples: ['synod files purge site/.env'],
   async run(context) {
     const { bucket, key } = placeOf(firstWord(context, 'one path'));
+    if (key === '' || key.endsWith('/'))
+      throw badArguments(
+        'purge takes one file, not a bucket or a folder. For those, use `files rm` and `files empty-trash`',
+      );
     const output = await callFiles(context, 'purge', { bucket, key });
     const kept = `${bucket}/${key} was copied or moved, and another key still has its data: purge that one too`;
     report(context, output, [output.isKeptElsewhere ? kept : `Purged ${bucket}/${key}`]);

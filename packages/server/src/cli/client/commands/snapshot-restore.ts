@@ -2,6 +2,7 @@
 import { BackupFile } from '../../../backup/backup-file.ts';
 import { BackupProblem } from '../../../backup/backup-problem.ts';
 import { ConfigFailure } from '../../../flags/config-problem.ts';
+import { pathWithHome } from '../../../flags/home-path.ts';
 import { restoreBackup } from '../../../member/restore-backup.ts';
 import { StartFailure } from '../../../member/start-failure.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
@@ -26,7 +27,7 @@ start the members with the same flags. Use a new token, so that members of the o
     --initial-advertise-peer-urls http://10.0.0.1:2380 --bump-revision 1000000000 --mark-compacted`,
   ],
   async run({ words, flags, terminal, say }) {
-    const [path, ...more] = words;
+    const [path, ...more] = words.map(pathWithHome);
     if (path === undefined || more.length > 0)
       throw badArguments('snapshot restore requires exactly one argument');
     const tell = (share: number): void => terminal.progress(`restoring: ${Math.floor(100 * share)} %`);

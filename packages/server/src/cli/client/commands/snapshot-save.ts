@@ -7,6 +7,7 @@ import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { streamedAnswers } from '@synod/client/streamed-answers.ts';
+import { pathWithHome } from '../../../flags/home-path.ts';
 import { EXIT_ABORTED, EXIT_OK } from '../../process/exit-codes.ts';
 import type { Terminal } from '../../process/terminal.ts';
 import { clientCommand } from '../client-command.ts';
@@ -25,7 +26,7 @@ export const snapshotSave = clientCommand({
   places: ['file'],
   examples: ['synod --endpoints 10.0.0.1:2379 snapshot save backup.db'],
   async run({ words, globals, isGiven, client, terminal, say }) {
-    const [path, ...more] = words;
+    const [path, ...more] = words.map(pathWithHome);
     if (path === undefined || more.length > 0) throw badArguments('snapshot save expects one argument');
     if (client.options.endpoints.length > 1)
       throw badArguments(

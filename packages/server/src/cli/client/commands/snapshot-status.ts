@@ -4,6 +4,7 @@ import { BackupImage } from '@synod/coordination';
 import { BackupFile } from '../../../backup/backup-file.ts';
 import { BACKUP_VERSION } from '../../../backup/backup-format.ts';
 import { BackupProblem } from '../../../backup/backup-problem.ts';
+import { pathWithHome } from '../../../flags/home-path.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
 import type { Terminal } from '../../process/terminal.ts';
 import { clientCommand } from '../client-command.ts';
@@ -17,7 +18,7 @@ number of rows, the size, and the version of the format.`,
   places: ['file'],
   examples: ['synod snapshot status backup.db', 'synod snapshot status backup.db -w table'],
   async run({ words, globals, terminal, print }) {
-    const [path, ...more] = words;
+    const [path, ...more] = words.map(pathWithHome);
     if (path === undefined || more.length > 0)
       throw badArguments('snapshot status requires exactly one argument');
     try {
