@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { buildFindings, PLATFORM } from '../../../src/capabilities/postgres/server/builds.ts';
 import { findPrograms } from '../../../src/capabilities/postgres/server/programs.ts';
+import { ServerDirectory } from '../../../src/capabilities/postgres/server/server-directory.ts';
 import { scratchDirectory } from '../../cli/synod-process.ts';
 
 const ANY = { binDirectory: undefined, systemUser: undefined };
@@ -53,6 +54,15 @@ test('refuses a build that lacks a feature of the founder’s, and takes it for 
     /98 with zstd, which the build in/,
   );
   assert.equal((await findPrograms(choice, database)).directory, choice.binDirectory);
+});
+
+test('a member that joins changes to the build that the database needs', async (context) => {
+  const needed = install(context, 96);
+  install(context, 99);
+  const directory = new ServerDirectory(scratchDirectory(context), await findPrograms(ANY));
+  context.after(() => directory.close());
+  await directory.fit({ major: 96, platform: PLATFORM, features: [] }, ANY);
+  assert.equal(directory.programs.directory, needed);
 });
 
 test('health fails if a member cannot read what the primary may write, and warns of other differences', () => {
