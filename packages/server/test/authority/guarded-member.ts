@@ -9,8 +9,10 @@ import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { CALLS } from '@synod/client/rpc.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { SimpleTokens } from '@synod/coordination/service/simple-tokens.ts';
+import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
+import { until } from '@synod/network/test/until.ts';
 import { jsonToProtobuf } from '../../src/capabilities/keys/gateway/json-to-protobuf.ts';
 import { readConfig } from '../../src/config/read-config.ts';
 import { SignIns } from '../../src/dashboard/http/sign-ins.ts';
@@ -78,6 +80,8 @@ export class GuardedMember {
       await this.start(flags);
       await this.addUsers();
       await this.enable();
+      // A member is ready for keys before its queues and files are open.
+      await until(async () => (await this.own<HealthVerdict>('health judge')).isOk);
     });
     after(async () => {
       for (const client of this.clients.values()) client.close();
