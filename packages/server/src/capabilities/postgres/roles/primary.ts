@@ -45,8 +45,6 @@ export class Primary {
   private verifiers: Promise<Map<string, string>> | undefined;
   /** When the tap last had nothing to read, or a reason not to read. */
   private tapSeen = { lsn: 0, atMs: performance.now() };
-  /** When the journal last finished a write, or had none. */
-  private journalSeen = { index: 0, atMs: performance.now() };
   /** When the member last tried a new connection, and when the server last answered one. */
   private readonly admission = { triedAtMs: performance.now(), answeredAtMs: performance.now() };
   /** When the server's files are next synced. */
@@ -128,12 +126,8 @@ export class Primary {
       .catch((error) => (error instanceof SqlFailure ? answered() : undefined));
   }
 
-  /** The server does not sync, so it would notice neither a disk that hangs nor one that loses writes. */
+  /** The server does not sync, so it would not notice a disk that loses writes. */
   private watchDisk(nowMs: number): void {
-    const { durableIndex, lastIndex } = this.parts.replica.status();
-    if (durableIndex >= lastIndex || durableIndex !== this.journalSeen.index)
-      this.journalSeen = { index: durableIndex, atMs: nowMs };
-    if (nowMs - this.journalSeen.atMs > STALL_MS) throw new Error("the journal's disk does not answer");
     if (this.syncFailure !== undefined) throw this.syncFailure;
     if (nowMs > this.syncAtMs) void this.syncFiles();
   }

@@ -5,7 +5,7 @@
 import type { Reign } from '../replication/reign.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { QUORUM_CHECK_MS, QUORUM_WAIT_MS } from '../settings/limits.ts';
-import { otherVoters, type RoleParts } from './role-parts.ts';
+import { isAlone, type RoleParts } from './role-parts.ts';
 
 const END_LOCK_HOLDERS =
   "select pg_terminate_backend(pid) from pg_locks where locktype = 'advisory' and granted group by pid";
@@ -45,7 +45,8 @@ export class QuorumWatch {
       if (isConfirmed) this.confirmedAtMs = Math.max(this.confirmedAtMs, askedAtMs);
     });
     const wasInDoubt = this.isInDoubt;
-    this.isInDoubt = this.isSilent || this.isAlone;
+    // The others elect at once if their connections to the leader close.
+    this.isInDoubt = this.isSilent || isAlone(this.parts);
     if (!this.isInDoubt || wasInDoubt) return;
     // Later locks are granted behind the gate.
     this.server
@@ -66,11 +67,5 @@ export class QuorumWatch {
     // A confirmation also waits for this member's own disk. A leader that loses its quorum meanwhile steps down.
     const { role, appliedIndex, commitIndex } = this.parts.replica.status();
     return role !== 'leader' || appliedIndex >= commitIndex;
-  }
-
-  /** The others elect at once if their connections to the leader close. */
-  private get isAlone(): boolean {
-    const others = otherVoters(this.parts);
-    return others.length > 0 && !others.some(this.parts.reaches);
   }
 }

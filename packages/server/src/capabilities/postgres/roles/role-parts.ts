@@ -37,6 +37,12 @@ export function otherVoters({ replica, self }: RoleParts): MemberId[] {
   return replica.status().membership.voters.filter((id) => id !== self);
 }
 
+/** Whether there are other voters, and this member has a link to none. */
+export function isAlone(parts: RoleParts): boolean {
+  const others = otherVoters(parts);
+  return others.length > 0 && !others.some(parts.reaches);
+}
+
 /** Passes PostgreSQL's own log on. */
 export function printTo(log: Log): (line: string) => void {
   return (line) => log[complaintIn(line)?.startsWith('PANIC') ? 'error' : 'info'](`PostgreSQL: ${line}`);

@@ -32,7 +32,8 @@ import { finishFounding, found, hasRestored } from './founding.ts';
 import type { PostgresReport } from './peers.ts';
 import { Primary } from './primary.ts';
 import { recoverPrimary, skipTransactionIds } from './recovery.ts';
-import { otherVoters, type RoleParts } from './role-parts.ts';
+import { isAlone, otherVoters, type RoleParts } from './role-parts.ts';
+import { StallWatch } from './stall-watch.ts';
 import { Standby } from './standby.ts';
 import { reigns, steer } from './steering.ts';
 
@@ -66,6 +67,7 @@ export class Supervisor {
   /** The member that the primary should hand over to. */
   private successor: MemberId | undefined;
   private isStopping = false;
+  private readonly stall = new StallWatch();
 
   constructor(parts: RoleParts) {
     this.parts = parts;
@@ -88,12 +90,13 @@ export class Supervisor {
 
   report(): PostgresReport {
     const { role, isStopping, disk, parts } = this;
+    const stall = reigns(role) ? this.stall.problem : undefined;
     const lsn = this.primary?.reign.acceptedLsn ?? this.standby?.feed.replayedLsn ?? 0;
-    const problem = this.problem ?? disk.ownShortage;
+    const problem = stall ?? this.problem ?? disk.ownShortage;
     const { version, features, extras } = parts.directory.programs;
     const isClose = parts.archive.state.endLsn - lsn < TAKEOVER_LAG_BYTES_MAX;
     return {
-      role,
+      role: stall === undefined ? role : 'waiting',
       version,
       build: { features, extras },
       isFit: role === 'standby' && isClose && !isStopping && problem === undefined,
@@ -160,12 +163,22 @@ export class Supervisor {
     const { stopped, changes, archive } = this.parts;
     while (!stopped.aborted) {
       const { role } = this;
+      this.watchForStall();
       const decision = await steer(this.parts, this.report());
       if (role !== this.role) continue;
       this.takeoverAfter = decision;
       if (decision !== undefined) changes.notify();
       await changes.next(archive.state.phase === 'serving' ? WATCH_MS : RETRY_FIRST_MS);
     }
+  }
+
+  private watchForStall(): void {
+    const { parts, stall, role } = this;
+    const before = stall.problem;
+    const facts = { ...parts.replica.status(), isRecovering: role === 'recovering', isAlone: isAlone(parts) };
+    stall.see(facts, performance.now());
+    if (before === undefined && stall.problem !== undefined && reigns(role))
+      parts.log.warn(`lets another member become the primary, because ${stall.problem}`);
   }
 
   private async keepRunning(): Promise<void> {
