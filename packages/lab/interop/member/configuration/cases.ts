@@ -53,8 +53,8 @@ socket-options: {reuse-port: yes, reuse-address: true}`),
   'booleans and numbers of YAML 1.1': keys(
     'pre-vote: yes\nstrict-reconfig-check: Off\nelection-timeout: 1_500\nheartbeat-interval: 0x64\nquota-backend-bytes: 8.589934592e+09\nsnapshot-count: 023420',
   ),
-  'upper-case, repeated, merged and unknown keys, and a second document': file(
-    `x-all: &all {pre-vote: true}\n<<: *all\nNAME: old\n${FILE}---\nname: other\n`,
+  'upper-case, repeated, merged and unknown keys': file(
+    `x-all: &all {pre-vote: true}\n<<: *all\nNAME: old\n${FILE}`,
   ),
   'a byte-order mark and Windows line ends': file(`\ufeff${FILE.replaceAll('\n', '\r\n')}`),
   'a file in UTF-16': file({ utf16: FILE }),
@@ -127,6 +127,7 @@ socket-options: {reuse-port: yes, reuse-address: true}`),
 /** Synod refuses these. etcd accepts them with unwanted effects, which docs/reference/configuration.md describes. */
 export const REFUSED_BY_SYNOD: Readonly<Record<string, Given>> = {
   'a mistyped key': keys('data-dri: x'),
+  'a second document': keys('---\nname: other'),
   'v2 discovery': keys('discovery: http://127.0.0.1:9/token'),
   'a v2 proxy': keys('proxy: readonly'),
   'an invalid port in an advertised address': flags('--advertise-client-urls=http://a:99999'),
