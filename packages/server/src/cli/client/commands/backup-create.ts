@@ -11,7 +11,6 @@ import { actionsOver, type BackupActions } from '../../../backup/repository/back
 import { createBackup } from '../../../backup/repository/create-backup.ts';
 import { pruneAfter } from '../../../backup/repository/prune.ts';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.ts';
-import { pathWithHome } from '../../../flags/home-path.ts';
 import { KEY_FLAG, warnOfGaps, withRepository } from '../backup/backup-command.ts';
 import { clientCommand } from '../client-command.ts';
 import { booleanFlag } from '../flags.ts';
@@ -54,8 +53,7 @@ target lacks is written. A member without a quorum gives what it has.`,
           interrupted: terminal.interrupted,
         });
         const { address } = repository.target;
-        const target =
-          repository.target instanceof DirectoryTarget ? resolve(pathWithHome(address)) : address;
+        const target = repository.target instanceof DirectoryTarget ? resolve(address) : address;
         const warn = (what: string) => (error: Error) =>
           void terminal.error(`Warning: ${what}: ${error.message}\n`);
         await member.record({ summary, target }).catch(warn('the cluster has not heard of the backup'));
