@@ -8,6 +8,7 @@ export * from './core/core.ts';
 export type { ConsensusRole as Role } from './core/effects.ts';
 export * from './core/effects.ts';
 export type { Input } from './core/inputs.ts';
+export * from './core/links.ts';
 export * from './core/membership-codec.ts';
 export * from './core/messages.ts';
 export * from './core/ports.ts';

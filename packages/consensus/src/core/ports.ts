@@ -61,10 +61,21 @@ export interface Transport {
   /**
    * Queues one message; drops it if the queue is full, since a core expects losses. Lanes keep snapshots from delaying
    * heartbeats, and have no order among each other. The peer uses `group` to find the right replica. Default: group 0.
+   * An urgent message is small, and should overtake the others.
    */
-  send(to: MemberId, lane: Lane, bytes: Uint8Array, group?: GroupNumber): void;
+  send(to: MemberId, lane: Lane, bytes: Uint8Array, group?: GroupNumber, isUrgent?: boolean): void;
   /** Bytes queued for a peer on a lane, for senders that pace themselves. */
-  queuedBytes(to: MemberId, lane: Lane): number;
+  queuedBytes(to: MemberId, lane: Lane, group?: GroupNumber): number;
+  /** The time of urgent messages to a peer and back, or undefined if it is unknown. Time-outs adapt to it. */
+  roundTrip?(peer: MemberId): RoundTrip | undefined;
+  /** Whether a group's messages to or from a peer wait behind bytes that are still moving. They are late, not lost. */
+  isBacklogged?(peer: MemberId, group?: GroupNumber): boolean;
+}
+
+export interface RoundTrip {
+  readonly smoothedMs: number;
+  /** The mean distance of a measurement from `smoothedMs`. */
+  readonly variationMs: number;
 }
 
 /**

@@ -30,6 +30,7 @@ import {
 } from '../vocabulary/numbers.ts';
 import { CoreStepper, DurableLog, HeldSends } from './core-stepper.ts';
 import { AwaitedState, MachineDriver, type MachineDriverPorts } from './machine-driver.ts';
+import { Patience } from './patience.ts';
 import { PeerInbox } from './peer-inbox.ts';
 import { type ProposalBatch, ProposalQueue } from './proposal-queue.ts';
 import { ReadBarrier } from './read-barrier.ts';
@@ -86,6 +87,7 @@ export class Replica implements ReplicaApi {
   private appliedIndex: LogIndex;
   private leader: MemberId | undefined;
   private readonly ticks: TickWatch;
+  private readonly patience: Patience;
   /** The owner stopped the replica, or it failed. It takes no more inputs. */
   private ended = false;
 
@@ -97,6 +99,7 @@ export class Replica implements ReplicaApi {
     const { lastIndex, appliedIndex } = core.status();
     this.durable = new DurableLog(lastIndex);
     this.appliedIndex = appliedIndex;
+    this.patience = new Patience(options);
     this.reads = new ReadBarrier(options.electionTimeoutTicks);
     this.ticks = new TickWatch(options);
     this.queue = new ProposalQueue(options.transport, this.group);
@@ -160,7 +163,10 @@ export class Replica implements ReplicaApi {
     journal.attach({
       durable: (reached) => this.becameDurable(reached),
       failed: (error) => this.diskFailed(error),
-      synced: (bytes, milliseconds) => options.observer.observe({ kind: 'synced', bytes, milliseconds }),
+      synced: (bytes, milliseconds) => {
+        this.patience.synced(bytes, milliseconds);
+        options.observer.observe({ kind: 'synced', bytes, milliseconds });
+      },
     });
     this.withDisk(() => this.snapshots.removeStale());
     this.stepper.begin();
@@ -224,6 +230,16 @@ export class Replica implements ReplicaApi {
       life: this.journal.life,
       stopped: this.ended,
     };
+  }
+
+  /** The election timeout in force: the configured one, or more on a slow network or disk. */
+  get electionTimeoutTicks(): number {
+    return this.patience.ticks;
+  }
+
+  /** How long this replica's disk takes for a small write, or has taken for the current one if that is longer. */
+  get syncMs(): number {
+    return this.patience.syncMs;
   }
 
   get activity(): ReplicaActivity {

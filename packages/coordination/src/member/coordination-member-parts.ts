@@ -25,7 +25,7 @@ export interface CoordinationMemberParts {
   /** The machine's backend. */
   readonly backend: Pick<Backend, 'pendingRows' | 'pendingBytes' | 'sizes' | 'defragment'>;
   readonly clock: Clock;
-  readonly transport: Pick<Transport, 'send'>;
+  readonly transport: Pick<Transport, 'send' | 'roundTrip'>;
   /** The replica's transport, which sends no entries to members that cannot read them. */
   readonly agreedTransport: AgreedTransport;
   /** The current links to the other members. */

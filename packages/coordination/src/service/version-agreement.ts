@@ -7,8 +7,10 @@ import {
   allMembers,
   ByteReader,
   ByteWriter,
+  type GroupNumber,
   type MemberId,
   type ReplicaApi,
+  type RoundTrip,
   type Transport,
 } from '@synod/consensus';
 import type { Machine } from '../machine/machine-api.ts';
@@ -164,13 +166,21 @@ export class AgreedTransport implements Transport {
     this.agreement = agreement;
   }
 
-  send(...[to, lane, bytes, group]: Parameters<Transport['send']>): void {
+  send(...[to, lane, bytes, group, isUrgent]: Parameters<Transport['send']>): void {
     if (lane === 'call' || this.agreement === undefined || this.agreement.admits(to))
-      this.inner.send(to, lane, bytes, group);
+      this.inner.send(to, lane, bytes, group, isUrgent);
     else this.withheld.set(to, (this.withheld.get(to) ?? 0) + 1);
   }
 
-  queuedBytes(...[to, lane]: Parameters<Transport['queuedBytes']>): number {
-    return this.inner.queuedBytes(to, lane);
+  queuedBytes(...[to, lane, group]: Parameters<Transport['queuedBytes']>): number {
+    return this.inner.queuedBytes(to, lane, group);
+  }
+
+  roundTrip(peer: MemberId): RoundTrip | undefined {
+    return this.inner.roundTrip?.(peer);
+  }
+
+  isBacklogged(peer: MemberId, group?: GroupNumber): boolean {
+    return this.inner.isBacklogged?.(peer, group) ?? false;
   }
 }

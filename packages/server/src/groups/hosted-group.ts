@@ -90,10 +90,12 @@ export class HostedGroup {
     this.log = withFacts(around.log, { group: name });
     this.steps = new MembershipSteps(around.settings.electionTimeoutTicks);
     this.transport = {
-      send: (to, lane, bytes) => {
-        if (this.driver !== undefined) around.transport.send(to, lane, bytes, this.number);
+      send: (to, lane, bytes, _group, isUrgent) => {
+        if (this.driver !== undefined) around.transport.send(to, lane, bytes, this.number, isUrgent);
       },
-      queuedBytes: (to, lane) => around.transport.queuedBytes(to, lane),
+      queuedBytes: (to, lane) => around.transport.queuedBytes(to, lane, this.number),
+      roundTrip: (peer) => around.transport.roundTrip?.(peer),
+      isBacklogged: (peer) => around.transport.isBacklogged?.(peer, this.number) ?? false,
     };
   }
 

@@ -6,13 +6,12 @@ import {
   ByteReader,
   ByteWriter,
   continuesLife,
+  DATA_LINK_KINDS,
+  type LinkKind,
   MalformedBytes,
   readHexId,
   writeHexId,
 } from '@synod/consensus';
-
-/** `bulk` links carry snapshots, `prompt` links everything that must not wait for them. */
-export type LinkKind = 'prompt' | 'bulk';
 
 export interface Hello {
   readonly kind: LinkKind;
@@ -48,13 +47,15 @@ const ANSWER_CODES: Readonly<Record<Answer['kind'], number>> = {
   otherLife: 5,
   removed: 6,
 };
+/** By their numbers on the wire. Earlier releases know the first two, and take any other for `prompt`. */
+const LINK_KINDS: readonly LinkKind[] = ['prompt', 'bulk', 'beat', ...DATA_LINK_KINDS];
 const NO_ID = '0000000000000000';
 
 export function encodeHello(hello: Hello): Uint8Array {
   const writer = new ByteWriter(HELLO_BYTES);
   writer.raw(Buffer.from(MAGIC, 'latin1'));
   writer.u8(PROTOCOL_VERSION);
-  writer.u8(hello.kind === 'bulk' ? 1 : 0);
+  writer.u8(LINK_KINDS.indexOf(hello.kind));
   writeHexId(writer, hello.clusterId);
   writeHexId(writer, hello.from);
   writeHexId(writer, hello.to);
@@ -73,7 +74,7 @@ export function decodeHello(bytes: Uint8Array): Hello | ForeignHello {
   checkMagic(reader);
   const version = reader.u8();
   if (version !== PROTOCOL_VERSION) return { version };
-  const kind = reader.u8() === 1 ? 'bulk' : 'prompt';
+  const kind = LINK_KINDS[reader.u8()] ?? 'prompt';
   return {
     kind,
     clusterId: readHexId(reader),

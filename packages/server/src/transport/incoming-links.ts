@@ -2,7 +2,7 @@
  * The connections made by peers: finds the ones that frames can be sent on, and counts the traffic of all, including
  * closed ones.
  */
-import type { LinkKind } from './handshake.ts';
+import type { LinkKind } from '@synod/consensus';
 import type { IncomingLink } from './incoming-link.ts';
 
 export interface LinkTraffic {

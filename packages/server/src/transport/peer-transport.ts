@@ -10,7 +10,9 @@ import {
   type GroupNumber,
   type Lane,
   type MemberId,
+  type RoundTrip,
   type Transport,
+  withRoundTrip,
 } from '@synod/consensus';
 import type { Dns } from '@synod/network/dns/dns.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
@@ -21,14 +23,7 @@ import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { type ConnectionRefusal, RefusalLog } from '../log/refusal-log.ts';
 import type { ClusterFacts, RepairRequest, RepairVerdict } from './cluster-question.ts';
 import type { ReplicaFrame } from './frames.ts';
-import {
-  type Answer,
-  type ForeignHello,
-  type Hello,
-  judgeHello,
-  type LinkKind,
-  type PeerStanding,
-} from './handshake.ts';
+import { type Answer, type ForeignHello, type Hello, judgeHello, type PeerStanding } from './handshake.ts';
 import { IncomingLink } from './incoming-link.ts';
 import { IncomingLinks } from './incoming-links.ts';
 import { encodeIntroduction } from './introduction.ts';
@@ -109,6 +104,7 @@ export class PeerTransport implements Transport {
   private readonly welcomedBy = new Set<string>();
   /** Peers that can be reached now, as last reported to the observer. */
   private readonly reached = new Set<MemberId>();
+  private readonly roundTrips = new Map<MemberId, RoundTrip>();
   private readonly listening: ListeningPorts;
   private readonly timing: TransportTiming;
   private readonly refusals: RefusalLog;
@@ -188,6 +184,10 @@ export class PeerTransport implements Transport {
   queuedBytes(to: MemberId, lane: Lane): number {
     const own = this.links.get(to)?.[kindOf(lane)];
     return own === undefined ? 0 : (this.returnLink(own, to, lane) ?? own).queuedBytes;
+  }
+
+  roundTrip(peer: MemberId): RoundTrip | undefined {
+    return this.roundTrips.get(peer);
   }
 
   get connectedPeers(): MemberId[] {
@@ -278,7 +278,10 @@ export class PeerTransport implements Transport {
           if (this.links.get(peer)?.prompt === prompt) this.linkBroke(peer);
         },
         refused: (refusal) => this.refusedBy(peer, refusal),
-        roundTrip: (milliseconds) => observer.roundTrip(peer, milliseconds),
+        roundTrip: (milliseconds) => {
+          this.roundTrips.set(peer, withRoundTrip(this.roundTrips.get(peer), milliseconds));
+          observer.roundTrip(peer, milliseconds);
+        },
       },
       this.dialer,
     );
@@ -382,7 +385,7 @@ export class PeerTransport implements Transport {
     this.incoming.replaceOlder(link);
     const { from, kind } = link.hello!;
     // A member listens before it connects, so it can be connected to now.
-    this.links.get(from as MemberId)?.[kind].retryNow();
+    this.links.get(from as MemberId)?.[kind === 'bulk' ? kind : 'prompt'].retryNow();
   }
 
   private forget(link: IncomingLink): void {
@@ -394,7 +397,7 @@ export class PeerTransport implements Transport {
   }
 }
 
-function kindOf(lane: Lane): LinkKind {
+function kindOf(lane: Lane): 'prompt' | 'bulk' {
   return lane === 'snapshot' ? 'bulk' : 'prompt';
 }
 

@@ -1,0 +1,36 @@
+/** The links between two members: which one a message takes, and how long a round trip is. */
+import type { GroupNumber } from '../vocabulary/numbers.ts';
+import type { Lane, RoundTrip } from './ports.ts';
+
+/** Groups other than 0 share this many links to a peer. */
+export const DATA_LINKS = 8;
+
+/**
+ * Each link is a connection of its own, because bytes that the kernel has taken cannot be overtaken.
+ * - `beat`: urgent messages of all groups.
+ * - `prompt`: the other messages of group 0.
+ * - `data0` and so on: the other messages of the other groups.
+ * - `bulk`: snapshots.
+ */
+export type LinkKind = 'beat' | 'prompt' | 'bulk' | `data${number}`;
+
+export const DATA_LINK_KINDS: readonly LinkKind[] = Array.from(
+  { length: DATA_LINKS },
+  (_, number): LinkKind => `data${number}`,
+);
+
+export function linkKindOf(lane: Lane, group: GroupNumber, isUrgent: boolean): LinkKind {
+  if (isUrgent) return 'beat';
+  if (lane === 'snapshot') return 'bulk';
+  return group === 0 ? 'prompt' : DATA_LINK_KINDS[group % DATA_LINKS]!;
+}
+
+/** Adds a measured round trip to an estimate, with TCP's weights (RFC 6298). */
+export function withRoundTrip(estimate: RoundTrip | undefined, measuredMs: number): RoundTrip {
+  if (estimate === undefined) return { smoothedMs: measuredMs, variationMs: 0 };
+  const { smoothedMs, variationMs } = estimate;
+  return {
+    smoothedMs: smoothedMs + (measuredMs - smoothedMs) / 8,
+    variationMs: variationMs + (Math.abs(measuredMs - smoothedMs) - variationMs) / 4,
+  };
+}
