@@ -27,3 +27,14 @@ export const SLOW_WRITERS = 1_000;
 export const SLOW_READERS = 10;
 export const SLOW_INTERVAL_MS = 1_000;
 export const LARGE_VALUE_BYTES = 64 * 1024;
+
+/** The bench of bad networks. */
+export const NETWORKS = {
+  /** The time for which a new cluster runs on a perfect network. */
+  calmMs: 3_000,
+  putEveryMs: 100,
+  valueBytes: { small: 256, large: 1024 * 1024 },
+  /** A client gives up after this time, on every system. */
+  timeoutMs: 15_000,
+  statusEveryMs: 200,
+} as const;

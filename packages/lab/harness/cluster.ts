@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { until } from '@synod/network/test/until.ts';
-import { type MemberAddress, MemberProcess } from './member-process.ts';
+import { type MemberAddress, type MemberOptions, MemberProcess } from './member-process.ts';
 import { removeData } from './remove-data.ts';
 import { type Target, target as targetOfThisRun } from './target.ts';
 
@@ -18,6 +18,8 @@ export interface ClusterOptions {
   readonly extraFlags?: readonly string[];
   /** Flags of single members, by their place from 0. */
   readonly flagsOf?: (place: number) => readonly string[];
+  /** Where single members run, by their place from 0. Default: on the loopback interface. */
+  readonly machineAt?: (place: number) => Pick<MemberOptions, 'clientHost' | 'peerHost' | 'commandPrefix'>;
   /** The cluster's directory is created here. Default: the system's temporary directory. */
   readonly parentDirectory?: string;
   /** Name of a member → data directory in another place, for instance on a small disk. */
@@ -29,6 +31,7 @@ export interface EndpointStatus {
   readonly memberId: string;
   readonly leaderId: string;
   readonly revision: number;
+  readonly term: number;
 }
 
 const LEADER_TIMEOUT_MS = 20_000;
@@ -54,10 +57,12 @@ export class Cluster {
       name: `m${at + 1}`,
       clientPort: ports[2 * at]!,
       peerPort: ports[2 * at + 1]!,
+      ...options.machineAt?.(at),
     }));
     const members = addresses.map(
       (address, at) =>
         new MemberProcess({
+          commandPrefix: [],
           ...address,
           target,
           dataDir: options.dataDirectories?.[address.name] ?? join(directory, address.name),
@@ -65,7 +70,6 @@ export class Cluster {
           initialMembers: addresses,
           clusterToken: `interop-${directory.slice(-6)}`,
           extraFlags: [...(options.extraFlags ?? []), ...(options.flagsOf?.(at) ?? [])],
-          commandPrefix: [],
         }),
     );
     return new Cluster(directory, members);
@@ -167,12 +171,23 @@ export class Cluster {
 }
 
 /** Asks the JSON gateway, so that a cluster needs no client program. The gateway leaves out fields that are 0. */
-async function statusOf({ clientUrl, endpoint }: MemberProcess): Promise<EndpointStatus> {
+export async function statusOf({ clientUrl, endpoint }: MemberProcess): Promise<EndpointStatus> {
   const request = { method: 'POST', body: '{}', signal: AbortSignal.timeout(STATUS_TIMEOUT_MS) };
   const response = await fetch(`${clientUrl}/v3/maintenance/status`, request);
-  const { header, leader = '0' } = (await response.json()) as {
+  const {
+    header,
+    leader = '0',
+    raftTerm,
+  } = (await response.json()) as {
     readonly header: { readonly member_id: string; readonly revision?: string };
     readonly leader?: string;
+    readonly raftTerm?: string;
   };
-  return { endpoint, memberId: header.member_id, leaderId: leader, revision: Number(header.revision ?? 0) };
+  return {
+    endpoint,
+    memberId: header.member_id,
+    leaderId: leader,
+    revision: Number(header.revision ?? 0),
+    term: Number(raftTerm ?? 0),
+  };
 }

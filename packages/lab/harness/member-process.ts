@@ -25,6 +25,9 @@ export interface MemberAddress {
   readonly name: string;
   readonly clientPort: number;
   readonly peerPort: number;
+  /** Both are 127.0.0.1 by default. */
+  readonly clientHost?: string;
+  readonly peerHost?: string;
 }
 
 export interface MemberOptions extends MemberAddress {
@@ -50,7 +53,8 @@ export interface ExitedMember {
   readonly signal: NodeJS.Signals | null;
 }
 
-const peerUrl = (address: MemberAddress): string => `http://127.0.0.1:${address.peerPort}`;
+const peerUrl = ({ peerHost = '127.0.0.1', peerPort }: MemberAddress): string =>
+  `http://${peerHost}:${peerPort}`;
 
 export class MemberProcess {
   readonly options: MemberOptions;
@@ -68,9 +72,9 @@ export class MemberProcess {
     return this.options.name;
   }
 
-  /** `127.0.0.1:port`, as etcdctl expects it. */
+  /** `host:port`, as etcdctl expects it. */
   get endpoint(): string {
-    return `127.0.0.1:${this.options.clientPort}`;
+    return `${this.options.clientHost ?? '127.0.0.1'}:${this.options.clientPort}`;
   }
 
   get clientUrl(): string {
@@ -229,13 +233,12 @@ function environment(): NodeJS.ProcessEnv {
 
 /** The flags of `synod backup restore` for a founding member. */
 export function restoreFlags(options: MemberOptions): string[] {
-  const url = ({ peerPort }: MemberAddress): string => `http://127.0.0.1:${peerPort}`;
   return [
     `--consensus=${options.target.name === 'synod-paxos' ? 'paxos' : 'raft'}`,
     `--name=${options.name}`,
     `--data-dir=${options.dataDir}`,
-    `--initial-cluster=${options.initialMembers.map((member) => `${member.name}=${url(member)}`)}`,
+    `--initial-cluster=${options.initialMembers.map((member) => `${member.name}=${peerUrl(member)}`)}`,
     `--initial-cluster-token=${options.clusterToken}`,
-    `--initial-advertise-peer-urls=${url(options)}`,
+    `--initial-advertise-peer-urls=${peerUrl(options)}`,
   ];
 }

@@ -4,6 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
+import { NetworksComparison, networksTable } from '../networks/compare.ts';
 import { EtcdComparison } from './etcd-tools/compare.ts';
 import { barPicture, markdownTable } from './etcd-tools/figures.ts';
 import { MeasuredCluster } from './measured-cluster.ts';
@@ -19,6 +20,7 @@ const INTERRUPTED_EXIT_CODE = 130;
 const options = readBenchOptions(process.argv.slice(2));
 const clusters: MeasuredCluster[] = [];
 const comparison = new EtcdComparison();
+const networks = new NetworksComparison();
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
   process.once(signal, () => {
@@ -27,7 +29,10 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
   });
 
 try {
-  if (options.etcdTools === undefined) {
+  if (options.networks !== undefined) {
+    const lines = await networks.run(options.networks);
+    print(lines, `${machine()}\n\n${networksTable(lines)}`);
+  } else if (options.etcdTools === undefined) {
     const lines = summarise(await run(options));
     print(lines, `${machine()}, values of ${options.valueBytes} bytes\n\n${formatTable(lines)}`);
   } else {
@@ -87,7 +92,7 @@ async function run(options: BenchOptions): Promise<Round[]> {
 }
 
 async function endAll(): Promise<void> {
-  await Promise.all([comparison, ...clusters.splice(0)].map((running) => running.end()));
+  await Promise.all([comparison, networks, ...clusters.splice(0)].map((running) => running.end()));
 }
 
 function machine(): string {

@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { TargetName } from '../../harness/target.ts';
+import { type NetworksPlan, SYSTEMS } from '../networks/compare.ts';
+import { ROWS } from '../networks/rows.ts';
 import { SCENARIOS } from './etcd-tools/scenarios.ts';
 import { OPERATIONS, type Operation } from './load-job.ts';
 
@@ -19,14 +21,19 @@ export interface BenchOptions {
   readonly json: boolean;
   /** Set for the comparison by etcd's load generator. */
   readonly etcdTools?: { readonly scenarios: readonly string[]; readonly picture: string };
+  /** Set for the comparison on bad networks. */
+  readonly networks?: NetworksPlan;
 }
 
 interface RawOptions {
   readonly target?: 'synod' | 'etcd' | 'both';
   readonly ops: readonly Operation[];
   readonly clients: readonly number[];
-  readonly seconds: number;
-  readonly warmUp: number;
+  readonly seconds?: number;
+  readonly warmUp?: number;
+  readonly networks?: true | readonly string[];
+  readonly systems: readonly string[];
+  readonly sideBySide: number;
   readonly rounds?: number;
   readonly withEtcdTools?: true | readonly string[];
   readonly picture: string;
@@ -35,8 +42,8 @@ interface RawOptions {
   readonly json?: boolean;
 }
 
-export function readBenchOptions(argv: readonly string[]): BenchOptions {
-  const command = new Command('npm run bench --')
+function benchCommand(): Command {
+  return new Command('npm run bench --')
     .description(
       'Measures three-member clusters on this machine under closed-loop clients: Synod, and the real etcd if it is ' +
         'on the path, in alternating rounds of one run. docs/benchmarks.md says how to read the table.',
@@ -58,8 +65,8 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
         .argParser(counts)
         .default([1, 100, 1000], '1,100,1000'),
     )
-    .option('--seconds <n>', 'of each measurement', positive, 5)
-    .option('--warm-up <n>', 'seconds before each measurement', positive, 1)
+    .option('--seconds <n>', 'of each measurement (default: 5, on networks 30)', positive)
+    .option('--warm-up <n>', 'seconds before each measurement (default: 1, on networks 20)', positive)
     .option(
       '--rounds <n>',
       'rounds of each measurement on each target (default: 2, with etcd’s tools 3)',
@@ -76,23 +83,45 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
         .conflicts(['target', 'ops', 'clients', 'seconds', 'warmUp', 'valueBytes']),
     )
     .option('--picture <path>', 'where --with-etcd-tools writes its picture', 'benchmarks.svg')
+    .addOption(
+      new Option('--networks [rows...]', 'measure availability on bad networks and disks, beside etcd 3.7')
+        .choices(Object.keys(ROWS))
+        .conflicts(['target', 'ops', 'clients', 'rounds', 'valueBytes', 'withEtcdTools']),
+    )
+    .addOption(
+      new Option('--systems <names...>', 'what --networks measures')
+        .choices(Object.keys(SYSTEMS))
+        .default(Object.keys(SYSTEMS), 'all'),
+    )
+    .option('--side-by-side <n>', 'clusters that --networks runs at the same time', count, 3)
     .option('--json', 'the results as JSON on stdout');
+}
+
+export function readBenchOptions(argv: readonly string[]): BenchOptions {
+  const command = benchCommand();
   const raw = command.parse([...argv], { from: 'user' }).opts<RawOptions>();
   if ((raw.target === 'etcd' || raw.target === 'both') && !isOnPath('etcd'))
     command.error(
       'etcd is not on the path (Debian: apt-get install etcd-server); --target synod measures without it',
     );
   const scenarios = raw.withEtcdTools === true ? Object.keys(SCENARIOS) : raw.withEtcdTools;
+  const rows = raw.networks === true ? Object.keys(ROWS) : raw.networks;
+  const seconds = raw.seconds ?? (rows ? 30 : 5);
+  const warmUpSeconds = raw.warmUp ?? (rows ? 20 : 1);
+  const { systems, sideBySide, directory } = raw;
   return {
+    ...(rows && {
+      networks: { rows, systems, sideBySide, directory, seconds, settleSeconds: warmUpSeconds },
+    }),
     ...(scenarios === undefined
-      ? { targets: targets(raw.target), rounds: raw.rounds ?? 2 }
+      ? { targets: rows ? [] : targets(raw.target), rounds: raw.rounds ?? 2 }
       : { targets: [], rounds: raw.rounds ?? 3, etcdTools: { scenarios, picture: raw.picture } }),
     operations: raw.ops,
     clientCounts: raw.clients,
-    seconds: raw.seconds,
-    warmUpSeconds: raw.warmUp,
+    seconds,
+    warmUpSeconds,
     valueBytes: raw.valueBytes,
-    directory: raw.directory,
+    directory,
     json: raw.json === true,
   };
 }

@@ -2,12 +2,8 @@
 import { globSync } from 'node:fs';
 import { EARLIER_RELEASES } from '../../harness/earlier-release.ts';
 import { installDebianPackages, isOnPath, succeeds } from '../../harness/install.ts';
+import { UNSHARE } from '../../harness/namespaces.ts';
 
-export const UNSHARE: readonly string[] = [
-  'unshare',
-  ...(process.getuid?.() === 0 ? [] : ['--map-root-user']),
-  ...['--net', '--mount', '--pid', '--mount-proc', '--kill-child'],
-];
 export const findLibfaketime = (): string | undefined =>
   globSync('/usr/{lib,lib64,lib/*,local/lib}/faketime/libfaketimeMT.so.1')[0];
 export const RELEASED_COMMIT = Object.values(EARLIER_RELEASES).at(-1)!;

@@ -7,6 +7,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { type Addresses, SERVED } from '../../harness/everything-on.ts';
+import { connectToHub, createHub, HUB } from '../../harness/namespaces.ts';
 import type { MemberAddresses } from '../workload/workload.ts';
 import type { Ability } from './abilities.ts';
 
@@ -31,8 +32,6 @@ export interface Machine {
 const NAMES = ['m1', 'm2', 'm3', 'm4', 'm5'];
 const SMALL_DISK_NAME = 'm3';
 export const SMALL_DISK_BYTES = 2 ** 31;
-/** The address of the proxy and the clients. */
-const HUB = '10.77.0.100';
 
 const reservedPorts = new Set<number>();
 
@@ -71,25 +70,4 @@ export function createMachines(directory: string, abilities: readonly Ability[],
 export function saveSmallDisks(machines: readonly Machine[]): void {
   for (const { disk, hasSmallDisk } of machines)
     if (hasSmallDisk) spawnSync('cp', ['-a', disk, `${disk}-saved`]);
-}
-
-function createHub(): void {
-  if (process.pid !== 1) throw new Error('a run may change only its own namespaces: start it with launch()');
-  // `ip netns` keeps its names in /run.
-  shell(`mount -t tmpfs tmpfs /run
-    ip link set lo up
-    ip link add hub up type bridge
-    ip address add ${HUB}/24 dev hub`);
-}
-
-function connectToHub(name: string, host: string): void {
-  shell(`ip netns add ${name}
-    ip link add to-${name} up master hub type veth peer name eth0 netns ${name}
-    ip -n ${name} address add ${host}/24 dev eth0
-    ip -n ${name} link set eth0 up
-    ip -n ${name} link set lo up`);
-}
-
-function shell(script: string): void {
-  execFileSync('sh', ['-ec', script]);
 }

@@ -1,0 +1,3 @@
+module synod.example/router
+
+go 1.26.0
