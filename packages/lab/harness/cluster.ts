@@ -31,7 +31,6 @@ export interface EndpointStatus {
   readonly memberId: string;
   readonly leaderId: string;
   readonly revision: number;
-  readonly term: number;
 }
 
 const LEADER_TIMEOUT_MS = 20_000;
@@ -171,7 +170,10 @@ export class Cluster {
 }
 
 /** Asks the JSON gateway, so that a cluster needs no client program. The gateway leaves out fields that are 0. */
-export async function statusOf({ clientUrl, endpoint }: MemberProcess): Promise<EndpointStatus> {
+export async function statusOf({
+  clientUrl,
+  endpoint,
+}: MemberProcess): Promise<EndpointStatus & { readonly term: number }> {
   const request = { method: 'POST', body: '{}', signal: AbortSignal.timeout(STATUS_TIMEOUT_MS) };
   const response = await fetch(`${clientUrl}/v3/maintenance/status`, request);
   const {
