@@ -27,6 +27,7 @@ export const PROTOCOL_WORDS = {
 
 const SHORT_NAMES: Partial<Record<Command['kind'], string>> = {
   checkpoint: 'leases',
+  raise: 'version',
   transaction: 'txn',
   deleteRange: 'delete',
 };

@@ -62,14 +62,14 @@ export const SPLIT: Story = {
       text: 'A client on the large side sets x to B.',
       actions: [put(3, 'x=B')],
       until: (cluster) =>
-        hasNewLeader(cluster) && applied(cluster, 'x=B') === 3 && cluster.cell(0, 3)?.text === 'x=A',
-      outcome: 'The three have elected a leader and committed x=B. The two sides now disagree about entry 3.',
+        hasNewLeader(cluster) && applied(cluster, 'x=B') === 3 && cluster.cell(0, 4)?.text === 'x=A',
+      outcome: 'The three have elected a leader and committed x=B. The two sides now disagree about entry 4.',
     },
     {
-      text: 'The network is repaired. Watch entry 3 of m0 and m1.',
+      text: 'The network is repaired. Watch entry 4 of m0 and m1.',
       actions: [{ kind: 'heal' }],
-      until: (cluster) => applied(cluster, 'x=B') === 5 && cluster.cell(0, 3)?.round === 2,
-      outcome: 'The newer term has replaced their entry 3. All five agree that x is B.',
+      until: (cluster) => applied(cluster, 'x=B') === 5 && cluster.cell(0, 4)?.round === 2,
+      outcome: 'The newer term has replaced their entry 4. All five agree that x is B.',
     },
     {
       text: 'The first client still waits, so m0 has handed its write to the new leader.',

@@ -116,10 +116,7 @@ export class MemoryMember {
     around.note(`${this.name} starts`);
     const outputs = new ConnectedOutputs();
     const machine = createMachine({ backend: this.backend, founders: founders(around), outputs });
-    const network: Transport = {
-      send: (to, lane, bytes) => around.network.send(this.place, to, lane, bytes),
-      queuedBytes: () => 0,
-    };
+    const network = around.network.transportOf(this.place);
     const transport = new AgreedTransport(network);
     openReplica(
       {
@@ -162,11 +159,15 @@ export class MemoryMember {
     this.life = undefined;
     this.disk.endProcess();
     this.backend.crash();
-    for (const other of this.around.members) other.lost(this);
+    for (const other of this.around.members) other.peerUnreachable(this.id);
   }
 
   receive(...message: Parameters<CoordinationMember['receive']>): void {
     this.life?.member.receive(...message);
+  }
+
+  peerUnreachable(peer: MemberId): void {
+    this.life?.member.peerUnreachable(peer);
   }
 
   /** Serves a client's connection, or refuses it if the member is down. */
@@ -269,10 +270,6 @@ export class MemoryMember {
     });
   }
 
-  private lost(peer: MemoryMember): void {
-    this.life?.member.peerUnreachable(peer.id);
-  }
-
   private peers(): { readonly peer: MemberId; readonly connectedSinceMs: number | undefined }[] {
     const { network, members } = this.around;
     return network
@@ -290,7 +287,7 @@ export class MemoryMember {
   }
 }
 
-export function idOf(place: number): MemberId {
+function idOf(place: number): MemberId {
   return memberId((0xa1 + place).toString(16).padStart(16, '0'));
 }
 

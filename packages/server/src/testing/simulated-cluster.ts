@@ -11,7 +11,7 @@ import { InvalidError } from '@synod/sdk/errors.ts';
 import { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
 import { Network } from '@synod/simulator/world/network.ts';
 import { Trace } from '@synod/simulator/world/trace.ts';
-import { ELECTION_TIMEOUT_MS, idOf, MemoryMember } from './memory-member.ts';
+import { ELECTION_TIMEOUT_MS, MemoryMember } from './memory-member.ts';
 import { ClientLink, connectOver } from './simulated-socket.ts';
 import { SimulatedTime } from './simulated-time.ts';
 
@@ -82,12 +82,7 @@ export class SimulatedCluster implements AsyncDisposable {
       this.nodes.some(({ member }) => member !== undefined && member.hub.streamCount > 0),
     );
     const { queue } = this.time;
-    this.network = new Network(
-      queue,
-      new SeededRandom(seed, 'network'),
-      new Trace(() => queue.nowMs, undefined),
-      (from, to, lane, bytes) => this.nodes[to]!.receive(this.nodes[from]!.id, lane, bytes),
-    );
+    this.network = new Network(queue, seed, new Trace(() => queue.nowMs, undefined));
     const around = {
       seed,
       protocol,
@@ -98,10 +93,10 @@ export class SimulatedCluster implements AsyncDisposable {
       isCalm: () => this.isCalm,
     };
     for (let place = 0; place < members; place++) {
-      this.network.join(idOf(place));
       const node = new MemoryMember(`m${place + 1}`, place, around);
       for (const other of this.nodes) this.links.push(new MemberLink(this.network, other, node));
       this.nodes.push(node);
+      this.network.join(node);
     }
     this.members = this.nodes.map(({ name }) => name);
     this.time.settle(RECOVERY_MS);

@@ -42,6 +42,28 @@ export type FaultAction =
     }
   | { readonly kind: 'clog'; readonly from: number; readonly to: number; readonly forMs: number }
   | { readonly kind: 'network'; readonly conditions: NetworkConditions; readonly forMs: number }
+  /** These two strike the links of the target, or all links. */
+  | {
+      readonly kind: 'thinLinks';
+      readonly target: Target | 'all';
+      readonly bytesPerSecond: number;
+      readonly forMs: number;
+    }
+  | {
+      readonly kind: 'longLinks';
+      readonly target: Target | 'all';
+      readonly lagMs: number;
+      readonly forMs: number;
+    }
+  /** All links lose segments, which TCP sends again. */
+  | { readonly kind: 'lossyTcp'; readonly probability: number; readonly forMs: number }
+  /** A sync takes the longer the more was written. */
+  | {
+      readonly kind: 'thinDisk';
+      readonly target: Target | 'all';
+      readonly bytesPerSecond: number;
+      readonly forMs: number;
+    }
   | { readonly kind: 'clockRate'; readonly target: Target; readonly rate: number; readonly forMs: number }
   | { readonly kind: 'clockJump'; readonly target: Target; readonly byMs: number }
   | { readonly kind: 'slowDisk'; readonly target: Target; readonly factor: number; readonly forMs: number }
@@ -61,6 +83,9 @@ export interface PowerCut {
 
 export type FaultKind = FaultAction['kind'];
 
+/** Faults that only make things slow. */
+export const SLOWING_KINDS: readonly FaultKind[] = ['thinLinks', 'longLinks', 'lossyTcp', 'thinDisk'];
+
 export const FAULT_KINDS: readonly FaultKind[] = [
   'crash',
   'crashAll',
@@ -79,6 +104,7 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'wipe',
   'transfer',
   'membership',
+  ...SLOWING_KINDS,
 ];
 
 export interface Fault {

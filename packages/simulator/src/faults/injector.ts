@@ -3,10 +3,11 @@ import { unreachable } from '@synod/consensus';
 import type { SimulatedMember } from '../members/simulated-member.ts';
 import type { SeededRandom } from '../random/seeded-random.ts';
 import type { EventQueue } from '../world/event-queue.ts';
-import { CALM_NETWORK, type Network } from '../world/network.ts';
+import { CALM_NETWORK, type Network, type NetworkConditions } from '../world/network.ts';
+import { DISK_BYTES_PER_SECOND } from '../world/simulated-disk.ts';
 import type { Trace } from '../world/trace.ts';
 import type { Administrator } from './administrator.ts';
-import { linksToCut } from './cut-links.ts';
+import { type DirectedLink, linksToCut } from './cut-links.ts';
 import { describeFault, type Fault, type FaultAction, type FaultKind, type Target } from './fault.ts';
 
 export interface InjectorParts {
@@ -47,6 +48,7 @@ export class Injector {
       member.resume();
       member.clock.setRate(1);
       member.disk.slowness = 1;
+      member.disk.bytesPerSecond = DISK_BYTES_PER_SECOND;
       member.disk.capacityBytes = Number.POSITIVE_INFINITY;
       member.disk.failOn('sync', undefined);
     }
@@ -74,25 +76,25 @@ export class Injector {
       case 'slow':
         this.slow(members[this.placeOf(action.target)]!, action.pauseMs, queue.nowMs + action.forMs);
         return;
-      case 'cut': {
-        const links = linksToCut(action.shape, this.placeOf(action.target), action.bits, members.length);
-        for (const [from, to] of links) {
-          network.cut(from, to);
-          if (random.chance(0.5)) members[from]!.peerUnreachable(members[to]!.id);
-        }
-        this.afterwards(action.forMs, () => {
-          for (const [from, to] of links) network.mend(from, to);
-        });
+      case 'cut':
+        this.cut(
+          linksToCut(action.shape, this.placeOf(action.target), action.bits, members.length),
+          action.forMs,
+        );
         return;
-      }
       case 'clog':
         network.clog(action.from, action.to, action.forMs);
         return;
       case 'network':
-        network.conditions = action.conditions;
-        this.afterwards(action.forMs, () => {
-          if (network.conditions === action.conditions) network.conditions = CALM_NETWORK;
-        });
+        this.impose(action.conditions, action.forMs);
+        return;
+      case 'lossyTcp':
+        this.impose({ ...CALM_NETWORK, segmentLossProbability: action.probability }, action.forMs);
+        return;
+      case 'thinLinks':
+      case 'longLinks':
+      case 'thinDisk':
+        this.throttle(action);
         return;
       case 'clockRate': {
         const { clock } = members[this.placeOf(action.target)]!;
@@ -103,14 +105,9 @@ export class Injector {
       case 'clockJump':
         members[this.placeOf(action.target)]!.clock.jump(action.byMs);
         return;
-      case 'slowDisk': {
-        const { disk } = members[this.placeOf(action.target)]!;
-        disk.slowness = action.factor;
-        this.afterwards(action.forMs, () => {
-          disk.slowness = 1;
-        });
+      case 'slowDisk':
+        this.slowDisk(members[this.placeOf(action.target)]!, action.factor, action.forMs);
         return;
-      }
       case 'failSync': {
         const member = members[this.placeOf(action.target)]!;
         member.mayStop = true;
@@ -140,6 +137,51 @@ export class Injector {
       default:
         unreachable(action);
     }
+  }
+
+  private cut(links: readonly DirectedLink[], forMs: number): void {
+    const { network, random } = this.parts;
+    for (const [from, to] of links) {
+      network.cut(from, to);
+      // The other links fall silent.
+      if (random.chance(0.5)) network.reset(from, to);
+    }
+    this.afterwards(forMs, () => {
+      for (const [from, to] of links) network.mend(from, to);
+    });
+  }
+
+  private slowDisk({ disk }: SimulatedMember, factor: number, forMs: number): void {
+    disk.slowness = factor;
+    this.afterwards(forMs, () => {
+      disk.slowness = 1;
+    });
+  }
+
+  private impose(conditions: NetworkConditions, forMs: number): void {
+    const { network } = this.parts;
+    network.conditions = conditions;
+    this.afterwards(forMs, () => {
+      if (network.conditions === conditions) network.conditions = CALM_NETWORK;
+    });
+  }
+
+  private throttle(action: Extract<FaultAction, { kind: 'thinLinks' | 'longLinks' | 'thinDisk' }>): void {
+    const { network, members } = this.parts;
+    const struck = action.target === 'all' ? [...members] : [members[this.placeOf(action.target)]!];
+    const links = struck.flatMap(({ place }) => linksToCut('isolate', place, 0, members.length));
+    const set = (isOn: boolean): void => {
+      if (action.kind === 'thinDisk')
+        for (const { disk } of struck)
+          disk.bytesPerSecond = isOn ? action.bytesPerSecond : DISK_BYTES_PER_SECOND;
+      else if (action.kind === 'longLinks')
+        for (const [from, to] of links) network.setLag(from, to, isOn ? action.lagMs : 0);
+      else
+        for (const [from, to] of links)
+          network.setBandwidth(from, to, isOn ? action.bytesPerSecond : Number.POSITIVE_INFINITY);
+    };
+    set(true);
+    this.afterwards(action.forMs, () => set(false));
   }
 
   private placeOf(target: Target): number {

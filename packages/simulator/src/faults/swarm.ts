@@ -11,6 +11,7 @@ import {
   type Fault,
   type FaultAction,
   type FaultKind,
+  SLOWING_KINDS,
   type Target,
 } from './fault.ts';
 
@@ -39,6 +40,17 @@ const CUT_SHAPES: readonly CutShape[] = [
   'graph',
 ];
 
+/** Faults that slow a world down last long, and have a schedule of their own so that the others strike in the middle of them. */
+const SCHEDULES = [
+  {
+    kinds: FAULT_KINDS.filter((kind) => !SLOWING_KINDS.includes(kind)),
+    chance: 0.45,
+    gapMinMs: 400,
+    gapMaxMs: 6_000,
+  },
+  { kinds: SLOWING_KINDS, chance: 0.2, gapMinMs: 5_000, gapMaxMs: 30_000 },
+];
+
 /** The clock drift that leases must tolerate. */
 export const CLOCK_DRIFT_MAX = 0.05;
 
@@ -50,14 +62,20 @@ export function drawFaults(
   const possible = FAULT_KINDS.filter(
     (kind) => allowed.includes(kind) && (shape.timing !== 'synchronous' || SYNCHRONOUS_KINDS.has(kind)),
   );
-  // Drawn for every kind, so that allowing or forbidding one kind does not change the others.
-  const chosen = FAULT_KINDS.filter(() => random.chance(0.45)).filter((kind) => possible.includes(kind));
-  const meanGapMs = random.skewed(400, 6_000);
   const drawn: Fault[] = [];
-  if (chosen.length === 0) return drawn;
-  for (let atMs = random.between(500, 4_000); atMs < shape.faultsMs; atMs += random.between(0, 2 * meanGapMs))
-    drawn.push({ number: drawn.length + 1, atMs, action: drawAction(random, shape, random.pick(chosen)) });
-  return drawn;
+  for (const { kinds, chance, gapMinMs, gapMaxMs } of SCHEDULES) {
+    // Drawn for every kind, so that allowing or forbidding one kind does not change the others.
+    const chosen = kinds.filter(() => random.chance(chance)).filter((kind) => possible.includes(kind));
+    const meanGapMs = random.skewed(gapMinMs, gapMaxMs);
+    if (chosen.length === 0) continue;
+    for (
+      let atMs = random.between(500, 4_000);
+      atMs < shape.faultsMs;
+      atMs += random.between(0, 2 * meanGapMs)
+    )
+      drawn.push({ number: drawn.length + 1, atMs, action: drawAction(random, shape, random.pick(chosen)) });
+  }
+  return drawn.sort((a, b) => a.atMs - b.atMs);
 }
 
 function drawAction(random: SeededRandom, shape: WorldShape, kind: FaultKind): FaultAction {
@@ -65,6 +83,7 @@ function drawAction(random: SeededRandom, shape: WorldShape, kind: FaultKind): F
   const electionMs = shape.tickMs * shape.electionTimeoutTicks;
   const forMs = random.skewed(50, 8 * electionMs);
   const power = random.chance(0.7) ? { survival: random.pick([0, 0, 0.5, 0.9, 1]) } : undefined;
+  const targetOrAll = (): Target | 'all' => (random.chance(0.5) ? 'all' : target);
   switch (kind) {
     case 'crash':
       return { kind, target, power, downMs: random.skewed(10, 6 * electionMs) };
@@ -80,6 +99,19 @@ function drawAction(random: SeededRandom, shape: WorldShape, kind: FaultKind): F
       return { kind, from: random.below(shape.members), to: random.below(shape.members), forMs };
     case 'network':
       return { kind, conditions: drawConditions(random, shape), forMs };
+    case 'thinLinks':
+      return { kind, target: targetOrAll(), bytesPerSecond: random.skewed(2_000, 200_000), forMs: 4 * forMs };
+    case 'longLinks':
+      return { kind, target: targetOrAll(), lagMs: random.skewed(20, electionMs), forMs: 4 * forMs };
+    case 'lossyTcp':
+      return { kind, probability: random.skewed(0.01, 0.3), forMs: 4 * forMs };
+    case 'thinDisk':
+      return {
+        kind,
+        target: targetOrAll(),
+        bytesPerSecond: random.skewed(10_000, 500_000),
+        forMs: 4 * forMs,
+      };
     case 'clockRate':
       return { kind, target, rate: 1 + random.between(-CLOCK_DRIFT_MAX, CLOCK_DRIFT_MAX), forMs: 4 * forMs };
     case 'clockJump':
@@ -106,6 +138,7 @@ function drawConditions(random: SeededRandom, shape: WorldShape): NetworkConditi
     lateProbability: sometimes(random.skewed(0, 0.2)),
     lateMaxMs: random.between(delayMaxMs, shape.timing === 'asynchronous' ? 20_000 : 2_000),
     lossProbability: sometimes(random.skewed(0, 0.4)),
+    segmentLossProbability: 0,
     duplicateProbability: sometimes(random.skewed(0, 0.3)),
     reorderProbability: sometimes(random.next()),
     replayProbability: sometimes(random.skewed(0, 0.2)),

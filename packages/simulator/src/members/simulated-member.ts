@@ -151,10 +151,7 @@ export class SimulatedMember {
       modules: this.modules,
     });
     around.mutant?.machine?.(machine);
-    const transport: Transport = {
-      send: (to, lane, bytes) => around.network.send(this.place, to, lane, bytes),
-      queuedBytes: () => 0,
-    };
+    const transport = around.network.transportOf(this.place);
     const ports: LifePorts = {
       clock: { nowMs: () => clock.nowMs(), defer: this.deferOfThisLife(machine) },
       transport,
@@ -261,6 +258,10 @@ export class SimulatedMember {
     });
   }
 
+  hearPing(job: () => void): void {
+    if (this.state === 'up') this.run(job);
+  }
+
   /** Runs the job now, or after the pause. */
   run(job: () => void): void {
     if (this.isPaused) this.backlog.push(job);
@@ -332,6 +333,7 @@ export class SimulatedMember {
     this.backlog = [];
     this.tickOwed = false;
     this.backend.crash();
+    this.around.network.leave(this.place);
     this.around.onlooker?.ended(this.place);
     this.around.lifeEnded(this);
   }

@@ -31,13 +31,10 @@ export interface ModuleReference {
   leaseEnded?(id: LeaseId, expired: boolean): void;
 }
 
-/**
- * The modules of the first release. Worlds run later ones only where they are asked to, because a module changes every event of a
- * world: the members then agree on a cluster version. So a seed that once found a bug still shows the same world.
- */
+/** The modules of the first release, for worlds that upgrade from it. */
 const FIRST_MODULES: readonly StateModule[] = (MODULES as readonly unknown[] as readonly StateModule[])
   .filter(({ since }) => since === undefined)
-  // Newer commands would raise the cluster version, which gives each seed another world. No client here sends them.
+  // Newer commands would raise the cluster version.
   .map((module) => ({ ...module, newerCommands: {} }));
 
 /** The modules of the first release followed by these. */

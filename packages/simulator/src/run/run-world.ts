@@ -1,4 +1,4 @@
-/** Runs one seed of a named world, at the current cluster version. */
+/** Runs one seed of a named world. */
 
 import type { ProtocolUnderTest } from '../checkers/protocol-under-test.ts';
 import { WORLDS, type WorldName } from '../worlds.ts';
@@ -30,7 +30,7 @@ export async function runWorld(
 ): Promise<WorldReport> {
   const kind = WORLDS[name];
   const faults = kind.faults.filter((fault) => options.faults?.includes(fault) ?? true);
-  const scenario = kind.open({ ...options, seed, faults, isCurrent: true }, settle);
+  const scenario = kind.open({ ...options, seed, faults }, settle);
   let failure: SeedFailure | undefined;
   try {
     await scenario.run();

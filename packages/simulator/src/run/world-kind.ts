@@ -1,5 +1,5 @@
 /** What a kind of world consists of: its clients and checkers, and the planted bugs that they must find. */
-import type { FaultKind } from '../faults/fault.ts';
+import { type FaultKind, SLOWING_KINDS } from '../faults/fault.ts';
 import type { Mutant } from '../members/mutant.ts';
 import type { World, WorldOptions } from './world.ts';
 
@@ -38,6 +38,7 @@ export const PASSING_FAULTS: readonly FaultKind[] = [
   'transfer',
   'clockRate',
   'clockJump',
+  ...SLOWING_KINDS,
 ];
 
 export function sumOf<Item>(items: readonly Item[], count: (item: Item) => number): number {

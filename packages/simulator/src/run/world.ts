@@ -61,7 +61,7 @@ export interface WorldOptions {
   readonly errands?: boolean | undefined;
   /** State modules in addition to the shipped ones. Each gets a client of its own. */
   readonly modules?: readonly SimulatedModule[] | undefined;
-  /** True: members run all modules of this release, and so raise the cluster version. Default: those of the first release. */
+  /** False: members run the modules of the first release. Default: they run this release, and raise the cluster version to it. */
   readonly isCurrent?: boolean | undefined;
   readonly listener?: TraceListener | undefined;
   readonly onlooker?: MemberOnlooker | undefined;
@@ -122,12 +122,8 @@ export class World {
     const drawn = drawFaults(new SeededRandom(seed, 'faults'), this.shape, options.faults ?? FAULT_KINDS);
     this.faults = keep === undefined ? drawn : drawn.filter(({ number }) => keep.includes(number));
     this.trace = new Trace(() => queue.nowMs, options.listener);
-    this.network = new Network(
-      queue,
-      new SeededRandom(seed, 'network'),
-      this.trace,
-      (from, to, lane, bytes) => this.members[to]!.receive(this.members[from]!.id, lane, bytes),
-    );
+    this.network = new Network(queue, seed, this.trace);
+    this.network.startPings();
     this.leaseTimes = new LeaseTimes({
       nowMs: () => queue.nowMs,
       jumpedMs: () => this.members.reduce((sum, { clock }) => sum + clock.jumpedMs, 0),
@@ -135,7 +131,7 @@ export class World {
       extensionMs: this.shape.electionTimeoutTicks * this.shape.tickMs,
     });
     const listedFounders = this.changesMembersByList() ? this.listedFounders() : [];
-    const stateModules = options.isCurrent === true ? withCurrentModules(modules) : withModules(modules);
+    const stateModules = options.isCurrent === false ? withModules(modules) : withCurrentModules(modules);
     this.reference = new ReferenceMachine(
       (id, expired) => this.leaseTimes.ended(id, expired),
       listedFounders,
@@ -289,9 +285,9 @@ export class World {
 
   private addMember(): SimulatedMember {
     const place = this.members.length;
-    this.network.join(idOf(place));
     const member = new SimulatedMember(place, idOf(place), this.options.seed, this.surroundings);
     this.members.push(member);
+    this.network.join(member);
     return member;
   }
 

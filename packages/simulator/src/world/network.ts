@@ -1,10 +1,19 @@
 /**
- * The network between members. Every directed link may delay, lose, duplicate, reorder and replay messages, or be clogged or cut.
- * Messages are bytes, as in production, and their content never changes.
+ * The network between members. Every directed link may delay, lose, duplicate, reorder and replay messages, or be thin,
+ * clogged or cut. Messages are bytes, as in production, and their content never changes.
  */
-import type { Lane, MemberId } from '@synod/consensus';
-import type { SeededRandom } from '../random/seeded-random.ts';
+import {
+  GROUP_ZERO,
+  type Lane,
+  type LinkKind,
+  linkKindOf,
+  type MemberId,
+  type Transport,
+  withRoundTrip,
+} from '@synod/consensus';
+import { SeededRandom } from '../random/seeded-random.ts';
 import type { EventQueue } from './event-queue.ts';
+import { Link, type Packet } from './link.ts';
 import type { Trace } from './trace.ts';
 
 /** Applies to every message on every link. Probabilities are in [0, 1]. */
@@ -15,6 +24,8 @@ export interface NetworkConditions {
   readonly lateProbability: number;
   readonly lateMaxMs: number;
   readonly lossProbability: number;
+  /** The probability that TCP must send a segment again. The message is late, and holds up its connection. Below 1. */
+  readonly segmentLossProbability: number;
   readonly duplicateProbability: number;
   /** The probability that a message may overtake earlier ones. */
   readonly reorderProbability: number;
@@ -28,41 +39,38 @@ export const CALM_NETWORK: NetworkConditions = {
   lateProbability: 0,
   lateMaxMs: 0,
   lossProbability: 0,
+  segmentLossProbability: 0,
   duplicateProbability: 0,
   reorderProbability: 0,
   replayProbability: 0,
 };
 
-interface Packet {
-  readonly lane: Lane;
-  readonly bytes: Uint8Array;
-}
-
 /** A message as it leaves its sender. */
-export interface SentPacket extends Packet {
+export interface SentPacket extends Pick<Packet, 'lane' | 'bytes'> {
   readonly from: number;
   readonly to: number;
   /** Undefined if it is lost at once. It is also lost if its link is cut at this time. */
   readonly arrivalMs: number | undefined;
 }
 
-interface Link {
-  /** Number of faults that cut the link now. */
-  cuts: number;
-  /** Added to the delay of every message. */
-  lagMs: number;
-  /** Nothing arrives before this time. */
-  cloggedUntilMs: number;
-  /** Arrival time of the last message sent in order. */
-  lastArrivalMs: number;
-  /** Earlier messages that may be replayed. */
-  readonly memory: Packet[];
+/** A member, as the network sees it. */
+export interface NetworkEnd {
+  readonly id: MemberId;
+  receive(from: MemberId, lane: Lane, bytes: Uint8Array): void;
+  peerUnreachable(peer: MemberId): void;
+  /** Runs the job for a ping or its answer: now, after the member's pause, or never if the member is down. */
+  hearPing?(job: () => void): void;
 }
-
-export type Deliver = (from: number, to: number, lane: Lane, bytes: Uint8Array) => void;
 
 /** Messages that a link keeps for replays. */
 const MEMORY_PACKETS = 8;
+/** These three are as in the server's transport. */
+const PING_INTERVAL_MS = 1_000;
+const SILENT_LINK_MS = 5_000;
+const QUEUED_BYTES_MAX = 16 * 1024 * 1024;
+/** These two are as in Linux's TCP over Ethernet. */
+const SEGMENT_BYTES = 1448;
+const RETRANSMISSION_MIN_MS = 200;
 
 const LANE_NUMBER: Readonly<Record<Lane, number>> = { consensus: 1, forward: 2, snapshot: 3, call: 4 };
 
@@ -71,38 +79,51 @@ export class Network {
   messages = 0;
   bytes = 0;
   lost = 0;
-  /** By this time every message sent so far has arrived or is lost. Never falls. */
+  /** By this time every message that has left so far has arrived or is lost. Never falls. */
   allArrivedMs = 0;
   /** Sees every message, in order to show it. Must change nothing. */
   tap: ((packet: SentPacket) => void) | undefined;
   private readonly queue: EventQueue;
   private readonly random: SeededRandom;
+  private readonly pingRandom: SeededRandom;
   private readonly trace: Trace;
-  private readonly deliver: Deliver;
+  private readonly ends: NetworkEnd[] = [];
   private readonly places = new Map<MemberId, number>();
   private readonly links: Link[][] = [];
 
-  constructor(queue: EventQueue, random: SeededRandom, trace: Trace, deliver: Deliver) {
+  constructor(queue: EventQueue, seed: number, trace: Trace) {
     this.queue = queue;
-    this.random = random;
+    this.random = new SeededRandom(seed, 'network');
+    this.pingRandom = new SeededRandom(seed, 'pings');
     this.trace = trace;
-    this.deliver = deliver;
+  }
+
+  /** Without pings, no round trip is known. */
+  startPings(): void {
+    this.queue.after(PING_INTERVAL_MS / 10, () => this.pingAll());
   }
 
   /** Gives a new member the next place. */
-  join(id: MemberId): void {
-    const place = this.places.size;
-    this.places.set(id, place);
-    for (const row of this.links) row.push(newLink());
-    this.links.push(Array.from({ length: place + 1 }, newLink));
+  join(end: NetworkEnd): void {
+    const place = this.ends.push(end) - 1;
+    this.places.set(end.id, place);
+    for (const [from, row] of this.links.entries()) row.push(this.newLink(from, place));
+    this.links.push(this.ends.map((_, to) => this.newLink(place, to)));
   }
 
   placeOf(id: MemberId): number | undefined {
     return this.places.get(id);
   }
 
+  /** Nothing arrives from now on. Both members notice that when the link has been silent for long enough. */
   cut(from: number, to: number): void {
-    this.links[from]![to]!.cuts++;
+    const link = this.links[from]![to]!;
+    if (link.cuts++ > 0) return;
+    const { nowMs } = this.queue;
+    link.cutSinceMs = nowMs;
+    this.queue.after(SILENT_LINK_MS, () => {
+      if (link.cuts > 0 && link.cutSinceMs === nowMs) this.reset(from, to);
+    });
   }
 
   mend(from: number, to: number): void {
@@ -113,15 +134,31 @@ export class Network {
     return this.links[from]![to]!.cuts > 0;
   }
 
+  /** Breaks the connections between two members. Both are told, and connect again if they can. */
+  reset(one: number, other: number): void {
+    this.disconnect(one, other);
+    this.ends[one]!.peerUnreachable(this.ends[other]!.id);
+    this.ends[other]!.peerUnreachable(this.ends[one]!.id);
+  }
+
+  /** Drops what waits to be sent to or from a member whose process has ended. */
+  leave(place: number): void {
+    for (const other of this.ends.keys()) this.disconnect(place, other);
+  }
+
   setLag(from: number, to: number, lagMs: number): void {
     const link = this.links[from]![to]!;
     link.lagMs = lagMs;
-    // New messages need not wait for those that left with the earlier lag.
-    link.lastArrivalMs = 0;
+    link.forgetOrder();
   }
 
   lagMs(from: number, to: number): number {
     return this.links[from]![to]!.lagMs;
+  }
+
+  /** Infinity lifts the limit. */
+  setBandwidth(from: number, to: number, bytesPerSecond: number): void {
+    this.links[from]![to]!.setBandwidth(bytesPerSecond);
   }
 
   /** The other members, with the state of the links as the member at this place knows it. */
@@ -140,65 +177,138 @@ export class Network {
 
   heal(): void {
     this.conditions = CALM_NETWORK;
-    for (const row of this.links)
-      for (const link of row) {
-        link.cuts = 0;
-        link.lagMs = 0;
-        link.cloggedUntilMs = 0;
-        // New messages need not wait for late ones that are still under way.
-        link.lastArrivalMs = 0;
-        link.memory.length = 0;
-      }
+    for (const link of this.links.flat()) {
+      link.cuts = 0;
+      link.lagMs = 0;
+      link.cloggedUntilMs = 0;
+      link.forgetOrder();
+      link.setBandwidth(Number.POSITIVE_INFINITY);
+      link.memory.length = 0;
+    }
   }
 
-  send(from: number, to: MemberId, lane: Lane, bytes: Uint8Array): void {
+  /** The transport of the member at this place. */
+  transportOf(place: number): Required<Transport> {
+    const outgoing = (peer: MemberId) => this.links[place]![this.places.get(peer) ?? place]!;
+    const incoming = (peer: MemberId) => this.links[this.places.get(peer) ?? place]![place]!;
+    const isOpen = (peer: MemberId) => outgoing(peer).cuts === 0 && incoming(peer).cuts === 0;
+    return {
+      send: (to, lane, bytes, group = GROUP_ZERO, isUrgent = false) =>
+        this.send(place, to, lane, bytes, linkKindOf(lane, group, isUrgent)),
+      queuedBytes: (to, lane, group = GROUP_ZERO) =>
+        outgoing(to).connection(linkKindOf(lane, group, false)).queuedBytes,
+      roundTrip: (peer) => (isOpen(peer) ? outgoing(peer).roundTrip : undefined),
+      isBacklogged: (peer, group = GROUP_ZERO) => {
+        const kind = linkKindOf('consensus', group, false);
+        const isLate = (link: Link) => link.connection(kind).isBacklogged(this.queue.nowMs);
+        return isOpen(peer) && (isLate(outgoing(peer)) || isLate(incoming(peer)));
+      },
+    };
+  }
+
+  private send(from: number, to: MemberId, lane: Lane, bytes: Uint8Array, kind: LinkKind): void {
     const place = this.places.get(to);
     if (place === undefined || place === from) return;
     const { random, conditions } = this;
     this.messages++;
     this.bytes += bytes.length;
     const link = this.links[from]![place]!;
+    const connection = link.connection(kind);
     this.trace.count(from * 16 + place, LANE_NUMBER[lane], bytes.length);
     if (this.trace.hasListener) this.trace.say(`m${from} → m${place} ${lane} ${bytes.length} bytes`);
-    if (link.cuts > 0 || (conditions.lossProbability > 0 && random.chance(conditions.lossProbability))) {
+    if (this.loses(link, random) || connection.queuedBytes > QUEUED_BYTES_MAX) {
       this.lost++;
       this.tap?.({ from, to: place, lane, bytes, arrivalMs: undefined });
       return;
     }
-    const packet: Packet = { lane, bytes };
-    this.carry(from, place, link, packet);
+    const packet: Packet = { lane, bytes, connection, sentMs: this.queue.nowMs };
+    link.send(packet);
     if (conditions.duplicateProbability > 0 && random.chance(conditions.duplicateProbability))
-      this.carry(from, place, link, packet);
+      link.send(packet);
     if (conditions.replayProbability > 0) {
       if (link.memory.length > 0 && random.chance(conditions.replayProbability))
-        this.carry(from, place, link, random.pick(link.memory));
+        link.send({ ...random.pick(link.memory), sentMs: packet.sentMs });
       if (link.memory.length < MEMORY_PACKETS) link.memory.push(packet);
       else link.memory[random.below(MEMORY_PACKETS)] = packet;
     }
   }
 
-  private carry(from: number, to: number, link: Link, packet: Packet): void {
+  private newLink(from: number, to: number): Link {
+    const link: Link = new Link(this.queue, (packet) => this.carry(from, to, link, packet));
+    return link;
+  }
+
+  private carry(from: number, to: number, link: Link, { lane, bytes, connection, sentMs }: Packet): void {
     const { random, conditions, queue } = this;
-    const isLate = conditions.lateProbability > 0 && random.chance(conditions.lateProbability);
-    let arrivalMs =
-      queue.nowMs +
-      link.lagMs +
-      random.between(conditions.delayMinMs, isLate ? conditions.lateMaxMs : conditions.delayMaxMs);
-    if (arrivalMs < link.cloggedUntilMs) arrivalMs = link.cloggedUntilMs;
+    const heldMs = this.retransmissionsMs(link, bytes.length, random);
+    let arrivalMs = this.arrivalMs(link, random) + heldMs;
     const mayOvertake = conditions.reorderProbability > 0 && random.chance(conditions.reorderProbability);
     if (!mayOvertake) {
-      if (arrivalMs < link.lastArrivalMs) arrivalMs = link.lastArrivalMs;
-      link.lastArrivalMs = arrivalMs;
+      if (arrivalMs < connection.lastArrivalMs) arrivalMs = connection.lastArrivalMs;
+      connection.lastArrivalMs = arrivalMs;
     }
+    connection.noteHoldUp(sentMs, queue.nowMs + heldMs, arrivalMs);
     if (arrivalMs > this.allArrivedMs) this.allArrivedMs = arrivalMs;
-    this.tap?.({ from, to, ...packet, arrivalMs });
+    this.tap?.({ from, to, lane, bytes, arrivalMs });
     queue.after(Math.max(arrivalMs - queue.nowMs, 0.001), () => {
       if (link.cuts > 0) this.lost++;
-      else this.deliver(from, to, packet.lane, packet.bytes);
+      else this.ends[to]!.receive(this.ends[from]!.id, lane, bytes);
     });
   }
-}
 
-function newLink(): Link {
-  return { cuts: 0, lagMs: 0, cloggedUntilMs: 0, lastArrivalMs: 0, memory: [] };
+  private loses(link: Link, random: SeededRandom): boolean {
+    const { lossProbability } = this.conditions;
+    return link.cuts > 0 || (lossProbability > 0 && random.chance(lossProbability));
+  }
+
+  /** When a message arrives that leaves now. */
+  private arrivalMs(link: Link, random: SeededRandom): number {
+    const { lateProbability, lateMaxMs, delayMinMs, delayMaxMs } = this.conditions;
+    const isLate = lateProbability > 0 && random.chance(lateProbability);
+    const delayMs = link.lagMs + random.between(delayMinMs, isLate ? lateMaxMs : delayMaxMs);
+    return Math.max(this.queue.nowMs + delayMs, link.cloggedUntilMs);
+  }
+
+  /** The time that TCP needs to send the lost segments of a message again, and those of them that are lost again. */
+  private retransmissionsMs(link: Link, bytes: number, random: SeededRandom): number {
+    const { segmentLossProbability, delayMaxMs } = this.conditions;
+    if (segmentLossProbability === 0) return 0;
+    let rounds = 0;
+    for (let sent = 0; sent < bytes; sent += SEGMENT_BYTES) {
+      let losses = 0;
+      while (random.chance(segmentLossProbability)) losses++;
+      rounds = Math.max(rounds, losses);
+    }
+    return rounds * (RETRANSMISSION_MIN_MS + 2 * (link.lagMs + delayMaxMs));
+  }
+
+  private disconnect(one: number, other: number): void {
+    for (const link of [this.links[one]![other]!, this.links[other]![one]!]) {
+      this.lost += link.takeWaiting().length;
+      link.roundTrip = undefined;
+    }
+  }
+
+  private pingAll(): void {
+    const sentMs = this.queue.nowMs;
+    for (const [from, row] of this.links.entries())
+      for (const [to, link] of row.entries()) {
+        if (from === to) continue;
+        const measure = (): void => {
+          link.roundTrip = withRoundTrip(link.roundTrip, this.queue.nowMs - sentMs);
+        };
+        this.carryPing(from, to, () => this.carryPing(to, from, measure));
+      }
+    this.queue.after(PING_INTERVAL_MS, () => this.pingAll());
+  }
+
+  /** A ping or its answer is too small to wait for bandwidth. It does wait for a member that is paused. */
+  private carryPing(from: number, to: number, arrive: () => void): void {
+    const { pingRandom: random, queue, ends } = this;
+    const link = this.links[from]![to]!;
+    if (this.loses(link, random)) return;
+    queue.after(this.arrivalMs(link, random) + this.retransmissionsMs(link, 1, random) - queue.nowMs, () => {
+      if (link.cuts === 0) ends[to]!.hearPing?.(arrive);
+    });
+  }
 }

@@ -16,6 +16,9 @@ const WRITE_MAX_MS = 0.1;
 const SYNC_MIN_MS = 0.1;
 const SYNC_MAX_MS = 2;
 
+/** The speed at which a healthy disk syncs what was written. */
+export const DISK_BYTES_PER_SECOND = 500_000_000;
+
 /** Where one durable write of the journal lies. */
 interface WrittenFrame {
   readonly path: string;
@@ -31,6 +34,11 @@ export class SimulatedDisk extends MemoryDisk {
   private busyUntilMs = 0;
   /** Multiplies how long everything but a plain write takes. */
   slowness = 1;
+  bytesPerSecond = DISK_BYTES_PER_SECOND;
+  /** All bytes written so far. */
+  writtenBytes = 0;
+  /** The next sync takes the time for these. */
+  private unsyncedBytes = 0;
   /** Oldest first. */
   private frames: WrittenFrame[] = [];
 
@@ -53,6 +61,7 @@ export class SimulatedDisk extends MemoryDisk {
 
   private startAgain(): void {
     this.busyUntilMs = 0;
+    this.unsyncedBytes = 0;
     this.failOn('sync', undefined);
   }
 
@@ -87,6 +96,14 @@ export class SimulatedDisk extends MemoryDisk {
     return older.length === 0 ? undefined : random.pick(older);
   }
 
+  override write(path: string, offset: number, chunks: readonly Uint8Array[], done: DiskCallback): void {
+    for (const { length } of chunks) {
+      this.writtenBytes += length;
+      this.unsyncedBytes += length;
+    }
+    super.write(path, offset, chunks, done);
+  }
+
   override writeDurably(
     path: string,
     offset: number,
@@ -112,10 +129,14 @@ export class SimulatedDisk extends MemoryDisk {
 
   protected override scheduleCompletion(operation: DiskOperation, job: () => void): void {
     const { random, nowMs, later } = this.ports;
-    const takesMs =
+    let takesMs =
       operation === 'write'
         ? random.between(WRITE_MIN_MS, WRITE_MAX_MS)
         : random.between(SYNC_MIN_MS, SYNC_MAX_MS) * this.slowness;
+    if (operation === 'sync') {
+      takesMs += (1000 * this.unsyncedBytes) / this.bytesPerSecond;
+      this.unsyncedBytes = 0;
+    }
     this.busyUntilMs = Math.max(this.busyUntilMs, nowMs()) + takesMs;
     later(this.busyUntilMs - nowMs(), job);
   }

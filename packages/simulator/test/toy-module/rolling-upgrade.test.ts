@@ -18,7 +18,15 @@ const newRelease = simulatedCounter(newerCounter);
 const ADD: CounterCommand = { module: 'counter', kind: 'add', amount: 5 };
 
 function clusterOfOldMembers(protocol: typeof raftUnderTest): World {
-  const world = new World({ seed: 5, protocol, members: 3, faults: [], clients: 0, modules: [newRelease] });
+  const world = new World({
+    seed: 5,
+    protocol,
+    members: 3,
+    faults: [],
+    clients: 0,
+    modules: [newRelease],
+    isCurrent: false,
+  });
   for (const member of world.members) {
     member.modules = OLD_RELEASE;
     member.start();
@@ -79,7 +87,15 @@ test('S9 elections take no longer once the cluster version was raised', () => {
   const leaderlessMs = (modules: readonly SimulatedModule[]): number => {
     let total = 0;
     for (let seed = 1; seed <= 10; seed++) {
-      const world = new World({ seed, protocol: raftUnderTest, members: 3, faults: [], clients: 0, modules });
+      const world = new World({
+        seed,
+        protocol: raftUnderTest,
+        members: 3,
+        faults: [],
+        clients: 0,
+        modules,
+        isCurrent: false,
+      });
       for (const member of world.members) member.start();
       world.advance(5_000);
       world.leader()!.end(undefined);

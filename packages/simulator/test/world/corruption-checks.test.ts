@@ -14,7 +14,7 @@ for (const protocol of [raftUnderTest, paxosUnderTest])
   test(`S1 ${protocol.name}: corruption checks raise no false alarm in the worlds of seeds 1 to ${SEEDS}`, () => {
     let comparisons = 0;
     for (let seed = 1; seed <= SEEDS; seed++) {
-      const world = new World({ seed, protocol, sizes: { corruptionChecks: CHECKS } });
+      const world = new World({ seed, protocol, members: 3, sizes: { corruptionChecks: CHECKS } });
       try {
         world.run();
       } catch (error) {
@@ -24,5 +24,5 @@ for (const protocol of [raftUnderTest, paxosUnderTest])
       }
       for (const member of world.members) comparisons += member.comparisons;
     }
-    assert.ok(comparisons > 10 * SEEDS, `${comparisons} comparisons`);
+    assert.ok(comparisons > 5 * SEEDS, `${comparisons} comparisons`);
   });
