@@ -2,16 +2,13 @@
 import { latin1Encode, TRIMMING_DEFAULTS } from '@synod/consensus';
 import { key, putCommand } from '@synod/coordination';
 import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
-import type { ProtocolUnderTest } from '../checkers/protocol-under-test.ts';
 import type { SimulatedMember } from '../members/simulated-member.ts';
-import { World } from '../run/world.ts';
+import { World, type WorldOptions } from '../run/world.ts';
 import { CALM_NETWORK } from '../world/network.ts';
 import type { WorldShape } from '../world/world-shape.ts';
 
-export interface CalmClusterOptions {
-  readonly protocol: ProtocolUnderTest;
+export interface CalmClusterOptions extends Pick<WorldOptions, 'protocol' | 'seed' | 'mutant' | 'listener'> {
   readonly members: number;
-  readonly seed: number;
   /** The delay of every message. */
   readonly delayMs: number;
   readonly trimming?: WorldShape['trimming'];
@@ -30,15 +27,21 @@ const STEP_MS = 0.5;
 const SETTLE_MS = 5_000;
 const LEADER_TRIES_MAX = 50;
 
+/** The world of a calm cluster, before its members start. */
+export function calmWorld({ delayMs, trimming = TRIMMING_DEFAULTS, ...options }: CalmClusterOptions): World {
+  const sizes = { segmentBytes: SEGMENT_BYTES, trimming, hasTightLimits: false };
+  const world = new World({ ...options, timing: 'partial', faults: [], clients: 0, sizes });
+  world.network.conditions = { ...CALM_NETWORK, delayMinMs: delayMs, delayMaxMs: delayMs };
+  return world;
+}
+
 export class CalmCluster {
   readonly world: World;
   private readonly delayMs: number;
 
-  constructor({ protocol, members, seed, delayMs, trimming = TRIMMING_DEFAULTS }: CalmClusterOptions) {
-    this.delayMs = delayMs;
-    const sizes = { segmentBytes: SEGMENT_BYTES, trimming, hasTightLimits: false };
-    this.world = new World({ seed, protocol, members, timing: 'partial', faults: [], clients: 0, sizes });
-    this.world.network.conditions = { ...CALM_NETWORK, delayMinMs: delayMs, delayMaxMs: delayMs };
+  constructor(options: CalmClusterOptions, world = calmWorld(options)) {
+    this.delayMs = options.delayMs;
+    this.world = world;
     for (const member of this.world.members) member.start();
     this.world.advance(SETTLE_MS);
   }

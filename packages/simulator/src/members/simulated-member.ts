@@ -83,7 +83,7 @@ export type MemberState = 'down' | 'opening' | 'up' | 'broken';
 
 const CLUSTER_ID = clusterId('00000000000051c1');
 /** No simulated client sends so much. */
-const COMMAND_BYTES_MAX = 1_000_000;
+const COMMAND_BYTES_MAX = 2 * 1024 * 1024;
 /** No simulated client signs in. */
 const SIMPLE_TOKEN_TTL_MS = 300_000;
 
