@@ -9,6 +9,8 @@ import type { CorruptionCheckPlan } from '../service/corruption-checks/corruptio
 import type { CorruptionEvent } from '../service/corruption-checks/corruption-event.ts';
 import type { OtherGroups } from '../service/member-changes.ts';
 import type { MemberMeasurements } from '../service/member-measurements.ts';
+import type { PlacementMove } from '../service/placement/leader-placement.ts';
+import type { VoterReports } from '../service/placement/voter-reports.ts';
 import type { Reachable } from '../service/quorum-care.ts';
 import type { AgreedTransport } from '../service/version-agreement.ts';
 import type { Revision } from '../state/values.ts';
@@ -49,6 +51,12 @@ export interface CoordinationMemberParts {
   /** How long a simple token is kept after its last use. */
   readonly simpleTokenTtlMs: number;
   readonly paces: MemberPaces;
+  /** Among equally healthy members, leadership goes to the highest rank. Default: `DEFAULT_LEADER_RANK`. */
+  readonly leaderRank?: number;
+  /** Whether this member's own disk is below its floor. Default: false. */
+  readonly isDiskFull?: () => boolean;
+  /** Those of group 0, if this is another group. */
+  readonly voterReports?: VoterReports;
   readonly otherGroups?: OtherGroups;
   /** The list of members or an address in it changed. */
   readonly membersChanged: () => void;
@@ -69,6 +77,7 @@ export type MemberEvent =
   /** An automatic compaction ended. `failure`: why it failed, if it did. */
   | { readonly kind: 'autoCompacted'; readonly upTo: Revision; readonly failure: string | undefined }
   | { readonly kind: 'corruption'; readonly event: CorruptionEvent }
+  | ({ readonly kind: 'movingLeader' } & PlacementMove)
   | ({ readonly kind: 'leaderless' } & LeaderlessFacts)
   /** The state cannot be committed, so the member must stop. */
   | { readonly kind: 'commitFailed'; readonly detail: string };

@@ -11,6 +11,7 @@ import {
   Proposals,
   type Replica,
 } from '@synod/consensus';
+import { isNamedCorrupt } from '../alarms/alarm.ts';
 import {
   HASH_ANSWER_MAX_MS,
   REQUEST_RETRY_ELECTIONS,
@@ -33,6 +34,9 @@ import { MemberService } from '../service/member-service.ts';
 import { MembershipKeeper } from '../service/membership-keeper.ts';
 import { PeerCalls } from '../service/peer-calls.ts';
 import { PieceQueue } from '../service/piece-queue.ts';
+import { LeaderPlacement, type PlacementMove } from '../service/placement/leader-placement.ts';
+import { DEFAULT_LEADER_RANK, type Hindrance } from '../service/placement/voter-report.ts';
+import { VoterReports } from '../service/placement/voter-reports.ts';
 import type { ServiceFailure } from '../service/service-api.ts';
 import { SimpleTokens } from '../service/simple-tokens.ts';
 import { SpaceGuard } from '../service/space-guard.ts';
@@ -63,6 +67,8 @@ export class CoordinationMember implements OutputReceivers {
   /** What every protocol calls. */
   readonly service: MemberService;
   readonly simpleTokens: SimpleTokens;
+  readonly voterReports: VoterReports;
+  readonly placement: LeaderPlacement;
   private readonly parts: CoordinationMemberParts;
   private readonly pump: HubPump;
   private readonly calls: PeerCalls;
@@ -112,7 +118,9 @@ export class CoordinationMember implements OutputReceivers {
     });
     const leader = (): MemberId | undefined => this.leader;
     this.leaderCalls = new LeaderCalls({ self: id, calls: this.calls, leader, timeoutTicks });
-    this.leaderMoves = new LeaderMoves({ self: id, replica, timeoutTicks });
+    this.voterReports = parts.voterReports ?? this.makeVoterReports();
+    this.placement = this.makePlacement();
+    this.leaderMoves = this.makeLeaderMoves();
     this.memberChanges = this.makeMemberChanges();
     this.membershipKeeper = new MembershipKeeper({ ...parts, submit: this.submitAsMember });
     const pieces = new PieceQueue((job) => clock.defer(job));
@@ -184,6 +192,8 @@ export class CoordinationMember implements OutputReceivers {
     this.calls.tick();
     this.leaderCalls.tick();
     this.leaderMoves.tick();
+    if (this.parts.voterReports === undefined) this.voterReports.tick();
+    this.placement.tick();
     this.membershipKeeper.tick();
     this.memberChanges.tick();
     this.leaseKeeper.tick();
@@ -228,6 +238,7 @@ export class CoordinationMember implements OutputReceivers {
     this.proposals.leaderChanged(leader);
     if (before !== undefined && before !== leader) this.calls.abandon(before);
     this.leaderCalls.leaderChanged();
+    this.placement.roleChanged(leader, epoch);
     this.leaderMoves.roleChanged();
     this.leaseKeeper.roleChanged(role === 'leader', epoch);
     this.sessionWork?.keeper.roleChanged(role === 'leader', epoch);
@@ -295,6 +306,45 @@ export class CoordinationMember implements OutputReceivers {
     return this.parts
       .peers()
       .some(({ peer, connectedSinceMs }) => peer === member && connectedSinceMs !== undefined);
+  }
+
+  private makeVoterReports(): VoterReports {
+    const { id, replica, transport, tickMs, leaderRank } = this.parts;
+    return new VoterReports({
+      self: id,
+      rank: leaderRank ?? DEFAULT_LEADER_RANK,
+      replica,
+      calls: this.calls,
+      transport,
+      isLinked: (peer) => this.isLinked(peer),
+      hindrance: () => this.hindrance(),
+      nowMs: this.nowMs,
+      tickMs,
+    });
+  }
+
+  private hindrance(): Hindrance | undefined {
+    const { id, machine, isDiskFull } = this.parts;
+    if ((machine.directory.standing(id) ?? 'member') !== 'member') return 'removed';
+    if (isNamedCorrupt(machine, id)) return 'corrupt';
+    return isDiskFull?.() ? 'diskFull' : undefined;
+  }
+
+  private makePlacement(): LeaderPlacement {
+    const { id, replica, observe } = this.parts;
+    const { calls, voterReports: reports, nowMs } = this;
+    const moving = (move: PlacementMove): void => observe({ kind: 'movingLeader', ...move });
+    return new LeaderPlacement({ self: id, replica, calls, reports, nowMs, moving });
+  }
+
+  private makeLeaderMoves(): LeaderMoves {
+    return new LeaderMoves({
+      self: this.parts.id,
+      replica: this.replica,
+      timeoutTicks: this.timeoutTicks,
+      rankOf: (member) => this.voterReports.rankOf(member),
+      moved: (to) => this.placement.moves.record(to, 'hand'),
+    });
   }
 
   private makeMemberChanges(): MemberChanges {
@@ -438,7 +488,7 @@ export class CoordinationMember implements OutputReceivers {
       leads: () => this.leader === id,
       read: (done) => replica.read(done),
       submit: (command) => this.service.submit(command, { complete: () => {} }, MEMBER_CALLER),
-      handOver: (isUnfit) => handOver(replica, isUnfit),
+      handOver: (isUnfit) => handOver(replica, this.voterReports, isUnfit),
       observe: (event) => observe({ kind: 'corruption', event }),
     });
   }

@@ -10,10 +10,13 @@ export interface LeaderMovesParts {
   readonly replica: Pick<ReplicaApi, 'status' | 'transferLeadership'>;
   /** How long a request waits while no leader is known. */
   readonly timeoutTicks: number;
+  readonly rankOf: (member: MemberId) => number | undefined;
+  /** A move has succeeded. Called before the client gets its answer. */
+  readonly moved: (to: MemberId) => void;
 }
 
 interface Move {
-  readonly to: string;
+  readonly to: MemberId;
   readonly completion: Completion<LeaderMoved | ServiceFailure>;
   ageTicks: number;
 }
@@ -29,14 +32,15 @@ export class LeaderMoves {
   }
 
   move(to: string, completion: Completion<LeaderMoved | ServiceFailure>): void {
-    const { self, replica } = this.parts;
+    const { self, replica, rankOf } = this.parts;
     const { role, membership } = replica.status();
     const voter = membership.voters.find((id) => id === to);
     if (role !== 'leader') completion.complete(failure('notLeader'));
     else if (voter === undefined) completion.complete(failure('badLeaderTransferee'));
-    else if (voter === self) completion.complete(MOVED);
+    else if (rankOf(voter) === 0) completion.complete(failure('transfereeOfRankZero'));
+    else if (voter === self) this.succeed({ to: voter, completion });
     else {
-      this.moves.push({ to, completion, ageTicks: 0 });
+      this.moves.push({ to: voter, completion, ageTicks: 0 });
       replica.transferLeadership(voter);
     }
   }
@@ -58,11 +62,16 @@ export class LeaderMoves {
   private look(): void {
     if (this.moves.length === 0) return;
     const { leader, role, transferring } = this.parts.replica.status();
-    for (const { completion } of this.take(({ to }) => to === leader)) completion.complete(MOVED);
+    for (const move of this.take(({ to }) => to === leader)) this.succeed(move);
     // The transfer failed if this member still leads without one, or if another member leads.
     const isOver = role === 'leader' ? !transferring : leader !== undefined;
     const isLate = ({ ageTicks }: Move): boolean => isOver || ageTicks > this.parts.timeoutTicks;
     for (const { completion } of this.take(isLate)) completion.complete(failure('leaderTransferFailed'));
+  }
+
+  private succeed({ to, completion }: Omit<Move, 'ageTicks'>): void {
+    this.parts.moved(to);
+    completion.complete(MOVED);
   }
 
   private take(which: (move: Move) => boolean): Move[] {

@@ -14,6 +14,8 @@ export const METHOD = {
   stateVersion: 6,
   sessionRenew: 16,
   leaderMessage: 7,
+  voterReport: 17,
+  recentMove: 18,
 } as const;
 export type Method = (typeof METHOD)[keyof typeof METHOD];
 
@@ -26,7 +28,7 @@ export type CallOutcome =
 
 export type AnswerCall = (payload: Uint8Array) => void;
 /** @throws MalformedBytes if the question cannot be read; only before it returns */
-export type CallHandler = (payload: Uint8Array, answer: AnswerCall) => void;
+export type CallHandler = (payload: Uint8Array, answer: AnswerCall, from: MemberId) => void;
 
 const FORMAT_VERSION = 1;
 const QUESTION = 0;
@@ -91,6 +93,11 @@ export class PeerCalls {
     this.options.send(to, encodeCall(QUESTION, number, method, payload));
   }
 
+  /** Sends a question that gets no answer. It may be lost. */
+  tell(to: MemberId, method: Method, payload: Uint8Array): void {
+    if (!this.stopped) this.options.send(to, encodeCall(QUESTION, 0, method, payload));
+  }
+
   /** @throws MalformedBytes if the bytes are not a question or an answer */
   receive(from: MemberId, bytes: Uint8Array): void {
     const reader = new ByteReader(bytes);
@@ -105,7 +112,11 @@ export class PeerCalls {
       if (this.waiting.get(number)?.to === from) this.settle(number, { kind: 'answered', payload });
     } else if (direction === QUESTION) {
       const handler = this.handlers.get(method);
-      handler?.(payload, (answer) => this.options.send(from, encodeCall(ANSWER, number, method, answer)));
+      handler?.(
+        payload,
+        (answer) => this.options.send(from, encodeCall(ANSWER, number, method, answer)),
+        from,
+      );
     } else throw new MalformedBytes(`a call in direction ${direction}`);
   }
 

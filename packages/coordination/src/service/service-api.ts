@@ -50,6 +50,8 @@ export type ServiceErrorCode =
   | 'timeoutWaitingForApply'
   /** The requested new leader is not a voter. */
   | 'badLeaderTransferee'
+  /** Leadership was to be transferred to a member that never leads for long. */
+  | 'transfereeOfRankZero'
   /** The transfer of leadership did not succeed in time. */
   | 'leaderTransferFailed'
   /** A queue is full. The request had no effect. */

@@ -19,6 +19,8 @@ function movesUnderTest() {
   const moves = new LeaderMoves({
     self: SELF,
     timeoutTicks: TIMEOUT_TICKS,
+    rankOf: () => 1,
+    moved: () => {},
     replica: {
       status: () => ({ membership, ...standing }) as ReplicaStatus,
       transferLeadership: (to) => {

@@ -107,7 +107,7 @@ function serviceUnderTest() {
     hub: new WatchHub(machine.history),
     leaderCalls: new LeaderCalls({ self: SELF, calls, leader: () => undefined, timeoutTicks: 70 }),
     sessions: undefined,
-    leaderMoves: new LeaderMoves({ self: SELF, replica, timeoutTicks: 70 }),
+    leaderMoves: new LeaderMoves({ rankOf: () => 1, moved: () => {}, self: SELF, replica, timeoutTicks: 70 }),
     memberChanges: { add() {}, remove() {}, update() {}, promote() {} },
     hashes: new StateHashes({ machine, pieces, nowMs, measurements }),
     backups: {

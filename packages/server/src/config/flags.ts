@@ -114,6 +114,7 @@ export const FLAGS = {
   ),
   'auto-repair': works('boolean', 'true', 'repair a damaged journal or store from the other members'),
   'max-learners': works('count', '1', 'maximum number of learners'),
+  'leader-rank': works('count', '1', 'leadership prefers healthy members of a higher rank; 0 never keeps it'),
   'initial-cluster-token': works('string', 'etcd-cluster', 'makes clusters with the same addresses distinct'),
   consensus: works('string', 'raft', 'consensus protocol, raft or paxos; the same for all members', {
     choices: ['raft', 'paxos'],

@@ -139,6 +139,7 @@ function memberConfig(
     autoRepair: booleanOf(values.of('auto-repair')),
     strictReconfiguration: booleanOf(values.of('strict-reconfig-check')),
     learnersMax: countOf(values.of('max-learners'), 0),
+    leaderRank: countOf(values.of('leader-rank'), 0),
     ...(discovery === undefined ? {} : { discovery }),
     protocol,
     heartbeatMs,

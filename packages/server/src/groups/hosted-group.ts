@@ -8,7 +8,6 @@ import {
   majoritySize,
   type Replica,
   type ReplicaApi,
-  successorOf,
   type Transport,
 } from '@synod/consensus';
 import {
@@ -157,7 +156,7 @@ export class HostedGroup {
     if (this.cutOffTicks > CUT_OFF_ELECTIONS * settings.electionTimeoutTicks) {
       // This member would not learn of changes to the list of members, such as its own removal.
       this.cutOffTicks = 0;
-      const successor = successorOf(replica.status());
+      const successor = cluster.voterReports.successor(replica.status());
       if (successor !== undefined) replica.transferLeadership(successor);
     }
     const { directory } = cluster.machine;

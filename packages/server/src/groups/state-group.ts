@@ -55,6 +55,8 @@ export async function openStateGroup(
     },
     agreedTransport,
   );
+  const { voterReports } = around.cluster;
+  group.atClose(voterReports.measure(replica));
   if (awaitsState) {
     group.run(
       driverOf(
@@ -62,7 +64,7 @@ export async function openStateGroup(
         callsWithoutState(modules.version, (to, bytes) => transport.send(to, 'call', bytes)),
       ),
     );
-    await once(events, 'stateRegained', { signal });
+    await once(events, 'stateRegained', { signal }).finally(voterReports.hinder('awaitsState'));
   }
   if (isStateAwaited(directory)) forgetAwaitedState(directory);
   const member = new CoordinationMember({
@@ -72,6 +74,7 @@ export async function openStateGroup(
     backend,
     transport,
     agreedTransport,
+    voterReports,
     admitToDisk: (bytes) => around.disk.admit(name, bytes, true),
     autoCompaction: undefined,
     corruptionChecks: NO_CORRUPTION_CHECKS,

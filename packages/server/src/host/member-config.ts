@@ -79,6 +79,8 @@ export interface MemberConfig {
   readonly strictReconfiguration: boolean;
   /** The maximum number of learners. */
   readonly learnersMax: number;
+  /** `--leader-rank`. Default: `DEFAULT_LEADER_RANK`. */
+  readonly leaderRank?: number;
   /**
    * 16 hex digits each, derived from the founders as in etcd. Used only by a member without data that founds its cluster. With
    * `discovery`, `clusterId` is that of a cluster that this member founds alone.

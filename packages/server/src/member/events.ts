@@ -1,6 +1,7 @@
 /** Turns the events of a member's parts into lines of its log, and passes them on to the metrics. */
 import { type Observer, type ReplicaEvent, unreachable } from '@synod/consensus';
 import type { CorruptionCheck, CorruptionEvent, MemberEvent } from '@synod/coordination';
+import { describeMove } from '../health/placement-words.ts';
 import type { Log } from '../log/log.ts';
 import type { DiskMetrics } from '../metrics/disk-metrics.ts';
 import type { PeerMetrics } from '../metrics/peer-metrics.ts';
@@ -183,6 +184,9 @@ export function memberObserver(
         return;
       case 'corruption':
         corruptionLine(log, event.event, (peer) => known.nameOf(peer));
+        return;
+      case 'movingLeader':
+        log.info(`hands leadership over: ${describeMove(event)}`, { to: known.nameOf(event.to) ?? event.to });
         return;
       case 'leaderless': {
         const seconds = Math.round(event.leaderlessMs / 1_000);

@@ -2,12 +2,13 @@
 
 import { type Duplex, duplexPair } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
-import { assert, type MemberId, type Replica, successorOf, memberId as toMemberId } from '@synod/consensus';
+import { assert, type MemberId, type Replica, memberId as toMemberId } from '@synod/consensus';
 import {
   type AgreedTransport,
   type CoordinationMachine,
   CoordinationMember,
   type CoordinationMemberParts,
+  DEFAULT_LEADER_RANK,
   SHIPPED_PACES,
 } from '@synod/coordination';
 import { MemberBackups } from '../backup/taking/member-backups.ts';
@@ -118,6 +119,8 @@ export class ServingMember {
       admitToDisk: (bytes, isBulk) => this.disk.admit(undefined, bytes, isBulk),
       strictReconfiguration: config.strictReconfiguration,
       learnersMax: config.learnersMax,
+      leaderRank: config.leaderRank ?? DEFAULT_LEADER_RANK,
+      isDiskFull: () => this.disk.ownFigures.some(({ freeBytes, floorBytes }) => freeBytes < floorBytes),
       autoCompaction: config.autoCompaction,
       corruptionChecks: config.corruptionChecks,
       simpleTokenTtlMs: config.auth.simpleTokenTtlMs,
@@ -288,6 +291,7 @@ export class ServingMember {
 
   /** Hands leadership over, finishes open requests while it takes no new ones, and ends. */
   async stop(): Promise<void> {
+    this.member.voterReports.hinder('stopping');
     await Promise.all(this.protocols.map((protocol) => protocol.handOver?.()));
     await Promise.all([this.parts.replica, ...this.groups.replicas].map((replica) => this.handOver(replica)));
     this.listeners.shutDown();
@@ -363,7 +367,7 @@ export class ServingMember {
     const connected = new Set<string>();
     for (const { peer, connectedSinceMs } of transport.traffic())
       if (connectedSinceMs !== undefined) connected.add(peer);
-    const successor = successorOf(replica.status(), (id) => connected.has(id));
+    const successor = this.member.voterReports.successor(replica.status(), (id) => connected.has(id));
     if (successor === undefined) return;
     replica.transferLeadership(successor);
     await within(HANDOVER_TIMEOUT_MS, () => {

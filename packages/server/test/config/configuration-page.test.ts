@@ -93,6 +93,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'give-up-groups',
       'update-peer-urls',
       'auto-repair',
+      'leader-rank',
       'backup-target',
       'backup-interval',
       'backup-keep',

@@ -15,6 +15,9 @@ export function handleMemberEvent(member: string, event: MemberEvent, listener: 
     case 'leaderless':
       listener.note(`${member} has had no leader for ${event.leaderlessMs.toFixed(0)} ms`);
       return;
+    case 'movingLeader':
+      listener.note(`${member} hands over to ${event.to}: ${event.reason}`);
+      return;
     case 'malformedCall':
       throw new RuleBroken('V4', `${member} cannot read a call: ${event.detail}`);
     case 'autoCompacted':

@@ -2,10 +2,11 @@
  * Runs the corruption checks: plans them, raises the alarm for a member whose data differs, and moves leadership away
  * from such a member (docs/internals/spec/corruption.md).
  */
-import { type MemberId, type ReplicaApi, successorOf } from '@synod/consensus';
+import type { MemberId, ReplicaApi } from '@synod/consensus';
 import { type AlarmCommand, isNamedCorrupt } from '../../alarms/alarm.ts';
 import type { Machine } from '../../machine/machine-api.ts';
 import type { Revision } from '../../state/values.ts';
+import type { VoterReports } from '../placement/voter-reports.ts';
 import { CompactionCheck, CompactionHashes } from './compaction-check.ts';
 import type { CorruptionEvent } from './corruption-event.ts';
 import type { KeyspaceHashCalls, KeyspaceSum } from './keyspace-hash-calls.ts';
@@ -135,10 +136,11 @@ export class CorruptionChecks {
  */
 export function handOver(
   replica: Pick<ReplicaApi, 'status' | 'transferLeadership'>,
+  reports: Pick<VoterReports, 'successor'>,
   isUnfit: (member: MemberId) => boolean,
 ): void {
   const status = replica.status();
   if (status.transferring) return;
-  const successor = successorOf(status, (id) => !isUnfit(id));
+  const successor = reports.successor(status, (id) => !isUnfit(id));
   if (successor !== undefined) replica.transferLeadership(successor);
 }

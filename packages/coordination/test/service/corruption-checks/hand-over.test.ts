@@ -1,7 +1,7 @@
 /** To which member a damaged leader transfers leadership (K7). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type MemberId, memberId, type ReplicaStatus, simpleMembership } from '@synod/consensus';
+import { type MemberId, memberId, type ReplicaStatus, simpleMembership, successorOf } from '@synod/consensus';
 import { handOver } from '../../../src/service/corruption-checks/corruption-checks.ts';
 
 const SELF = memberId('0000000000000001');
@@ -30,6 +30,7 @@ function heirOf(status: Partial<ReplicaStatus>, unfit: readonly MemberId[] = [])
         successor = to;
       },
     },
+    { successor: successorOf },
     (member) => unfit.includes(member),
   );
   return successor;

@@ -68,6 +68,7 @@ const NAMES: Readonly<Record<EtcdErrorCode, string | undefined>> = {
   timeoutConnectionLost: 'ErrGRPCTimeoutDueToConnectionLost',
   timeoutWaitingForApply: 'ErrGRPCTimeoutWaitAppliedIndex',
   badLeaderTransferee: 'ErrGRPCBadLeaderTransferee',
+  transfereeOfRankZero: undefined,
   leaderTransferFailed: undefined,
   tooManyRequests: 'ErrGRPCRequestTooManyRequests',
   requestTooLarge: 'ErrGRPCRequestTooLarge',

@@ -33,6 +33,10 @@ const SERVICE_ERRORS: Readonly<Record<ServiceErrorCode, ConsulError>> = {
   timeoutConnectionLost: outcomeUnknown('this member has lost its connection to the cluster'),
   timeoutWaitingForApply: outcomeUnknown('this member lags behind the cluster'),
   badLeaderTransferee: new ConsulError(500, 'this member is no voter'),
+  transfereeOfRankZero: new ConsulError(
+    500,
+    'the member has --leader-rank 0 (as a witness has), so it does not keep leadership: choose another member',
+  ),
   leaderTransferFailed: new ConsulError(500, 'the transfer of leadership did not succeed in time'),
   tooManyRequests: new ConsulError(429, 'rate limit exceeded, try again later'),
   requestTooLarge: new ConsulError(

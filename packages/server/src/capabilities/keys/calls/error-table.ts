@@ -131,6 +131,10 @@ export const ETCD_ERRORS: Readonly<Record<EtcdErrorCode, WireError>> = {
     text: 'etcdserver: request timed out, waiting for the applied index took too long',
   },
   badLeaderTransferee: { grpcCode: STATUS.failedPrecondition, text: 'etcdserver: bad leader transferee' },
+  transfereeOfRankZero: {
+    grpcCode: STATUS.failedPrecondition,
+    text: 'synod: the member has --leader-rank 0 (as a witness has), so it does not keep leadership: choose another member',
+  },
   // etcd has a text for this one but no code.
   leaderTransferFailed: {
     grpcCode: STATUS.unknown,

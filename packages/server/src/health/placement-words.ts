@@ -1,0 +1,33 @@
+/** Says in words why leadership moves. */
+import type { Hindrance, Merit, PlacementMove } from '@synod/coordination';
+
+const HINDRANCES: Readonly<Record<Hindrance, string>> = {
+  stopping: 'is stopping',
+  removed: 'is being removed',
+  corrupt: 'has damaged data',
+  awaitsState: 'waits for a state',
+  diskFull: 'has a full disk',
+};
+
+/** For the log of the member that hands over. */
+export function describeMove({ to, reason, merits }: PlacementMove): string {
+  const own = merits.find(({ id }) => id !== to);
+  const other = merits.find(({ id }) => id === to);
+  if (reason === 'rankZero' || own === undefined || other === undefined) return 'this member has rank 0';
+  const both = (figure: (merit: Merit) => number | undefined, unit = ''): string =>
+    `${Math.round(figure(own) ?? 0)}${unit}, and the other ${Math.round(figure(other) ?? 0)}${unit}`;
+  switch (reason) {
+    case 'reach':
+      return `this member reaches ${both(({ reach }) => reach, ' voters')}`;
+    case 'hindrance':
+      return `this member ${HINDRANCES[own.hindrance ?? 'stopping']}`;
+    case 'disk':
+      return `this member syncs in ${both(({ syncMs }) => syncMs, ' ms')}`;
+    case 'stalls':
+      return `this member stalls for ${both(({ stallMs }) => stallMs, ' ms')}`;
+    case 'rank':
+      return `this member has rank ${both(({ rank }) => rank)}`;
+    case 'distance':
+      return `this member reaches a majority in ${both(({ quorumMs }) => quorumMs, ' ms')}`;
+  }
+}
