@@ -1,7 +1,7 @@
 /** Measures the availability of three members on each bad network. */
 import type { ProtocolUnderTest } from '../checkers/protocol-under-test.ts';
-import { type Availability, measureAvailability } from '../run/availability.ts';
-import { BAD_NETWORKS } from '../run/bad-networks.ts';
+import { type Availability, measureAvailability } from './availability.ts';
+import { BAD_NETWORKS } from './bad-networks.ts';
 import { CalmCluster } from './calm-cluster.ts';
 import { fixed, type MeasurementTable, quantile, whole } from './measurement-table.ts';
 

@@ -1,7 +1,8 @@
 /** A cluster on one of the bad networks, which the seeds take in turn. Unlike the other worlds, it must be available meanwhile. */
+
+import { judgeAvailability, measureAvailability } from '../compare/availability.ts';
+import { BAD_NETWORKS } from '../compare/bad-networks.ts';
 import { CalmCluster, calmWorld } from '../compare/calm-cluster.ts';
-import { judgeAvailability, measureAvailability } from '../run/availability.ts';
-import { BAD_NETWORKS } from '../run/bad-networks.ts';
 import type { WorldKind } from '../run/world-kind.ts';
 
 export const networksWorld: WorldKind = {

@@ -1,6 +1,6 @@
 /** The networks and disks on which a cluster must stay available, and what it owes on each. */
 import type { SimulatedMember } from '../members/simulated-member.ts';
-import type { World } from './world.ts';
+import type { World } from '../run/world.ts';
 
 export interface BadNetwork {
   readonly title: string;

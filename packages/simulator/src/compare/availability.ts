@@ -1,9 +1,9 @@
 /** Measures how available a cluster is on a bad network, and judges that by the rules W1 to W5. */
 import { key, leaseId, putCommand } from '@synod/coordination';
-import type { CalmCluster } from '../compare/calm-cluster.ts';
 import type { SimulatedMember } from '../members/simulated-member.ts';
 import { require } from '../model/rule-broken.ts';
 import type { BadNetwork } from './bad-networks.ts';
+import type { CalmCluster } from './calm-cluster.ts';
 
 export interface Availability {
   /** The puts that were sent once the cluster had settled. */
