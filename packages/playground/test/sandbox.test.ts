@@ -14,7 +14,7 @@ function drawAction(random: SeededRandom, members: number): HandAction {
   const place = random.below(members);
   const key = random.pick(TEXTS);
   return random.pick<HandAction>([
-    { kind: random.pick(['kill', 'start', 'pause', 'resume', 'isolate', 'lead'] as const), place },
+    { kind: random.pick(['kill', 'start', 'pause', 'resume', 'isolate', 'far', 'lead'] as const), place },
     { kind: random.pick(['cut', 'slow', 'mend'] as const), from: place, to: random.below(members) },
     { kind: 'clock', place, percent: random.pick([10, 100, 2_000]) },
     { kind: random.pick(['blackout', 'heal', 'heal', 'heal'] as const) },

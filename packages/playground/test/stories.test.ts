@@ -16,7 +16,7 @@ for (const story of STORIES)
     const timeline = new HandTimeline(script);
     timeline.moveTo(marksMs[0]!);
     for (const [i, { until, outcome }] of story.steps.entries()) {
-      const player = new Player(timeline, marksMs[i + 1]!);
+      const player = new Player(timeline, marksMs[i + 1]!, story.idleSpeed);
       player.setPlaying(true);
       for (let watchedMs = 0; player.isPlaying; watchedMs += FRAME_MS) {
         assert.ok(watchedMs < WATCHED_MS_MAX, `too long to watch: ${outcome}`);

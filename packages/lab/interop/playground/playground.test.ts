@@ -31,7 +31,7 @@ async function visit(fragment: string): Promise<void> {
 
 test('the first page and the figures load without the cores', async () => {
   await visit('#/');
-  assert.equal(await page.locator('a.tile').count(), 10);
+  assert.equal(await page.locator('a.tile').count(), STORIES.length);
   await visit('#/raft-or-paxos');
   const shown = await page.getByLabel('Throughput').locator('dd').first().textContent();
   assert.equal(shown, `Raft${readFigures().rates[0]!.raft.toLocaleString('en')}`);
@@ -50,6 +50,7 @@ const ENDINGS: Readonly<Record<string, readonly [keys: string, answers: string]>
   split: ['x=A', 'OK; OK'],
   blackout: ['x=1', 'connection lost; OK; connection lost; OK'],
   'fast-clock': ['x=1', 'OK'],
+  'far-leader': ['x=2', 'OK; OK; OK; OK'],
   'one-way-links': ['x=1', 'OK; OK'],
   'stale-leader': ['x=3 y=2', 'OK; OK; OK; OK; OK; OK'],
   'stale-read': ['x=2', 'x=1, stale; OK; OK; x=2; OK; OK'],

@@ -1,7 +1,10 @@
 /** What a user or a story does to a cluster, as data, so that it can be replayed and put into a link. */
 
 export type HandAction =
-  | { readonly kind: 'kill' | 'start' | 'pause' | 'resume' | 'isolate' | 'lead'; readonly place: number }
+  | {
+      readonly kind: 'kill' | 'start' | 'pause' | 'resume' | 'isolate' | 'far' | 'lead';
+      readonly place: number;
+    }
   /** Changes one direction of a link. */
   | { readonly kind: 'cut' | 'slow' | 'mend'; readonly from: number; readonly to: number }
   | { readonly kind: 'clock'; readonly place: number; readonly percent: number }

@@ -4,7 +4,7 @@ import { ALL_AFTER, key, rangeQuery } from '@synod/coordination';
 import { CALM_NETWORK } from '@synod/simulator/world/network.ts';
 import { bothWays, type HandAction, type HandScript } from './action.ts';
 import { HandClient } from './hand-client.ts';
-import { SLOW_LINK_MS } from './limits.ts';
+import { FAR_LINK_MS, SLOW_LINK_MS } from './limits.ts';
 import type { LineupSide } from './lineups.ts';
 import { ShownCluster } from './shown-cluster.ts';
 import { describePair } from './text-bytes.ts';
@@ -78,6 +78,9 @@ export class HandCluster extends ShownCluster {
       case 'isolate':
         this.isolate(action.place);
         return;
+      case 'far':
+        this.moveAway(action.place);
+        return;
       case 'lead':
         this.handOver(action.place);
         return;
@@ -113,6 +116,15 @@ export class HandCluster extends ShownCluster {
     this.note(`m${place} is cut off`, 'bad');
     const others = this.world.members.filter((other) => other.place !== place);
     for (const cut of others.flatMap((other) => bothWays('cut', [place, other.place]))) this.carryOut(cut);
+  }
+
+  private moveAway(place: number): void {
+    this.note(`m${place} is far away`, 'bad');
+    const { members, network } = this.world;
+    for (const other of members) {
+      network.setLag(place, other.place, FAR_LINK_MS);
+      network.setLag(other.place, place, FAR_LINK_MS);
+    }
   }
 
   private handOver(place: number): void {

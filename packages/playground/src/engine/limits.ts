@@ -10,6 +10,8 @@ export const CLOCK_PERCENT_MIN = 10;
 export const CLOCK_PERCENT_MAX = 3_000;
 /** The delay that a slow link adds. */
 export const SLOW_LINK_MS = 3_000;
+/** The delay that each link of a far member adds. */
+export const FAR_LINK_MS = 150;
 /** The newest notices that a cluster keeps. */
 export const NOTICES_MAX = 60;
 /** The newest messages that a cluster shows. Some planted bugs flood the network. */

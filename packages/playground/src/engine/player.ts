@@ -25,8 +25,10 @@ export class Player {
   goalMs: number | undefined;
   /** Called when a control was used. */
   changed: () => void = () => {};
+  private readonly idleSpeed: number;
 
-  constructor(timeline: Timeline, limitMs: number) {
+  constructor(timeline: Timeline, limitMs: number, idleSpeed = AUTO_IDLE_SPEED) {
+    this.idleSpeed = idleSpeed;
     this.timeline = timeline;
     this.limitMs = limitMs;
   }
@@ -41,7 +43,7 @@ export class Player {
 
   get presentSpeed(): number {
     if (this.speed !== 'auto') return this.speed;
-    return this.timeline.clusters.some(isBusy) ? AUTO_BUSY_SPEED : AUTO_IDLE_SPEED;
+    return this.timeline.clusters.some(isBusy) ? AUTO_BUSY_SPEED : this.idleSpeed;
   }
 
   setPlaying(isPlaying: boolean): void {

@@ -25,6 +25,7 @@ const FIELDS: Readonly<Record<HandAction['kind'], readonly Field[]>> = {
   pause: ['place'],
   resume: ['place'],
   isolate: ['place'],
+  far: ['place'],
   lead: ['place'],
   cut: ['from', 'to'],
   slow: ['from', 'to'],

@@ -59,6 +59,9 @@ export function MemberControls({
         <button type="button" onClick={() => act({ kind: 'isolate', place })}>
           Cut off
         </button>
+        <button type="button" onClick={() => act({ kind: 'far', place })}>
+          Move far away
+        </button>
         <button type="button" disabled={isDown} onClick={() => act({ kind: 'lead', place })}>
           Make leader
         </button>

@@ -17,7 +17,7 @@ export function StoryPage({ story }: { story: Story }) {
   const player = usePlayer(() => {
     const timeline = new HandTimeline(script);
     timeline.moveTo(fromMs);
-    return new Player(timeline, fromMs);
+    return new Player(timeline, fromMs, story.idleSpeed);
   });
   const { nowMs } = player.timeline;
   const stepsDone = Math.max(

@@ -1,12 +1,12 @@
 /** All stories, in the order of reading. */
 import { LEADER_DIES, ONE_WRITE, UNFINISHED_WRITE } from './basics.ts';
 import { BLACKOUT, FAST_CLOCK, NO_MAJORITY, SPLIT } from './failures.ts';
-import { ONE_WAY_LINKS, STALE_LEADER, STALE_READ } from './hard-cases.ts';
+import { FAR_LEADER, ONE_WAY_LINKS, STALE_LEADER, STALE_READ } from './hard-cases.ts';
 
 export const CHAPTERS = [
   { title: 'How it works', stories: [ONE_WRITE, LEADER_DIES, UNFINISHED_WRITE] },
   { title: 'What it survives', stories: [NO_MAJORITY, SPLIT, BLACKOUT, FAST_CLOCK] },
-  { title: 'Where it gets hard', stories: [ONE_WAY_LINKS, STALE_LEADER, STALE_READ] },
+  { title: 'Where it gets hard', stories: [FAR_LEADER, ONE_WAY_LINKS, STALE_LEADER, STALE_READ] },
 ];
 
 export const STORIES = CHAPTERS.flatMap(({ stories }) => stories);

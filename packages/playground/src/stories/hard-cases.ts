@@ -1,6 +1,46 @@
 /** Stories of partial failures and late messages. */
 import { bothWays } from '../engine/action.ts';
+import type { HandCluster } from '../engine/hand-cluster.ts';
 import { answer, applied, copies, cutBetween, hasNewLeader, put, type Story } from './story.ts';
+
+/** The time that the newest request took. NaN while it waits. */
+const tookMs = ({ client }: HandCluster): number => client.requests.at(-1)?.tookMs ?? Number.NaN;
+
+export const FAR_LEADER: Story = {
+  name: 'far-leader',
+  title: 'The leader is far away',
+  question: 'Nothing has failed, but every write crosses an ocean. Who notices?',
+  setup: { protocol: 'both', members: 3, seed: 2 },
+  idleSpeed: 0.7,
+  steps: [
+    {
+      text: 'Every message to or from the leader m0 now takes 150 ms longer. A client asks m1 to set x to 1.',
+      actions: [{ kind: 'far', place: 0 }, put(1, 'x=1')],
+      until: (cluster) => answer(cluster) === 'OK' && tookMs(cluster) > 700,
+      outcome:
+        'The write took more than 700 ms: to the leader, out to a majority, back to the leader, and back to m1.',
+    },
+    {
+      text: 'The heartbeats still arrive, so no timer runs out. But each member measures its round trips, and reports them to the leader once a second.',
+      until: (cluster) => hasNewLeader(cluster) && cluster.member(0).role === 'follower',
+      outcome:
+        'Another member was clearly nearer to a majority for ten seconds, so m0 has handed over to it.',
+    },
+    {
+      text: 'The client asks m1 to set x to 2.',
+      actions: [put(1, 'x=2')],
+      until: (cluster) => answer(cluster) === 'OK' && tookMs(cluster) < 200,
+      outcome: 'This write took less than 200 ms. m1 and m2 are a majority, and do not wait for m0.',
+    },
+    {
+      text: 'm0 stays a member, and gets every write a little later.',
+      until: (cluster) => applied(cluster, 'x=2') === 3,
+      outcome: 'All three agree that x is 2.',
+    },
+  ],
+  lesson:
+    'An election finds a member that may lead, not the best one. A far follower slows only its own clients, but a far leader slows every write, so leaders give way to better members.',
+};
 
 export const ONE_WAY_LINKS: Story = {
   name: 'one-way-links',

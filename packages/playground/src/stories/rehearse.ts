@@ -11,7 +11,7 @@ export interface Rehearsal {
 
 const FOUNDED_MS = 1_500;
 const BEGINNING_MS = 2_000;
-const STEP_MS_MAX = 10_000;
+const STEP_MS_MAX = 20_000;
 const CHECK_EVERY_MS = 5;
 
 /** @throws Error if the members do not do what the story tells */

@@ -11,6 +11,8 @@ export interface Story {
   readonly setup: Omit<HandScript, 'actions'>;
   /** Done before the first step. */
   readonly prelude?: readonly HandAction[];
+  /** For a story with long waits: the speed while only heartbeats are under way. */
+  readonly idleSpeed?: number;
   readonly steps: readonly StoryStep[];
   readonly lesson: string;
   readonly sources?: readonly { readonly title: string; readonly url: string }[];
