@@ -14,6 +14,7 @@ export * from './core/messages.ts';
 export * from './core/ports.ts';
 export { successorOf, successorOf as heirOf } from './core/successor.ts';
 export * from './core/survivors.ts';
+export { type Patience, type Ticks, ticksNow } from './core/timeouts.ts';
 export * from './journal/identity.ts';
 export * from './journal/journal.ts';
 export * from './journal/journal-error.ts';

@@ -9,11 +9,11 @@ export interface CoreOptions {
   readonly group?: GroupNumber;
   /** The contents of the journal. */
   readonly protocolRecovered: RecoveredLog;
-  /** Default 10. */
+  /** The shortest election timeout: a tick may bring a longer one. Default 10. */
   readonly electionTimeoutTicks?: number;
   /** Default 1. */
   readonly heartbeatTicks?: number;
-  /** A replica whose disk finishes no write for this long neither leads nor campaigns. Default: the election timeout. */
+  /** A replica whose disk finishes no write for this long does not campaign. Default: the election timeout. */
   readonly diskTimeoutTicks?: number;
   /** Returns a number in [0, 1). The only source of randomness. */
   readonly random: () => number;

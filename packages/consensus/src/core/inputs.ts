@@ -2,12 +2,13 @@
 import type { MembershipChange } from '../vocabulary/membership.ts';
 import type { LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
 import type { PeerMessage } from './messages.ts';
+import type { Patience } from './timeouts.ts';
 
 export type Input =
   /** A peer's message, decoded by the core's own codec. */
   | { readonly kind: 'message'; readonly from: MemberId; readonly message: PeerMessage }
   /** One tick has passed; this is the only source of time. The owner handles all received messages first (pitfall 37). */
-  | { readonly kind: 'tick' }
+  | { readonly kind: 'tick'; readonly patience?: Patience | undefined }
   /** Commands to append, in order: everything submitted in one turn. The core answers with `rejected` or not at all. */
   | { readonly kind: 'propose'; readonly payloads: readonly Uint8Array[] }
   /**

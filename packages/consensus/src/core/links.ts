@@ -19,18 +19,29 @@ export const DATA_LINK_KINDS: readonly LinkKind[] = Array.from(
   (_, number): LinkKind => `data${number}`,
 );
 
+const URGENT_CALL_BYTES_MAX = 16 * 1024;
+
+/** Small questions and answers between services travel with the heartbeats. */
+export function isUrgentCall(bytes: Uint8Array): boolean {
+  return bytes.length <= URGENT_CALL_BYTES_MAX;
+}
+
 export function linkKindOf(lane: Lane, group: GroupNumber, isUrgent: boolean): LinkKind {
   if (isUrgent) return 'beat';
   if (lane === 'snapshot') return 'bulk';
   return group === 0 ? 'prompt' : DATA_LINK_KINDS[group % DATA_LINKS]!;
 }
 
-/** Adds a measured round trip to an estimate, with TCP's weights (RFC 6298). */
+/**
+ * Adds a measured round trip to an estimate. It rises with TCP's weights (RFC 6298). It falls faster, so that a peer
+ * that stalled once does not slow down a later fail-over.
+ */
 export function withRoundTrip(estimate: RoundTrip | undefined, measuredMs: number): RoundTrip {
   if (estimate === undefined) return { smoothedMs: measuredMs, variationMs: 0 };
   const { smoothedMs, variationMs } = estimate;
+  const excessMs = measuredMs - smoothedMs;
   return {
-    smoothedMs: smoothedMs + (measuredMs - smoothedMs) / 8,
-    variationMs: variationMs + (Math.abs(measuredMs - smoothedMs) - variationMs) / 4,
+    smoothedMs: smoothedMs + excessMs / (excessMs > 0 ? 8 : 2),
+    variationMs: variationMs + (Math.max(0, excessMs) - variationMs) / 4,
   };
 }

@@ -69,12 +69,12 @@ export interface Transport {
   /** The time of urgent messages to a peer and back, or undefined if it is unknown. Time-outs adapt to it. */
   roundTrip?(peer: MemberId): RoundTrip | undefined;
   /** Whether a group's messages to or from a peer wait behind bytes that are still moving. They are late, not lost. */
-  isBacklogged?(peer: MemberId, group?: GroupNumber): boolean;
+  isBacklogged?(peer: MemberId, group?: GroupNumber, lane?: Lane): boolean;
 }
 
 export interface RoundTrip {
   readonly smoothedMs: number;
-  /** The mean distance of a measurement from `smoothedMs`. */
+  /** By how much a measurement exceeds `smoothedMs` on average. */
   readonly variationMs: number;
 }
 

@@ -12,8 +12,14 @@ import { becomeFollower, restartRound, setLeader, writeSlot } from './transition
 /** Phase 1b. Repeats a promise that the same proposer already has. */
 export function receivePrepare(state: PaxosState, from: MemberId, message: Prepare): void {
   if (!raisePromise(state, from, message.ballot)) return;
+  const { outbox, heldPromise } = state;
+  const isRepetition = heldPromise?.ballot === message.ballot && heldPromise.from === message.from;
+  // W2: the first answer has not left yet.
+  if (isRepetition && heldPromise.ticket > outbox.durableTicket) return;
   const chunk = promiseChunk(state, message.ballot, message.from, state.settings.limits.messageBytesMax);
-  state.outbox.sendAfterLog(from, chunk);
+  if (chunk.entries.length > 0)
+    state.heldPromise = { ballot: message.ballot, from: message.from, ticket: outbox.lastTicket };
+  outbox.sendAfterLog(from, chunk);
 }
 
 /** Phase 2b. A duplicate is acknowledged again but not written again. */
@@ -58,6 +64,7 @@ function raisePromise(state: PaxosState, from: MemberId, ballot: Epoch): boolean
 export function follow(state: PaxosState, from: MemberId, ballot: Epoch): boolean {
   if (!raisePromise(state, from, ballot)) return false;
   setLeader(state, from);
+  state.leaderSilentTicks = 0;
   return true;
 }
 

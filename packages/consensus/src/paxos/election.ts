@@ -23,6 +23,7 @@ const POLLS_A_ROUND = 2;
  */
 export function ownerUnreachable(state: PaxosState): void {
   state.content = false;
+  state.leaderSilentTicks = Number.POSITIVE_INFINITY;
   restartRound(state, 1);
 }
 
@@ -73,13 +74,15 @@ export function receivePoll(state: PaxosState, from: MemberId, message: Poll): v
 
 export function receivePollReply(state: PaxosState, from: MemberId, message: PollReply): void {
   state.sawBallot(message.ballot);
-  noteChosenElsewhere(state, from, message.chosenUpTo);
+  // A leader tells of chosen slots only when their Accepts are no longer under way (W2).
+  if (!hearsLeader(state)) noteChosenElsewhere(state, from, message.chosenUpTo);
   if (message.round !== state.poll.number) return;
   state.poll.replies.set(from, { ballot: message.ballot, content: message.content });
 }
 
-function diskHangs(state: PaxosState): boolean {
-  return state.diskSilenceTicks >= state.settings.diskTimeoutTicks;
+function hearsLeader(state: PaxosState): boolean {
+  const follows = state.role.kind === 'follower' && state.leader !== undefined;
+  return follows && state.leaderSilentTicks < shortestRoundTicks(state);
 }
 
 /** Whether this replica could lead: it reaches a quorum of each phase. */
@@ -90,18 +93,20 @@ function isQuorumConnected(state: PaxosState): boolean {
 }
 
 function endRound(state: PaxosState): void {
-  const { role, poll } = state;
-  // A leader whose disk hangs would commit nothing and keep others from campaigning (pitfall 31).
-  const able = isQuorumConnected(state) && !diskHangs(state);
+  const { role, poll, timeouts } = state;
+  // A leader whose disk hangs would apply nothing and keep others from campaigning (pitfall 31).
+  const diskFails = role.kind === 'leader' ? timeouts.diskIsUnfitToLead : timeouts.diskHangs;
+  const able = isQuorumConnected(state) && !diskFails;
   switch (role.kind) {
     case 'leader':
     case 'candidate':
       if (!able) stepDown(state);
       break;
     case 'follower':
-      state.content = ownerIsContent(state) && !diskHangs(state);
+      state.content = ownerIsContent(state) && !diskFails;
       if (!state.content) {
-        setLeader(state, undefined);
+        // Its owner would submit all its commands again when the next heartbeat names the same leader (W2).
+        if (!hearsLeader(state)) setLeader(state, undefined);
         const someoneIs = [...poll.replies.values()].some(({ content }) => content);
         if (able && !someoneIs && state.isVoter) campaign(state);
       }

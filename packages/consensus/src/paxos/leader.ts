@@ -54,7 +54,7 @@ export function continueTransfer(state: PaxosState, leader: PaxosLeader, from: M
 
 export function tickTransfer(state: PaxosState, leader: PaxosLeader): void {
   if (leader.transfer === undefined) return;
-  if (++leader.transfer.elapsedTicks >= state.settings.electionTimeoutTicks) leader.transfer = undefined;
+  if (++leader.transfer.elapsedTicks >= state.timeouts.electionTicks) leader.transfer = undefined;
 }
 
 /** Proposes a change. Returns the reason if it is refused. */
@@ -171,9 +171,9 @@ export function receiveHeartbeatReply(
 export function tickLeader(state: PaxosState, leader: PaxosLeader): void {
   tickTransfer(state, leader);
   tickPeers(state, leader);
+  tickRecovery(state, leader);
   if (++leader.heartbeatElapsedTicks < state.settings.heartbeatTicks) return;
   leader.heartbeatElapsedTicks = 0;
-  tickRecovery(state, leader);
   sendHeartbeats(state, leader);
   tickRetirement(state, leader);
 }

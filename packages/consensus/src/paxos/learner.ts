@@ -14,9 +14,6 @@ import type { LearnRequest, LearnResponse, LearnTrimmed, PaxosInstallSnapshot } 
 import type { PaxosLeader, PaxosState } from './state.ts';
 import { addPeers, stepDown, writeSlot } from './transitions.ts';
 
-/** Heartbeat intervals without an answer after which another member is asked. */
-const LEARN_RETRY_HEARTBEATS = 2;
-
 /**
  * A member that announces a snapshot this many times, an election timeout apart, is skipped for a while. It may be
  * unable to make one: a removed member's state can be ahead of the slots that it knows to be chosen.
@@ -89,6 +86,8 @@ export function noteChosenElsewhere(state: PaxosState, source: MemberId, index: 
 export function tickLearning(state: PaxosState): void {
   const { learning } = state;
   if (learning.target <= state.commitIndex || state.restoringIndex !== undefined) return;
+  // W2: the answer is under way.
+  if (state.timeouts.isBacklogged(learning.asked ?? learning.snapshotFrom)) return;
   if (--learning.waitTicks > 0) return;
   if (learning.asked !== undefined) {
     learning.tries++;
@@ -107,7 +106,7 @@ function askToLearn(state: PaxosState): void {
   const whom = learning.snapshotFrom ?? candidates[learning.tries % Math.max(1, candidates.length)];
   if (whom === undefined) return;
   learning.asked = whom;
-  learning.waitTicks = state.settings.heartbeatTicks * LEARN_RETRY_HEARTBEATS;
+  learning.waitTicks = state.timeouts.retryTicks;
   state.outbox.send(whom, { kind: 'learnRequest', from: logIndex(state.commitIndex + 1) });
 }
 
@@ -174,7 +173,7 @@ export function receiveLearnTrimmed(state: PaxosState, from: MemberId, message: 
   const { learning } = state;
   noteChosenElsewhere(state, from, message.trimmedIndex);
   if (learning.asked !== from) return;
-  learning.waitTicks = state.settings.electionTimeoutTicks;
+  learning.waitTicks = state.timeouts.electionTicks;
   learning.asked = undefined;
   if (++learning.snapshotAnswers < SNAPSHOT_ANSWERS_MAX) {
     // The next request goes to the same member, to renew the request rather than to retry elsewhere.

@@ -168,3 +168,26 @@ export type PaxosMessage =
   | PaxosReadResponse;
 
 export type PaxosMessageKind = PaxosMessage['kind'];
+
+/**
+ * No log reaches this slot. A Prepare from here on is a probe: it asks for no values, and its distance from this slot is
+ * its number. It travels behind the leader's Accepts, and its promise behind their answers. Every release answers it.
+ */
+export const FIRST_PROBE_SLOT = 2 ** 48;
+
+const URGENT: ReadonlySet<PaxosMessageKind> = new Set([
+  'poll',
+  'pollReply',
+  'refused',
+  'heartbeat',
+  'heartbeatReply',
+  'timeoutNow',
+  'readRequest',
+  'readResponse',
+]);
+
+export function isUrgent(message: PaxosMessage): boolean {
+  if (message.kind === 'prepare') return message.from < FIRST_PROBE_SLOT;
+  if (message.kind === 'promise') return message.from < FIRST_PROBE_SLOT && message.entries.length === 0;
+  return URGENT.has(message.kind);
+}

@@ -7,7 +7,8 @@ import type { ConsensusCore, CoreStatus, FollowerProgress } from '../core/core.t
 import { type CoreOptions, coreTiming } from '../core/core-options.ts';
 import type { Effect, SnapshotMeta } from '../core/effects.ts';
 import { handleInput, type Input, type InputHandlers } from '../core/inputs.ts';
-import type { MessageCodec } from '../core/messages.ts';
+import type { MessageCodec, PeerMessage } from '../core/messages.ts';
+import type { Patience } from '../core/timeouts.ts';
 import type { LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
 import { follow, receiveAccept, receivePrepare } from './acceptor.ts';
 import { createPaxosCodec } from './codec.ts';
@@ -33,7 +34,13 @@ import {
   tickLearning,
   trim,
 } from './learner.ts';
-import type { PaxosMessage, PaxosMessageKind, SlotRange } from './messages.ts';
+import {
+  FIRST_PROBE_SLOT,
+  isUrgent,
+  type PaxosMessage,
+  type PaxosMessageKind,
+  type SlotRange,
+} from './messages.ts';
 import {
   advanceCommit,
   campaign,
@@ -45,6 +52,7 @@ import {
 } from './proposer.ts';
 import { receiveReadRequest, receiveReadResponse, requestRead, retryReads } from './reads.ts';
 import { recover } from './recovery.ts';
+import { receiveProbeAnswer } from './replicate.ts';
 import { DEFAULT_PAXOS_LIMITS, type PaxosLimits, PaxosState } from './state.ts';
 import { ballotTag, restartRound, stepDown } from './transitions.ts';
 
@@ -59,7 +67,11 @@ export const HANDLERS: { readonly [Kind in PaxosMessageKind]: Handler<Kind> } = 
   poll: receivePoll,
   pollReply: receivePollReply,
   prepare: receivePrepare,
-  promise: receivePromise,
+  promise: (state, from, message) => {
+    if (message.from < FIRST_PROBE_SLOT) receivePromise(state, from, message);
+    else if (state.role.kind === 'leader' && message.ballot === state.promised)
+      receiveProbeAnswer(state, state.role, from, message.from - FIRST_PROBE_SLOT);
+  },
   refused: (state, _from, message) => receiveRefused(state, message),
   accept: receiveAccept,
   accepted: (state, from, message) => {
@@ -116,7 +128,7 @@ export interface PaxosOptions extends CoreOptions {
 /** The handler of each input. */
 const INPUTS: InputHandlers<PaxosState> = {
   message: (state, { from, message }) => receive(state, from, message as PaxosMessage),
-  tick,
+  tick: (state, { patience }) => tick(state, patience),
   propose: (state, { payloads }) => propose(state, payloads),
   read: (state, { token }) => requestRead(state, token),
   changeMembership: (state, { change }) => {
@@ -151,8 +163,13 @@ function receive(state: PaxosState, from: MemberId, message: PaxosMessage): void
   handle(state, from, message);
 }
 
-function tick(state: PaxosState): void {
-  state.diskSilenceTicks = state.outbox.awaitsDisk ? state.diskSilenceTicks + 1 : 0;
+function tick(state: PaxosState, patience: Patience | undefined): void {
+  const { timeouts, poll } = state;
+  const before = timeouts.electionTicks;
+  timeouts.adapt(patience);
+  poll.deadlineTicks = (poll.deadlineTicks * timeouts.electionTicks) / before;
+  timeouts.tickDisk(state.outbox.awaitsDisk, state.commitIndex > state.durableCommit);
+  state.leaderSilentTicks++;
   if (state.role.kind === 'leader') tickLeader(state, state.role);
   else if (state.role.kind === 'candidate') tickCandidate(state, state.role);
   else retryReads(state);
@@ -162,7 +179,7 @@ function tick(state: PaxosState): void {
 
 function durable(state: PaxosState, ticket: Ticket): void {
   if (!state.outbox.becameDurable(ticket)) return;
-  state.diskSilenceTicks = 0;
+  state.timeouts.diskWorked();
   const slots = state.writes.completed(ticket);
   countOwnPromise(state, ticket);
   if (state.role.kind !== 'leader' || slots.length === 0) return;
@@ -210,6 +227,10 @@ export class PaxosCore implements ConsensusCore {
     handOutCommitted(this.state);
   }
 
+  isUrgent(message: PeerMessage): boolean {
+    return isUrgent(message as PaxosMessage);
+  }
+
   step(input: Input): void {
     handleInput(INPUTS, this.state, input);
     endStep(this.state);
@@ -225,7 +246,7 @@ export class PaxosCore implements ConsensusCore {
     const progress: FollowerProgress[] = [];
     if (leader !== undefined)
       for (const peer of leader.peers.values())
-        if (peer.id !== state.id) progress.push(peer.view(state.settings.electionTimeoutTicks));
+        if (peer.id !== state.id) progress.push(peer.view(state.timeouts.electionTicks));
     return {
       role: state.publicRole,
       epoch: state.promised,

@@ -95,10 +95,8 @@ interface Inflight {
   readonly first: number;
   readonly last: number;
   readonly bytes: number;
-  /** Ticks since it was last sent. */
-  ageTicks: number;
-  /** The age at which it is sent again. Doubles with every retry. */
-  retryTicks: number;
+  /** The number of the last probe that was sent before its newest copy. */
+  afterProbe: number;
 }
 
 export class PeerProgress {
@@ -115,6 +113,10 @@ export class PeerProgress {
   /** Unacknowledged Accepts, in the order in which they were first sent. */
   inflight: Inflight[] = [];
   inflightBytes = 0;
+  /** Ticks for which the oldest of them has been the oldest, since the last probe. */
+  unansweredTicks = 0;
+  /** The number of the last probe. Monotonic. */
+  probes = 0;
   /** The member knows slots up to here to be chosen, and holds them durably. Monotonic. */
   chosenUpTo: LogIndex = NO_INDEX;
   /** The highest commit index sent to the member. Monotonic. */
@@ -135,8 +137,8 @@ export class PeerProgress {
     return this.inflight.length >= inflightMessagesMax || this.inflightBytes >= inflightBytesMax;
   }
 
-  sent(sending: { first: number; last: number; bytes: number; retryTicks: number }): void {
-    this.inflight.push({ ...sending, ageTicks: 0 });
+  sent(sending: { first: number; last: number; bytes: number }): void {
+    this.inflight.push({ ...sending, afterProbe: this.probes });
     this.inflightBytes += sending.bytes;
     this.nextSlot = sending.last + 1;
   }
@@ -149,13 +151,20 @@ export class PeerProgress {
     });
   }
 
-  /** Frees the window of chosen slots whose Accepts were lost. The member can learn them from anyone. */
-  giveUpChosen(commitIndex: LogIndex): void {
-    this.dropWhere(({ last, ageTicks, retryTicks }) => last <= commitIndex && ageTicks >= retryTicks);
+  /**
+   * The member answered a probe, so the unanswered Accepts before it are lost. Returns those to send again. Chosen slots
+   * leave the window instead, since the member can learn them from anyone.
+   */
+  lostBefore(probe: number, commitIndex: LogIndex): Inflight[] {
+    this.dropWhere(({ last, afterProbe }) => afterProbe < probe && last <= commitIndex);
+    const lost = this.inflight.filter(({ afterProbe }) => afterProbe < probe);
+    for (const sending of lost) sending.afterProbe = this.probes;
+    return lost;
   }
 
   private dropWhere(isDone: (sending: Inflight) => boolean): void {
     if (!this.inflight.some(isDone)) return;
+    if (isDone(this.inflight[0]!)) this.unansweredTicks = 0;
     this.inflight = this.inflight.filter((sending) => {
       if (!isDone(sending)) return true;
       this.inflightBytes -= sending.bytes;
@@ -171,7 +180,7 @@ export class PeerProgress {
       nextIndex: logIndex(this.nextSlot),
       inflightMessages: this.inflight.length,
       inflightBytes: this.inflightBytes,
-      state: this.inflight.some(({ retryTicks, ageTicks }) => ageTicks >= retryTicks) ? 'probe' : 'replicate',
+      state: 'replicate',
       recentlyActive: this.silentTicks < electionTimeoutTicks,
     };
   }

@@ -7,7 +7,7 @@
 import { isPhase1Quorum, isPhase2Quorum } from '../quorum/flexible.ts';
 import type { EntryKind } from '../vocabulary/entry.ts';
 import { isVoter } from '../vocabulary/membership.ts';
-import { logIndex, type MemberId, type Ticket } from '../vocabulary/numbers.ts';
+import { type LogIndex, logIndex, type MemberId, type Ticket } from '../vocabulary/numbers.ts';
 import { promiseChunk } from './acceptor.ts';
 import { commitUpTo, learnNow } from './learner.ts';
 import type { PromiseChunk, Refused } from './messages.ts';
@@ -25,13 +25,18 @@ const CAMPAIGN_ELECTION_TIMEOUTS = 1;
 /** Opens a ballot and campaigns. Its own promise is durable before it asks others. */
 export function campaign(state: PaxosState): void {
   const candidate = becomeCandidate(state);
-  prepareOthers(state, candidate.promises, candidate);
+  prepareOthers(state, candidate.promises, candidate.from);
 }
 
 /** Asks every voter with an incomplete promise for the next chunk. */
-function prepareOthers(state: PaxosState, promises: Promises, { from }: Pick<PaxosCandidate, 'from'>): void {
+function prepareOthers(
+  state: PaxosState,
+  promises: Promises,
+  from: LogIndex,
+  mayAsk: (member: MemberId) => boolean = () => true,
+): void {
   for (const id of state.memberships.latest.membership.voters)
-    if (id !== state.id && !promises.isWhole(id))
+    if (id !== state.id && !promises.isWhole(id) && mayAsk(id))
       state.outbox.send(id, {
         kind: 'prepare',
         ballot: state.promised,
@@ -70,14 +75,23 @@ export function receiveRefused(state: PaxosState, message: Refused): void {
 }
 
 export function tickCandidate(state: PaxosState, candidate: PaxosCandidate): void {
-  const { electionTimeoutTicks, heartbeatTicks } = state.settings;
-  if (++candidate.idleTicks > CAMPAIGN_ELECTION_TIMEOUTS * electionTimeoutTicks) {
-    stepDown(state);
-    return;
-  }
-  if (++candidate.askedTicks < 2 * heartbeatTicks) return;
-  candidate.askedTicks = 0;
-  prepareOthers(state, candidate.promises, candidate);
+  if (!awaitsBacklog(state, candidate.promises)) candidate.idleTicks++;
+  if (candidate.idleTicks > CAMPAIGN_ELECTION_TIMEOUTS * state.timeouts.electionTicks) stepDown(state);
+  else prepareAgain(state, candidate, candidate.from);
+}
+
+/** Whether a promise or chosen values may be under way on a slow link. */
+function awaitsBacklog({ timeouts, learning, memberships }: PaxosState, promises: Promises): boolean {
+  const isAwaited = (id: MemberId): boolean => !promises.isWhole(id) || id === learning.asked;
+  return memberships.latest.membership.voters.some((id) => isAwaited(id) && timeouts.isBacklogged(id));
+}
+
+/** Advances one tick. Asks again for the promises that are overdue. */
+function prepareAgain(state: PaxosState, proposer: PaxosCandidate | PaxosLeader, from: LogIndex): void {
+  if (++proposer.askedTicks < state.timeouts.retryTicks) return;
+  proposer.askedTicks = 0;
+  // W2: a backlogged link may still carry the promise.
+  prepareOthers(state, proposer.promises, from, (id) => !state.timeouts.isBacklogged(id));
 }
 
 /** Continues as far as the promises and learned slots allow. */
@@ -117,7 +131,7 @@ function recoverSlots(state: PaxosState, leader: PaxosLeader): void {
   if (!phase1IsComplete(state, promises)) {
     if (leader.promisesFrom === leader.nextSlot) return;
     leader.promisesFrom = leader.nextSlot;
-    prepareOthers(state, promises, { from: leader.promisesFrom });
+    prepareOthers(state, promises, leader.promisesFrom);
     return;
   }
   const top = Math.max(promises.highestSlot, state.commitIndex);
@@ -147,8 +161,7 @@ function recoveryEnded(state: PaxosState, leader: PaxosLeader): void {
 
 /** Asks again for promises that the leader still lacks. */
 export function tickRecovery(state: PaxosState, leader: PaxosLeader): void {
-  if (leader.recovering && leader.stopSlot === undefined)
-    prepareOthers(state, leader.promises, { from: leader.promisesFrom });
+  if (leader.recovering && leader.stopSlot === undefined) prepareAgain(state, leader, leader.promisesFrom);
 }
 
 /** Raises the commit index as far as acknowledgements allow. */

@@ -25,7 +25,7 @@ function askLeader(state: PaxosState, leader: MemberId, tokens: readonly number[
 
 /** Advances one tick at a follower. Unanswered reads are requested again, together. */
 export function retryReads(state: PaxosState): void {
-  const overdue = state.forwardedReads.tick(state.settings.heartbeatTicks);
+  const overdue = state.forwardedReads.tick(state.timeouts.retryTicks);
   if (overdue.length === 0) return;
   assert(state.leader !== undefined, 'forwarded reads wait only while a leader is known');
   askLeader(state, state.leader, overdue);

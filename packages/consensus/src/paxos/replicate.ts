@@ -7,8 +7,8 @@ import { decodeMembership } from '../core/membership-codec.ts';
 import { assert } from '../vocabulary/assert.ts';
 import { ENTRY_OVERHEAD_BYTES, type Entry, type EntryKind, entryBytes } from '../vocabulary/entry.ts';
 import { allMembers } from '../vocabulary/membership.ts';
-import { type LogIndex, logIndex } from '../vocabulary/numbers.ts';
-import type { Accept } from './messages.ts';
+import { type LogIndex, logIndex, type MemberId } from '../vocabulary/numbers.ts';
+import { type Accept, FIRST_PROBE_SLOT } from './messages.ts';
 import type { PeerProgress } from './progress.ts';
 import type { PaxosLeader, PaxosState } from './state.ts';
 import { addPeers, writeSlot } from './transitions.ts';
@@ -56,16 +56,15 @@ export function sendTo(state: PaxosState, leader: PaxosLeader, peer: PeerProgres
   if (peer.id === state.id) return;
   // The member learns chosen slots by itself. Only open slots must be sent.
   if (peer.nextSlot <= state.commitIndex) peer.nextSlot = state.commitIndex + 1;
-  const { limits, heartbeatTicks, electionTimeoutTicks } = state.settings;
   // A silent member gets only heartbeats until it answers one.
-  if (peer.silentTicks >= electionTimeoutTicks) return;
-  while (peer.nextSlot < leader.nextSlot && !peer.isFull(limits)) {
+  if (peer.silentTicks >= state.timeouts.electionTicks) return;
+  while (peer.nextSlot < leader.nextSlot && !peer.isFull(state.settings.limits)) {
     const entries = readAccept(state, leader, peer.nextSlot, leader.nextSlot - 1);
     const last = entries.at(-1)!.index;
     let bytes = 0;
     for (const entry of entries) bytes += entryBytes(entry);
     sendAccept(state, leader, peer, entries);
-    peer.sent({ first: peer.nextSlot, last, bytes, retryTicks: 2 * heartbeatTicks });
+    peer.sent({ first: peer.nextSlot, last, bytes });
   }
 }
 
@@ -94,23 +93,39 @@ function sendAccept(
   state.outbox.send(peer.id, message);
 }
 
-/** Sends unacknowledged Accepts again, at growing intervals. */
+/** Probes members whose answers are overdue. Their Accepts may be lost, or wait for a slow link or disk (W2). */
 export function tickPeers(state: PaxosState, leader: PaxosLeader): void {
+  const { retryTicks, electionTicks } = state.timeouts;
   for (const peer of leader.peers.values()) {
     if (peer.id === state.id) continue;
     peer.silentTicks++;
-    for (const sending of peer.inflight) sending.ageTicks++;
-    peer.giveUpChosen(state.commitIndex);
-    for (const sending of peer.inflight) {
-      if (sending.ageTicks < sending.retryTicks) continue;
-      sending.ageTicks = 0;
-      sending.retryTicks = Math.min(2 * sending.retryTicks, state.settings.electionTimeoutTicks);
-      const from = Math.max(sending.first, state.commitIndex + 1);
-      if (from > sending.last) continue;
-      sendAccept(state, leader, peer, state.slots.read(from, sending.last, Number.POSITIVE_INFINITY));
+    if (
+      peer.inflight.length > 0 &&
+      ++peer.unansweredTicks >= retryTicks &&
+      peer.silentTicks < electionTicks
+    ) {
+      peer.unansweredTicks = 0;
+      const from = logIndex(FIRST_PROBE_SLOT + ++peer.probes);
+      state.outbox.send(peer.id, { kind: 'prepare', ballot: state.promised, from });
     }
     sendTo(state, leader, peer);
   }
+}
+
+export function receiveProbeAnswer(
+  state: PaxosState,
+  leader: PaxosLeader,
+  from: MemberId,
+  probe: number,
+): void {
+  const peer = leader.peers.get(from);
+  if (peer === undefined) return;
+  for (const { first, last } of peer.lostBefore(probe, state.commitIndex)) {
+    const entries = state.slots.read(Math.max(first, state.commitIndex + 1), last, Number.POSITIVE_INFINITY);
+    sendAccept(state, leader, peer, entries);
+  }
+  sendTo(state, leader, peer);
+  sendCommitNotice(state, leader, peer);
 }
 
 /** The commit index to tell a member. A removed member learns of its removal last (P17). */
@@ -124,8 +139,10 @@ function commitFor(state: PaxosState, leader: PaxosLeader, peer: PeerProgress): 
 export function sendHeartbeats(state: PaxosState, leader: PaxosLeader): void {
   for (const peer of leader.peers.values()) {
     if (peer.id === state.id) continue;
-    const commitIndex = commitFor(state, leader, peer);
-    peer.commitSent = commitIndex;
+    // A heartbeat overtakes Accepts. A member that heard of their slots would ask for second copies (W2).
+    const arrivedUpTo = (peer.inflight[0]?.first ?? Number.POSITIVE_INFINITY) - 1;
+    const commitIndex = logIndex(Math.min(commitFor(state, leader, peer), arrivedUpTo));
+    if (commitIndex > peer.commitSent) peer.commitSent = commitIndex;
     state.outbox.send(peer.id, {
       kind: 'heartbeat',
       ballot: state.promised,

@@ -10,6 +10,7 @@ import type { ConsensusRole } from '../core/effects.ts';
 import type { MembershipAt, Memberships } from '../core/memberships.ts';
 import { readEpoch, readIndex, readMember, writeMember } from '../core/message-codec.ts';
 import { Outbox, RoleReport } from '../core/outbox.ts';
+import { Timeouts } from '../core/timeouts.ts';
 import { ForwardedReads } from '../reads/forwarded-reads.ts';
 import { DEFAULT_READ_LIMITS, type LeaderReads, type ReadLimits } from '../reads/leader-reads.ts';
 import { assert } from '../vocabulary/assert.ts';
@@ -129,6 +130,8 @@ export interface PaxosLeader {
   readonly promises: Promises;
   /** The first slot that later promises must cover. Rises. */
   promisesFrom: LogIndex;
+  /** Ticks since it last asked for promises. */
+  askedTicks: number;
   /** The next slot to assign. Monotonic. */
   nextSlot: LogIndex;
   /** Whether slots that earlier ballots may have filled are still to be proposed again. New values wait. */
@@ -209,6 +212,7 @@ export interface Learning {
 export class PaxosState {
   readonly id: MemberId;
   readonly settings: PaxosSettings;
+  readonly timeouts: Timeouts;
   readonly outbox = new Outbox<PaxosMessage>();
 
   /**
@@ -261,8 +265,10 @@ export class PaxosState {
   content = false;
   readonly poll: PollRound;
   readonly learning: Learning;
-  /** Ticks since a write became durable, while one is waiting. */
-  diskSilenceTicks = 0;
+  /** Ticks since a message came that only a leader sends. */
+  leaderSilentTicks = 0;
+  /** The newest promise with values. It leaves when the write with this ticket is durable. */
+  heldPromise: { readonly ballot: Epoch; readonly from: LogIndex; readonly ticket: Ticket } | undefined;
 
   /** The newest read round. Monotonic within a life, across all ballots at which this replica leads. */
   readRound = 0;
@@ -275,6 +281,7 @@ export class PaxosState {
   constructor(id: MemberId, settings: PaxosSettings, recovered: RecoveredPaxos) {
     this.id = id;
     this.settings = settings;
+    this.timeouts = new Timeouts(settings);
     this.promised = recovered.promised;
     this.owner = recovered.owner;
     this.highestSeen = recovered.promised;

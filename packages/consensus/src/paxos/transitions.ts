@@ -81,6 +81,7 @@ export function becomeLeader(state: PaxosState, candidate: PaxosCandidate): Paxo
     kind: 'leader',
     promises: candidate.promises,
     promisesFrom: candidate.from,
+    askedTicks: 0,
     nextSlot: logIndex(state.commitIndex + 1),
     recovering: true,
     recoveredTop: NO_INDEX,
@@ -99,7 +100,7 @@ export function becomeLeader(state: PaxosState, candidate: PaxosCandidate): Paxo
   addPeers(state, leader, [state.id, ...allMembers(membership)]);
   state.role = leader;
   setLeader(state, state.id);
-  state.diskSilenceTicks = 0;
+  state.timeouts.diskWorked();
   return leader;
 }
 
@@ -152,5 +153,5 @@ export function restartRound(state: PaxosState, firstTicks: number = shortestRou
 }
 
 export function shortestRoundTicks(state: PaxosState): number {
-  return Math.max(2, Math.ceil(state.settings.electionTimeoutTicks / 2));
+  return Math.max(2, Math.ceil(state.timeouts.electionTicks / 2));
 }

@@ -122,12 +122,15 @@ function mayStand(state: RaftState): boolean {
   return state.memberships.someSince(state.commitIndex, (membership) => isVoter(membership, state.id));
 }
 
-/**
- * The election timer ran out. A replica that may not stand waits. So does one whose disk hangs: it could neither vote
- * for itself nor lead (pitfall 31).
- */
+export function tickCampaign(state: RaftState, role: CampaignRole): void {
+  // Another campaign would pull the same entries again (W2).
+  if (state.timeouts.isBacklogged(role.pull?.from)) return;
+  if (++state.electionElapsedTicks >= state.electionDeadlineTicks) campaign(state);
+}
+
+/** The election timer ran out. A replica that may not stand, or whose disk hangs, waits. */
 export function campaign(state: RaftState): void {
-  if (!mayStand(state) || state.diskSilenceTicks >= state.settings.diskTimeoutTicks) {
+  if (!mayStand(state) || state.timeouts.diskHangs) {
     becomeFollower(state, state.term, undefined);
     return;
   }

@@ -47,7 +47,7 @@ export function continueTransfer(state: RaftState, leader: RaftLeader, from: Mem
 
 export function tickTransfer(state: RaftState, leader: RaftLeader): void {
   if (leader.transfer === undefined) return;
-  if (++leader.transfer.elapsedTicks >= state.settings.electionTimeoutTicks) leader.transfer = undefined;
+  if (++leader.transfer.elapsedTicks >= state.timeouts.electionTicks) leader.transfer = undefined;
 }
 
 export function propose(state: RaftState, payloads: readonly Uint8Array[]): void {
@@ -170,7 +170,6 @@ function receiveHeartbeatResponse(
   }
   if (progress.silent) {
     progress.silent = false;
-    progress.probeSent = false;
     // Appends or their answers may be lost. The answer to this append tells what the follower really has.
     if (progress.matchIndex < state.log.lastIndex && progress.state !== 'snapshot')
       sendAppend(state, leader, progress);
@@ -181,9 +180,9 @@ function receiveHeartbeatResponse(
 
 export function tickLeader(state: RaftState, leader: RaftLeader): void {
   tickTransfer(state, leader);
-  // With a hanging disk this leader would commit nothing, and its heartbeats would keep others from campaigning
+  // With a hanging disk this leader would apply nothing, and its heartbeats would keep others from campaigning
   // (pitfall 31).
-  if (state.diskSilenceTicks >= state.settings.diskTimeoutTicks) {
+  if (state.timeouts.diskIsUnfitToLead) {
     stepDown(state);
     return;
   }

@@ -201,3 +201,20 @@ export type RaftMessage =
 export type RaftMessageKind = RaftMessage['kind'];
 
 export type RaftMessageOf<Kind extends RaftMessageKind> = Extract<RaftMessage, { kind: Kind }>;
+
+const URGENT: ReadonlySet<RaftMessageKind> = new Set([
+  'preVoteRequest',
+  'preVoteResponse',
+  'voteRequest',
+  'voteResponse',
+  'heartbeat',
+  'heartbeatResponse',
+  'timeoutNow',
+  'readRequest',
+  'readResponse',
+  'newerTerm',
+]);
+
+export function isUrgent({ kind }: RaftMessage): boolean {
+  return URGENT.has(kind);
+}

@@ -5,6 +5,7 @@
  */
 
 import type { FollowerProgress } from '../core/core.ts';
+import type { Timeouts } from '../core/timeouts.ts';
 import { assert } from '../vocabulary/assert.ts';
 import { type LogIndex, logIndex, type MemberId, NO_INDEX } from '../vocabulary/numbers.ts';
 
@@ -72,14 +73,14 @@ export class Progress {
   /** The next entry to send. Always above matchIndex. */
   nextIndex: LogIndex;
   state: 'probe' | 'replicate' | 'snapshot' = 'probe';
-  /** In `probe`: an append is under way. The next one waits for its answer or another sign of life. */
+  /** In `probe`: an append is under way. Until an answer comes, only empty ones follow it. */
   probeSent = false;
   readonly inflights: Inflights;
   /** In `snapshot`: the lowest index that the requested snapshot may have. */
   snapshotIndex: LogIndex = NO_INDEX;
   /** Ticks since the last message from the member, or since it was added. */
   quietTicks = 0;
-  private readonly quietTicksMax: number;
+  private readonly timeouts: Timeouts;
   /**
    * Set by the regular heartbeat, cleared by any answer to an append. If it is still set when the heartbeat is
    * answered, the leader probes again. Heartbeats of read rounds do not set it, since there are far more of them.
@@ -90,16 +91,16 @@ export class Progress {
   /** The newest read round that the member confirmed. Monotonic during this leadership. */
   confirmedRound = 0;
 
-  constructor(options: { id: MemberId; nextIndex: LogIndex; window: Window; quietTicksMax: number }) {
+  constructor(options: { id: MemberId; nextIndex: LogIndex; window: Window; timeouts: Timeouts }) {
     this.id = options.id;
     this.nextIndex = options.nextIndex;
     this.inflights = new Inflights(options.window);
-    this.quietTicksMax = options.quietTicksMax;
+    this.timeouts = options.timeouts;
   }
 
   /** Whether the member was heard from within an election timeout. */
   get recentlyActive(): boolean {
-    return this.quietTicks < this.quietTicksMax;
+    return this.quietTicks < this.timeouts.electionTicks;
   }
 
   get paused(): boolean {

@@ -7,11 +7,12 @@ import type { ConsensusCore, CoreStatus, FollowerProgress } from '../core/core.t
 import { type CoreOptions, coreTiming } from '../core/core-options.ts';
 import type { Effect, SnapshotMeta } from '../core/effects.ts';
 import { handleInput, type Input, type InputHandlers } from '../core/inputs.ts';
-import type { MessageCodec } from '../core/messages.ts';
+import type { MessageCodec, PeerMessage } from '../core/messages.ts';
+import type { Patience } from '../core/timeouts.ts';
 import { isJoint } from '../vocabulary/membership.ts';
 import type { LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
 import { createRaftCodec } from './codec.ts';
-import { campaign, countOwnVote } from './election.ts';
+import { countOwnVote, tickCampaign } from './election.ts';
 import {
   candidateHandlers,
   followerHandlers,
@@ -23,7 +24,7 @@ import {
 import { assertCheapInvariants } from './invariants.ts';
 import { beginTransfer, leaderHandlers, propose, stepDown, tickLeader } from './leader.ts';
 import { advanceCommit, changeMembership } from './leader-commit.ts';
-import type { RaftMessage } from './messages.ts';
+import { isUrgent, type RaftMessage } from './messages.ts';
 import { requestRead } from './reads.ts';
 import { recover } from './recovery.ts';
 import {
@@ -51,7 +52,7 @@ export interface RaftOptions extends CoreOptions {
 /** The handler of each input. MESSAGES has those of messages. */
 const INPUTS: InputHandlers<RaftState> = {
   message: (state, { from, message }) => receive(state, from, message as RaftMessage),
-  tick,
+  tick: (state, { patience }) => tick(state, patience),
   propose: (state, { payloads }) => propose(state, payloads),
   read: (state, { token }) => requestRead(state, token),
   changeMembership: (state, { change }) => {
@@ -99,16 +100,20 @@ function receive(state: RaftState, from: MemberId, message: RaftMessage): void {
   handle(state, state.role, from, message);
 }
 
-function tick(state: RaftState): void {
-  state.diskSilenceTicks = state.outbox.awaitsDisk ? state.diskSilenceTicks + 1 : 0;
-  if (state.role.kind === 'leader') tickLeader(state, state.role);
-  else if (state.role.kind === 'follower') tickFollower(state);
-  else if (++state.electionElapsedTicks >= state.electionDeadlineTicks) campaign(state);
+function tick(state: RaftState, patience: Patience | undefined): void {
+  const { timeouts, role } = state;
+  const before = timeouts.electionTicks;
+  timeouts.adapt(patience);
+  if (timeouts.electionTicks !== before) state.setElectionDeadline();
+  timeouts.tickDisk(state.outbox.awaitsDisk, state.commitIndex > state.writes.durableIndex);
+  if (role.kind === 'leader') tickLeader(state, role);
+  else if (role.kind === 'follower') tickFollower(state);
+  else tickCampaign(state, role);
 }
 
 function durable(state: RaftState, ticket: Ticket): void {
   if (!state.outbox.becameDurable(ticket)) return;
-  state.diskSilenceTicks = 0;
+  state.timeouts.diskWorked();
   const grew = state.writes.completed(ticket);
   countOwnVote(state);
   if (!grew || state.role.kind !== 'leader') return;
@@ -155,6 +160,10 @@ export class RaftCore implements ConsensusCore {
     this.state.restartElectionTimer();
     if (options.initialElectionTicks !== undefined)
       this.state.electionDeadlineTicks += options.initialElectionTicks - timing.electionTimeoutTicks;
+  }
+
+  isUrgent(message: PeerMessage): boolean {
+    return isUrgent(message as RaftMessage);
   }
 
   step(input: Input): void {

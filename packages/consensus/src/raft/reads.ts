@@ -26,7 +26,7 @@ function askLeader(state: RaftState, leader: MemberId, tokens: readonly number[]
 
 /** Advances one tick at a follower. Unanswered reads are requested again, together. */
 export function retryReads(state: RaftState): void {
-  const overdue = state.forwardedReads.tick(state.settings.heartbeatTicks);
+  const overdue = state.forwardedReads.tick(state.timeouts.retryTicks);
   if (overdue.length === 0) return;
   assert(state.leader !== undefined, 'forwarded reads wait only while a leader is known');
   askLeader(state, state.leader, overdue);

@@ -40,8 +40,8 @@ export function replicateTo(state: RaftState, leader: RaftLeader, progress: Prog
 }
 
 /**
- * Sends one append. Without new entries it is empty, and its answer tells whether the follower has what was sent.
- * Returns false if the follower needs a snapshot.
+ * Sends one append. It is empty if the follower's window has no room or there is nothing new. An empty append travels
+ * behind the earlier ones, so its answer tells whether they were lost, and nothing is sent twice (W2). Returns false if the follower needs a snapshot.
  */
 export function sendAppend(state: RaftState, leader: RaftLeader, progress: Progress): boolean {
   const prevIndex = logIndex(progress.nextIndex - 1);
@@ -73,7 +73,7 @@ export function sendAppend(state: RaftState, leader: RaftLeader, progress: Progr
 
 function readWindow(state: RaftState, progress: Progress) {
   const { appendBytesMax } = state.settings.limits;
-  if (progress.nextIndex > state.log.lastIndex || progress.inflights.full) return undefined;
+  if (progress.nextIndex > state.log.lastIndex || progress.paused) return undefined;
   const room = progress.state === 'replicate' ? progress.inflights.roomBytes : appendBytesMax;
   return state.log.read(
     progress.nextIndex,

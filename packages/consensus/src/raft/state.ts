@@ -10,6 +10,7 @@ import type { ConsensusRole } from '../core/effects.ts';
 import type { Memberships } from '../core/memberships.ts';
 import { readEpoch, readMember, writeMember } from '../core/message-codec.ts';
 import { Outbox, RoleReport } from '../core/outbox.ts';
+import { Timeouts } from '../core/timeouts.ts';
 import { ForwardedReads } from '../reads/forwarded-reads.ts';
 import { DEFAULT_READ_LIMITS, type LeaderReads, type ReadLimits } from '../reads/leader-reads.ts';
 import { assert } from '../vocabulary/assert.ts';
@@ -144,6 +145,7 @@ export interface RecoveredRaft {
 export class RaftState {
   readonly id: MemberId;
   readonly settings: RaftSettings;
+  readonly timeouts: Timeouts;
   readonly outbox = new Outbox<RaftMessage>();
 
   /** The newest known term. Monotonic. `setTerm` makes it durable before any message that carries it. */
@@ -182,8 +184,8 @@ export class RaftState {
   electionElapsedTicks = 0;
   /** The value of `electionElapsedTicks` at which the next campaign begins. Drawn anew each time. */
   electionDeadlineTicks = 0;
-  /** Ticks since a write became durable, while one is waiting (pitfall 31). */
-  diskSilenceTicks = 0;
+  /** The random part of that deadline, in [0, 1). */
+  private electionDraw = 0;
 
   /** The number of the newest pre-campaign. Monotonic within a life. */
   campaign: number;
@@ -201,6 +203,7 @@ export class RaftState {
   constructor(id: MemberId, settings: RaftSettings, recovered: RecoveredRaft) {
     this.id = id;
     this.settings = settings;
+    this.timeouts = new Timeouts(settings);
     this.term = recovered.term;
     this.vote = recovered.vote;
     this.log = recovered.log;
@@ -241,9 +244,15 @@ export class RaftState {
 
   /** Restarts the election timer with a new random timeout. */
   restartElectionTimer(): void {
-    const { electionTimeoutTicks, random } = this.settings;
     this.electionElapsedTicks = 0;
-    this.electionDeadlineTicks = electionTimeoutTicks + Math.floor(random() * electionTimeoutTicks);
+    this.electionDraw = this.settings.random();
+    this.setElectionDeadline();
+  }
+
+  /** Follows the election timeout in force, with the same random part. */
+  setElectionDeadline(): void {
+    const { electionTicks } = this.timeouts;
+    this.electionDeadlineTicks = electionTicks + Math.floor(this.electionDraw * electionTicks);
   }
 
   /**
@@ -253,7 +262,7 @@ export class RaftState {
    * and refuse the pre-vote, and its next heartbeat restarts the timer.
    */
   leaderUnreachable(): void {
-    this.electionElapsedTicks = Math.max(this.electionElapsedTicks, this.settings.electionTimeoutTicks);
+    this.electionElapsedTicks = Math.max(this.electionElapsedTicks, this.timeouts.electionTicks);
   }
 }
 

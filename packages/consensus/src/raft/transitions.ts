@@ -136,7 +136,7 @@ export function becomeLeader(state: RaftState): void {
   state.role = leader;
   setLeader(state, state.id);
   state.electionElapsedTicks = 0;
-  state.diskSilenceTicks = 0;
+  state.timeouts.diskWorked();
 }
 
 /** A new member counts as active for one election timeout. */
@@ -147,7 +147,7 @@ function addProgress(state: RaftState, leader: RaftLeader, id: MemberId, nextInd
       id,
       nextIndex,
       window: state.settings.limits,
-      quietTicksMax: state.settings.electionTimeoutTicks,
+      timeouts: state.timeouts,
     }),
   );
 }
@@ -180,7 +180,7 @@ export function setLeader(state: RaftState, leader: MemberId | undefined): void 
  */
 export function hasRecentLeader(state: RaftState, asker: MemberId): boolean {
   if (state.leader === undefined || state.leader === asker) return false;
-  return state.electionElapsedTicks < state.settings.electionTimeoutTicks;
+  return state.electionElapsedTicks < state.timeouts.electionTicks;
 }
 
 /**

@@ -4,10 +4,8 @@
  * otherwise arrive just after its request was replaced. Sends nothing itself.
  */
 
-/** Heartbeat intervals without an answer after which a follower asks again. */
-const READ_RETRY_HEARTBEATS = 2;
 /** Retry intervals for which answers to an earlier number are still accepted. Longer than owners wait for a read. */
-const PATIENCES_KEPT = 30;
+const RETRY_INTERVALS_KEPT = 30;
 
 /** Identifies a request, in the request and in its answer. */
 export interface ReadQuestion {
@@ -20,6 +18,7 @@ export interface ReadQuestion {
 interface ForwardedRead {
   readonly tokens: readonly number[];
   ageTicks: number;
+  isRepeated: boolean;
 }
 
 export class ForwardedReads {
@@ -38,7 +37,7 @@ export class ForwardedReads {
   /** Registers a request for these tokens, which the caller sends now. */
   ask(tokens: readonly number[]): ReadQuestion {
     this.lastRequest++;
-    this.byRequest.set(this.lastRequest, { tokens, ageTicks: 0 });
+    this.byRequest.set(this.lastRequest, { tokens, ageTicks: 0, isRepeated: false });
     for (const token of tokens) this.waiting.add(token);
     return { life: this.life, request: this.lastRequest };
   }
@@ -55,14 +54,14 @@ export class ForwardedReads {
   }
 
   /** Advances one tick. Returns the tokens whose newest request is overdue, to be requested again together. */
-  tick(heartbeatTicks: number): readonly number[] {
-    const patienceTicks = heartbeatTicks * READ_RETRY_HEARTBEATS;
+  tick(retryTicks: number): readonly number[] {
     const overdue: number[] = [];
     for (const [request, read] of this.byRequest) {
-      read.ageTicks++;
-      if (read.ageTicks === patienceTicks)
+      if (++read.ageTicks >= retryTicks && !read.isRepeated) {
+        read.isRepeated = true;
         overdue.push(...read.tokens.filter((token) => this.waiting.has(token)));
-      if (read.ageTicks >= patienceTicks * PATIENCES_KEPT) this.byRequest.delete(request);
+      }
+      if (read.ageTicks >= retryTicks * RETRY_INTERVALS_KEPT) this.byRequest.delete(request);
     }
     return overdue;
   }

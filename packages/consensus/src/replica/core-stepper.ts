@@ -78,11 +78,14 @@ export class DurableLog {
     this.index = index;
   }
 
-  asked(ticket: Ticket, records: readonly LogRecord[]): void {
+  /** Returns the last index that the records write, if any. */
+  asked(ticket: Ticket, records: readonly LogRecord[]): LogIndex | undefined {
     this.askedTicket = ticket;
     const last = records.findLast((record) => record.kind !== 'hardState');
-    if (last === undefined) return;
-    this.writes.push({ ticket, lastIndex: last.kind === 'entry' ? last.entry.index : last.meta.index });
+    if (last === undefined) return undefined;
+    const lastIndex = last.kind === 'entry' ? last.entry.index : last.meta.index;
+    this.writes.push({ ticket, lastIndex });
+    return lastIndex;
   }
 
   reached(ticket: Ticket): void {

@@ -24,6 +24,9 @@ export const WAITING_READS_MAX = 100_000;
 /** Election timeouts after which an unanswered read fails. */
 export const READ_ELECTION_TIMEOUTS_MAX = 5;
 
+/** A request that waits behind a backlogged link fails only after this many times its timeout. */
+export const BACKLOG_TIMEOUTS_MAX = 4;
+
 /** Entries applied in one turn, so that a long replay does not delay heartbeats. */
 export const APPLY_ENTRIES_PER_TURN = 1_000;
 

@@ -14,6 +14,7 @@ import type { Entry } from '../vocabulary/entry.ts';
 import { allMembers } from '../vocabulary/membership.ts';
 import type { GroupNumber, LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
 import { APPLY_ENTRIES_PER_TURN } from './limits.ts';
+import type { ElectionTimeout } from './patience-gauge.ts';
 import { readWholeFile, snapshotNameIndex, snapshotPath } from './snapshot-files.ts';
 
 type Task =
@@ -246,7 +247,7 @@ export function restoreFromFile(
 
 export interface AwaitedStatePorts {
   readonly self: MemberId;
-  readonly electionTimeoutTicks: number;
+  readonly patience: ElectionTimeout;
   readonly status: () => CoreStatus;
   /** Bytes received of the state file that is arriving, or undefined. */
   readonly arrivedBytes: () => number | undefined;
@@ -260,7 +261,8 @@ export interface AwaitedStatePorts {
  */
 export class AwaitedState {
   private readonly ports: AwaitedStatePorts;
-  private ticks = 0;
+  /** A member asks at once after its start, since without a state it has nothing else to do. */
+  private ticksToLook = 0;
   private asked = 0;
   private arrivedBefore: number | undefined = undefined;
 
@@ -271,8 +273,8 @@ export class AwaitedState {
   tick(): void {
     const status = this.ports.status();
     this.giveLeadershipAway(status);
-    // Ask at once after the start, since a member without a state has nothing else to do.
-    if (this.ticks++ % this.ports.electionTimeoutTicks !== 0) return;
+    if (--this.ticksToLook > 0) return;
+    this.ticksToLook = this.ports.patience.electionTimeoutTicks;
     const arrived = this.ports.arrivedBytes();
     const stands = arrived === undefined || arrived === this.arrivedBefore;
     this.arrivedBefore = arrived;

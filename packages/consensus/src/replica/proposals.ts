@@ -8,8 +8,9 @@ import { readHexId, writeHexId } from '../bytes/hex-id.ts';
 import { MalformedBytes } from '../bytes/malformed.ts';
 import { ByteReader } from '../bytes/reader.ts';
 import { ByteWriter } from '../bytes/writer.ts';
+import { type Ticks, ticksNow } from '../core/timeouts.ts';
 import type { MemberId } from '../vocabulary/numbers.ts';
-import { PENDING_PROPOSALS_MAX } from './limits.ts';
+import { BACKLOG_TIMEOUTS_MAX, PENDING_PROPOSALS_MAX } from './limits.ts';
 import type { ReplicaApi } from './replica-api.ts';
 
 export type ProposalFailure =
@@ -21,13 +22,13 @@ export type ProposalFailure =
   | 'stopped';
 
 export interface ProposalsOptions {
-  readonly replica: Pick<ReplicaApi, 'submit' | 'withdraw'>;
+  readonly replica: Pick<ReplicaApi, 'submit' | 'withdraw' | 'delay'>;
   readonly member: MemberId;
   readonly incarnation: number;
   /** Ticks after which a proposal without a result fails, unless `propose` is given another number. */
-  readonly timeoutTicks: number;
+  readonly timeoutTicks: Ticks;
   /** Ticks after which a proposal without a result is submitted again, since it may have been lost. */
-  readonly retryTicks: number;
+  readonly retryTicks: Ticks;
   readonly pendingMax?: number;
 }
 
@@ -39,8 +40,10 @@ interface Pending<Result> {
   readonly payload: Uint8Array;
   readonly done: Done<Result>;
   /** The tick at which the proposal fails. */
-  readonly deadline: number;
-  /** The tick of the last attempt. */
+  deadline: number;
+  /** A backlogged link puts the deadline off, but not beyond this tick. */
+  readonly lastDeadline: number;
+  /** The value of `unhinderedTicks` at the last attempt. */
   triedAt: number;
 }
 
@@ -54,6 +57,8 @@ export class Proposals<Result> {
   private nextSequence = 1;
   /** Ticks since this start of the member. Monotonic. */
   private now = 0;
+  /** Those in which the replica knew no reason for a delay. Only they count towards another attempt (W2). */
+  private unhinderedTicks = 0;
   /** No pending proposal has an earlier deadline, so `tick` usually checks only this. */
   private earliestDeadline = Number.POSITIVE_INFINITY;
   private leader: MemberId | undefined;
@@ -79,7 +84,11 @@ export class Proposals<Result> {
    * Proposes `body`, and calls back once with a failure or the result. Returns the proposal's sequence, or 0 if it was
    * refused; then `done` was called before this returns.
    */
-  propose(body: Uint8Array, done: Done<Result>, timeoutTicks: number = this.options.timeoutTicks): number {
+  propose(
+    body: Uint8Array,
+    done: Done<Result>,
+    timeoutTicks: number = ticksNow(this.options.timeoutTicks),
+  ): number {
     if (this.stopped) {
       done('stopped', undefined);
       return 0;
@@ -92,7 +101,9 @@ export class Proposals<Result> {
     if (!replica.submit(payload)) return this.turnDown(done);
     this.nextSequence++;
     const deadline = this.now + timeoutTicks;
-    this.pending.set(sequence, { sequence, payload, done, deadline, triedAt: this.now });
+    const lastDeadline = this.now + BACKLOG_TIMEOUTS_MAX * timeoutTicks;
+    const triedAt = this.unhinderedTicks;
+    this.pending.set(sequence, { sequence, payload, done, deadline, lastDeadline, triedAt });
     this.earliestDeadline = Math.min(this.earliestDeadline, deadline);
     return sequence;
   }
@@ -125,9 +136,10 @@ export class Proposals<Result> {
     this.now++;
     if (this.now >= this.earliestDeadline) this.giveUpLate();
     // The leader's own proposals are in its log already. Only forwarded ones can get lost on the way.
-    if (this.leader === this.options.member) return;
+    if (this.leader === this.options.member || this.options.replica.delay !== undefined) return;
+    const dueAt = ++this.unhinderedTicks - ticksNow(this.options.retryTicks);
     for (const pending of this.pending.values())
-      if (this.now - pending.triedAt >= this.options.retryTicks && !this.tryAgain(pending)) return;
+      if (pending.triedAt <= dueAt && !this.tryAgain(pending)) return;
   }
 
   /** Ends all pending proposals. Some may still take effect. */
@@ -149,17 +161,24 @@ export class Proposals<Result> {
   /** Returns false if the replica takes no more at present. */
   private tryAgain(pending: Pending<Result>): boolean {
     if (!this.options.replica.submit(pending.payload)) return false;
-    pending.triedAt = this.now;
+    pending.triedAt = this.unhinderedTicks;
     return true;
   }
 
   private giveUpLate(): void {
+    const { replica, retryTicks } = this.options;
+    if (replica.delay === 'link')
+      for (const pending of this.pending.values())
+        pending.deadline = Math.min(
+          Math.max(pending.deadline, this.now + ticksNow(retryTicks)),
+          pending.lastDeadline,
+        );
     const late = [...this.pending.values()].filter(({ deadline }) => deadline <= this.now);
     this.earliestDeadline = Number.POSITIVE_INFINITY;
     for (const { deadline } of this.pending.values())
       if (deadline > this.now) this.earliestDeadline = Math.min(this.earliestDeadline, deadline);
     // A member that is cut off would otherwise propose them when it returns, however long after the failure was reported.
-    for (const { payload } of late) this.options.replica.withdraw?.(payload);
+    for (const { payload } of late) replica.withdraw?.(payload);
     this.endAll(late, 'timeout');
   }
 

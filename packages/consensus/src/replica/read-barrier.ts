@@ -2,10 +2,13 @@
  * Linearizable reads. All reads of one turn share a token. Confirmed reads wait until the state machine has caught up.
  * Failed or unanswered ones are requested again with a new token (pitfall 20) until they time out.
  */
-import { READ_ELECTION_TIMEOUTS_MAX, WAITING_READS_MAX } from './limits.ts';
+import { BACKLOG_TIMEOUTS_MAX, READ_ELECTION_TIMEOUTS_MAX, WAITING_READS_MAX } from './limits.ts';
+import type { PatienceGauge } from './patience-gauge.ts';
 import type { ReadBarrierFailure, ReplicaActivity } from './replica-api.ts';
 
 type Done = (failure: ReadBarrierFailure | undefined) => void;
+
+type ReadPatience = Pick<PatienceGauge, 'electionTimeoutTicks' | 'isBacklogged'>;
 
 interface Batch {
   readonly callbacks: Done[];
@@ -19,7 +22,7 @@ interface Batch {
 }
 
 export class ReadBarrier {
-  private readonly electionTimeoutTicks: number;
+  private readonly patience: ReadPatience;
   /** Rises with every request. Never reused while the process lives. */
   private nextToken = 1;
   /** Reads of the current turn. */
@@ -37,8 +40,8 @@ export class ReadBarrier {
   /** Batches without an answer for an election timeout. Rises. */
   private slowCount = 0;
 
-  constructor(electionTimeoutTicks: number) {
-    this.electionTimeoutTicks = electionTimeoutTicks;
+  constructor(patience: ReadPatience) {
+    this.patience = patience;
   }
 
   get counts(): Pick<ReplicaActivity, 'readRoundsFailed' | 'readRoundsSlow'> {
@@ -101,7 +104,9 @@ export class ReadBarrier {
 
   /** Times out old batches. `hasLeader` selects the reason that their callbacks get. */
   tick(hasLeader: boolean): void {
-    const ageMax = READ_ELECTION_TIMEOUTS_MAX * this.electionTimeoutTicks;
+    const { electionTimeoutTicks, isBacklogged } = this.patience;
+    const ageMax =
+      READ_ELECTION_TIMEOUTS_MAX * electionTimeoutTicks * (isBacklogged ? BACKLOG_TIMEOUTS_MAX : 1);
     const failure: ReadBarrierFailure = hasLeader ? 'timeout' : 'noLeader';
     for (const [token, batch] of this.asked) {
       batch.ageTicks++;
@@ -109,7 +114,7 @@ export class ReadBarrier {
       if (batch.ageTicks > ageMax) {
         this.asked.delete(token);
         this.giveUp(batch, failure);
-      } else if (batch.askedTicksAgo > this.electionTimeoutTicks) {
+      } else if (batch.askedTicksAgo > electionTimeoutTicks) {
         this.asked.delete(token);
         this.unasked.push(batch);
         this.noteSlow(batch);

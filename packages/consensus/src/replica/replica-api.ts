@@ -18,6 +18,13 @@ export interface ReplicaApi {
    * a failure.
    */
   read(done: (failure: ReadBarrierFailure | undefined) => void): void;
+  /** Why submitted payloads are late rather than lost, if a reason is known. */
+  readonly delay?: RequestDelay | undefined;
+  /**
+   * By how much the members' distance stretches the configured election timeout, and so the limits that derive from it.
+   * A hiccup of the network or the disk does not change it. Default: 1.
+   */
+  readonly distanceFactor?: number;
   /** Handles bytes from a peer on one lane. */
   receive(from: MemberId, lane: Lane, bytes: Uint8Array): void;
   /** The connection to a peer broke. */
@@ -31,6 +38,9 @@ export interface ReplicaApi {
   /** Finishes current writes, then calls back. Nothing is sent or applied after the call. */
   stop(done: () => void): void;
 }
+
+/** `link`: bytes wait on a link that still moves. `log`: entries that this replica has wait for a disk or a quorum. */
+export type RequestDelay = 'link' | 'log';
 
 export type ReadBarrierFailure = 'noLeader' | 'leaderChanged' | 'timeout' | 'stopped' | 'tooManyReads';
 

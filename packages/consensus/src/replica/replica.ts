@@ -30,13 +30,20 @@ import {
 } from '../vocabulary/numbers.ts';
 import { CoreStepper, DurableLog, HeldSends } from './core-stepper.ts';
 import { AwaitedState, MachineDriver, type MachineDriverPorts } from './machine-driver.ts';
-import { Patience } from './patience.ts';
+import { PatienceGauge } from './patience-gauge.ts';
 import { PeerInbox } from './peer-inbox.ts';
 import { type ProposalBatch, ProposalQueue } from './proposal-queue.ts';
 import { ReadBarrier } from './read-barrier.ts';
-import type { ReadBarrierFailure, ReplicaActivity, ReplicaApi, ReplicaStatus } from './replica-api.ts';
+import type {
+  ReadBarrierFailure,
+  ReplicaActivity,
+  ReplicaApi,
+  ReplicaStatus,
+  RequestDelay,
+} from './replica-api.ts';
 import { SnapshotExchange } from './snapshot-exchange.ts';
 import { ThriftySends } from './thrifty-sends.ts';
+import { TickWatch } from './tick-watch.ts';
 import { LogTrimmer, TRIMMING_DEFAULTS, type TrimmingOptions } from './trimming.ts';
 
 export interface ReplicaOptions {
@@ -85,9 +92,14 @@ export class Replica implements ReplicaApi {
   private readonly durable: DurableLog;
   /** The index that was last reported to the core as applied. Monotonic. */
   private appliedIndex: LogIndex;
+  private appliedAtTick = NO_INDEX;
+  /** The last entry written under the present leader. */
+  private receivedIndex = NO_INDEX;
+  /** Whether such entries wait, and none was applied between the last two ticks. */
+  private isLogStuck = false;
   private leader: MemberId | undefined;
   private readonly ticks: TickWatch;
-  private readonly patience: Patience;
+  private readonly patience: PatienceGauge;
   /** The owner stopped the replica, or it failed. It takes no more inputs. */
   private ended = false;
 
@@ -99,9 +111,9 @@ export class Replica implements ReplicaApi {
     const { lastIndex, appliedIndex } = core.status();
     this.durable = new DurableLog(lastIndex);
     this.appliedIndex = appliedIndex;
-    this.patience = new Patience(options);
-    this.reads = new ReadBarrier(options.electionTimeoutTicks);
-    this.ticks = new TickWatch(options);
+    this.patience = new PatienceGauge({ ...options, group: this.group, self: core.id });
+    this.reads = new ReadBarrier(this.patience);
+    this.ticks = new TickWatch(options.tickMs, this.patience);
     this.queue = new ProposalQueue(options.transport, this.group);
     this.thrifty = this.thriftySends();
     this.stepper = new CoreStepper({
@@ -125,6 +137,7 @@ export class Replica implements ReplicaApi {
     this.driver = new MachineDriver(ports, { awaitsState: options.awaitsState ?? false, appliedIndex });
     this.snapshots = new SnapshotExchange({
       ...options,
+      patience: this.patience,
       group: this.group,
       incarnation: journal.incarnation,
       capture: (partial) => this.capture(partial),
@@ -154,7 +167,7 @@ export class Replica implements ReplicaApi {
     });
     this.awaitedState = new AwaitedState({
       self: core.id,
-      electionTimeoutTicks: options.electionTimeoutTicks,
+      patience: this.patience,
       status: () => core.status(),
       arrivedBytes: () => this.snapshots.arrivedBytes,
       ask: (member) => this.snapshots.request(member, this.appliedIndex),
@@ -204,9 +217,16 @@ export class Replica implements ReplicaApi {
 
   tick(): void {
     if (this.ended) return;
-    const followers = (): number => (this.leader === this.core.id ? this.core.status().progress.length : 0);
-    if (this.ticks.ticked(this.options.clock.nowMs(), followers)) this.stepper.run({ kind: 'stalled' });
-    this.stepper.run({ kind: 'tick' });
+    const { membership, progress } = this.core.status();
+    if (this.ticks.ticked(this.options.clock.nowMs(), progress.length)) this.stepper.run({ kind: 'stalled' });
+    const patience = this.patience.tick({
+      membership,
+      isWriting: this.durable.askedTicket > this.durable.ticket,
+      snapshotFrom: this.snapshots.transfers.receivingSnapshotFrom,
+    });
+    this.stepper.run(patience === undefined ? { kind: 'tick' } : { kind: 'tick', patience });
+    this.isLogStuck = this.receivedIndex > this.appliedIndex && this.appliedIndex === this.appliedAtTick;
+    this.appliedAtTick = this.appliedIndex;
     this.reads.tick(this.leader !== undefined);
     this.withDisk(() => this.snapshots.tick());
     if (this.driver.awaitsState) this.awaitedState.tick();
@@ -234,7 +254,16 @@ export class Replica implements ReplicaApi {
 
   /** The election timeout in force: the configured one, or more on a slow network or disk. */
   get electionTimeoutTicks(): number {
-    return this.patience.ticks;
+    return this.patience.electionTimeoutTicks;
+  }
+
+  get distanceFactor(): number {
+    return this.patience.distanceFactor;
+  }
+
+  get delay(): RequestDelay | undefined {
+    if (this.patience.isBacklogged) return 'link';
+    return this.isLogStuck ? 'log' : undefined;
   }
 
   /** How long this replica's disk takes for a small write, or has taken for the current one if that is longer. */
@@ -283,6 +312,8 @@ export class Replica implements ReplicaApi {
         return;
       case 'role':
         this.leader = effect.leader;
+        this.receivedIndex = NO_INDEX;
+        this.patience.roleChanged(effect.epoch, effect.leader);
         this.queue.retry();
         this.scheduleTurn();
         observer.observe({
@@ -323,7 +354,7 @@ export class Replica implements ReplicaApi {
 
   private write(ticket: Ticket, records: readonly LogRecord[]): void {
     this.journal.append(ticket, records);
-    this.durable.asked(ticket, records);
+    this.receivedIndex = this.durable.asked(ticket, records) ?? this.receivedIndex;
     if (!this.endingTurn) this.scheduleTurn();
   }
 
@@ -356,7 +387,8 @@ export class Replica implements ReplicaApi {
   }
 
   private sendNow(to: MemberId, message: PeerMessage): void {
-    this.options.transport.send(to, 'consensus', this.core.codec.encode(message), this.group);
+    const { core, group } = this;
+    this.options.transport.send(to, 'consensus', core.codec.encode(message), group, core.isUrgent?.(message));
   }
 
   /** Runs work that reads files. A disk error there stops the replica like any other. */
@@ -458,39 +490,5 @@ export class Replica implements ReplicaApi {
     this.trimmer.stop();
     this.snapshots.stop();
     this.reads.stop();
-  }
-}
-
-/** Intervals between two ticks above which the heartbeats sent with the second count as late, as in etcd. */
-const LATE_INTERVALS = 2;
-
-export interface TickWatchOptions {
-  /** Milliseconds between two ticks, as intended by the owner. */
-  readonly tickMs: number;
-  readonly electionTimeoutTicks: number;
-}
-
-/** Detects a process that stalled: it sent no heartbeats, and must not blame the silence on other members. */
-export class TickWatch {
-  private readonly options: TickWatchOptions;
-  private lastMs: number | undefined;
-  /** Heartbeats that a leader sent late, counted once for each follower. Rises. */
-  lateHeartbeats = 0;
-
-  constructor(options: TickWatchOptions) {
-    this.options = options;
-  }
-
-  /**
-   * Registers a tick.
-   * @param followers returns how many members wait for this replica's heartbeats; 0 if it does not lead
-   * @returns whether the process stalled for longer than an election timeout
-   */
-  ticked(nowMs: number, followers: () => number): boolean {
-    const { tickMs, electionTimeoutTicks } = this.options;
-    const sinceMs = this.lastMs === undefined ? 0 : nowMs - this.lastMs;
-    this.lastMs = nowMs;
-    if (sinceMs > LATE_INTERVALS * tickMs) this.lateHeartbeats += followers();
-    return sinceMs > electionTimeoutTicks * tickMs;
   }
 }

@@ -1,7 +1,9 @@
 /** Manages snapshot files while a replica runs: sending, receiving and removing them. */
+
 import type { SnapshotMeta } from '../core/effects.ts';
 import type { Clock, Disk, DiskError, Observer, StateMachine, Transport } from '../core/ports.ts';
 import { type GroupNumber, type LogIndex, logIndex, type MemberId } from '../vocabulary/numbers.ts';
+import type { ElectionTimeout } from './patience-gauge.ts';
 import type { ReplicaActivity } from './replica-api.ts';
 import { SNAPSHOT_DIRECTORY, snapshotNameIndex, snapshotPath } from './snapshot-files.ts';
 import { encodeSnapshotMessage, type SnapshotMessage } from './snapshot-messages.ts';
@@ -17,7 +19,7 @@ export interface SnapshotExchangePorts {
   readonly group: GroupNumber;
   readonly observer: Observer;
   readonly machine: StateMachine;
-  readonly electionTimeoutTicks: number;
+  readonly patience: ElectionTimeout;
   readonly incarnation: number;
   readonly capture: SnapshotSenderPorts['capture'];
   /** A transfer ended: with the index of the snapshot, or with 0 if it failed. */
@@ -47,7 +49,8 @@ export class SnapshotExchange {
       disk,
       clock,
       group,
-      electionTimeoutTicks: ports.electionTimeoutTicks,
+      patience: ports.patience,
+      isBacklogged: (to) => ports.transport.isBacklogged?.(to, group, 'snapshot') === true,
       incarnation: ports.incarnation,
       send,
       // A slow removal of an old file would hit a new one of the same name.

@@ -2,6 +2,7 @@
  * Sends snapshots to replicas that lag behind the log. All receivers of the whole state get the same file, in chunks within
  * a window, and a transfer resumes where the receiver's acknowledgement says. Reports to the core how each transfer ended.
  */
+
 import type { SnapshotMeta } from '../core/effects.ts';
 import type { Clock, Disk, DiskError, PartialImages, StateImage } from '../core/ports.ts';
 import { type GroupNumber, type LogIndex, type MemberId, NO_INDEX } from '../vocabulary/numbers.ts';
@@ -11,6 +12,7 @@ import {
   SNAPSHOT_RETRY_ELECTION_TIMEOUTS,
   SNAPSHOT_WINDOW_BYTES,
 } from './limits.ts';
+import type { ElectionTimeout } from './patience-gauge.ts';
 import { SnapshotProduction, type SnapshotWritten, snapshotPath } from './snapshot-files.ts';
 import { type SnapshotFileId, type SnapshotMessage, sameFile } from './snapshot-messages.ts';
 
@@ -50,7 +52,9 @@ export interface SnapshotSenderPorts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly group: GroupNumber;
-  readonly electionTimeoutTicks: number;
+  readonly patience: ElectionTimeout;
+  /** Whether chunks to this member are still under way. */
+  readonly isBacklogged: (to: MemberId) => boolean;
   readonly incarnation: number;
   send(to: MemberId, message: SnapshotMessage): void;
   /** An image of the state with its meta. Undefined if none can be made now; the sender asks again later. */
@@ -153,9 +157,9 @@ export class SnapshotSender {
   }
 
   tick(): void {
-    const { electionTimeoutTicks } = this.ports;
+    const { electionTimeoutTicks } = this.ports.patience;
     for (const transfer of [...this.transfers.values()]) {
-      if (transfer.file === undefined) continue;
+      if (transfer.file === undefined || this.ports.isBacklogged(transfer.to)) continue;
       transfer.silentTicks++;
       if (transfer.silentTicks > SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS * electionTimeoutTicks)
         this.finish(transfer, NO_INDEX);

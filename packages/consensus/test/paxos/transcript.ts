@@ -1,6 +1,7 @@
 /** Paxos's terms in transcripts: how its ballots, records and messages are printed, and its own commands. */
 
 import type { PaxosMessage } from '../../src/paxos/messages.ts';
+import { FIRST_PROBE_SLOT } from '../../src/paxos/messages.ts';
 import type { PaxosCore } from '../../src/paxos/paxos-core.ts';
 import { decodeHardState } from '../../src/paxos/state.ts';
 import { ballotTag } from '../../src/paxos/transitions.ts';
@@ -91,8 +92,12 @@ function describeMessage(message: PaxosMessage): string {
       return `${kind} ${ballotName(message.ballot)} ${mood}, chosen up to ${message.chosenUpTo}`;
     }
     case 'prepare':
+      if (message.from >= FIRST_PROBE_SLOT)
+        return `${kind} ${ballotName(message.ballot)} as probe ${message.from - FIRST_PROBE_SLOT}`;
       return `${kind} ${ballotName(message.ballot)} from ${message.from}`;
     case 'promise': {
+      if (message.from >= FIRST_PROBE_SLOT)
+        return `${kind} ${ballotName(message.ballot)} to probe ${message.from - FIRST_PROBE_SLOT}`;
       const unknown = message.unknown.map(({ first, last }) => ` unknown ${first}-${last}`).join('');
       const end = message.more ? `up to ${message.upTo}, more` : 'whole';
       return `${kind} ${ballotName(message.ballot)} from ${message.from} ${end}, chosen up to ${message.chosenUpTo} ${entries(message.entries)}${unknown}`;

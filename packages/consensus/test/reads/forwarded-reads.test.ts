@@ -7,17 +7,17 @@ import { test } from 'node:test';
 import { ForwardedReads } from '../../src/reads/forwarded-reads.ts';
 
 /** With a heartbeat every tick, the follower asks again after two ticks. */
-const HEARTBEAT_TICKS = 1;
+const RETRY_TICKS = 2;
 const LIFE = 1;
 
 test('R12 R21 an answer that takes longer than the retry interval still counts', () => {
   const reads = new ForwardedReads(LIFE);
   // Every answer takes three ticks, but the follower asks again after two.
   const first = reads.ask([7]);
-  assert.deepEqual(reads.tick(HEARTBEAT_TICKS), []);
-  assert.deepEqual(reads.tick(HEARTBEAT_TICKS), [7]);
+  assert.deepEqual(reads.tick(RETRY_TICKS), []);
+  assert.deepEqual(reads.tick(RETRY_TICKS), [7]);
   const second = reads.ask([7]);
-  assert.deepEqual(reads.tick(HEARTBEAT_TICKS), []);
+  assert.deepEqual(reads.tick(RETRY_TICKS), []);
   assert.deepEqual(reads.answered(first), [7]);
   // It ends once.
   assert.deepEqual(reads.answered(second), []);
@@ -27,7 +27,7 @@ test('R19 a read that was requested again is not repeated under its old number, 
   const reads = new ForwardedReads(LIFE);
   const first = reads.ask([7]);
   let asked = 0;
-  for (let tick = 0; tick < 1_000; tick++) asked += reads.tick(HEARTBEAT_TICKS).length;
+  for (let tick = 0; tick < 1_000; tick++) asked += reads.tick(RETRY_TICKS).length;
   assert.equal(asked, 1);
   assert.deepEqual(reads.answered(first), []);
 });
@@ -35,7 +35,7 @@ test('R19 a read that was requested again is not repeated under its old number, 
 test('R12 a change of leader fails each token once', () => {
   const reads = new ForwardedReads(LIFE);
   reads.ask([7]);
-  for (let tick = 0; tick < 2; tick++) reads.tick(HEARTBEAT_TICKS);
+  for (let tick = 0; tick < 2; tick++) reads.tick(RETRY_TICKS);
   reads.ask([7]);
   assert.deepEqual(reads.clear(), [7]);
 });

@@ -7,7 +7,7 @@ import { ReadBarrier } from '../../src/replica/read-barrier.ts';
 const ELECTION_TICKS = 10;
 
 function barrierUnderTest() {
-  const barrier = new ReadBarrier(ELECTION_TICKS);
+  const barrier = new ReadBarrier({ electionTimeoutTicks: ELECTION_TICKS, isBacklogged: false });
   const tokens: number[] = [];
   const outcomes: string[] = [];
   const read = (): void => barrier.add((failure) => void outcomes.push(failure ?? 'readable'));

@@ -20,7 +20,7 @@ function exchangeOn(disk: MemoryDisk): SnapshotExchange {
     group: GROUP_ZERO,
     observer: { observe: () => {} },
     machine: new ToyMachine({ schedule: (job) => job() }, { index, bodies: [], origins: new Set() }),
-    electionTimeoutTicks: 10,
+    patience: { electionTimeoutTicks: 10 },
     incarnation: 1,
     capture: () => ({
       image: { index, next: () => undefined, close: () => {} },

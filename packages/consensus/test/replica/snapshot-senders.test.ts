@@ -132,7 +132,8 @@ test('a sender reports its receivers, and how long each transfer took since the 
     disk,
     clock: { nowMs: () => nowMs, defer: (job) => job() },
     group: GROUP_ZERO,
-    electionTimeoutTicks: 10,
+    patience: { electionTimeoutTicks: 10 },
+    isBacklogged: () => false,
     incarnation: 1,
     send: (_to, { kind }) => {
       if (kind === 'offer') offered++;

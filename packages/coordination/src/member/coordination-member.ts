@@ -5,6 +5,8 @@
  */
 import {
   allMembers,
+  GROUP_ZERO,
+  isUrgentCall,
   type Lane,
   MalformedBytes,
   type MemberId,
@@ -94,7 +96,6 @@ export class CoordinationMember implements OutputReceivers {
   private stopped = false;
   /** The member takes part in consensus. Before that, it only exchanges questions with other members. Monotonic. */
   private begun = false;
-  private readonly timeoutTicks: number;
 
   constructor(parts: CoordinationMemberParts) {
     const { id, replica, machine, clock, transport, paces } = parts;
@@ -103,18 +104,15 @@ export class CoordinationMember implements OutputReceivers {
     this.machine = machine;
     const { incarnation, life } = replica.status();
     this.life = life;
-    this.timeoutTicks =
-      Math.ceil(REQUEST_TIMEOUT_BASE_MS / parts.tickMs) +
-      REQUEST_TIMEOUT_ELECTIONS * parts.electionTimeoutTicks;
-    const { timeoutTicks } = this;
-    const retryTicks = REQUEST_RETRY_ELECTIONS * parts.electionTimeoutTicks;
+    const timeoutTicks = (): number => this.timeoutTicks;
+    const retryTicks = (): number => REQUEST_RETRY_ELECTIONS * replica.electionTimeoutTicks;
     this.proposals = new Proposals({ replica, member: id, incarnation: life, timeoutTicks, retryTicks });
     this.hub = new WatchHub(machine.history, paces.watchLimits);
     this.pump = new HubPump(this.hub, (job) => clock.defer(job), paces.catchUpRowsATurn);
     this.calls = new PeerCalls({
       incarnation,
       timeoutTicks: retryTicks,
-      send: (to, bytes) => transport.send(to, 'call', bytes),
+      send: (to, bytes) => transport.send(to, 'call', bytes, GROUP_ZERO, isUrgentCall(bytes)),
     });
     const leader = (): MemberId | undefined => this.leader;
     this.leaderCalls = new LeaderCalls({ self: id, calls: this.calls, leader, timeoutTicks });
@@ -349,7 +347,7 @@ export class CoordinationMember implements OutputReceivers {
 
   private makeMemberChanges(): MemberChanges {
     const { id, machine, replica, peers, strictReconfiguration, learnersMax } = this.parts;
-    const { leaderCalls, nowMs, timeoutTicks } = this;
+    const { leaderCalls, nowMs } = this;
     return new MemberChanges({
       self: id,
       machine,
@@ -361,7 +359,7 @@ export class CoordinationMember implements OutputReceivers {
       isStrict: strictReconfiguration,
       learnersMax,
       otherGroups: this.parts.otherGroups,
-      timeoutTicks,
+      timeoutTicks: () => this.timeoutTicks,
     });
   }
 
@@ -506,6 +504,12 @@ export class CoordinationMember implements OutputReceivers {
     command: Command,
     done: (result: CommandResult | ServiceFailure) => void,
   ): void => this.service.submit(command, { complete: done }, MEMBER_CALLER);
+
+  /** How long a request may wait. It follows the election timeout in force. */
+  private get timeoutTicks(): number {
+    const baseTicks = Math.ceil(REQUEST_TIMEOUT_BASE_MS / this.parts.tickMs);
+    return baseTicks + REQUEST_TIMEOUT_ELECTIONS * this.replica.electionTimeoutTicks;
+  }
 
   private get measurements(): MemberMeasurements {
     return this.parts.measurements ?? NOTHING_MEASURED;

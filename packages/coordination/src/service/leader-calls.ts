@@ -2,7 +2,7 @@
  * Asks the leader a question, whether that is this member or another one. Asks again if the leader changes, is not
  * known or does not answer, until a deadline in ticks. So use it only for questions that may be asked twice.
  */
-import { MalformedBytes, type MemberId, unreachable } from '@synod/consensus';
+import { MalformedBytes, type MemberId, type Ticks, ticksNow, unreachable } from '@synod/consensus';
 import type { CallOutcome, Method, PeerCalls } from './peer-calls.ts';
 import type { ServiceErrorCode } from './service-api.ts';
 
@@ -31,7 +31,7 @@ export interface LeaderCallsOptions {
   readonly calls: PeerCalls;
   readonly leader: () => MemberId | undefined;
   /** How long a question may take in all attempts together. */
-  readonly timeoutTicks: number;
+  readonly timeoutTicks: Ticks;
 }
 
 /** First byte of an answer between members. */
@@ -83,7 +83,7 @@ export class LeaderCalls {
     this.attempt({
       method,
       question,
-      deadlineTick: this.ticks + this.options.timeoutTicks,
+      deadlineTick: this.ticks + ticksNow(this.options.timeoutTicks),
       read: (payload) => {
         const answer = read(payload);
         return () => done(answer);

@@ -2,14 +2,14 @@
  * Client requests to transfer leadership. Starts the transfer, and answers once the other voter leads or the core has
  * given up.
  */
-import type { MemberId, ReplicaApi } from '@synod/consensus';
+import { type MemberId, type ReplicaApi, type Ticks, ticksNow } from '@synod/consensus';
 import type { Completion, LeaderMoved, ServiceErrorCode, ServiceFailure } from './service-api.ts';
 
 export interface LeaderMovesParts {
   readonly self: MemberId;
   readonly replica: Pick<ReplicaApi, 'status' | 'transferLeadership'>;
   /** How long a request waits while no leader is known. */
-  readonly timeoutTicks: number;
+  readonly timeoutTicks: Ticks;
   readonly rankOf: (member: MemberId) => number | undefined;
   /** A move has succeeded. Called before the client gets its answer. */
   readonly moved: (to: MemberId) => void;
@@ -65,7 +65,7 @@ export class LeaderMoves {
     for (const move of this.take(({ to }) => to === leader)) this.succeed(move);
     // The transfer failed if this member still leads without one, or if another member leads.
     const isOver = role === 'leader' ? !transferring : leader !== undefined;
-    const isLate = ({ ageTicks }: Move): boolean => isOver || ageTicks > this.parts.timeoutTicks;
+    const isLate = ({ ageTicks }: Move): boolean => isOver || ageTicks > ticksNow(this.parts.timeoutTicks);
     for (const { completion } of this.take(isLate)) completion.complete(failure('leaderTransferFailed'));
   }
 

@@ -11,6 +11,8 @@ import {
   memberId,
   type ReplicaApi,
   readHexId,
+  type Ticks,
+  ticksNow,
   writeHexId,
 } from '@synod/consensus';
 import type { CommandResult, Failure } from '../machine/commands.ts';
@@ -57,7 +59,7 @@ export interface MemberChangesParts {
   readonly learnersMax: number;
   readonly otherGroups?: OtherGroups | undefined;
   /** How long a request waits until the consensus has adopted the change. */
-  readonly timeoutTicks: number;
+  readonly timeoutTicks: Ticks;
 }
 
 /** A request that waits until the consensus has adopted the change. */
@@ -146,7 +148,7 @@ export class MemberChanges {
     if (this.waiting.length === 0) return;
     for (const one of this.waiting) one.ageTicks++;
     for (const { answer, completion } of this.take(({ isDone }) => isDone())) completion.complete(answer);
-    for (const { completion } of this.take(({ ageTicks }) => ageTicks > this.parts.timeoutTicks))
+    for (const { completion } of this.take(({ ageTicks }) => ageTicks > ticksNow(this.parts.timeoutTicks)))
       completion.complete(failure('timeout'));
   }
 

@@ -135,6 +135,10 @@ export class MemberService implements CoordinationService {
     return this.leader !== undefined;
   }
 
+  get distanceFactor(): number {
+    return this.parts.replica.distanceFactor ?? 1;
+  }
+
   get pendingCount(): number {
     return this.parts.proposals.pendingCount;
   }

@@ -2,7 +2,14 @@
  * Questions between the services of two members, over the transport's call lane. Each question has a number that the
  * answer repeats. If either is lost, the question times out.
  */
-import { ByteReader, ByteWriter, MalformedBytes, type MemberId } from '@synod/consensus';
+import {
+  ByteReader,
+  ByteWriter,
+  MalformedBytes,
+  type MemberId,
+  type Ticks,
+  ticksNow,
+} from '@synod/consensus';
 import { PEER_CALLS_MAX } from '../limits.ts';
 
 /** The kinds of questions. Numbers are part of the peer protocol: never reuse one. */
@@ -48,7 +55,7 @@ export interface PeerCallsOptions {
   /** Rises with every start of this member. */
   readonly incarnation: number;
   /** How long a question waits for its answer. */
-  readonly timeoutTicks: number;
+  readonly timeoutTicks: Ticks;
   readonly send: (to: MemberId, bytes: Uint8Array) => void;
 }
 
@@ -88,7 +95,7 @@ export class PeerCalls {
       return;
     }
     const number = this.nextNumber++;
-    const deadlineTick = this.ticks + (timeoutTicks ?? this.options.timeoutTicks);
+    const deadlineTick = this.ticks + (timeoutTicks ?? ticksNow(this.options.timeoutTicks));
     this.waiting.set(number, { to, deadlineTick, isPatient: timeoutTicks !== undefined, done });
     this.options.send(to, encodeCall(QUESTION, number, method, payload));
   }

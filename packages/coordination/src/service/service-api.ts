@@ -266,6 +266,8 @@ export interface CoordinationService {
   readonly term: number;
   readonly isLearner: boolean;
   readonly hasLeader: boolean;
+  /** See `ReplicaApi.distanceFactor`. */
+  readonly distanceFactor: number;
   /** The revision of the last compaction. 0: there was none. */
   readonly compactRevision: Revision;
 

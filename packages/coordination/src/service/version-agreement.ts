@@ -8,6 +8,7 @@ import {
   ByteReader,
   ByteWriter,
   type GroupNumber,
+  type Lane,
   type MemberId,
   type ReplicaApi,
   type RoundTrip,
@@ -34,14 +35,18 @@ export interface VersionAgreementParts {
 }
 
 const SILENCES_OF_AN_OLD_RELEASE = 10;
+/** Longer than any round trip at which a cluster can work. */
+const ANSWER_ROUNDS_MAX = 20;
 
 export class VersionAgreement {
   private readonly parts: VersionAgreementParts;
   /** The version that each peer reported. Forgotten when its link breaks, because it may come back with another release. */
   private readonly versions = new Map<MemberId, number>();
-  private readonly asked = new Set<MemberId>();
-  /** Consecutive questions that a connected peer did not answer. */
+  /** The tick of the last question to each peer, until one is answered. */
+  private readonly askedAt = new Map<MemberId, number>();
+  /** Consecutive questions that a connected peer has not answered. */
   private readonly silences = new Map<MemberId, number>();
+  private ticks = 0;
   private ticksToRound = 0;
   private raising = false;
   private isLeading = false;
@@ -62,12 +67,14 @@ export class VersionAgreement {
 
   linkBroke(peer: MemberId): void {
     this.versions.delete(peer);
+    this.askedAt.delete(peer);
     this.silences.delete(peer);
   }
 
   tick(): void {
     const { machine, replica, roundTicks, self } = this.parts;
     const { role, membership } = replica.status();
+    this.ticks++;
     const beginsToLead = role === 'leader' && !this.isLeading;
     this.isLeading = role === 'leader';
     const isRound = --this.ticksToRound <= 0 || beginsToLead;
@@ -106,21 +113,25 @@ export class VersionAgreement {
   }
 
   private ask(peer: MemberId): void {
-    if (this.asked.has(peer)) return;
-    this.asked.add(peer);
+    const { calls, roundTicks } = this.parts;
+    const askedAt = this.askedAt.get(peer);
+    if (askedAt !== undefined) {
+      // Asked again soon, because the peer gets nothing before it has answered.
+      if (this.ticks - askedAt < roundTicks / 2) return;
+      this.heardNothing(peer);
+    }
+    this.askedAt.set(peer, this.ticks);
     const done = (outcome: CallOutcome): void => {
-      this.asked.delete(peer);
       if (outcome.kind === 'answered') this.heard(peer, new ByteReader(outcome.payload).varint());
-      else if (outcome.kind === 'timeout') this.heardNothing(peer);
     };
-    // Asked again soon, because the peer gets nothing before it has answered.
-    const timeoutTicks = Math.ceil(this.parts.roundTicks / 2);
-    this.parts.calls.call(peer, METHOD.stateVersion, new Uint8Array(0), done, timeoutTicks);
+    // W3: the answer to an earlier question still counts. A link that breaks ends all questions.
+    calls.call(peer, METHOD.stateVersion, new Uint8Array(0), done, ANSWER_ROUNDS_MAX * roundTicks);
   }
 
   private heard(peer: MemberId, version: number): void {
     const { clusterVersion } = this.parts.machine;
     const isNews = this.versions.get(peer) !== version;
+    this.askedAt.delete(peer);
     this.silences.delete(peer);
     // The cluster can use what is new as soon as the last member has said that it knows it.
     if (isNews) this.ticksToRound = 0;
@@ -180,7 +191,7 @@ export class AgreedTransport implements Transport {
     return this.inner.roundTrip?.(peer);
   }
 
-  isBacklogged(peer: MemberId, group?: GroupNumber): boolean {
-    return this.inner.isBacklogged?.(peer, group) ?? false;
+  isBacklogged(peer: MemberId, group?: GroupNumber, lane?: Lane): boolean {
+    return this.inner.isBacklogged?.(peer, group, lane) ?? false;
   }
 }

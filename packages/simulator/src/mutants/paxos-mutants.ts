@@ -418,8 +418,7 @@ const LEADER_MUTANTS: readonly Mutant[] = [
     protocol: 'paxos',
     core: insteadOfInput(({ state }, input) => {
       if (input.kind === 'tick' && state.role.kind === 'leader')
-        for (const { inflight } of state.role.peers.values())
-          for (const sending of inflight) sending.ageTicks = -1;
+        for (const peer of state.role.peers.values()) peer.unansweredTicks = -1;
       return input;
     }),
   },

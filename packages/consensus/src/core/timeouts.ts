@@ -1,0 +1,86 @@
+/** How long a core waits: for other members, and for its own disk. Its owner may ask for more patience at each tick. */
+import type { MemberId } from '../vocabulary/numbers.ts';
+import type { CoreTiming } from './core-options.ts';
+
+/** The election timeout grows to at most this many times the configured one. */
+export const PATIENCE_FACTOR_MAX = 10;
+
+/** What the owner of a core has measured. It changes only when the core gives up or repeats something (W4). */
+export interface Patience {
+  readonly electionTimeoutTicks: number;
+  readonly roundTripTicks: number;
+  /** Members whose messages wait behind bytes that are still moving. */
+  readonly backlogged: readonly MemberId[];
+}
+
+/** A number of ticks, or a function for one that follows the election timeout in force. */
+export type Ticks = number | (() => number);
+
+export function ticksNow(ticks: Ticks): number {
+  return typeof ticks === 'number' ? ticks : ticks();
+}
+
+/** A request is repeated after this many heartbeat intervals and round trips. */
+const RETRY_INTERVALS = 2;
+
+export class Timeouts {
+  private readonly configured: CoreTiming;
+  private patience: Patience | undefined;
+  /** The election timeout in force. */
+  electionTicks: number;
+  /** Ticks since a write became durable, while one is waiting. */
+  private diskSilenceTicks = 0;
+  /** Those of them in which a quorum had already written what this leader's disk has not. */
+  private diskBehindTicks = 0;
+
+  constructor(configured: CoreTiming) {
+    this.configured = configured;
+    this.electionTicks = configured.electionTimeoutTicks;
+  }
+
+  /** Ticks without an answer after which a request counts as lost. */
+  get retryTicks(): number {
+    return RETRY_INTERVALS * (this.configured.heartbeatTicks + (this.patience?.roundTripTicks ?? 0));
+  }
+
+  /** A replica whose disk hangs does not campaign: it could neither vote for itself nor lead (pitfall 31). */
+  get diskHangs(): boolean {
+    return this.diskSilenceTicks >= this.diskTicks;
+  }
+
+  /**
+   * A leader gives way if its disk hangs while those of a quorum work. If all are slow, a successor would be no faster,
+   * and in Paxos would write every open slot again (W2).
+   */
+  get diskIsUnfitToLead(): boolean {
+    const { diskTimeoutTicks, electionTimeoutTicks } = this.configured;
+    const silenceMax = Math.max(diskTimeoutTicks, PATIENCE_FACTOR_MAX * electionTimeoutTicks);
+    return this.diskBehindTicks >= this.diskTicks || this.diskSilenceTicks >= silenceMax;
+  }
+
+  isBacklogged(member: MemberId | undefined): boolean {
+    return member !== undefined && this.patience?.backlogged.includes(member) === true;
+  }
+
+  /** Without `patience`, the configured timeout is in force. */
+  adapt(patience: Patience | undefined): void {
+    this.patience = patience;
+    this.electionTicks = Math.max(this.configured.electionTimeoutTicks, patience?.electionTimeoutTicks ?? 0);
+  }
+
+  tickDisk(isWriting: boolean, isBehindQuorum: boolean): void {
+    if (!isWriting) return;
+    this.diskSilenceTicks++;
+    if (isBehindQuorum) this.diskBehindTicks++;
+  }
+
+  diskWorked(): void {
+    this.diskSilenceTicks = 0;
+    this.diskBehindTicks = 0;
+  }
+
+  private get diskTicks(): number {
+    const { diskTimeoutTicks, electionTimeoutTicks } = this.configured;
+    return diskTimeoutTicks + this.electionTicks - electionTimeoutTicks;
+  }
+}

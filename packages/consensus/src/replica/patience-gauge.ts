@@ -1,0 +1,137 @@
+/**
+ * Adapts a replica's election timeout to its network and its disk. The configured timeout is the minimum. Ticks and
+ * lease clocks keep their length (W4).
+ */
+import type { RoundTrip, Transport } from '../core/ports.ts';
+import { PATIENCE_FACTOR_MAX, type Patience } from '../core/timeouts.ts';
+import { isQuorum } from '../quorum/majority.ts';
+import { allMembers, type Membership } from '../vocabulary/membership.ts';
+import type { GroupNumber, MemberId } from '../vocabulary/numbers.ts';
+
+/** The election timeout is this many times what a vote takes: a round trip and a sync. */
+const VOTES_A_TIMEOUT = 5;
+/** Split votes may fail this many elections in a row. Each further one doubles the timeout. */
+const FAILED_ELECTIONS_BY_CHANCE = 2;
+/** The time of a larger write is counted for this many of its bytes. */
+const SYNC_BYTES_MAX = 1024 * 1024;
+/** The weight of a new sync in the estimate. */
+const SYNC_WEIGHT = 1 / 4;
+/** The part of the estimate that each idle tick keeps, so that one slow write is forgotten. */
+const SYNC_KEPT_A_TICK = 0.998;
+
+const NO_DISTANCE: RoundTrip = { smoothedMs: 0, variationMs: 0 };
+
+/** The election timeout in force. Read it at each use. */
+export type ElectionTimeout = Readonly<Pick<PatienceGauge, 'electionTimeoutTicks'>>;
+
+export interface PatienceGaugeOptions {
+  readonly transport: Pick<Transport, 'roundTrip' | 'isBacklogged'>;
+  readonly group: GroupNumber;
+  readonly self: MemberId;
+  readonly electionTimeoutTicks: number;
+  readonly tickMs: number;
+}
+
+export interface TickFacts {
+  readonly membership: Membership;
+  readonly isWriting: boolean;
+  readonly snapshotFrom: MemberId | undefined;
+}
+
+export class PatienceGauge {
+  private readonly options: PatienceGaugeOptions;
+  /** The election timeout in force. */
+  electionTimeoutTicks: number;
+  /** See `ReplicaApi.distanceFactor`. */
+  distanceFactor = 1;
+  private smoothedSyncMs = 0;
+  /** Ticks that the write under way has taken. */
+  private writingTicks = 0;
+  private leader: MemberId | undefined;
+  private epoch = 0;
+  /** Epochs that began since a leader was last known. */
+  private elections = 0;
+  /** Ticks since a link that requests need was backlogged. */
+  private clearTicks = Number.POSITIVE_INFINITY;
+
+  constructor(options: PatienceGaugeOptions) {
+    this.options = options;
+    this.electionTimeoutTicks = options.electionTimeoutTicks;
+  }
+
+  get syncMs(): number {
+    // The first tick may come at any time after the write began.
+    return Math.max(this.smoothedSyncMs, (this.writingTicks - 1) * this.options.tickMs);
+  }
+
+  /** Whether the link to the leader, or at the leader any link, was backlogged within an election timeout. */
+  get isBacklogged(): boolean {
+    return this.clearTicks < this.electionTimeoutTicks;
+  }
+
+  synced(bytes: number, milliseconds: number): void {
+    const { tickMs } = this.options;
+    // A disk that hung once is not a slow disk.
+    const sampleMs = Math.min(
+      milliseconds / Math.max(1, bytes / SYNC_BYTES_MAX),
+      2 * this.electionTimeoutTicks * tickMs,
+    );
+    this.smoothedSyncMs += (sampleMs - this.smoothedSyncMs) * SYNC_WEIGHT;
+    this.writingTicks = 0;
+  }
+
+  roleChanged(epoch: number, leader: MemberId | undefined): void {
+    if (leader !== undefined) this.elections = 0;
+    else if (epoch > this.epoch) this.elections++;
+    this.epoch = epoch;
+    this.leader = leader;
+  }
+
+  /** Measures again. Returns undefined if the configured timeout is enough, and no link is backlogged. */
+  tick({ membership, isWriting, snapshotFrom }: TickFacts): Patience | undefined {
+    const { transport, group, self, tickMs, electionTimeoutTicks: configured } = this.options;
+    this.writingTicks = isWriting ? this.writingTicks + 1 : 0;
+    if (!isWriting) this.smoothedSyncMs *= SYNC_KEPT_A_TICK;
+    const others = allMembers(membership).filter((id) => id !== self);
+    const { smoothedMs, variationMs } = this.distance(membership, others);
+    const timeoutFor = (voteMs: number): number =>
+      Math.max(configured, Math.ceil((VOTES_A_TIMEOUT * voteMs) / tickMs));
+    // The voters' disks may be slower than this one. Only elections that fail show that.
+    const backOff = 2 ** Math.max(0, this.elections - FAILED_ELECTIONS_BY_CHANCE);
+    const ticksMax = PATIENCE_FACTOR_MAX * configured;
+    const neededTicks = backOff * timeoutFor(smoothedMs + variationMs + this.smoothedSyncMs);
+    this.electionTimeoutTicks = Math.min(neededTicks, ticksMax);
+    this.distanceFactor = Math.min(timeoutFor(smoothedMs), ticksMax) / configured;
+
+    const backlogged = others.filter(
+      (id) =>
+        transport.isBacklogged?.(id, group) === true ||
+        (id === snapshotFrom && transport.isBacklogged?.(id, group, 'snapshot') === true),
+    );
+    const isNeeded = (id: MemberId): boolean => this.leader === self || this.leader === id;
+    this.clearTicks = backlogged.some(isNeeded) ? 0 : this.clearTicks + 1;
+    const roundTripTicks = Math.round((smoothedMs + variationMs) / tickMs);
+    if (this.electionTimeoutTicks === configured && roundTripTicks === 0 && backlogged.length === 0)
+      return undefined;
+    return { electionTimeoutTicks: this.electionTimeoutTicks, roundTripTicks, backlogged };
+  }
+
+  /** The round trip to the leader or to the nearest quorum, whichever is longer. */
+  private distance(membership: Membership, others: readonly MemberId[]): RoundTrip {
+    const { transport, self } = this.options;
+    const nearestFirst = others
+      .flatMap((id) => {
+        const roundTrip = transport.roundTrip?.(id);
+        return roundTrip === undefined ? [] : [{ id, roundTrip }];
+      })
+      .sort((left, right) => left.roundTrip.smoothedMs - right.roundTrip.smoothedMs);
+    const reached = [self];
+    let farthest = NO_DISTANCE;
+    for (const { id, roundTrip } of nearestFirst) {
+      if (id === this.leader || !isQuorum(membership, (voter) => reached.includes(voter)))
+        farthest = roundTrip;
+      reached.push(id);
+    }
+    return farthest;
+  }
+}
