@@ -66,7 +66,10 @@ export interface GroupLogOptions {
 export interface GroupLog {
   /** Aborts when the group begins to close, for whatever reason. */
   readonly closing: AbortSignal;
-  readonly replica: Pick<ReplicaApi, 'submit' | 'read' | 'status' | 'transferLeadership'>;
+  readonly replica: Pick<
+    ReplicaApi,
+    'submit' | 'read' | 'status' | 'transferLeadership' | 'delay' | 'distanceFactor'
+  >;
   /** Sends a message outside the log. It may be lost. */
   tell(to: MemberId, bytes: Uint8Array): void;
   /** Afterwards the group may be opened again. A stopping member closes its groups itself. */
@@ -120,4 +123,6 @@ export interface MemberStreams {
   serve(name: string, accept: (stream: Socket, from: MemberId) => void): void;
   /** Rejects if the member cannot be reached or does not serve the name. Not for this member itself. */
   open(member: MemberId, name: string): Promise<Socket>;
+  /** The time that opening a stream, a question and its answer spend on the way. Add it to their timeout. */
+  travelMs(member: MemberId): number;
 }

@@ -94,7 +94,7 @@ export class HostedGroup {
       },
       queuedBytes: (to, lane) => around.transport.queuedBytes(to, lane, this.number),
       roundTrip: (peer) => around.transport.roundTrip?.(peer),
-      isBacklogged: (peer) => around.transport.isBacklogged?.(peer, this.number) ?? false,
+      isBacklogged: (peer, _group, lane) => around.transport.isBacklogged?.(peer, this.number, lane) ?? false,
     };
   }
 
@@ -151,9 +151,9 @@ export class HostedGroup {
     if (driver === undefined || replica === undefined) return;
     driver.tick();
     this.atTick?.();
-    const { cluster, settings } = this.around;
+    const { cluster } = this.around;
     this.cutOffTicks = cluster.service.hasLeader ? 0 : this.cutOffTicks + 1;
-    if (this.cutOffTicks > CUT_OFF_ELECTIONS * settings.electionTimeoutTicks) {
+    if (this.cutOffTicks > CUT_OFF_ELECTIONS * replica.electionTimeoutTicks) {
       // This member would not learn of changes to the list of members, such as its own removal.
       this.cutOffTicks = 0;
       const successor = cluster.voterReports.successor(replica.status());

@@ -34,7 +34,7 @@ export class MemberCalls {
 
   /** Also for this member itself. Rejects if the member is down or late, runs an older release, or fails to answer. */
   async ask<Output>(member: string, name: string, input: unknown, timeoutMs: number): Promise<Output> {
-    const late = AbortSignal.timeout(timeoutMs);
+    const late = AbortSignal.timeout(timeoutMs + this.streams.travelMs(memberId(member)));
     const reply = await Promise.race([
       member === this.self ? this.answer(name, input) : this.askPeer(member, [name, input], late),
       once(late, 'abort').then((): Reply => ({ error: `no answer within ${timeoutMs / 1000} s` })),

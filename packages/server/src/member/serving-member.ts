@@ -370,7 +370,7 @@ export class ServingMember {
     const successor = this.member.voterReports.successor(replica.status(), (id) => connected.has(id));
     if (successor === undefined) return;
     replica.transferLeadership(successor);
-    await within(HANDOVER_TIMEOUT_MS, () => {
+    await within(HANDOVER_TIMEOUT_MS * replica.distanceFactor, () => {
       const status = replica.status();
       return status.role === 'leader' ? !status.transferring : status.leader !== undefined;
     });

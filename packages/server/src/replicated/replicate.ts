@@ -236,8 +236,8 @@ class ReplicatedMember<Command, Result, Query, Answer, Saved>
       replica,
       member: this.id,
       incarnation: life,
-      timeoutTicks: TIMEOUT_ELECTIONS * TICKS_PER_ELECTION,
-      retryTicks: RETRY_ELECTIONS * TICKS_PER_ELECTION,
+      timeoutTicks: () => TIMEOUT_ELECTIONS * replica.electionTimeoutTicks,
+      retryTicks: () => RETRY_ELECTIONS * replica.electionTimeoutTicks,
     });
     this.proposals = proposals;
     this.membership = new ReplicaMembership({

@@ -18,6 +18,7 @@ const LANE_CODES: Readonly<Record<FrameLane, number>> = {
   forward: 1,
   snapshot: 2,
   call: 3,
+  backlog: 250,
   returnAnswer: 251,
   returnHello: 252,
   introduction: 253,
@@ -27,12 +28,14 @@ const LANE_CODES: Readonly<Record<FrameLane, number>> = {
 
 /**
  * Lanes of replicas, and those of the link itself:
- * - `ping`, `pong`: carry the sender's clock. The link answers a ping by itself.
- * - `introduction`: the first frame of a link. Says where the sender can be reached.
+ * - `ping`, `pong`: carry the sender's clock. The link answers a ping by itself. An empty pong says that bytes
+ * still arrive.
+ * - `backlog`: names the sender's backlogged links. Only on `beat` links.
+ * - `introduction`: the first frame of a link. Says where the sender can be reached, and what it can do.
  * - `returnHello`, `returnAnswer`: the accepting side asks to send on the link too, and the other side allows or
  * refuses it. Only between releases that know these lanes.
  */
-export type FrameLane = Lane | 'ping' | 'pong' | 'introduction' | 'returnHello' | 'returnAnswer';
+export type FrameLane = Lane | 'ping' | 'pong' | 'introduction' | 'returnHello' | 'returnAnswer' | 'backlog';
 
 const LANE_OF_CODE = new Map<number, FrameLane>(
   Object.entries(LANE_CODES).map(([lane, code]) => [code, lane as FrameLane]),
@@ -56,6 +59,7 @@ const LINK_LANES: ReadonlySet<FrameLane> = new Set([
   'introduction',
   'returnHello',
   'returnAnswer',
+  'backlog',
 ]);
 
 export function isForReplica(frame: PeerFrame): frame is ReplicaFrame {

@@ -17,6 +17,7 @@ import {
 import { FrameQueue } from './frame-queue.ts';
 import {
   decodedOr,
+  type FrameLane,
   isForReplica,
   type PeerFrame,
   PeerFrameReader,
@@ -36,9 +37,10 @@ import {
   type Hello,
   mayBeHello,
 } from './handshake.ts';
-import { decodeIntroduction, type Introduction } from './introduction.ts';
-import type { TransportTiming } from './limits.ts';
+import { decodeIntroduction, encodeIntroduction, type Introduction } from './introduction.ts';
+import { STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
 import { mayBeStreamRequest, STREAM_REQUEST_BYTES } from './peer-streams.ts';
+import { type PingEvents, Pings } from './pings.ts';
 
 export interface IncomingLinkOwner {
   /** Decides whether to accept this peer. */
@@ -47,6 +49,9 @@ export interface IncomingLinkOwner {
   received(from: string, frame: ReplicaFrame): void;
   /** The addresses at which the peer says it can be reached. */
   introduced(from: string, urls: readonly string[]): void;
+  heardOfBacklog(from: string, bytes: Uint8Array): void;
+  /** For the pings that this member sends on the link. */
+  pingEvents(hello: Hello): PingEvents;
   /** From now on frames can be sent on this link. */
   opened(link: IncomingLink): void;
   /** The peer refuses to receive frames on this link. */
@@ -66,6 +71,8 @@ export interface IncomingLinkOwner {
   ended(link: IncomingLink): void;
 }
 
+const NO_BYTES = new Uint8Array(0);
+
 export class IncomingLink {
   private readonly socket: Socket;
   private readonly timing: TransportTiming;
@@ -80,6 +87,12 @@ export class IncomingLink {
   private readonly queue: FrameQueue;
   /** Whether the peer receives frames on this link. */
   private takesFrames = false;
+  /** Undefined if the peer's release answers no pings on this link. */
+  private pings: Pings | undefined;
+  /** Pulses since bytes last came. */
+  private silentPulses = 0;
+  /** Whether a ping was answered since the last pulse. */
+  private hasAnswered = false;
   /** The peer's hello, once it is accepted. */
   hello: Hello | undefined;
   /** When the peer allowed this member to send. Undefined while it may not. */
@@ -101,6 +114,7 @@ export class IncomingLink {
     socket.on('close', () => {
       clearTimeout(this.handshakeTimer);
       clearTimeout(this.silenceTimer);
+      this.pings?.stop();
       owner.ended(this);
     });
     socket.on('data', (chunk: Buffer) => this.read(chunk));
@@ -114,9 +128,31 @@ export class IncomingLink {
     return this.queue.bytesSent;
   }
 
+  get isBacklogged(): boolean {
+    return this.pings?.isBacklogged === true && this.silentPulses <= STANDSTILL_PINGS;
+  }
+
   /** Only while `openSinceMs` is set. Returns false if the frame was dropped. */
   send(lane: Lane, bytes: Uint8Array, group: GroupNumber): boolean {
-    return this.queue.send(lane, bytes, group);
+    if (!this.queue.send(lane, bytes, group)) return false;
+    this.pings?.sent(bytes.length);
+    return true;
+  }
+
+  /** Sends one of the link's own frames. */
+  put(lane: FrameLane, bytes: Uint8Array): void {
+    this.queue.put(lane, bytes);
+  }
+
+  ping(): void {
+    this.pings?.ping();
+  }
+
+  /** Called once a ping interval. The peer's pings may wait behind its data, so it is told that bytes arrive (W1). */
+  pulse(): void {
+    if (this.hello === undefined) return;
+    if (this.silentPulses++ === 0 && !this.hasAnswered) this.queue.put('pong', NO_BYTES);
+    this.hasAnswered = false;
   }
 
   /** Asks the peer to receive frames on this link, if its release can. */
@@ -141,6 +177,7 @@ export class IncomingLink {
   private read(chunk: Buffer): void {
     this.bytesReceived += chunk.length;
     this.silenceTimer?.refresh();
+    this.silentPulses = 0;
     if (this.hello !== undefined) {
       this.readFrames(chunk);
       return;
@@ -213,14 +250,22 @@ export class IncomingLink {
   private take(frame: PeerFrame): void {
     const { lane, bytes } = frame;
     if (isForReplica(frame)) this.owner.received(this.hello!.from, frame);
-    else if (lane === 'ping') this.queue.put('pong', bytes);
+    else if (lane === 'ping') {
+      this.hasAnswered = true;
+      this.queue.put('pong', bytes);
+    } else if (lane === 'pong') this.pings?.answered(bytes);
+    else if (lane === 'backlog') this.owner.heardOfBacklog(this.hello!.from, bytes);
     else if (lane === 'introduction') this.introduced(decodeIntroduction(bytes));
     else if (lane === 'returnAnswer') this.answered(bytes);
   }
 
-  private introduced({ urls, takesFrames }: Introduction): void {
+  private introduced({ urls, takesFrames, knowsAllLinks }: Introduction): void {
     this.owner.introduced(this.hello!.from, urls);
     this.takesFrames = takesFrames;
+    if (knowsAllLinks) {
+      this.queue.put('introduction', encodeIntroduction([]));
+      this.pings ??= new Pings(this.queue, this.owner.pingEvents(this.hello!));
+    }
     this.askToSend();
   }
 

@@ -19,16 +19,32 @@ export const LANE_QUEUE_BYTES_MAX: Readonly<Record<Lane, number>> = {
   snapshot: 8 * 1024 * 1024,
 };
 
+/** A ping follows this many bytes at once, without waiting for its interval. */
+export const BYTES_BETWEEN_PINGS = 128 * 1024;
+
+/** A link is backlogged if a ping behind this many bytes takes LATE_AFTER_MS longer than a round trip. */
+export const BACKLOG_BYTES_MIN = 16 * 1024;
+export const LATE_AFTER_MS = 100;
+
+/** A link on which nothing arrives for this many ping intervals stands still. It no longer counts as backlogged. */
+export const STANDSTILL_PINGS = 3;
+
+/** `bulk` and `data` links are pinged at every this many intervals, while they answer. */
+export const RARE_PING_INTERVALS = 4;
+
+/** A round trip counts as at most this much more than twice the estimate. More is likely a stall of this process. */
+export const ROUND_TRIP_JUMP_MS = 1_000;
+
 /** Connections without a hello. The next one is closed. */
 export const STRANGERS_MAX = 64;
 
 export interface TransportTiming {
-  /** From connecting to the end of the handshake. The attempt fails after this. */
+  /** For connecting, with TLS, and again for the handshake. The attempt fails after this. */
   readonly handshakeTimeoutMs: number;
   /** Wait before the next attempt to connect. Doubles from the first value to the last, plus up to a quarter at random. */
   readonly reconnectFirstMs: number;
   readonly reconnectLastMs: number;
-  /** Interval of pings, and the time without an answer after which a link is closed. */
+  /** Interval of pings, and the time without any bytes from the peer after which a link is closed. */
   readonly pingIntervalMs: number;
   readonly silenceMaxMs: number;
   /** Interval between two log lines with the same source and reason. */

@@ -14,6 +14,7 @@ import { dialPeer } from './dial-peer.ts';
 import { FrameQueue } from './frame-queue.ts';
 import {
   decodedOr,
+  type FrameLane,
   isForReplica,
   type PeerFrame,
   PeerFrameReader,
@@ -31,25 +32,26 @@ import {
   type ForeignHello,
   type Hello,
 } from './handshake.ts';
-import type { TransportTiming } from './limits.ts';
+import { RARE_PING_INTERVALS, STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
+import { type PingEvents, Pings } from './pings.ts';
 import { reconnectDelayMs } from './reconnect-delay.ts';
 
-export interface OutgoingLinkEvents {
+export interface OutgoingLinkEvents extends PingEvents {
   connected(): void;
   /** An established connection broke. */
   broke(): void;
   refused(refusal: ConnectionRefusal): void;
-  roundTrip(milliseconds: number): void;
+  /** The peer knows all kinds of links. */
+  introduced(): void;
+  heardOfBacklog(bytes: Uint8Array): void;
   /** The peer asks to send on this link. Decides whether it may. */
   judge(hello: Hello | ForeignHello): Answer;
   /** The peer, which was allowed to send, sent this frame. */
   received(frame: ReplicaFrame): void;
 }
 
-const PING_BYTES = 8;
-
 export class OutgoingLink {
-  private readonly hello: Hello;
+  readonly hello: Hello;
   private readonly introduction: Uint8Array;
   private readonly addresses: readonly SocketAddress[];
   private readonly timing: TransportTiming;
@@ -58,6 +60,7 @@ export class OutgoingLink {
   private socket: Socket | undefined;
   /** The queue of `socket`, once the peer has accepted this member. */
   private queue: FrameQueue | undefined;
+  private pings: Pings | undefined;
   /** Aborts the attempt that is running. Has no effect after it ended. */
   private opening: AbortController | undefined;
   /** Set once the peer has accepted this member. */
@@ -69,13 +72,12 @@ export class OutgoingLink {
   /** All attempts. Determines the address. */
   private tries = 0;
   private retryTimer: NodeJS.Timeout | undefined;
-  /** Pings since the last answer. Counting pings instead of time ignores periods in which this process stalled. */
+  /** Pings since bytes last came (W1). Counting pings instead of time ignores periods in which this process stalled. */
   private pingsUnanswered = 0;
-  private readonly pingTimer: NodeJS.Timeout;
+  private pulses = 0;
   private closed = false;
   /** Bytes sent on earlier connections. */
   private bytesSentBefore = 0;
-  framesDropped = 0;
   /** Bytes received on this link, including answers to pings. */
   bytesReceived = 0;
 
@@ -93,8 +95,6 @@ export class OutgoingLink {
     this.timing = timing;
     this.events = events;
     this.dialer = dialer;
-    this.pingTimer = setInterval(() => this.ping(), timing.pingIntervalMs);
-    this.pingTimer.unref();
     // A peer without an address must connect to this member.
     if (addresses.length > 0) this.connect();
   }
@@ -112,8 +112,32 @@ export class OutgoingLink {
     return this.bytesSentBefore + (this.queue?.bytesSent ?? 0);
   }
 
-  send(lane: Lane, bytes: Uint8Array, group: GroupNumber): void {
-    if (this.queue?.send(lane, bytes, group) !== true) this.framesDropped++;
+  get isBacklogged(): boolean {
+    return this.pings?.isBacklogged === true && this.pingsUnanswered <= STANDSTILL_PINGS;
+  }
+
+  /** Returns false if the frame was dropped. */
+  send(lane: Lane, bytes: Uint8Array, group: GroupNumber): boolean {
+    if (this.queue?.send(lane, bytes, group) !== true) return false;
+    this.pings!.sent(bytes.length);
+    return true;
+  }
+
+  /** Sends one of the link's own frames. */
+  put(lane: FrameLane, bytes: Uint8Array): void {
+    this.queue?.put(lane, bytes);
+  }
+
+  /** Called once a ping interval. Closes the connection if the peer has long been silent. */
+  pulse(): void {
+    if (this.pings === undefined) return;
+    const { pingIntervalMs, silenceMaxMs } = this.timing;
+    const isRare = this.hello.kind !== 'prompt' && this.hello.kind !== 'beat';
+    if (this.pingsUnanswered * pingIntervalMs >= silenceMaxMs) this.socket?.destroy();
+    else if (!isRare || this.pingsUnanswered > 0 || ++this.pulses % RARE_PING_INTERVALS === 0) {
+      this.pingsUnanswered++;
+      this.pings.ping();
+    }
   }
 
   /** The peer is known to be running, so do not wait longer before the next attempt. */
@@ -126,7 +150,6 @@ export class OutgoingLink {
   /** Sends queued frames if that takes little time. Resolves when the connection is closed. */
   close(): Promise<void> {
     this.closed = true;
-    clearInterval(this.pingTimer);
     clearTimeout(this.retryTimer);
     if (this.queue !== undefined) return this.queue.close(this.timing.closeTimeoutMs);
     this.opening?.abort();
@@ -137,13 +160,14 @@ export class OutgoingLink {
   private connect(): void {
     this.retryTimer = undefined;
     const address = this.addresses[this.tries++ % this.addresses.length]!;
-    // A deadline for the whole handshake. The socket's idle timeout would let a peer hold the link by answering a byte
-    // at a time.
+    // The socket's idle timeout would let a peer hold the link by answering a byte at a time.
     const opening = new AbortController();
     const deadline = setTimeout(() => opening.abort(), this.timing.handshakeTimeoutMs);
     this.opening = opening;
     dialPeer(address, this.dialer, opening.signal).then(
       (socket) => {
+        // TCP and TLS have taken two round trips, and the hello takes a third.
+        deadline.refresh();
         opening.signal.addEventListener('abort', () => socket.destroy(), { once: true });
         this.opened(socket, address.isSecure === true, () => clearTimeout(deadline));
       },
@@ -203,12 +227,14 @@ export class OutgoingLink {
     }
     const queue = new FrameQueue(socket);
     this.queue = queue;
+    this.pings = new Pings(queue, this.events);
     this.openSinceMs = performance.now();
     this.pingsUnanswered = 0;
     queue.put('introduction', this.introduction);
     const frames = new PeerFrameReader();
     const read = (chunk: Buffer): void => {
       this.bytesReceived += chunk.length;
+      this.pingsUnanswered = 0;
       if (!takeFrames(frames, chunk, (frame) => this.take(queue, frame))) socket.destroy();
     };
     socket.on('data', read);
@@ -217,18 +243,18 @@ export class OutgoingLink {
   }
 
   private take(queue: FrameQueue, frame: PeerFrame): void {
-    if (frame.lane === 'pong') this.signOfLife(frame.bytes);
-    else if (frame.lane === 'returnHello') this.judge(queue, frame.bytes);
-    else if (this.peerIsIn && isForReplica(frame)) this.events.received(frame);
-  }
-
-  private signOfLife(bytes: Uint8Array): void {
-    if (bytes.length !== PING_BYTES) return;
-    this.pingsUnanswered = 0;
-    // Reset the delay only now. A peer that accepts and closes at once does not count as working; two members with the same
-    // name cause that.
-    this.failures = 0;
-    this.events.roundTrip(performance.now() - new DataView(bytes.buffer, bytes.byteOffset).getFloat64(0));
+    const { lane, bytes } = frame;
+    if (isForReplica(frame)) {
+      if (this.peerIsIn) this.events.received(frame);
+    } else if (lane === 'pong') {
+      // Reset the delay only now. A peer that accepts and closes at once does not count as working; two members with
+      // the same name cause that.
+      this.failures = 0;
+      this.pings?.answered(bytes);
+    } else if (lane === 'ping') queue.put('pong', bytes);
+    else if (lane === 'returnHello') this.judge(queue, bytes);
+    else if (lane === 'introduction') this.events.introduced();
+    else if (lane === 'backlog') this.events.heardOfBacklog(bytes);
   }
 
   /** Checked like the hello of a new connection: the peer may have lost its data or have been removed. */
@@ -240,23 +266,12 @@ export class OutgoingLink {
     queue.put('returnAnswer', encodeAnswer(answer));
   }
 
-  private ping(): void {
-    if (this.queue === undefined) return;
-    const { pingIntervalMs, silenceMaxMs } = this.timing;
-    if (this.pingsUnanswered * pingIntervalMs >= silenceMaxMs) {
-      this.socket?.destroy();
-      return;
-    }
-    this.pingsUnanswered++;
-    const bytes = Buffer.allocUnsafe(PING_BYTES);
-    bytes.writeDoubleBE(performance.now());
-    this.queue.put('ping', bytes);
-  }
-
   private ended(): void {
     const wasOpen = this.queue !== undefined;
     this.bytesSentBefore = this.bytesSent;
     this.queue = undefined;
+    this.pings?.stop();
+    this.pings = undefined;
     this.openSinceMs = undefined;
     this.socket = undefined;
     this.peerIsIn = false;

@@ -6,7 +6,7 @@
  */
 
 import type { Socket } from 'node:net';
-import { assert, type MemberId } from '@synod/consensus';
+import { assert, type MemberId, type RoundTrip } from '@synod/consensus';
 import { firstSuccess } from '@synod/network/sockets/first-success.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
@@ -40,9 +40,13 @@ export interface PeerStreamsParts {
   /** Undefined: the peer is not known. */
   readonly routeTo: (peer: MemberId) => StreamRoute | undefined;
   readonly judge: (hello: Hello | ForeignHello) => Answer;
+  readonly roundTrip: (peer: MemberId) => RoundTrip | undefined;
   readonly dialer: SecureDialer | undefined;
   readonly handshakeTimeoutMs: number;
 }
+
+/** TCP, TLS, the hello, and the question. */
+const ROUND_TRIPS_A_QUESTION = 4;
 
 export interface StreamRoute {
   readonly hello: Hello;
@@ -68,6 +72,11 @@ export class PeerStreams {
       `the stream name ${name} is short and unique`,
     );
     this.served.set(name, accept);
+  }
+
+  travelMs(peer: MemberId): number {
+    const { smoothedMs = 0, variationMs = 0 } = this.parts.roundTrip(peer) ?? {};
+    return Math.round(ROUND_TRIPS_A_QUESTION * (smoothedMs + variationMs));
   }
 
   async open(peer: MemberId, name: string): Promise<Socket> {

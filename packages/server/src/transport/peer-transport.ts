@@ -1,18 +1,19 @@
 /**
- * The Transport port over TCP. Each member makes two connections to every other one: one for snapshots and one for
- * everything else. If it cannot connect to a peer, it sends on the connections that the peer made. So two members reach
- * each other as long as one of them can connect.
+ * The Transport port over TCP. Each member makes a few connections to every other one: see `LinkKind`. If it cannot
+ * connect to a peer, it sends on the connections that the peer made. So two members reach each other as long as one of
+ * them can connect.
  */
 import type { Socket } from 'node:net';
 import {
   assert,
   GROUP_ZERO,
   type GroupNumber,
+  isUrgentCall,
   type Lane,
+  linkKindOf,
   type MemberId,
   type RoundTrip,
   type Transport,
-  withRoundTrip,
 } from '@synod/consensus';
 import type { Dns } from '@synod/network/dns/dns.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
@@ -27,9 +28,10 @@ import { type Answer, type ForeignHello, type Hello, judgeHello, type PeerStandi
 import { IncomingLink } from './incoming-link.ts';
 import { IncomingLinks } from './incoming-links.ts';
 import { encodeIntroduction } from './introduction.ts';
-import { STRANGERS_MAX, TRANSPORT_TIMING, type TransportTiming } from './limits.ts';
-import { OutgoingLink } from './outgoing-link.ts';
-import { PeerStreams, type StreamRoute } from './peer-streams.ts';
+import { LATE_AFTER_MS, STRANGERS_MAX, TRANSPORT_TIMING, type TransportTiming } from './limits.ts';
+import { PeerLinks } from './peer-links.ts';
+import { PeerStreams } from './peer-streams.ts';
+import type { PingEvents } from './pings.ts';
 
 export interface TransportObserver {
   connected(peer: string): void;
@@ -80,12 +82,6 @@ export interface PeerTransportOptions {
   readonly dns?: Dns;
 }
 
-interface PeerLinks {
-  readonly route: StreamRoute;
-  readonly prompt: OutgoingLink;
-  readonly bulk: OutgoingLink;
-}
-
 export interface PeerTraffic {
   readonly peer: string;
   readonly bytesSent: number;
@@ -104,7 +100,8 @@ export class PeerTransport implements Transport {
   private readonly welcomedBy = new Set<string>();
   /** Peers that can be reached now, as last reported to the observer. */
   private readonly reached = new Set<MemberId>();
-  private readonly roundTrips = new Map<MemberId, RoundTrip>();
+  /** One timer for the pings of all links, so that an idle member wakes once. */
+  private readonly pulseTimer: NodeJS.Timeout;
   private readonly listening: ListeningPorts;
   private readonly timing: TransportTiming;
   private readonly refusals: RefusalLog;
@@ -117,9 +114,11 @@ export class PeerTransport implements Transport {
     this.options = options;
     this.dialer = options.tls === undefined ? undefined : new SecureDialer(options.tls);
     this.timing = { ...TRANSPORT_TIMING, ...options.timing };
+    this.pulseTimer = setInterval(() => this.pulse(), this.timing.pingIntervalMs).unref();
     this.streams = new PeerStreams({
       routeTo: (peer) => this.links.get(peer)?.route,
       judge: (hello) => this.judge(hello),
+      roundTrip: (peer) => this.roundTrip(peer),
       dialer: this.dialer,
       handshakeTimeoutMs: this.timing.handshakeTimeoutMs,
     });
@@ -174,20 +173,27 @@ export class PeerTransport implements Transport {
     return this.welcomedBy.has(peer);
   }
 
-  send(to: MemberId, lane: Lane, bytes: Uint8Array, group: GroupNumber = GROUP_ZERO): void {
-    const own = this.links.get(to)?.[kindOf(lane)];
-    // Lost frames are always counted on this member's own link.
-    if (own !== undefined && this.returnLink(own, to, lane)?.send(lane, bytes, group) !== true)
-      own.send(lane, bytes, group);
+  /** By default, small calls are urgent. */
+  send(
+    to: MemberId,
+    lane: Lane,
+    bytes: Uint8Array,
+    group: GroupNumber = GROUP_ZERO,
+    isUrgent: boolean = lane === 'call' && isUrgentCall(bytes),
+  ): void {
+    this.links.get(to)?.send(lane, bytes, group, isUrgent);
   }
 
-  queuedBytes(to: MemberId, lane: Lane): number {
-    const own = this.links.get(to)?.[kindOf(lane)];
-    return own === undefined ? 0 : (this.returnLink(own, to, lane) ?? own).queuedBytes;
+  queuedBytes(to: MemberId, lane: Lane, group: GroupNumber = GROUP_ZERO): number {
+    return this.links.get(to)?.queuedBytes(linkKindOf(lane, group, false)) ?? 0;
   }
 
   roundTrip(peer: MemberId): RoundTrip | undefined {
-    return this.roundTrips.get(peer);
+    return this.reached.has(peer) ? this.links.get(peer)?.roundTrip : undefined;
+  }
+
+  isBacklogged(peer: MemberId, group: GroupNumber = GROUP_ZERO, lane: Lane = 'consensus'): boolean {
+    return this.links.get(peer)?.isBacklogged(linkKindOf(lane, group, false)) ?? false;
   }
 
   get connectedPeers(): MemberId[] {
@@ -195,14 +201,14 @@ export class PeerTransport implements Transport {
   }
 
   traffic(): PeerTraffic[] {
-    return [...this.links].map(([peer, { prompt, bulk }]) => {
+    return [...this.links].map(([peer, { traffic, reachedSinceMs }]) => {
       const { sent, received } = this.incoming.trafficOf(peer);
       return {
         peer,
-        bytesSent: sent + prompt.bytesSent + bulk.bytesSent,
-        bytesReceived: received + prompt.bytesReceived + bulk.bytesReceived,
-        framesDropped: prompt.framesDropped + bulk.framesDropped,
-        connectedSinceMs: this.reachedSinceMs(peer),
+        bytesSent: sent + traffic.bytesSent,
+        bytesReceived: received + traffic.bytesReceived,
+        framesDropped: traffic.framesDropped,
+        connectedSinceMs: reachedSinceMs,
       };
     });
   }
@@ -211,25 +217,19 @@ export class PeerTransport implements Transport {
   async close(): Promise<void> {
     this.closed = true;
     this.streams.close();
-    const own = [...this.links.values()].flatMap(({ prompt, bulk }) => [prompt, bulk]);
-    await Promise.all([...own, ...this.incoming, this.listening].map((each) => each.close()));
+    clearInterval(this.pulseTimer);
+    await Promise.all([...this.links.values(), ...this.incoming, this.listening].map((each) => each.close()));
   }
 
-  /** The peer's link, if this member's own is not connected. */
-  private returnLink(own: OutgoingLink, peer: MemberId, lane: Lane): IncomingLink | undefined {
-    return own.connectedSinceMs === undefined ? this.incoming.openLinkFrom(peer, kindOf(lane)) : undefined;
-  }
-
-  private reachedSinceMs(peer: MemberId): number | undefined {
-    return (
-      this.links.get(peer)?.prompt.connectedSinceMs ?? this.incoming.openLinkFrom(peer, 'prompt')?.openSinceMs
-    );
+  private pulse(): void {
+    for (const link of this.incoming) link.pulse();
+    for (const links of this.links.values()) links.pulse();
   }
 
   /** A link to a peer opened or closed. Reports when the first one opens and the last one closes. */
   private linksChanged(peer: MemberId): void {
     const { observer } = this.options;
-    const isReached = this.reachedSinceMs(peer) !== undefined;
+    const isReached = this.links.get(peer)?.reachedSinceMs !== undefined;
     if (this.closed || !this.links.has(peer) || isReached === this.reached.has(peer)) return;
     if (isReached) {
       this.reached.add(peer);
@@ -255,61 +255,47 @@ export class PeerTransport implements Transport {
   }
 
   private connectTo(peer: MemberId, addresses: readonly SocketAddress[], life: number): PeerLinks {
-    const { clusterId, id, observer } = this.options;
-    const hello = { clusterId, from: id, to: peer, life };
-    const introduction = encodeIntroduction(this.options.ownUrls);
-    const both = {
-      judge: (asked: Hello | ForeignHello) => this.judge(asked),
-      received: (frame: ReplicaFrame) => this.received(peer, frame),
-    };
-    const prompt = new OutgoingLink(
-      { ...hello, kind: 'prompt' },
-      introduction,
-      addresses,
-      this.timing,
-      {
-        ...both,
+    const { clusterId, id, observer, ownUrls } = this.options;
+    const links: PeerLinks = new PeerLinks({
+      route: { hello: { kind: 'bulk', clusterId, from: id, to: peer, life }, addresses },
+      introduction: encodeIntroduction(ownUrls),
+      incoming: this.incoming,
+      timing: this.timing,
+      dialer: this.dialer,
+      events: {
+        judge: (hello) => this.judge(hello),
+        received: (frame) => this.received(peer, frame),
         connected: () => {
           this.welcomedBy.add(peer);
           this.linksChanged(peer);
         },
         // Do not report peers that we disconnected on purpose.
         broke: () => {
-          if (this.links.get(peer)?.prompt === prompt) this.linkBroke(peer);
+          if (this.links.get(peer) === links) this.linkBroke(peer);
         },
         refused: (refusal) => this.refusedBy(peer, refusal),
-        roundTrip: (milliseconds) => {
-          this.roundTrips.set(peer, withRoundTrip(this.roundTrips.get(peer), milliseconds));
-          observer.roundTrip(peer, milliseconds);
-        },
+        roundTrip: (milliseconds) => observer.roundTrip(peer, milliseconds),
       },
-      this.dialer,
-    );
-    // The other link reports everything about the peer.
-    const bulk = new OutgoingLink(
-      { ...hello, kind: 'bulk' },
-      introduction,
-      addresses,
-      this.timing,
-      {
-        ...both,
-        connected: () => {},
-        broke: () => {},
-        refused: () => {},
-        roundTrip: () => {},
-      },
-      this.dialer,
-    );
-    return { route: { hello: { ...hello, kind: 'bulk' }, addresses }, prompt, bulk };
+    });
+    return links;
   }
 
-  private disconnect(peer: MemberId, { prompt, bulk }: PeerLinks): void {
+  private disconnect(peer: MemberId, links: PeerLinks): void {
     this.links.delete(peer);
     this.reached.delete(peer);
     this.streams.destroyAllOf(peer);
-    void prompt.close();
-    void bulk.close();
+    void links.close();
     this.options.onUnreachable(peer);
+  }
+
+  /** For a link that a peer made. It may be older than this member's links to that peer. */
+  private pingEvents({ from, kind }: Hello): PingEvents {
+    const events = (): PingEvents | undefined => this.links.get(from as MemberId)?.pingEvents(kind);
+    return {
+      roundTrip: (milliseconds) => events()?.roundTrip(milliseconds),
+      lateAfterMs: () => events()?.lateAfterMs() ?? LATE_AFTER_MS,
+      backlogChanged: () => events()?.backlogChanged(),
+    };
   }
 
   private secureServer(): SecureServer {
@@ -343,6 +329,8 @@ export class PeerTransport implements Transport {
         accepted: (link) => this.accepted(link),
         received: (from, frame) => this.received(from as MemberId, frame),
         introduced: onIntroduced,
+        heardOfBacklog: (from, bytes) => this.links.get(from as MemberId)?.heardOfBacklog(bytes),
+        pingEvents: (hello) => this.pingEvents(hello),
         opened: ({ hello }) => {
           this.welcomedBy.add(hello!.from);
           this.linksChanged(hello!.from as MemberId);
@@ -385,7 +373,7 @@ export class PeerTransport implements Transport {
     this.incoming.replaceOlder(link);
     const { from, kind } = link.hello!;
     // A member listens before it connects, so it can be connected to now.
-    this.links.get(from as MemberId)?.[kind === 'bulk' ? kind : 'prompt'].retryNow();
+    this.links.get(from as MemberId)?.retryNow(kind);
   }
 
   private forget(link: IncomingLink): void {
@@ -395,10 +383,6 @@ export class PeerTransport implements Transport {
     // If this member's own link is connected, nothing was in flight on this one.
     if (this.links.get(peer)?.prompt.connectedSinceMs === undefined) this.linkBroke(peer);
   }
-}
-
-function kindOf(lane: Lane): 'prompt' | 'bulk' {
-  return lane === 'snapshot' ? 'bulk' : 'prompt';
 }
 
 function describe(addresses: readonly SocketAddress[]): string {

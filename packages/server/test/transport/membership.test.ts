@@ -99,11 +99,20 @@ test(
       {
         urls: ['http://a:1', 'https://b:2'],
         takesFrames: true,
+        knowsAllLinks: true,
       },
     );
     const ofEarlierReleases = Buffer.from('http://a:1');
-    assert.deepEqual(decodeIntroduction(ofEarlierReleases), { urls: ['http://a:1'], takesFrames: false });
-    assert.deepEqual(decodeIntroduction(Buffer.alloc(1_000_000, 'x')), { urls: [], takesFrames: false });
+    assert.deepEqual(decodeIntroduction(ofEarlierReleases), {
+      urls: ['http://a:1'],
+      takesFrames: false,
+      knowsAllLinks: false,
+    });
+    assert.deepEqual(decodeIntroduction(Buffer.alloc(1_000_000, 'x')), {
+      urls: [],
+      takesFrames: false,
+      knowsAllLinks: false,
+    });
   },
 );
 

@@ -270,7 +270,7 @@ export class Postgres implements RunningCapability {
     } else
       this.leaderless ??= setTimeout(() => {
         for (const session of this.sessions) session.abandonIfLocking();
-      }, this.host.config.electionTimeoutMs).unref();
+      }, this.host.config.electionTimeoutMs * this.host.service.distanceFactor).unref();
   }
 
   private logChanged(isOnlyWal: boolean): void {

@@ -8,6 +8,7 @@ import { type FlagReader, type GivenValue, works } from '../../flags/flag-table.
 import { countOf, invalid, listenUrlsOf } from '../../flags/flag-values.ts';
 import { propertiesOf } from './settings/properties.ts';
 import type { ZooKeeperSettings } from './settings/settings.ts';
+import { shortestSessionMs } from './settings/settings.ts';
 
 export const ZOOKEEPER_FLAGS = {
   'listen-zookeeper-urls': works('urls', '', 'addresses to listen on for ZooKeeper clients; empty: none'),
@@ -27,8 +28,6 @@ const MIN_TIMEOUT_TICKS = 2;
 const MAX_TIMEOUT_TICKS = 20;
 const FRAME_BYTES = 0xfffff;
 const ADMIN_PORT = 8080;
-/** A session must outlive an election, which takes this many election timeouts. */
-const ELECTION_TIMEOUTS_A_SESSION = 1.5;
 const PORT_MAX = 65_535;
 const INT_MAX = 2 ** 31 - 1;
 
@@ -223,7 +222,7 @@ function sessionTimeouts(
   const min = settings.timeout('minSessionTimeout', MIN_TIMEOUT_TICKS * tickTimeMs);
   const max = settings.timeout('maxSessionTimeout', MAX_TIMEOUT_TICKS * tickTimeMs);
   if (min > max) refuse(`minSessionTimeout (${min}) must not be above maxSessionTimeout (${max})`);
-  const needed = Math.ceil(ELECTION_TIMEOUTS_A_SESSION * electionTimeoutMs);
+  const needed = shortestSessionMs(electionTimeoutMs);
   if (min < needed)
     warn(
       `sessions of ZooKeeper clients must outlive an election: their shortest timeout is ${needed} ms, not ${min} ms`,

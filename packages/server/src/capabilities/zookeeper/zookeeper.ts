@@ -20,6 +20,7 @@ import { ReplicatedTree } from './replicated-tree.ts';
 import type { Requester } from './requests/requester.ts';
 import type { TreeAccess } from './requests/tree-access.ts';
 import type { ZooKeeperSettings } from './settings/settings.ts';
+import { shortestSessionMs } from './settings/settings.ts';
 import { AnswerTimes, FrameTraffic } from './statistics/traffic.ts';
 import { tellWatchers } from './watches/watch-events.ts';
 import { WatchTable } from './watches/watch-table.ts';
@@ -71,6 +72,7 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
       authFailed: () => {
         this.authFailures++;
       },
+      shortestSessionMs: () => shortestSessionMs(host.config.electionTimeoutMs * host.service.distanceFactor),
       leaderlessMs: () => (host.service.hasLeader ? undefined : performance.now() - this.leaderLostMs),
       refusals: this.refusals,
     };

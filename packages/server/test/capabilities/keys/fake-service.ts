@@ -52,6 +52,7 @@ export class FakeService implements CoordinationService {
   term = 2;
   isLearner = false;
   hasLeader = true;
+  distanceFactor = 1;
   compactRevision: Revision = revision(0);
   authEnabled = false;
   authRevision = 1;

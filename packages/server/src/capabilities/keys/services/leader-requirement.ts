@@ -41,7 +41,8 @@ export class LeaderRequirement implements LeaderListener {
       this.context.clock.clear(this.timer);
       this.timer = undefined;
     } else if (this.timer === undefined) {
-      const timeoutMs = ELECTION_TIMEOUTS_WITHOUT_LEADER * this.context.options.electionTimeoutMs;
+      const { options, service } = this.context;
+      const timeoutMs = ELECTION_TIMEOUTS_WITHOUT_LEADER * options.electionTimeoutMs * service.distanceFactor;
       this.timer = this.context.clock.setTimeout(() => this.endAll(), timeoutMs);
       this.timer.unref();
     }

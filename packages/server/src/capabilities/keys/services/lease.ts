@@ -47,7 +47,8 @@ export function leaseHandlers(
 function grant(context: EtcdContext, call: UnaryCall, caller: Caller | undefined): void {
   const request = context.decode(call, RPC.leaseGrant.request.decode);
   if (request === undefined || context.refuses(call, false)) return;
-  const ttlSeconds = Math.max(request.TTL, shortestTtlSeconds(context.options.electionTimeoutMs));
+  const electionTimeoutMs = context.options.electionTimeoutMs * context.service.distanceFactor;
+  const ttlSeconds = Math.max(request.TTL, shortestTtlSeconds(electionTimeoutMs));
   grantLease(context.serviceFor(caller), { ttlSeconds, id: request.ID }, (result) => {
     if (result.kind !== 'leaseGranted') {
       context.failWith(call, result);

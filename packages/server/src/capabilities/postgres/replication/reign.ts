@@ -8,7 +8,7 @@ import { Changes } from '../waiting/changes.ts';
 
 export interface ReignPorts {
   readonly self: MemberId;
-  readonly replica: Pick<ReplicaApi, 'submit' | 'read'>;
+  readonly replica: Pick<ReplicaApi, 'submit' | 'read' | 'delay' | 'distanceFactor'>;
   readonly archive: { readonly state: WalLogState };
   /** Each is called when the state has changed. */
   readonly listeners: Set<() => void>;
@@ -23,6 +23,11 @@ interface Proposal {
 /** Resolves to whether this member has applied all that was committed before the call. */
 export function catchUp(replica: ReignPorts['replica']): Promise<boolean> {
   return new Promise((resolve) => replica.read((failure) => resolve(failure === undefined)));
+}
+
+/** A wait for the log grows with the members' distance, as the election timeout does. */
+export function stretched({ replica }: Pick<ReignPorts, 'replica'>, milliseconds: number): number {
+  return milliseconds * (replica.distanceFactor ?? 1);
 }
 
 export class Reign {
@@ -49,7 +54,7 @@ export class Reign {
     if (!(await catchUp(ports.replica)) || ports.archive.state.reign !== after) return undefined;
     const reign = new Reign(ports, after + 1);
     reign.propose({ kind: 'takeover', member: ports.self }, () => true);
-    await reign.progress.until(() => ports.archive.state.reign > after, QUESTION_MS);
+    await reign.progress.until(() => ports.archive.state.reign > after, stretched(ports, QUESTION_MS));
     if (reign.isCurrent) return reign;
     reign.end();
     return undefined;
@@ -118,12 +123,12 @@ export class Reign {
     if (hasRisen) for (const listener of this.onAccepted) listener();
   };
 
-  /** Only with a quorum, or the repetitions would pile up in the replica. */
+  /** Only with a quorum, or the repetitions would pile up in the replica. Not while the first copies are under way (W2). */
   private proposeAgain(): void {
     const [first] = this.pending;
     const stands = first !== undefined && first === this.oldest;
     this.oldest = first;
-    if (!stands) return;
+    if (!stands || this.ports.replica.delay !== undefined) return;
     this.ports.replica.read((failure) => {
       if (failure !== undefined || this.isEnded || this.pending[0] !== first || this.oldest !== first) return;
       this.oldest = undefined;

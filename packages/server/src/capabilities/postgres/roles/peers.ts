@@ -76,7 +76,7 @@ export class PostgresPeers {
       return [await peer.nextJson(), peer];
     });
     try {
-      return await inTime(answering, timeoutMs, `asking member ${member}`);
+      return await inTime(answering, timeoutMs + this.streams.travelMs(member), `asking member ${member}`);
     } catch (error) {
       opening.then(
         (socket) => socket.destroy(),

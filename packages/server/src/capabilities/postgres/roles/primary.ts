@@ -1,4 +1,5 @@
 /** A member's PostgreSQL while it takes writes: its tap, its gate and its sessions. */
+
 import type { Duplex } from 'node:stream';
 import type { MemberId } from '@synod/consensus';
 import type { WalTimeline } from '../log/positions.ts';
@@ -7,6 +8,7 @@ import { CommitProbe } from '../replication/commit-probe.ts';
 import { AnswerGate } from '../replication/gate.ts';
 import { GatedStream } from '../replication/gated-stream.ts';
 import type { Reign } from '../replication/reign.ts';
+import { stretched } from '../replication/reign.ts';
 import { runTap } from '../replication/tap.ts';
 import { refuseMemberRole, type ServerProcess } from '../server/server-process.ts';
 import {
@@ -174,11 +176,17 @@ export class Primary {
       'a checkpoint',
     ).catch(() => {});
     reign.propose({ kind: 'drain', successor }, ({ phase }) => phase === 'draining');
-    if (!(await changes.until(() => archive.state.phase === 'draining', QUESTION_MS))) return false;
+    if (!(await changes.until(() => archive.state.phase === 'draining', stretched(this.parts, QUESTION_MS))))
+      return false;
     await changes.until(() => this.sessions.size === 0, DRAIN_MS);
-    await inTime(this.slots.record(), QUESTION_MS, 'recording the slots').catch(() => {});
+    await inTime(this.slots.record(), stretched(this.parts, QUESTION_MS), 'recording the slots').catch(
+      () => {},
+    );
     this.close();
-    return (await server.stop()) && inTime(this.tap, QUESTION_MS, 'the last WAL').catch(() => false);
+    return (
+      (await server.stop()) &&
+      inTime(this.tap, stretched(this.parts, QUESTION_MS), 'the last WAL').catch(() => false)
+    );
   }
 
   close(): void {

@@ -2,7 +2,7 @@
  * Tells a primary that another member may have taken over. The gate holds answers, but an idle session asks nothing:
  * its client relies on an advisory lock, or on notifications, for as long as the connection lasts.
  */
-import type { Reign } from '../replication/reign.ts';
+import { type Reign, stretched } from '../replication/reign.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { QUORUM_CHECK_MS, QUORUM_WAIT_MS } from '../settings/limits.ts';
 import { isAlone, type RoleParts } from './role-parts.ts';
@@ -29,9 +29,7 @@ export class QuorumWatch {
   }
 
   get isCutOff(): boolean {
-    return (
-      this.isInDoubt && this.clockMs - this.confirmedAtMs > QUORUM_WAIT_MS + this.parts.electionTimeoutMs
-    );
+    return this.isInDoubt && this.clockMs - this.confirmedAtMs > QUORUM_WAIT_MS + this.electionTimeoutMs;
   }
 
   close(): void {
@@ -62,8 +60,12 @@ export class QuorumWatch {
       );
   }
 
+  private get electionTimeoutMs(): number {
+    return stretched(this.parts, this.parts.electionTimeoutMs);
+  }
+
   private get isSilent(): boolean {
-    if (this.clockMs - this.confirmedAtMs < this.parts.electionTimeoutMs) return false;
+    if (this.clockMs - this.confirmedAtMs < this.electionTimeoutMs) return false;
     // A confirmation also waits for this member's own disk. A leader that loses its quorum meanwhile steps down.
     const { role, appliedIndex, commitIndex } = this.parts.replica.status();
     return role !== 'leader' || appliedIndex >= commitIndex;

@@ -2,10 +2,11 @@
  * Starts a primary again on its own files, in the same reign and timeline. Its machine has not crashed, so the files have
  * all that it wrote. The next `Primary` has a gate and a tap of its own, so no answer from before the crash can pass.
  */
+
 import { databaseOf, lastTimeline } from '../log/log-state.ts';
 import { lsnText, parseLsn } from '../log/positions.ts';
 import { isUnfinishedRecord } from '../log/wal-tail.ts';
-import { catchUp, type Reign } from '../replication/reign.ts';
+import { catchUp, type Reign, stretched } from '../replication/reign.ts';
 import { identify } from '../server/base-copy.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { QUESTION_MS, STALL_MS, WATCH_MS } from '../settings/limits.ts';
@@ -34,7 +35,7 @@ export async function recoverPrimary(parts: RoleParts, recovery: Recovery, isCut
   };
   const isConfirmed = async (): Promise<boolean> =>
     (await catchUp(replica)) &&
-    (await changes.until(() => reign.acceptedLsn >= reign.proposedLsn, QUESTION_MS));
+    (await changes.until(() => reign.acceptedLsn >= reign.proposedLsn, stretched(parts, QUESTION_MS)));
   if (isCutOff || !(await isConfirmed())) {
     // Until then the server only checks the password of `synod postgres status`.
     await restartWith(WITHOUT_WORKERS);

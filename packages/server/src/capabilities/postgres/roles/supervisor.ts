@@ -9,7 +9,7 @@ import type { MemberId } from '@synod/consensus';
 import { type DatabaseFacts, foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { StandbyFeed } from '../replication/feed.ts';
-import { catchUp, Reign } from '../replication/reign.ts';
+import { catchUp, Reign, stretched } from '../replication/reign.ts';
 import { unpackBaseCopy } from '../server/base-copy.ts';
 import type { ServerProcess } from '../server/server-process.ts';
 import {
@@ -133,7 +133,7 @@ export class Supervisor {
       if (report?.role !== 'primary' || !report.isStopping) break;
       await changes.next(RETRY_FIRST_MS);
     }
-    await changes.until(() => !replica.status().transferring, QUESTION_MS);
+    await changes.until(() => !replica.status().transferring, stretched(this.parts, QUESTION_MS));
   }
 
   /** Otherwise a later backup would send the changes in the WAL a second time, as the pages of the next base copy. */

@@ -52,6 +52,8 @@ export interface ClientConnectionHost {
   readonly authFailed: () => void;
   /** For how long the member has known no leader. Undefined: it knows one. */
   readonly leaderlessMs: () => number | undefined;
+  /** The shortest timeout with which a session outlives an election between these members. */
+  readonly shortestSessionMs: () => number;
   readonly refusals: RefusalLog;
 }
 
@@ -214,7 +216,7 @@ export class ClientConnection implements Requester {
       this.refuse('noLeader', 'this member has no leader');
       return;
     }
-    const options = { tree, ...settings, isReadOnly };
+    const options = { tree, ...settings, shortestSessionMs: this.host.shortestSessionMs(), isReadOnly };
     openSession(request, options, { lost: () => this.destroy() }, (opening) => {
       if (this.phase !== 'connecting') {
         if (typeof opening !== 'string') opening.connected?.leave();

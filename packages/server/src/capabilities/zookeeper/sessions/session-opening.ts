@@ -29,6 +29,8 @@ interface SessionOptions {
   readonly tree: TreeAccess;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
+  /** Overrules both. */
+  readonly shortestSessionMs: number;
   /** Gives a session that needs no leader. */
   readonly isReadOnly: boolean;
 }
@@ -41,8 +43,12 @@ export function openSession(
   owner: SessionOwner,
   done: (opening: SessionOpening) => void,
 ): void {
-  const { tree, minSessionTimeoutMs, maxSessionTimeoutMs } = options;
-  const timeoutMs = Math.min(Math.max(request.timeOut, minSessionTimeoutMs), maxSessionTimeoutMs);
+  const { tree, minSessionTimeoutMs, maxSessionTimeoutMs, shortestSessionMs } = options;
+  const timeoutMs = Math.max(
+    Math.min(request.timeOut, maxSessionTimeoutMs),
+    minSessionTimeoutMs,
+    shortestSessionMs,
+  );
   check(request, tree, (problem) => {
     if (problem !== undefined) done(problem);
     else if (options.isReadOnly) finish(tree, { ...readOnlySession(request), timeoutMs }, done);

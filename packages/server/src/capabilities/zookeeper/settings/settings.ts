@@ -27,3 +27,10 @@ export interface ZooKeeperSettings extends AuthenticationOptions {
   /** The AdminServer's address and the path of its pages; undefined: there is none. */
   readonly admin?: { readonly url: string; readonly path: string };
 }
+
+/** A session must outlive an election, which takes this many election timeouts. */
+const ELECTION_TIMEOUTS_A_SESSION = 1.5;
+
+export function shortestSessionMs(electionTimeoutMs: number): number {
+  return Math.ceil(ELECTION_TIMEOUTS_A_SESSION * electionTimeoutMs);
+}
