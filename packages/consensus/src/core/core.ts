@@ -5,7 +5,7 @@ import type { Membership } from '../vocabulary/membership.ts';
 import type { Epoch, LogIndex, MemberId } from '../vocabulary/numbers.ts';
 import type { ConsensusRole, Effect, SnapshotMeta } from './effects.ts';
 import type { Input } from './inputs.ts';
-import type { MessageCodec, PeerMessage } from './messages.ts';
+import type { MessageCodec } from './messages.ts';
 
 export type ProtocolName = 'raft' | 'paxos';
 
@@ -60,8 +60,6 @@ export interface ConsensusCore {
   readonly protocol: ProtocolName;
   readonly id: MemberId;
   readonly codec: MessageCodec;
-  /** Whether a message should overtake entries: a heartbeat, a vote or a part of a read. Default: none should. */
-  isUrgent?(message: PeerMessage): boolean;
   /** Processes one input completely. The resulting effects wait in `drain`. */
   step(input: Input): void;
   /** The effects since the last call, in the order in which they must be carried out. */

@@ -42,6 +42,7 @@ export interface MessageFormat<Message extends FramedMessage> {
   readonly writeBody: (writer: ByteWriter, message: Message) => void;
   /** Reads those fields back, and everything that is left. @throws MalformedBytes */
   readonly readBody: (reader: ByteReader, kind: Message['kind']) => Message;
+  readonly isUrgent: (message: Message) => boolean;
 }
 
 /** Each core has its own codec, which caches the bytes of the last message: the same one often goes to several members. */
@@ -66,6 +67,7 @@ export function createMessageCodec<Message extends FramedMessage>(
       reader.end();
       return message;
     },
+    isUrgent: (message) => format.isUrgent(message as Message),
   };
 }
 

@@ -10,4 +10,6 @@ export interface MessageCodec {
   encode(message: PeerMessage): Uint8Array;
   /** @throws MalformedBytes when the bytes are not a message of this protocol and version. */
   decode(bytes: Uint8Array): PeerMessage;
+  /** Whether a message should overtake entries: a heartbeat, a vote or a part of a read. Default: none should. */
+  isUrgent?(message: PeerMessage): boolean;
 }

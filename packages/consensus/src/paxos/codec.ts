@@ -1,4 +1,5 @@
 /** The encoding of Paxos's messages after their common head. Payloads are views of the received bytes, without a copy. */
+
 import { MalformedBytes } from '../bytes/malformed.ts';
 import type { ByteReader } from '../bytes/reader.ts';
 import type { ByteWriter } from '../bytes/writer.ts';
@@ -27,6 +28,7 @@ import type {
   Phase1Message,
   SlotRange,
 } from './messages.ts';
+import { isUrgent } from './messages.ts';
 
 const PAXOS_MESSAGE_VERSION = 1;
 
@@ -58,6 +60,7 @@ export function createPaxosCodec(group: GroupNumber = GROUP_ZERO): MessageCodec 
     kindCodes: KIND_CODES,
     writeBody,
     readBody,
+    isUrgent,
   });
 }
 

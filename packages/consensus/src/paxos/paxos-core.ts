@@ -7,7 +7,7 @@ import type { ConsensusCore, CoreStatus, FollowerProgress } from '../core/core.t
 import { type CoreOptions, coreTiming } from '../core/core-options.ts';
 import type { Effect, SnapshotMeta } from '../core/effects.ts';
 import { handleInput, type Input, type InputHandlers } from '../core/inputs.ts';
-import type { MessageCodec, PeerMessage } from '../core/messages.ts';
+import type { MessageCodec } from '../core/messages.ts';
 import type { Patience } from '../core/timeouts.ts';
 import type { LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
 import { follow, receiveAccept, receivePrepare } from './acceptor.ts';
@@ -34,13 +34,7 @@ import {
   tickLearning,
   trim,
 } from './learner.ts';
-import {
-  FIRST_PROBE_SLOT,
-  isUrgent,
-  type PaxosMessage,
-  type PaxosMessageKind,
-  type SlotRange,
-} from './messages.ts';
+import { FIRST_PROBE_SLOT, type PaxosMessage, type PaxosMessageKind, type SlotRange } from './messages.ts';
 import {
   advanceCommit,
   campaign,
@@ -225,10 +219,6 @@ export class PaxosCore implements ConsensusCore {
     restartRound(this.state, options.initialElectionTicks);
     // Slots that the journal knows to be chosen can be applied at once.
     handOutCommitted(this.state);
-  }
-
-  isUrgent(message: PeerMessage): boolean {
-    return isUrgent(message as PaxosMessage);
   }
 
   step(input: Input): void {

@@ -2,6 +2,7 @@
  * The encoding of Raft's messages after their common head: the term, then the fields of the kind. Payloads are views of
  * the received bytes, without a copy.
  */
+
 import { MalformedBytes } from '../bytes/malformed.ts';
 import type { ByteReader } from '../bytes/reader.ts';
 import type { ByteWriter } from '../bytes/writer.ts';
@@ -25,6 +26,7 @@ import type { Entry } from '../vocabulary/entry.ts';
 import { type Epoch, GROUP_ZERO, type GroupNumber, type LogIndex, logIndex } from '../vocabulary/numbers.ts';
 import type { LogPosition } from './log.ts';
 import type { CampaignMessage, RaftMessage, RaftMessageKind } from './messages.ts';
+import { isUrgent } from './messages.ts';
 
 const RAFT_MESSAGE_VERSION = 1;
 
@@ -57,6 +59,7 @@ export function createRaftCodec(group: GroupNumber = GROUP_ZERO): MessageCodec {
     kindCodes: KIND_CODES,
     writeBody,
     readBody,
+    isUrgent,
   });
 }
 

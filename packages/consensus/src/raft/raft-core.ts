@@ -7,7 +7,7 @@ import type { ConsensusCore, CoreStatus, FollowerProgress } from '../core/core.t
 import { type CoreOptions, coreTiming } from '../core/core-options.ts';
 import type { Effect, SnapshotMeta } from '../core/effects.ts';
 import { handleInput, type Input, type InputHandlers } from '../core/inputs.ts';
-import type { MessageCodec, PeerMessage } from '../core/messages.ts';
+import type { MessageCodec } from '../core/messages.ts';
 import type { Patience } from '../core/timeouts.ts';
 import { isJoint } from '../vocabulary/membership.ts';
 import type { LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
@@ -24,7 +24,7 @@ import {
 import { assertCheapInvariants } from './invariants.ts';
 import { beginTransfer, leaderHandlers, propose, stepDown, tickLeader } from './leader.ts';
 import { advanceCommit, changeMembership } from './leader-commit.ts';
-import { isUrgent, type RaftMessage } from './messages.ts';
+import type { RaftMessage } from './messages.ts';
 import { requestRead } from './reads.ts';
 import { recover } from './recovery.ts';
 import {
@@ -160,10 +160,6 @@ export class RaftCore implements ConsensusCore {
     this.state.restartElectionTimer();
     if (options.initialElectionTicks !== undefined)
       this.state.electionDeadlineTicks += options.initialElectionTicks - timing.electionTimeoutTicks;
-  }
-
-  isUrgent(message: PeerMessage): boolean {
-    return isUrgent(message as RaftMessage);
   }
 
   step(input: Input): void {

@@ -387,8 +387,14 @@ export class Replica implements ReplicaApi {
   }
 
   private sendNow(to: MemberId, message: PeerMessage): void {
-    const { core, group } = this;
-    this.options.transport.send(to, 'consensus', core.codec.encode(message), group, core.isUrgent?.(message));
+    const { codec } = this.core;
+    this.options.transport.send(
+      to,
+      'consensus',
+      codec.encode(message),
+      this.group,
+      codec.isUrgent?.(message),
+    );
   }
 
   /** Runs work that reads files. A disk error there stops the replica like any other. */

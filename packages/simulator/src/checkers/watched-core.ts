@@ -29,11 +29,11 @@ export class WatchedCore implements ConsensusCore {
     this.protocol = core.protocol;
     this.id = core.id;
     this.codec = {
+      ...core.codec,
       encode: (message) => {
         watcher.leaves(message);
         return core.codec.encode(message);
       },
-      decode: (bytes) => core.codec.decode(bytes),
     };
   }
 
