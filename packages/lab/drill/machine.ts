@@ -61,6 +61,10 @@ export class Machine {
     return this.path('/var/lib/synod/data');
   }
 
+  get isWitness(): boolean {
+    return this.settings['witness'] === 'true';
+  }
+
   get clientUrl(): string {
     return urlAt(this.addresses.client, this.plan.access);
   }
@@ -100,10 +104,14 @@ export class Machine {
       logFile: `${this.root}.log`,
       // A later flag overrides an earlier one.
       extraFlags: [
-        ...everythingOn(this.addresses, this.plan.access),
+        ...everythingOn(this.addresses, this.plan.access).filter(
+          (flag) => !(this.isWitness && flag.includes('-urls=')),
+        ),
         `--listen-peer-urls=https://127.0.0.1:${peerPort}`,
         `--initial-advertise-peer-urls=${this.peerUrl}`,
         ...Object.entries(this.settings).map(([flag, value]) => `--${flag}=${value}`),
+        // A witness must not look for PostgreSQL's programs.
+        ...(this.isWitness ? ['--postgres-bin=/nonexistent'] : []),
       ],
     });
     this.process.spawn();
@@ -116,6 +124,10 @@ export class Machine {
     this.checkRuns();
     this.isExpected = false;
     if (this.process?.isRunning) this.expectOrderly(await this.process.stop());
+  }
+
+  untilLogged(words: string): Promise<void> {
+    return this.process!.untilLogged(words);
   }
 
   /** For a member that was removed. */

@@ -9,6 +9,7 @@ import { installBundle } from '../../server/src/capabilities/postgres/commands/i
 import { installDebianPackages, isOnPath, succeeds } from '../harness/install.ts';
 import { removeData } from '../harness/remove-data.ts';
 import { DRILLS } from './drills/list.ts';
+import { DRILL_BUGS } from './plant.ts';
 
 /**
  * The kernel removes every process and mount of a drill when it ends. Bash stays as the first process, because that one must
@@ -29,12 +30,24 @@ const command: Command = new Command('npm run drill --')
       .default('both'),
   )
   .option('--short', 'on one cluster: replace a member, lose all, lose two', false)
+  .addOption(
+    new Option(
+      '--plant <bug>',
+      'build a bug into the members, and run the drill that must then fail',
+    ).choices(Object.keys(DRILL_BUGS)),
+  )
   .option('--keep', 'keep the data and logs of a drill that passes', false)
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse();
-const { consensus, short, keep } = command.opts<{ consensus: string; short: boolean; keep: boolean }>();
+const { consensus, short, keep, plant } = command.opts<{
+  consensus: string;
+  short: boolean;
+  keep: boolean;
+  plant?: keyof typeof DRILL_BUGS;
+}>();
 if (short && command.args.length > 0) command.error('error: --short takes no names of drills');
-const names = short ? ['short'] : command.args.length > 0 ? command.args : Object.keys(DRILLS);
+const byDefault = plant === undefined ? Object.keys(DRILLS) : [DRILL_BUGS[plant].drill];
+const names = short ? ['short'] : command.args.length > 0 ? command.args : byDefault;
 const prefix = succeeds([...ISOLATED, 'true']) ? ISOLATED : [];
 
 installBundle();
@@ -69,7 +82,11 @@ async function runDrill(name: string, protocol: string): Promise<string> {
   ];
   const child = spawn(program!, words, {
     stdio: ['ignore', 'inherit', 'inherit'],
-    env: { ...process.env, TMPDIR: directory },
+    env: {
+      ...process.env,
+      TMPDIR: directory,
+      ...(plant && { NODE_OPTIONS: `--import=${import.meta.resolve('./plant.ts')}?${plant}` }),
+    },
   });
   const interrupt = (): void => {
     isInterrupted = true;

@@ -119,15 +119,15 @@ export class Operator {
   }
 
   private shell(command: string, machine: Machine): Promise<Ran> {
-    const { access, running, plan } = this.site;
+    const { access, serving, plan } = this.site;
     const env = {
       PATH: [machine.path('/usr/local/bin'), dirname(process.execPath), process.env['PATH']].join(delimiter),
       ...clientVariables(access),
       ...(!command.includes('--endpoints') && {
-        ETCDCTL_ENDPOINTS: running.map(({ clientUrl }) => clientUrl).join(),
+        ETCDCTL_ENDPOINTS: serving.map(({ clientUrl }) => clientUrl).join(),
       }),
       DATABASE_URL: postgresUrl(
-        running.map(({ addresses }) => addresses),
+        serving.map(({ addresses }) => addresses),
         access,
       ),
     };

@@ -16,7 +16,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 try {
   const drill = DRILLS[name] ?? SHORT;
   const release = drill.release === undefined ? ROOT : earlierRelease(drill.release).directory;
-  const site = await Site.create({ directory, consensus, release, say });
+  const site = await Site.create({ directory, consensus, release, say, zones: drill.zones });
   const operator = new Operator(site);
   // Both releases of an upgrade run the same programs.
   const programs = await findPrograms({ binDirectory: 'npm', systemUser: undefined });
@@ -24,7 +24,7 @@ try {
   drill.mount?.(site);
   await site.found();
   await drill.run(site, operator);
-  await untilHealthy(site.running[0]!, operator);
+  await untilHealthy(site.serving[0]!, operator);
   await site.verify();
   const pauses = site.load.writers.map(
     ({ store, pauseMsMax }) => `${store.name} ${(pauseMsMax / 1_000).toFixed(1)} s`,

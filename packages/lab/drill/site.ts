@@ -10,6 +10,7 @@ export interface SitePlan {
   readonly consensus: string;
   /** The directory of the release that runs first. */
   readonly release: string;
+  readonly zones?: readonly string[] | undefined;
   say(line: string): void;
 }
 
@@ -37,11 +38,15 @@ export class Site {
   }
 
   get founders(): [Machine, Machine, Machine] {
-    return this.machines.slice(0, FOUNDER_COUNT) as [Machine, Machine, Machine];
+    return this.machines.slice(0, this.plan.zones?.length ?? FOUNDER_COUNT) as [Machine, Machine, Machine];
   }
 
   get running(): Machine[] {
     return this.machines.filter(({ isExpected }) => isExpected);
+  }
+
+  get serving(): Machine[] {
+    return this.running.filter(({ isWitness }) => !isWitness);
   }
 
   /** Founds the cluster, enables authentication, and starts the load. */
@@ -49,16 +54,18 @@ export class Site {
     const { founders } = this;
     for (const { settings } of founders)
       settings['initial-cluster'] = founders.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
+    for (const [at, zone] of this.plan.zones?.entries() ?? [])
+      Object.assign(founders[at]!.settings, zone === 'witness' ? { witness: 'true' } : { zone });
     await Promise.all(founders.map((machine) => machine.start()));
     this.access = await enableAuthentication(founders[0].addresses, this.access);
     this.load = new Load({
       access: this.access,
       pauseMs: 50,
-      members: () => this.running.map(({ addresses }) => addresses),
+      members: () => this.serving.map(({ addresses }) => addresses),
     });
     await this.load.prepare();
     await this.work();
-    this.plan.say('three members serve everything');
+    this.plan.say('the members serve everything');
   }
 
   /** Resolves when every store has acknowledged some more writes. The load goes on. */
@@ -71,7 +78,7 @@ export class Site {
   async verify(): Promise<void> {
     await this.work();
     await this.load.stop();
-    for (const machine of this.running) await this.compare(machine);
+    for (const machine of this.serving) await this.compare(machine);
     this.load.start();
   }
 

@@ -204,8 +204,10 @@ export class MemberProcess {
     return [
       ['--name', options.name],
       ['--data-dir', options.dataDir],
-      ['--listen-client-urls', this.clientUrl],
-      ['--advertise-client-urls', this.clientUrl],
+      // A witness shows its health where another member serves clients.
+      options.extraFlags.includes('--witness=true')
+        ? ['--listen-metrics-urls', this.clientUrl]
+        : ['--listen-client-urls', this.clientUrl, '--advertise-client-urls', this.clientUrl],
       ['--listen-peer-urls', this.peerUrl],
       ['--initial-advertise-peer-urls', this.peerUrl],
       options.initialMembers.length === 0

@@ -1,7 +1,7 @@
 /** The cluster at a glance, as the dashboard and `synod top` gather it. */
 
 import type { MemberLoad } from './member-load.ts';
-import type { HealthVerdict } from './verdict.ts';
+import type { HealthVerdict, MemberSite } from './verdict.ts';
 
 export interface ClusterGlance {
   readonly members: readonly GlanceMember[];
@@ -59,7 +59,7 @@ export interface GlanceReplica {
   readonly appliedIndex: number;
 }
 
-export type GlanceRole = 'leader' | 'follower' | 'learner' | 'unreachable';
+export type GlanceRole = 'leader' | 'follower' | 'learner' | 'witness' | 'unreachable';
 
 /** The leader of the highest term. Followers name a dead leader until their timeout, so their word alone does not count. */
 export function leaderOf({ members }: ClusterGlance): GlanceMember | undefined {
@@ -89,7 +89,16 @@ export function hasMajority({ id, vitals }: GlanceMember, voters: readonly Glanc
 export function roleOf(member: GlanceMember, glance: ClusterGlance): GlanceRole {
   if (!member.isReachable) return 'unreachable';
   if (member === leaderOf(glance)) return 'leader';
-  return member.isLearner ? 'learner' : 'follower';
+  if (member.isLearner) return 'learner';
+  return siteOf(member, glance)?.isWitness ? 'witness' : 'follower';
+}
+
+/** Undefined: the member has no zone and is no witness, or does not run. */
+export function siteOf(
+  member: Pick<GlanceMember, 'name'>,
+  { health }: Pick<ClusterGlance, 'health'>,
+): MemberSite | undefined {
+  return health?.sites?.find(({ name }) => name === member.name);
 }
 
 export function byName(a: GlanceMember, b: GlanceMember): number {

@@ -25,6 +25,14 @@ export interface HealthVerdict {
   readonly backupAgeSeconds?: number | undefined;
   /** Group 0 comes first. */
   readonly groups: readonly GroupVerdict[];
+  /** The running members that have a zone or are witnesses. Undefined: there is none. */
+  readonly sites?: readonly MemberSite[];
+}
+
+export interface MemberSite {
+  readonly name: string;
+  readonly zone?: string | undefined;
+  readonly isWitness: boolean;
 }
 
 /** Members are given by name. */

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import { type OverviewFacts, SAMPLE_INTERVAL_MS } from '../api/calls.ts';
 import { diagnose } from '../glance/diagnosis.ts';
-import { type GlanceMember, roleOf } from '../glance/glance.ts';
+import { type GlanceMember, roleOf, siteOf } from '../glance/glance.ts';
 import { clusterFigures, EPOCH_TITLES, MEMBER_FIGURES } from '../glance/glance-figures.ts';
 import type { ViewProps } from '../page/live-overview.ts';
 import { Badge, Card, Facts, Heading, Notice } from '../parts/blocks.tsx';
@@ -19,7 +19,13 @@ import {
   UNKNOWN,
 } from '../text/quantities.ts';
 
-const ROLE_TONES = { leader: 'accent', follower: 'plain', learner: 'plain', unreachable: 'bad' } as const;
+const ROLE_TONES = {
+  leader: 'accent',
+  follower: 'plain',
+  witness: 'plain',
+  learner: 'plain',
+  unreachable: 'bad',
+} as const;
 const SPANS_MINUTES = [5, 15, 60];
 
 const CHARTS = [
@@ -83,6 +89,9 @@ function memberColumns(overview: OverviewFacts): PageColumn<GlanceMember>[] {
         return <Badge tone={ROLE_TONES[role]}>{role}</Badge>;
       },
     },
+    ...(overview.health?.sites?.some(({ zone }) => zone !== undefined)
+      ? [{ title: 'Zone', cell: (member: GlanceMember) => siteOf(member, overview)?.zone ?? '' }]
+      : []),
     ...Object.entries(figures).map(
       ([title, text]): PageColumn<GlanceMember> => ({
         title,

@@ -1,5 +1,5 @@
 /** PostgreSQL's primary and standbys. */
-import { type GlanceMember, highest } from '../glance/glance.ts';
+import { type GlanceMember, highest, siteOf } from '../glance/glance.ts';
 import type { ViewProps } from '../page/live-overview.ts';
 import { Badge, Card, Facts, Heading } from '../parts/blocks.tsx';
 import { type PageColumn, Table } from '../parts/table.tsx';
@@ -31,7 +31,11 @@ export function Postgres({ overview }: ViewProps) {
         }}
       />
       <Card>
-        <Table isAligned rows={overview.members} columns={COLUMNS} />
+        <Table
+          isAligned
+          rows={overview.members.filter((member) => !siteOf(member, overview)?.isWitness)}
+          columns={COLUMNS}
+        />
       </Card>
       <p class="muted">
         <code>synod postgres</code> opens psql, moves the primary, and takes backups.

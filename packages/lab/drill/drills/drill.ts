@@ -1,10 +1,12 @@
-/** One procedure of the manual, on a cluster of three under load. */
+/** One procedure of the manual, on a cluster under load. */
 import type { Operator } from '../operator.ts';
 import type { Site } from '../site.ts';
 
 export interface Drill {
   /** The commit that the members run first. Default: the working tree. */
   readonly release?: string;
+  /** For each founder its zone, or `witness`. Default: three members without zones. */
+  readonly zones?: readonly string[];
   /** Mounts small disks before the first start. */
   mount?(site: Site): void;
   /** The runner compares once more afterwards. */

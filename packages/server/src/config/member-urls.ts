@@ -2,7 +2,7 @@
 
 import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
 import { refuse } from '../flags/config-problem.ts';
-import { listenUrlsOf, optionalUrlsOf, urlsOf } from '../flags/flag-values.ts';
+import { booleanOf, listenUrlsOf, optionalUrlsOf, urlsOf } from '../flags/flag-values.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { dashboardSettings } from './dashboard-flags.ts';
 import { FLAGS } from './flags.ts';
@@ -33,8 +33,14 @@ export function memberUrls(
   { isFromFile, defaultHost, capabilityUrls }: UrlSources,
 ): MemberUrls {
   const listenPeerUrls = listenUrlsOf(values.of('listen-peer-urls'));
-  const listenClientUrls = listenUrlsOf(values.of('listen-client-urls'));
-  if (!isFromFile && values.isGiven('listen-client-urls') && !values.isGiven('advertise-client-urls'))
+  const isWitness = booleanOf(values.of('witness'));
+  const listenClientUrls = isWitness ? [] : listenUrlsOf(values.of('listen-client-urls'));
+  if (
+    !isFromFile &&
+    !isWitness &&
+    values.isGiven('listen-client-urls') &&
+    !values.isGiven('advertise-client-urls')
+  )
     refuse(
       '--advertise-client-urls is required when --listen-client-urls is set: clients must know where to find this member',
     );
@@ -52,7 +58,9 @@ export function memberUrls(
     listenClientUrls,
     listenClientHttpUrls: httpUrls,
     listenMetricsUrls: optionalUrlsOf(values.of('listen-metrics-urls')),
-    advertiseClientUrls: advertisedUrls('advertise-client-urls', values, listenClientUrls, defaultHost),
+    advertiseClientUrls: isWitness
+      ? []
+      : advertisedUrls('advertise-client-urls', values, listenClientUrls, defaultHost),
     advertisePeerUrls: advertisedUrls('initial-advertise-peer-urls', values, listenPeerUrls, defaultHost),
   };
 }

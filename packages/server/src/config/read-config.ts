@@ -20,6 +20,7 @@ import type { GivenFlags } from './given-flags.ts';
 import { logConfig } from './log-flags.ts';
 import { memberUrls } from './member-urls.ts';
 import { passphrasesIn } from './passphrase-file.ts';
+import { siteFlags } from './site-flags.ts';
 import { type TlsConfigs, tlsConfigs } from './tls-flags.ts';
 import { Values } from './values.ts';
 
@@ -102,6 +103,7 @@ function memberConfig(
   const values = new Values(flags);
   const flagValue = (flag: WorkingFlagName): GivenValue => values.of(flag);
   const name = memberName(values);
+  const site = siteFlags(values);
   const dataDirectory = dataDirectoryOf(values, workingDirectory);
   const hasData = sources.hasData?.(dataDirectory) === true;
   refuseGoneFlags(flags, hasData, warn);
@@ -127,6 +129,7 @@ function memberConfig(
   if (!hasData) refuseUnequalPeers(tls, founding);
   return {
     name,
+    ...site,
     dataDirectory,
     ...journalDirectory(values.of('wal-dir').text, { workingDirectory, dataDirectory }),
     ...urls,
@@ -139,7 +142,6 @@ function memberConfig(
     autoRepair: booleanOf(values.of('auto-repair')),
     strictReconfiguration: booleanOf(values.of('strict-reconfig-check')),
     learnersMax: countOf(values.of('max-learners'), 0),
-    leaderRank: countOf(values.of('leader-rank'), 0),
     ...(discovery === undefined ? {} : { discovery }),
     protocol,
     heartbeatMs,
@@ -175,7 +177,11 @@ function memberConfig(
 function configureCapabilities(values: Values, context: ConfigureContext) {
   const all = CAPABILITIES.map((capability) => ({ ...capability, ...capability.configure(values, context) }));
   const on = all.filter(({ settings }) => settings !== undefined);
-  const shared = [...SHARED_FLAGS, ...on.flatMap(({ sharedFlags = [] }) => sharedFlags as WorkingFlagName[])];
+  const serving = booleanOf(values.of('witness')) ? [] : on;
+  const shared = [
+    ...SHARED_FLAGS,
+    ...serving.flatMap(({ sharedFlags = [] }) => sharedFlags as WorkingFlagName[]),
+  ];
   return {
     sharedFlags: Object.fromEntries(shared.map((name) => [name, values.of(name).text])),
     capabilities: Object.fromEntries(on.map(({ name, settings }) => [name, settings])),

@@ -24,6 +24,11 @@ export class Values {
     return this.given.has(name);
   }
 
+  /** An empty value counts as not given. */
+  hasText(name: FlagName): boolean {
+    return Boolean(this.given.get(name)?.text);
+  }
+
   of(name: WorkingFlagName): GivenValue {
     const given = this.given.get(name);
     if (given !== undefined && (given.text !== '' || MAY_BE_EMPTY.has(name)))

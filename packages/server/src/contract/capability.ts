@@ -44,6 +44,8 @@ export interface Capability<Settings = unknown> {
    * listen yet.
    */
   load(settings: Settings): Promise<(host: Host) => RunningCapability>;
+  /** In the place of `load`, for a capability that is off at a witness and has a group in which the witness must vote. */
+  loadForWitness?(): Promise<(host: Host) => RunningCapability>;
 }
 
 export interface ConfigureContext {

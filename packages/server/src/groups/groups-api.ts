@@ -24,6 +24,8 @@ export interface Groups {
   openLog(options: GroupLogOptions): Promise<GroupLog | undefined>;
   /** Opens a store with state modules. Resolves when it has everything that the group committed before. */
   openState(options: GroupStateOptions): Promise<GroupState | undefined>;
+  /** For a witness, which founds no group by itself. Resolves when the cluster has the group, or to false when the member stops. */
+  untilFounded(name: string): Promise<boolean>;
   /** Closes a group because of a fault outside its log, and reports the reason until the group is open again. */
   takeDown(name: string, reason: string): void;
   /** Why a group is down at this member, if it is. */

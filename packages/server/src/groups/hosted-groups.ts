@@ -34,6 +34,8 @@ const UNSEEN_LEAVING_MS = 30_000;
 const MISSING_FIRST_MS = 10_000;
 const MISSING_INTERVAL_MS = 300_000;
 
+const FOUNDED_POLL_MS = 250;
+
 /** The pause before a group that is down is opened again doubles from the first to the last value. */
 const REOPEN_FIRST_MS = 500;
 const REOPEN_LAST_MS = 30_000;
@@ -91,6 +93,13 @@ export class HostedGroups implements Groups {
 
   openState(options: GroupStateOptions): Promise<GroupState | undefined> {
     return this.open(options.name, (group) => openStateGroup(group, options, this.around));
+  }
+
+  async untilFounded(name: string): Promise<boolean> {
+    const { signal } = this.closing;
+    while (!signal.aborted && this.recordOf(name) === undefined)
+      await delay(FOUNDED_POLL_MS, undefined, { signal }).catch(() => {});
+    return !signal.aborted;
   }
 
   async storedState(options: Pick<GroupStateOptions, 'name' | 'modules'>): Promise<StoredState | undefined> {

@@ -37,11 +37,13 @@ export function groupFindings(survey: Survey, without: readonly string[]): Healt
   ];
 }
 
-/** Its capability is off at every member. */
-export function isOutOfUse({ listed }: Survey, { name, newest, hosts }: SurveyedGroup): boolean {
-  const mayServe = ({ id, report }: SurveyedMember): boolean =>
-    report === undefined ? hosts.includes(id) : report.opening.includes(name);
-  return newest === undefined && !listed.some(mayServe);
+/** Its capability is off at every member. A witness keeps every group open, and serves none. */
+export function isOutOfUse({ members }: Survey, { name, hosts }: SurveyedGroup): boolean {
+  const mayServe = ({ id, isLeaving, report }: SurveyedMember): boolean =>
+    report === undefined
+      ? !isLeaving && hosts.includes(id)
+      : !report.isWitness && (name in report.replicas || (!isLeaving && report.opening.includes(name)));
+  return !members.some(mayServe);
 }
 
 function ofUnused(survey: Survey, { hosts }: SurveyedGroup, without: readonly string[]): HealthFinding {

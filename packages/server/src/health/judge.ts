@@ -15,6 +15,7 @@ import { type HealthSources, KEEPS_UP_MS, type MemberReport } from './member-rep
 import { findingsOf } from './own-findings.ts';
 import { QUESTION } from './questions.ts';
 import { objectionToRemoval } from './removal.ts';
+import { siteFindings, sitesIn } from './site-findings.ts';
 import { among, Survey, type SurveyedGroup, type SurveyedMember, spareOf } from './survey.ts';
 
 export { reportOf } from './member-report.ts';
@@ -39,9 +40,11 @@ export async function judge(sources: HealthSources, given: readonly string[]): P
     ...reportedFindings(survey, without),
     ...groupFindings(survey, without),
     ...memberFindings(survey),
+    ...siteFindings(survey),
     ...ofCapabilities,
     ...ofCluster,
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
+  const sites = sitesIn(survey);
   const worst = findings[0]?.severity;
   const used = survey.groups.filter((group) => !isOutOfUse(survey, group));
   const spares = used.map(({ current, voterSets }) =>
@@ -58,6 +61,7 @@ export async function judge(sources: HealthSources, given: readonly string[]): P
     spare: Math.max(0, Math.min(...spares)),
     backupAgeSeconds: backupMs && Math.max(0, Math.round((Date.now() - backupMs) / 1000)),
     groups: used.map((group) => groupVerdict(survey, group)),
+    ...(sites.length > 0 && { sites }),
   };
 }
 

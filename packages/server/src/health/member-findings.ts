@@ -112,9 +112,12 @@ function differingReleases(survey: Survey): HealthFinding[] {
 function* differingFlags(survey: Survey): Generator<HealthFinding> {
   const reports = survey.listed.flatMap(({ report }) => report ?? []);
   for (const name of new Set(reports.flatMap(({ capabilities }) => capabilities))) {
-    const values = valuesText(
-      survey,
-      ({ report }) => report && (report.capabilities.includes(name) ? 'on' : 'off'),
+    const values = valuesText(survey, ({ report }) =>
+      report === undefined || report.isWitness
+        ? undefined
+        : report.capabilities.includes(name)
+          ? 'on'
+          : 'off',
     );
     if (values !== undefined) yield warning(`The capability ${name} is ${values}.`, SAME_FLAGS);
   }

@@ -24,6 +24,9 @@ export interface HealthSources {
 
 export interface MemberReport {
   readonly release: string;
+  readonly zone?: string | undefined;
+  readonly isWitness?: true | undefined;
+  /** Those that it can give an account of. A witness has none. */
   readonly capabilities: readonly string[];
   /** The values of the flags that all members should agree on. */
   readonly flags: Readonly<Record<string, string>>;
@@ -85,7 +88,9 @@ export async function reportOf(sources: HealthSources): Promise<MemberReport> {
   });
   return {
     release: releaseVersion(),
-    capabilities: [...capabilities.keys()],
+    zone: host.config.zone,
+    isWitness: host.config.isWitness,
+    capabilities: host.config.isWitness ? [] : [...capabilities.keys()],
     flags: host.config.sharedFlags ?? {},
     reaches: ids.filter((id) => host.reaches(id)),
     replicas: Object.fromEntries(replicas.flat()),

@@ -8,6 +8,8 @@ export function objectionToRemoval(survey: Survey, id: string): string | undefin
   if (among(survey.listed, [id]).every(({ state }) => state === 'down')) return undefined;
   const name = survey.nameOf(id);
   const staying = survey.voters.filter((voter) => voter !== id);
+  if (staying.length > 0 && among(survey.listed, staying).every(({ report }) => report?.isWitness))
+    return `without ${name}, only witnesses would vote, and they serve no clients. Add another member first`;
   const unused = survey.groups.filter((group) => isOutOfUse(survey, group));
   const used = survey.groups.filter((group) => group.isFounded && !unused.includes(group));
   const voting = ({ current, voterSets }: SurveyedGroup): string[] =>

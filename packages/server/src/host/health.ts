@@ -36,6 +36,11 @@ export async function membersOf(service: CoordinationService): Promise<readonly 
   return isServiceFailure(list) ? [] : list.members;
 }
 
+/** A witness publishes no address for clients. One that was added and has not started has no name either. */
+export function servesClients({ name, clientUrls }: MemberFacts): boolean {
+  return name === '' || clientUrls.length > 0;
+}
+
 export const failure = finding('failure');
 export const degraded = finding('degraded');
 export const warning = finding('warning');

@@ -37,6 +37,10 @@ export interface BackupPlan {
 
 export interface MemberConfig {
   readonly name: string;
+  /** The name of its site. */
+  readonly zone?: string;
+  /** It votes in every group, and serves no clients. */
+  readonly isWitness?: true;
   /** An absolute path. */
   readonly dataDirectory: string;
   /** An absolute path; undefined: inside the data directory. */

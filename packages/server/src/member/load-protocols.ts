@@ -16,11 +16,13 @@ export async function loadProtocols(config: MemberConfig): Promise<LoadedProtoco
     const refusal = capability.refuseDirectory?.(config.dataDirectory);
     if (refusal !== undefined) throw new ConfigurationFault(refusal);
   }
-  const on = CAPABILITIES.filter(({ name }) => config.capabilities[name] !== undefined);
+  const loading = CAPABILITIES.map(async ({ name, load, loadForWitness }) => {
+    const settings = config.capabilities[name];
+    const open = await (settings !== undefined ? load(settings) : config.isWitness && loadForWitness?.());
+    return open ? [[name, open] as const] : [];
+  });
   return {
-    capabilities: await Promise.all(
-      on.map(async ({ name, load }) => [name, await load(config.capabilities[name])] as const),
-    ),
+    capabilities: (await Promise.all(loading)).flat(),
     dashboard: config.dashboard && (await import('../dashboard/dashboard.ts')).dashboard(config.dashboard),
   };
 }

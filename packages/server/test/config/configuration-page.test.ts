@@ -44,6 +44,8 @@ test('lists the flags that etcd’s table lacks', () => {
       .map(([name]) => name)
       .sort(),
     [
+      'zone',
+      'witness',
       'listen-sqs-urls',
       'sqs-region',
       'sqs-account',

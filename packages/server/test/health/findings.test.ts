@@ -5,6 +5,7 @@ import { groupFindings } from '../../src/health/group-findings.ts';
 import { memberFindings } from '../../src/health/member-findings.ts';
 import type { MemberReport, ReplicaReport } from '../../src/health/member-report.ts';
 import { objectionToRemoval } from '../../src/health/removal.ts';
+import { siteFindings } from '../../src/health/site-findings.ts';
 import { Survey, type SurveyedMember } from '../../src/health/survey.ts';
 
 interface Sketch extends Partial<Pick<SurveyedMember, 'state' | 'isLearner' | 'isLeaving' | 'name'>> {
@@ -63,6 +64,8 @@ const LEADERLESS: Sketch = { q: { isCurrent: false, leader: undefined } };
 const reaching = (...reaches: string[]): Sketch => ({ report: { reaches } });
 const storing = (usedBytes: number, alarms: object[] = []) =>
   ({ q: { store: { usedBytes, quotaBytes: 100, alarms } } }) as Sketch;
+const WITNESS: Sketch = { report: { isWitness: true, capabilities: [] } };
+const inZones = (zones: string): Sketch[] => zones.split(' ').map((zone) => ({ report: { zone } }));
 const ALL = surveyOf([{}, {}, {}]);
 const COPYING = surveyOf([{}, {}, BEHIND], { voters: 'm1 m2' });
 
@@ -70,6 +73,22 @@ const COPYING = surveyOf([{}, {}, BEHIND], { voters: 'm1 m2' });
 const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]])[] = [
   [ALL, ''],
   [ALL, 'm1'],
+  [surveyOf([...inZones('a a b b'), WITNESS]), 'm1 m2'],
+  [surveyOf([{}, {}, WITNESS]), ''],
+  [surveyOf(inZones('a a b')), '', /^warning Zone a has 2 of 3 voters, so the cluster stops/],
+  [
+    surveyOf([...inZones('a a b b'), { isLearner: true, report: { zone: 'c' } }]),
+    '',
+    /Zone a has 2 of 4/,
+    /Zone b/,
+  ],
+  [surveyOf([...inZones('a b'), {}]), '', /^warning `--zone` is missing at m3/],
+  [surveyOf([{}, {}, {}, {}, WITNESS]), '', /^warning `--zone` is missing at m1, m2, m3 and m4/],
+  [
+    surveyOf([CLOSED, CLOSED, { ...WITNESS, ...LEADERLESS }]),
+    '',
+    /^warning In group q, there is data that no member serves/,
+  ],
   [ALL, 'm1 m2', /^failure In groups 0 and q, no majority .* m1 and m2: 1 of 3 voters.*Leave more/],
   [surveyOf([{}, {}, DOWN]), '', /^degraded m3 cannot be reached. Start m3/],
   [surveyOf([{}, {}, DOWN]), 'm3', /^degraded m3 cannot/],
@@ -166,6 +185,7 @@ for (const [at, [survey, without, ...expected]] of CASES.entries())
     const lines = [
       ...groupFindings(survey, without.split(' ').filter(Boolean)),
       ...memberFindings(survey),
+      ...siteFindings(survey),
     ].map(({ severity, problem, remedy }) => `${severity} ${problem} ${remedy}`);
     assert.equal(lines.length, expected.length, lines.join('\n'));
     for (const [row, line] of lines.entries()) assert.match(line, expected[row]!);
@@ -174,6 +194,7 @@ for (const [at, [survey, without, ...expected]] of CASES.entries())
 const REMOVALS: readonly (readonly [Survey, member: string, objection?: RegExp])[] = [
   [ALL, 'm1'],
   [surveyOf([{}, {}]), 'm2'],
+  [surveyOf([{}, WITNESS]), 'm1', /only witnesses would vote/],
   [COPYING, 'm3'],
   [COPYING, 'm2', /without m2, group q would have no majority. First m3 must/],
   [surveyOf([{}, {}, {}], { voters: 'm1 m2' }), 'm2', /First m3 must/],

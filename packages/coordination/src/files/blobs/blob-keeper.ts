@@ -106,7 +106,7 @@ export class BlobKeeper implements FileAccess {
   }
 
   private async answer(request: BlobRequest): Promise<BlobAnswer> {
-    const { shelf, disk } = this.life;
+    const { shelf, disk, ports } = this.life;
     if (!shelf.isUsable) throw new FileRefusal('unavailable');
     let bytes: Uint8Array | undefined;
     if (request.kind === 'store')
@@ -115,7 +115,7 @@ export class BlobKeeper implements FileAccess {
       bytes = await shelf.readBlock(request.blob, request.block);
       if (bytes === undefined) shelf.suspect(request.blob);
     }
-    return { disk, freeBytes: shelf.freeBytes, bytes };
+    return { disk, freeBytes: shelf.freeBytes, zone: ports.zone, bytes };
   }
 
   /** A recovery could otherwise lose the entry of this life and keep its blobs, whose names a later life may get (RC7). */

@@ -2,6 +2,7 @@
 import type { BlobPlacement } from '../model/blob-upkeep.ts';
 import { BATCH_MAX } from '../model/limits.ts';
 import type { DiskView, StoreView } from './disk-watch.ts';
+import { inSecondZone, zoneCount } from './zones.ts';
 
 /** A disk gets no further plans while it has this many that it can work on. */
 const PLANS_OF_DISK_MAX = 4 * BATCH_MAX;
@@ -30,13 +31,13 @@ export function nextCopySteps(view: StoreView, roomBytes: number): CopyStep[] {
     const coming = serving.filter(({ number, freeBytes }) => join.includes(number) && freeBytes >= roomBytes);
     const step = (kind: CopyStep['kind'], disk: number | undefined) =>
       disk === undefined ? [] : [{ kind, placement, disk, limit: BATCH_MAX }];
-    if (holders.length + coming.length < view.copiesWanted)
-      return step(
-        'planCopies',
-        takers.find(({ number }) => !have.includes(number) && !join.includes(number))?.number,
-      );
-    const kept = holders.filter(({ isReachable }) => isReachable).slice(0, view.copiesWanted);
-    if (kept.length < view.copiesWanted) return [];
+    const free = takers.filter(({ number }) => !have.includes(number) && !join.includes(number));
+    const abroad = inSecondZone([...holders, ...coming], free);
+    if (abroad !== undefined || holders.length + coming.length < view.copiesWanted)
+      return step('planCopies', (abroad ?? free[0])?.number);
+    const kept = withSecondZone(holders.filter(({ isReachable }) => isReachable)).slice(0, view.copiesWanted);
+    // The only copy in the second zone stays while its member restarts.
+    if (kept.length < view.copiesWanted || inSecondZone(kept, holders) !== undefined) return [];
     const staying = [...kept, ...coming].map(({ number }) => number);
     return step(
       'dropCopies',
@@ -44,6 +45,13 @@ export function nextCopySteps(view: StoreView, roomBytes: number): CopyStep[] {
     );
   });
   return steps.length > 0 ? steps : balance(view, serving, takers[0]);
+}
+
+/** Moves the first disk of another zone to the second place. */
+function withSecondZone(disks: readonly DiskView[]): DiskView[] {
+  const first = disks.slice(0, 1);
+  const second = inSecondZone(first, disks);
+  return [...new Set([...first, ...(second === undefined ? [] : [second]), ...disks])];
 }
 
 /** Plans extra copies on the emptiest disk. Once they are there, those of the fullest holder are dropped. */
@@ -57,8 +65,14 @@ function balance(view: StoreView, serving: readonly DiskView[], to: DiskView | u
   )
     return [];
   const gap = usedShare(from) - usedShare(to);
+  const zonesOf = (numbers: readonly number[]): number =>
+    Math.min(2, zoneCount(view.disks.filter(({ number }) => numbers.includes(number))));
   const placement = view.placements.find(
-    ({ have, join }) => join.length === 0 && have.includes(from.number) && !have.includes(to.number),
+    ({ have, join }) =>
+      join.length === 0 &&
+      have.includes(from.number) &&
+      !have.includes(to.number) &&
+      zonesOf([...have.filter((disk) => disk !== from.number), to.number]) >= zonesOf(have),
   );
   if (placement === undefined || gap <= IMBALANCE_MAX) return [];
   // A quarter of the gap, so that the two do not change places.

@@ -4,6 +4,8 @@ import { ignoreRefusal } from '../model/file-refusal.ts';
 import type { KeeperPorts } from './keeper-ports.ts';
 
 export interface DiskView extends DiskFacts {
+  /** As it last answered. */
+  readonly zone?: string | undefined;
   readonly isReachable: boolean;
   /** It has been unreachable for so long that its blobs get other copies. */
   readonly isAway: boolean;
@@ -18,6 +20,7 @@ export interface StoreView extends BlobLayout {
 }
 
 interface Contact {
+  zone?: string | undefined;
   freeBytes: number;
   /** When the probe that has no answer yet was sent. */
   askedMs: number | undefined;
@@ -63,6 +66,7 @@ export class DiskWatch {
     contact.askedMs = undefined;
     if (answer?.disk === number) {
       contact.freeBytes = answer.freeBytes;
+      contact.zone = answer.zone;
       contact.failingSinceMs = undefined;
     } else contact.failingSinceMs ??= ports.nowMs();
   }
@@ -73,7 +77,7 @@ export class DiskWatch {
   }
 
   private contactOf(disk: number): Contact {
-    const contact = this.contacts.get(disk) ?? {
+    const contact: Contact = this.contacts.get(disk) ?? {
       freeBytes: 0,
       askedMs: undefined,
       failingSinceMs: this.ports.nowMs(),
@@ -84,7 +88,7 @@ export class DiskWatch {
 
   private viewOf({ number, member, status, life, floor }: DiskFacts): DiskView {
     const contact = this.contactOf(number);
-    const { failingSinceMs, freeBytes } = contact;
+    const { failingSinceMs, freeBytes, zone } = contact;
     const held = this.layout.placements.filter(({ have }) => have.includes(number));
     return {
       number,
@@ -92,6 +96,7 @@ export class DiskWatch {
       status,
       life,
       floor,
+      zone,
       freeBytes,
       isReachable: failingSinceMs === undefined && !this.isSilent(contact),
       isAway: failingSinceMs !== undefined && this.ports.nowMs() - failingSinceMs >= this.ports.tuning.awayMs,

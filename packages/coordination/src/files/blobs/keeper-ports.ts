@@ -32,6 +32,8 @@ export type BlobRequest =
 export interface BlobAnswer {
   readonly disk: number;
   readonly freeBytes: number;
+  /** Undefined: the member has no zone, or runs an earlier release. An answer to `fetch` may lack it. */
+  readonly zone?: string | undefined;
   /** For `fetch`: the block with its checksum. */
   readonly bytes?: Uint8Array | undefined;
 }
@@ -56,6 +58,7 @@ export type KeeperEvent =
 
 export interface KeeperPorts {
   readonly member: string;
+  readonly zone?: string | undefined;
   readonly tuning: BlobTuning;
   readonly state: FileStatePort;
   readonly disk: BlobDisk;

@@ -2,6 +2,7 @@
 import { present } from '../../state/present.ts';
 import { COPIES } from '../model/limits.ts';
 import type { DiskView, StoreView } from './disk-watch.ts';
+import { inSecondZone } from './zones.ts';
 
 export interface CopyCount {
   readonly copies: number;
@@ -25,6 +26,17 @@ export function countCopies({ placements }: StoreView, disks: readonly DiskView[
 
 export function blobsBelow(counts: readonly CopyCount[], copies: number): number {
   return counts.slice(0, copies).reduce((sum, { blobs }) => sum + blobs, 0);
+}
+
+/** The blobs whose copies all lie in one zone, although a disk of another one answers. */
+export function blobsInOneZone({ placements, disks }: StoreView): number {
+  const serving = disks.filter(({ status }) => status === 'in');
+  const up = serving.filter(({ isReachable }) => isReachable);
+  const isInOne = (have: readonly number[]): boolean => {
+    const holders = serving.filter(({ number }) => have.includes(number));
+    return holders[0]?.zone !== undefined && inSecondZone(holders, up) !== undefined;
+  };
+  return placements.reduce((sum, { have, blobs }) => sum + (isInOne(have) ? blobs : 0), 0);
 }
 
 /** How much data fits if each byte goes to `copies` different disks that answer. */

@@ -47,6 +47,10 @@ export const files: Capability<FileSettings> = {
   dashboard: async (host, settings) =>
     (await import('./dashboard-calls.ts')).dashboardPart(host, settings !== undefined),
   restore: async (parts, site) => (await import('./backup/restore-files.ts')).restoreFiles(parts, site),
+  async loadForWitness() {
+    const { FileWitness } = await import('./witness.ts');
+    return (host) => new FileWitness(host);
+  },
   async load(settings) {
     const { FileStoreServer } = await import('./file-store.ts');
     return (host) => new FileStoreServer(host, settings);

@@ -126,11 +126,15 @@ export class FileStoreServer implements RunningCapability {
 
   /** The keeper outlives a fault of the group. When it fails, the group goes down with it, and another thread begins. */
   private async runKeeper(): Promise<void> {
-    const { groups, service } = this.host;
+    const { groups, service, config } = this.host;
     this.isKeeping = true;
     try {
       await this.replacing;
-      await this.calls.remote.keep({ member: service.memberId, directory: groups.directoryOf(BLOBS) });
+      await this.calls.remote.keep({
+        member: service.memberId,
+        zone: config.zone,
+        directory: groups.directoryOf(BLOBS),
+      });
     } catch (error) {
       if (this.isStopped) return;
       const { message, stack } = error as Error;
@@ -177,6 +181,7 @@ export class FileStoreServer implements RunningCapability {
       change: (kind, change) => state().change(kind, change),
       call: async (member, request) => this.calls.move(await streams.call(member, request)),
       members: (isLinearizable) => this.members(isLinearizable),
+      reaches: (member) => host.reaches(member),
       isFull: () => this.group?.machine.hasAlarm('noSpace') === true,
       storeSize: () => this.storeSize(),
       isLeader: () => this.group?.service.status().leader === host.service.memberId,

@@ -28,8 +28,8 @@ const served: FileThreadCalls = {
     flushCompileCache();
     return ports;
   },
-  keep: ({ member, directory }) =>
-    keeper.keep(member, { directory, floorBytes, reserveBytes: config.reserveBytes }),
+  keep: ({ directory, ...owner }) =>
+    keeper.keep(owner, { directory, floorBytes, reserveBytes: config.reserveBytes }),
   serve: (request) => keeper.serve(request),
   administer: (action, input) => administer(actions, action, input),
   findings: async (without) =>

@@ -30,6 +30,10 @@ export const postgres: Capability<PostgresSettings> = {
   dashboard: async (host, settings) =>
     settings === undefined ? {} : (await import('./dashboard-calls.ts')).dashboardPart(host),
   restore: async (parts, site) => (await import('./backup/restore-archive.ts')).restoreArchive(parts, site),
+  async loadForWitness() {
+    const { PostgresWitness } = await import('./witness.ts');
+    return (host) => new PostgresWitness(host);
+  },
   async load(settings) {
     const { Postgres } = await import('./postgres.ts');
     return (host) => new Postgres(host, settings);

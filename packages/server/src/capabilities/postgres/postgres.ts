@@ -15,8 +15,8 @@ import { degraded, failure, type HealthFinding, membersOf } from '../../host/hea
 import type { Host } from '../../host/host.ts';
 import type { RouteHandler } from '../../host/http/http-routes.ts';
 import { ArchiveBackup, REPLAYS_DIRECTORY } from './backup/archive-backup.ts';
-import { WalArchive } from './log/archive.ts';
-import { archiveBytes } from './log/archive-image.ts';
+import type { WalArchive } from './log/archive.ts';
+import { openArchive, openArchiveGroup } from './log/archive-group.ts';
 import { EMPTY_STATE, foundedDatabase } from './log/log-state.ts';
 import { addPostgresMetrics } from './postgres-metrics.ts';
 import { SqlPorts } from './proxy/client-ports.ts';
@@ -31,14 +31,7 @@ import { Supervisor } from './roles/supervisor.ts';
 import { buildFindings } from './server/builds.ts';
 import { findPrograms } from './server/programs.ts';
 import { ServerDirectory } from './server/server-directory.ts';
-import {
-  DRAIN_MS,
-  LOG_TRIMMING,
-  PRIMARY_WAIT_MS,
-  RETRY_LAST_MS,
-  SLOW_DISK_MS,
-  THRIFTY_INTERVAL_MS,
-} from './settings/limits.ts';
+import { DRAIN_MS, PRIMARY_WAIT_MS, RETRY_LAST_MS } from './settings/limits.ts';
 import { GROUP_NAME, type PostgresSettings, walSizesFor } from './settings/settings.ts';
 import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';
@@ -179,23 +172,11 @@ export class Postgres implements RunningCapability {
       : this.running.router.supervisor.role;
   }
 
-  /** Undefined: it cannot be read, and the group is down. */
   private openArchive(home: string): WalArchive | undefined {
-    const fail = (verb: string, { message }: Error): void =>
-      this.host.groups.takeDown(
-        GROUP_NAME,
-        `PostgreSQL's archive in ${home} cannot be ${verb} (${message}). Free space or repair the disk`,
-      );
-    try {
-      return new WalArchive(join(home, 'archive'), {
-        changed: (isOnlyWal) => this.logChanged(isOnlyWal),
-        failed: (error) => fail('written', error),
-        positionAt: (member) => this.peers.position(member),
-      });
-    } catch (error) {
-      fail('read', error as Error);
-      return undefined;
-    }
+    return openArchive(this.host.groups, home, {
+      changed: (isOnlyWal) => this.logChanged(isOnlyWal),
+      positionAt: (member) => this.peers.position(member),
+    });
   }
 
   /** After a fault, the archive and the journal are read anew. */
@@ -214,13 +195,7 @@ export class Postgres implements RunningCapability {
     const { host, changes, settings } = this;
     const { archive } = files;
     const holds = new VacuumHolds();
-    const group = await host.groups.openLog({
-      name: GROUP_NAME,
-      machine: archive,
-      stateBytes: () => archiveBytes(archive.content),
-      trimming: LOG_TRIMMING,
-      thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
-      diskTimeoutMs: SLOW_DISK_MS,
+    const group = await openArchiveGroup(host.groups, archive, {
       hear: (member, feedback) => holds.hear(member, feedback),
       observe: (event) => {
         if (event.kind === 'roleChanged') this.leaderChanged(event.leader !== undefined);
@@ -326,7 +301,7 @@ function databaseFindings({ primary, members }: PostgresStatus, without: readonl
   const left = members.filter(({ name }) => !without.includes(name));
   const findings = left.flatMap(({ name, role, problem }) => {
     if (problem !== undefined) return degraded(`PostgreSQL at ${name}: ${problem}.`, remedy);
-    return role === 'primary' || role === 'standby'
+    return role === 'primary' || role === 'standby' || role === 'witness'
       ? []
       : degraded(`PostgreSQL at ${name} is ${role}.`, remedy);
   });

@@ -8,7 +8,13 @@ import { countText, decimalText, UNKNOWN } from '@synod/dashboard/text/quantitie
 import { printable } from '../process/help-layout.ts';
 
 const TONE_STYLES = { good: 'green', warn: 'yellow', bad: 'red' } as const;
-const ROLE_STYLES = { leader: 'bold', follower: 'reset', learner: 'reset', unreachable: 'red' } as const;
+const ROLE_STYLES = {
+  leader: 'bold',
+  follower: 'reset',
+  learner: 'reset',
+  witness: 'reset',
+  unreachable: 'red',
+} as const;
 const GAP = '  ';
 /** The others hold numbers, which are aligned to the right. */
 const TEXT_COLUMNS = 2;

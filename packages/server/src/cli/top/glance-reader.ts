@@ -6,7 +6,7 @@ import { type Endpoint, parseEndpoint } from '@synod/client/endpoint.ts';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import type { Member, StatusResponse } from '@synod/client/etcd-messages.ts';
 import { RPC } from '@synod/client/rpc.ts';
-import { byName, type ClusterGlance, type MemberVitals } from '@synod/dashboard/glance/glance.ts';
+import { byName, type ClusterGlance, type MemberVitals, siteOf } from '@synod/dashboard/glance/glance.ts';
 import { connectedPeers, loadBetween, type MetricReading } from '@synod/dashboard/glance/member-load.ts';
 import { timerMs } from '@synod/network/timers/timer-ms.ts';
 import { askHealth } from '../client/ask-health.ts';
@@ -69,7 +69,8 @@ export class GlanceReader {
         name: name || id,
         isLearner,
         peerUrls: peerURLs,
-        isReachable: vitals !== undefined,
+        // A witness has no address for clients.
+        isReachable: vitals !== undefined || siteOf({ name }, { health })?.isWitness === true,
         vitals,
       };
     });

@@ -80,6 +80,7 @@ export function adminActions(keeper: ThreadKeeper, member: ThreadCalls<MemberThr
       reportHealth(
         { life: (await keeper.whenOpen()).life, members: await member.members(false), without },
         await member.isFull(),
+        member.reaches,
       ),
   };
 }

@@ -40,7 +40,8 @@ export class BlobStreams {
     if (frame?.kind !== 'answer')
       throw new FileRefusal(frame?.kind === 'noSpace' ? 'noSpace' : 'unavailable');
     const [disk = 0, freeBytes = 0] = frame.numbers;
-    return { disk, freeBytes, bytes: frame.bytes };
+    if (request.kind === 'fetch') return { disk, freeBytes, bytes: frame.bytes };
+    return { disk, freeBytes, zone: frame.bytes && new TextDecoder().decode(frame.bytes) };
   }
 
   private async exchange(
@@ -74,7 +75,7 @@ async function answerAll(
     const request = requestOf(await readFrame(stream));
     if (request === undefined) break;
     const answer = await serve(request).then(
-      ({ disk, freeBytes, bytes }): BlobFrame => ({ kind: 'answer', numbers: [disk, freeBytes], bytes }),
+      (answer) => answerFrame(request, answer),
       ({ code }: FileRefusal): BlobFrame => ({
         kind: code === 'noSpace' ? code : 'unavailable',
         numbers: [],
@@ -95,6 +96,16 @@ function frameOf(request: BlobRequest): BlobFrame {
   const { life, number, size } = request.blob;
   if (request.kind === 'store') return { kind: 'store', numbers: [life, number, size], bytes: request.bytes };
   return { kind: 'fetch', numbers: [life, number, size, request.block] };
+}
+
+/** Unless the answer has a block, its bytes are the zone. An earlier release ignores them. */
+function answerFrame({ kind }: BlobRequest, { disk, freeBytes, zone, bytes }: BlobAnswer): BlobFrame {
+  const hasZone = kind !== 'fetch' && zone !== undefined;
+  return {
+    kind: 'answer',
+    numbers: [disk, freeBytes],
+    bytes: hasZone ? new TextEncoder().encode(zone) : bytes,
+  };
 }
 
 function requestOf(frame: BlobFrame | undefined): BlobRequest | undefined {

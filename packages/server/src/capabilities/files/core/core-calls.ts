@@ -21,6 +21,7 @@ export interface KeeperReport {
 
 export interface MemberThreadCalls extends FileStatePort, Required<Pick<KeeperPorts, 'call' | 'storeSize'>> {
   members(isLinearizable: boolean): Promise<readonly MemberFacts[]>;
+  reaches(member: string): boolean;
   isLeader(): boolean;
   isHeld(): boolean;
   /** Whether the group's store has reached its quota. */
@@ -32,7 +33,7 @@ export interface MemberThreadCalls extends FileStatePort, Required<Pick<KeeperPo
 export interface FileThreadCalls {
   listen: OpenDoors['listen'];
   /** Opens the blobs and keeps them. Rejects if that fails, and never resolves. */
-  keep(place: { readonly member: string; readonly directory: string }): Promise<void>;
+  keep(place: Pick<KeeperPorts, 'member' | 'zone'> & { readonly directory: string }): Promise<void>;
   serve(request: BlobRequest): Promise<BlobAnswer>;
   /** An action of `synod files`. */
   administer(action: string, input: object): Promise<object>;

@@ -4,12 +4,17 @@ import type { MemberFacts } from '@synod/coordination';
 import { blobName } from '@synod/coordination/files/blobs/blob-format.ts';
 import type { DiskView, StoreView } from '@synod/coordination/files/blobs/disk-watch.ts';
 import type { KeeperLife } from '@synod/coordination/files/blobs/keeper-life.ts';
-import { blobsBelow, type CopyCount, countCopies } from '@synod/coordination/files/blobs/store-health.ts';
+import {
+  blobsBelow,
+  blobsInOneZone,
+  type CopyCount,
+  countCopies,
+} from '@synod/coordination/files/blobs/store-health.ts';
 import type { QuestionOutput } from '@synod/coordination/files/model/blob-upkeep.ts';
 import { FileRefusal, ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { BATCH_MAX, BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
 import { counted, listText } from '@synod/dashboard/text/quantities.ts';
-import { degraded, failure, type HealthFinding } from '../../../host/health.ts';
+import { degraded, failure, type HealthFinding, servesClients } from '../../../host/health.ts';
 
 const ARRIVAL_ROUNDS = 4;
 const NAMED_FILES_MAX = 20;
@@ -42,12 +47,18 @@ export interface HealthQuestion {
 }
 
 /** For `synod files health`. */
-export async function reportHealth(question: HealthQuestion, isFull: boolean): Promise<FilesHealth> {
+export async function reportHealth(
+  question: HealthQuestion,
+  isFull: boolean,
+  reaches: (member: string) => Promise<boolean>,
+): Promise<FilesHealth> {
   const { life, members } = question;
   const hasQuorum = (await life.ports.state.ask('layout', {}).catch(ignoreRefusal)) !== undefined;
-  const { listed, view, running, copies, lost, thin } = await assess(question);
+  const { listed, absent, witnesses, off, view, running, copies, lost, thin } = await assess(question);
   const voters = members.filter(({ isLearner }) => !isLearner);
-  const voting = voters.filter(({ id }) => running.some(({ member }) => member === id)).length;
+  const present = running.map(({ member }) => member);
+  for (const id of witnesses) if (!off.includes(id) && (await reaches(id))) present.push(id);
+  const voting = voters.filter(({ id }) => present.includes(id)).length;
   const problems = [
     !hasQuorum && 'this member reaches no quorum, so its figures may be old',
     2 * voting <= voters.length
@@ -56,18 +67,20 @@ export async function reportHealth(question: HealthQuestion, isFull: boolean): P
     isFull && 'the store of names and small files has reached --quota-backend-bytes, so writes fail',
     lost > 0 && `blobs without a copy on a running member: ${lost}`,
   ].filter((problem) => typeof problem === 'string');
-  const warnings = listed.filter(({ state }) => state !== 'up').map(({ name, state }) => `${name}: ${state}`);
+  const warnings = absent.map(({ name, state }) => `${name}: ${state}`);
   if (thin > 0) warnings.push(`blobs with fewer than ${view.copiesWanted} copies: ${thin}`);
+  if (blobsInOneZone(view) > 0) warnings.push(`blobs in only one zone: ${blobsInOneZone(view)}`);
   const unreadable = lost > 0 ? await unreadableFiles(life, running) : [];
   return { members: listed, copiesWanted: view.copiesWanted, copies, problems, warnings, unreadable };
 }
 
 /** For `synod health`, which judges the quorum and the quota of the group itself. It names no file, because every user may ask. */
 export async function blobFindings(question: HealthQuestion): Promise<HealthFinding[]> {
-  const { listed, view, running, lost, thin } = await assess(question);
+  const { absent, view, running, lost, thin } = await assess(question);
   const wait = '`synod files health` shows the copies, and `synod health --wait` waits for them.';
   const room = lackOfRoom(view, running);
-  const idle = listed.filter(({ state }) => state === 'no files' || state === 'down').map(({ name }) => name);
+  const idle = absent.filter(({ state }) => state !== 'leaving').map(({ name }) => name);
+  const inOneZone = blobsInOneZone(view);
   const isSupposed = question.without.length > 0;
   const blobsHave = (count: number): string =>
     `${counted(count, 'blob')} ${isSupposed ? 'would have' : count === 1 ? 'has' : 'have'}`;
@@ -84,6 +97,7 @@ export async function blobFindings(question: HealthQuestion): Promise<HealthFind
       ),
     idle.length > 0 && degraded(`Files have no working disk at ${listText(idle)}.`, wait),
     thin > 0 && degraded(`Files: ${blobsHave(thin)} fewer than ${view.copiesWanted} copies.`, wait),
+    inOneZone > 0 && degraded(`Files: ${blobsHave(inOneZone)} copies in only one zone.`, wait),
   ].filter((finding) => finding !== false);
 }
 
@@ -112,9 +126,13 @@ async function assess({ life, members, without }: HealthQuestion) {
   listed.sort((a, b) => a.name.localeCompare(b.name));
   const lost = blobsBelow(copies, 1);
   const thin = blobsBelow(copies, view.copiesWanted) - lost;
-  const isCalm = off.length + lost === 0 && listed.every(({ state }) => state === 'up');
+  const witnesses = members
+    .filter((member) => !servesClients(member) && !view.disks.some((disk) => disk.member === member.id))
+    .map(({ id }) => id);
+  const absent = listed.filter(({ name, state }) => state !== 'up' && !witnesses.map(nameOf).includes(name));
+  const isCalm = off.length + lost + absent.length === 0;
   const isPassing = thin > 0 && isCalm && thin <= BATCH_MAX && (await copiesArrive(life));
-  return { listed, view, running, copies, lost, thin: isPassing ? 0 : thin };
+  return { listed, absent, witnesses, off, view, running, copies, lost, thin: isPassing ? 0 : thin };
 }
 
 /** In a busy store the newest blobs always lack a copy. That is healthy if those that lack one now get it soon. */

@@ -30,6 +30,8 @@ const GAVE_WAY = {
     "old trash gave way, because the disks of blobs are full: shorten the bucket's --trash, or add space",
 } as const;
 
+type DiskOwner = Pick<KeeperPorts, 'member' | 'zone'>;
+
 export class ThreadKeeper {
   readonly files: FileAccess = {
     ask: async (kind, question) => (await this.whenOpen()).ask(kind, question),
@@ -52,8 +54,8 @@ export class ThreadKeeper {
     this.log = log;
   }
 
-  async keep(member: string, disk: Omit<BlobDiskOptions, 'failed'>): Promise<void> {
-    const keeper = await BlobKeeper.open(this.ports(member, disk));
+  async keep(owner: DiskOwner, disk: Omit<BlobDiskOptions, 'failed'>): Promise<void> {
+    const keeper = await BlobKeeper.open(this.ports(owner, disk));
     this.keeper = keeper;
     this.firstDisks = untilEnoughDisks(keeper);
     setInterval(
@@ -78,11 +80,11 @@ export class ThreadKeeper {
     return this.calls.move(answer);
   }
 
-  private ports(member: string, disk: Omit<BlobDiskOptions, 'failed'>): KeeperPorts {
+  private ports(owner: DiskOwner, disk: Omit<BlobDiskOptions, 'failed'>): KeeperPorts {
     const { calls } = this;
     const { remote } = calls;
     return {
-      member,
+      ...owner,
       tuning: BLOB_TUNING,
       state: remote as FileStatePort,
       disk: new NodeBlobDisk({

@@ -4,6 +4,7 @@ import { type MemberId, unreachable } from '@synod/consensus';
 import type { MovedSession } from '../moving/session-state.ts';
 import type { PostgresPeerRequest, SqlSessionRequest } from '../roles/peers.ts';
 import type { Supervisor } from '../roles/supervisor.ts';
+import { sendBaseCopy } from '../roles/witness.ts';
 import { PRIMARY_WAIT_MS, QUESTION_MS, RETRY_FIRST_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
@@ -15,7 +16,7 @@ export interface SessionUpstream {
   readonly reign: number | undefined;
 }
 
-type Question = Exclude<PostgresPeerRequest, SqlSessionRequest>;
+type Question = Exclude<PostgresPeerRequest, SqlSessionRequest | { kind: 'base' }>;
 
 export class PrimaryRouter {
   readonly supervisor: Supervisor;
@@ -67,7 +68,8 @@ export class PrimaryRouter {
     try {
       const request = await inTime(peer.nextJson<PostgresPeerRequest>(), STARTUP_TIMEOUT_MS, 'the request');
       if (request.kind !== 'session') {
-        peer.sendJson(await this.answer(request));
+        if (request.kind === 'base') await sendBaseCopy(this.supervisor.parts, peer);
+        else peer.sendJson(await this.answer(request));
         hangUp(stream);
         return;
       }

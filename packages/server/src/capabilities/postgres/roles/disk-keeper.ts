@@ -4,7 +4,7 @@ import { rm, statfs } from 'node:fs/promises';
 import { NEAR_FACTOR } from '../../../disk/limits.ts';
 import { spaceIn } from '../../../disk/volume-space.ts';
 import { archiveBytes, newBaseName } from '../log/archive-image.ts';
-import { databaseOf, lastTimeline } from '../log/log-state.ts';
+import { type BaseCopy, databaseOf, lastTimeline, type WalLogState } from '../log/log-state.ts';
 import { SEGMENT_BYTES } from '../log/positions.ts';
 import { takeBaseCopy } from '../server/base-copy.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
@@ -21,6 +21,18 @@ import type { RoleParts } from './role-parts.ts';
 const SIZE = 'select sum(pg_database_size(oid)) from pg_database';
 
 export type CopyPurpose = keyof typeof REBASE_AFTER;
+
+/** @param since where the log stood when the base copy was new */
+export function isRebaseDue(
+  purpose: CopyPurpose,
+  state: WalLogState,
+  base: BaseCopy,
+  since: { readonly lsn: number; readonly timeline: number },
+): boolean {
+  const { walBytes, share } = REBASE_AFTER[purpose];
+  const timelines = lastTimeline(databaseOf(state)).id - since.timeline;
+  return state.endLsn - since.lsn > Math.max(walBytes, share * base.bytes) || timelines > REBASE_TIMELINES;
+}
 
 export class DiskKeeper {
   private readonly parts: RoleParts;
@@ -61,14 +73,11 @@ export class DiskKeeper {
     const { state, base } = this.parts.archive.content;
     if (this.copying !== undefined || base === undefined) return;
     if (purpose === 'archive' && performance.now() < this.retryAtMs) return;
-    const after = REBASE_AFTER[purpose];
     // A copy that was taken under load, or by a standby that lagged, lacks changes from long before its end.
     const sinceLsn = purpose === 'backup' ? base.startLsn : Math.max(base.endLsn, this.copied.lsn);
-    const walBytes = state.endLsn - sinceLsn;
-    const timelines = lastTimeline(databaseOf(state)).id - Math.max(base.timeline, this.copied.timeline);
-    const isDue =
-      walBytes > Math.max(after.walBytes, after.share * base.bytes) || timelines > REBASE_TIMELINES;
-    if (!isDue && !(this.isNearFloor && walBytes > 0)) return;
+    const timeline = Math.max(base.timeline, this.copied.timeline);
+    const isDue = isRebaseDue(purpose, state, base, { lsn: sinceLsn, timeline });
+    if (!isDue && !(this.isNearFloor && state.endLsn > sinceLsn)) return;
     this.copying = this.copy(server, isInLog, isDue).finally(() => {
       this.copying = undefined;
     });

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
 import type { MemberStreams } from '../../../groups/groups-api.ts';
 import type { ArchivePosition } from '../log/archive-image.ts';
+import type { BaseCopy } from '../log/log-state.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import type { BuildFacts } from '../server/builds.ts';
 import { RETRY_FIRST_MS, SLOW_DISK_MS } from '../settings/limits.ts';
@@ -24,6 +25,8 @@ export type PostgresPeerRequest =
   | { readonly kind: 'report' }
   /** A member of the previous release answers with an error, and gets whole snapshots. */
   | { readonly kind: 'position' }
+  /** A witness asks. The answer is a BaseCopy, and its file follows. */
+  | { readonly kind: 'base' }
   | { readonly kind: 'cancel'; readonly key: string }
   | { readonly kind: 'handOver'; readonly to: MemberId | undefined }
   /** After the answer, the stream carries the session. */
@@ -41,7 +44,7 @@ export const ROLES = [
 ] as const;
 
 export interface PostgresReport {
-  readonly role: (typeof ROLES)[number];
+  readonly role: (typeof ROLES)[number] | 'witness';
   readonly version: string;
   /** Undefined: the member runs an earlier release. */
   readonly build?: BuildFacts | undefined;
@@ -52,6 +55,8 @@ export interface PostgresReport {
   readonly hasRestored: boolean;
   /** How far its PostgreSQL has come in the WAL. */
   readonly lsn: number;
+  /** That of its archive, if it would send it to a witness. */
+  readonly base?: BaseCopy | undefined;
   readonly freeBytes: number;
   readonly problem: string | undefined;
 }

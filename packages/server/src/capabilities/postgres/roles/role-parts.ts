@@ -33,7 +33,7 @@ export interface RoleParts extends ReignPorts {
   readonly stopped: AbortSignal;
 }
 
-export function otherVoters({ replica, self }: RoleParts): MemberId[] {
+export function otherVoters({ replica, self }: Pick<RoleParts, 'replica' | 'self'>): MemberId[] {
   return replica.status().membership.voters.filter((id) => id !== self);
 }
 

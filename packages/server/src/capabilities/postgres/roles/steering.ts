@@ -21,13 +21,10 @@ export async function steer(parts: RoleParts, own: PostgresReport): Promise<numb
   const { replica, archive, peers, self } = parts;
   const { role, transferring } = replica.status();
   if (role !== 'leader' || transferring || reigns(own.role) || !(await catchUp(replica))) return undefined;
-  const { reign, primary = self, phase } = archive.state;
+  const { reign, primary = self } = archive.state;
   // An election alone is no reason to end all sessions.
   if (otherVoters(parts).includes(primary) && reigns((await peers.report(primary, SIGN_OF_LIFE_MS))?.role)) {
-    // The log stands still during a transfer. A primary that lags proposes through this member until it has caught up.
-    const { progress, commitIndex } = replica.status();
-    const hasCaughtUp = progress.some(({ id, matchIndex }) => id === primary && matchIndex >= commitIndex);
-    if (hasCaughtUp && phase !== 'draining') replica.transferLeadership(primary);
+    followPrimary(parts, primary);
     return undefined;
   }
   const better = await betterChoice(parts, own);
@@ -36,13 +33,48 @@ export async function steer(parts: RoleParts, own: PostgresReport): Promise<numb
   return undefined;
 }
 
+/** A witness leads only until it finds a member with a server. The transfer brings that member up to date first (W6). */
+export async function steerAsWitness(
+  parts: Pick<RoleParts, 'replica' | 'archive' | 'peers' | 'self' | 'reaches'>,
+): Promise<void> {
+  const { replica, archive, peers } = parts;
+  const { role, transferring } = replica.status();
+  if (role !== 'leader' || transferring || !(await catchUp(replica))) return;
+  const { primary, successor } = archive.state;
+  const others = await Promise.all(
+    otherVoters(parts)
+      .filter(parts.reaches)
+      .map(async (id) => ({ id, report: await peers.report(id, QUESTION_MS) })),
+  );
+  const reigning = others.find(({ id, report }) => id === primary && reigns(report?.role));
+  if (reigning !== undefined) return followPrimary(parts, reigning.id);
+  const choices = others.flatMap(({ id, report }) =>
+    report === undefined || report.role === 'witness' || report.isStopping
+      ? []
+      : { id, merit: Number(report.role === 'standby') + Number(report.isFit) * (id === successor ? 2 : 1) },
+  );
+  const [best] = choices.sort((a, b) => b.merit - a.merit);
+  if (best !== undefined) replica.transferLeadership(best.id);
+}
+
+/** The log stands still during a transfer. A primary that lags proposes through this member until it has caught up. */
+function followPrimary(
+  { replica, archive }: Pick<RoleParts, 'replica' | 'archive'>,
+  primary: MemberId,
+): void {
+  const { progress, commitIndex } = replica.status();
+  const hasCaughtUp = progress.some(({ id, matchIndex }) => id === primary && matchIndex >= commitIndex);
+  if (hasCaughtUp && archive.state.phase !== 'draining') replica.transferLeadership(primary);
+}
+
 async function betterChoice(parts: RoleParts, own: PostgresReport): Promise<MemberId | undefined> {
   const { archive, peers } = parts;
   const others = otherVoters(parts);
   if (foundedDatabase(archive.state) === undefined) {
     if (own.hasRestored) return undefined;
     const isBetter = (other: PostgresReport): boolean =>
-      other.hasRestored || (own.problem !== undefined && other.problem === undefined);
+      other.hasRestored ||
+      (own.problem !== undefined && other.problem === undefined && other.role !== 'witness');
     return (await peers.select(others, isBetter, QUESTION_MS))[0];
   }
   const [successor] = await peers.select(

@@ -103,6 +103,7 @@ export class Supervisor {
       isStopping,
       hasRestored: role === 'waiting' && hasRestored(parts),
       lsn,
+      base: parts.archive.content.base,
       freeBytes: disk.freeBytes,
       problem,
     };

@@ -1,0 +1,42 @@
+/** Opens PostgreSQL's group with its archive, in the same way at a member with a server and at a witness. */
+import { join } from 'node:path';
+import type { GroupLog, GroupLogOptions, Groups } from '../../../groups/groups-api.ts';
+import { LOG_TRIMMING, SLOW_DISK_MS, THRIFTY_INTERVAL_MS } from '../settings/limits.ts';
+import { GROUP_NAME } from '../settings/settings.ts';
+import { type ArchiveEvents, WalArchive } from './archive.ts';
+import { archiveBytes } from './archive-image.ts';
+
+/** Undefined: it cannot be read, and the group is down. */
+export function openArchive(
+  groups: Groups,
+  home: string,
+  events: Omit<ArchiveEvents, 'failed'>,
+): WalArchive | undefined {
+  const fail = (verb: string, { message }: Error): void =>
+    groups.takeDown(
+      GROUP_NAME,
+      `PostgreSQL's archive in ${home} cannot be ${verb} (${message}). Free space or repair the disk`,
+    );
+  try {
+    return new WalArchive(join(home, 'archive'), { ...events, failed: (error) => fail('written', error) });
+  } catch (error) {
+    fail('read', error as Error);
+    return undefined;
+  }
+}
+
+export function openArchiveGroup(
+  groups: Groups,
+  archive: WalArchive,
+  listeners: Pick<GroupLogOptions, 'hear' | 'observe'>,
+): Promise<GroupLog | undefined> {
+  return groups.openLog({
+    ...listeners,
+    name: GROUP_NAME,
+    machine: archive,
+    stateBytes: () => archiveBytes(archive.content),
+    trimming: LOG_TRIMMING,
+    thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
+    diskTimeoutMs: SLOW_DISK_MS,
+  });
+}

@@ -1,0 +1,174 @@
+/**
+ * A witness in PostgreSQL's group. It keeps the archive, so that it can bring a member up to date that lacks acknowledged WAL.
+ * It proposes nothing, and passes leadership on (W6).
+ */
+import { createReadStream } from 'node:fs';
+import { open, rm } from 'node:fs/promises';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
+import type { MemberId } from '@synod/consensus';
+import { syncPath } from '@synod/network/files/durable-files.ts';
+import { NEAR_FACTOR } from '../../../disk/limits.ts';
+import { newBaseName } from '../log/archive-image.ts';
+import type { BaseCopy } from '../log/log-state.ts';
+import { catchUp } from '../replication/reign.ts';
+import {
+  ARCHIVE_SYNC_BYTES,
+  PIECE_BYTES,
+  QUESTION_MS,
+  REBASE_RETRY_MS,
+  RECLAIM_CHECK_MS,
+  RETRY_FIRST_MS,
+  STALL_MS,
+  WATCH_MS,
+} from '../settings/limits.ts';
+import { GROUP_NAME } from '../settings/settings.ts';
+import { inTime } from '../waiting/changes.ts';
+import type { MessageStream } from '../wire/message-stream.ts';
+import { isRebaseDue } from './disk-keeper.ts';
+import type { PostgresPeerRequest, PostgresReport } from './peers.ts';
+import { otherVoters, type RoleParts } from './role-parts.ts';
+import { steerAsWitness } from './steering.ts';
+
+export type WitnessParts = Pick<
+  RoleParts,
+  'self' | 'replica' | 'archive' | 'peers' | 'reaches' | 'disk' | 'changes' | 'log' | 'stopped'
+>;
+
+export class Witness {
+  /** Resolves after `parts.stopped`, when nothing more is written. */
+  readonly ended: Promise<unknown>;
+  private readonly parts: WitnessParts;
+
+  constructor(parts: WitnessParts) {
+    this.parts = parts;
+    this.ended = Promise.all([this.keepSteering(), this.keepBaseCopyNew()]);
+  }
+
+  async answer({ kind }: PostgresPeerRequest): Promise<unknown> {
+    const { archive, disk } = this.parts;
+    if (kind === 'position') return (await archive.durablePosition()) ?? null;
+    if (kind !== 'report') throw new Error('this member is a witness, and runs no PostgreSQL');
+    return {
+      role: 'witness',
+      version: '',
+      isFit: false,
+      isStopping: false,
+      hasRestored: false,
+      lsn: archive.state.endLsn,
+      freeBytes: disk.figures(GROUP_NAME).freeBytes,
+      problem: undefined,
+    } satisfies PostgresReport;
+  }
+
+  private async keepSteering(): Promise<void> {
+    const { stopped, changes, replica } = this.parts;
+    while (!stopped.aborted) {
+      await steerAsWitness(this.parts);
+      await changes.next(replica.status().role === 'leader' ? RETRY_FIRST_MS : WATCH_MS);
+    }
+  }
+
+  /** The archive drops only WAL that is older than its base copy. A witness cannot take a copy, so it fetches one. */
+  private async keepBaseCopyNew(): Promise<void> {
+    const { stopped, changes, log } = this.parts;
+    for (let dueMs = 0; !stopped.aborted; await changes.next(RECLAIM_CHECK_MS)) {
+      if (performance.now() < dueMs) continue;
+      dueMs = performance.now() + RECLAIM_CHECK_MS;
+      await this.renewBaseCopy().catch(({ message }: Error) => {
+        dueMs = performance.now() + REBASE_RETRY_MS;
+        if (!stopped.aborted)
+          log.warn(`could not fetch a base copy of PostgreSQL, and tries again later: ${message}`);
+      });
+    }
+  }
+
+  private async renewBaseCopy(): Promise<void> {
+    const { archive, peers, disk } = this.parts;
+    const { state, base: own } = archive.content;
+    const { freeBytes, floorBytes } = disk.figures(GROUP_NAME);
+    const isNearFloor = freeBytes < NEAR_FACTOR * floorBytes;
+    if (
+      own === undefined ||
+      !(isNearFloor || isRebaseDue('archive', state, own, { lsn: own.endLsn, timeline: own.timeline }))
+    )
+      return;
+    const offers = await Promise.all(
+      otherVoters(this.parts).map(async (member) => {
+        const base = (await peers.report(member, QUESTION_MS))?.base;
+        return base !== undefined && base.startLsn > own.startLsn && base.bytes < freeBytes
+          ? [{ member, base }]
+          : [];
+      }),
+    );
+    const [newest] = offers.flat().sort((a, b) => b.base.startLsn - a.base.startLsn);
+    if (newest !== undefined) await this.fetchBaseCopy(newest.member, isNearFloor ? 0 : undefined);
+  }
+
+  private async fetchBaseCopy(member: MemberId, spareWalBytes: number | undefined): Promise<void> {
+    const { archive, peers, replica, log, stopped } = this.parts;
+    const [base, peer] = await peers.open<BaseCopy>(member, { kind: 'base' }, QUESTION_MS);
+    const name = newBaseName();
+    const path = archive.files.pathOf(name);
+    const unpin = archive.pin();
+    try {
+      await receiveFile(peer, path, base.bytes, stopped);
+      await syncPath(archive.files.directory);
+      // The checksum of gzip shows whether the other member's file was sound.
+      await pipeline(createReadStream(path), createGunzip().resume(), { signal: stopped });
+      // The other member had applied the copy's WAL. So this member has it too, once it has caught up.
+      if (!(await catchUp(replica))) throw new Error('there is no quorum');
+    } catch (error) {
+      await rm(path, { force: true });
+      throw error;
+    } finally {
+      peer.stream.destroy();
+      unpin();
+    }
+    await archive.adoptBase(name, base, spareWalBytes);
+    log.info('fetched a new base copy of PostgreSQL', { bytes: base.bytes });
+  }
+}
+
+/** Answers the request `base`. */
+export async function sendBaseCopy(
+  { archive }: Pick<RoleParts, 'archive'>,
+  peer: MessageStream,
+): Promise<void> {
+  const { files, content } = archive;
+  const { base, baseName } = content;
+  if (base === undefined) throw new Error('this member has no base copy yet');
+  const unpin = archive.pin();
+  try {
+    await files.written();
+    peer.sendJson(base);
+    for await (const piece of createReadStream(files.pathOf(baseName), { highWaterMark: PIECE_BYTES }))
+      await inTime(peer.send(piece), STALL_MS, 'sending a piece of the base copy');
+  } finally {
+    unpin();
+  }
+}
+
+async function receiveFile(
+  peer: MessageStream,
+  path: string,
+  bytes: number,
+  stopped: AbortSignal,
+): Promise<void> {
+  const file = await open(path, 'wx', 0o600);
+  try {
+    for (let done = 0; done < bytes; ) {
+      stopped.throwIfAborted();
+      const piece = await inTime(
+        peer.take(Math.min(PIECE_BYTES, bytes - done)),
+        STALL_MS,
+        'a piece of the copy',
+      );
+      await file.appendFile(piece);
+      done += piece.length;
+      if (done % ARCHIVE_SYNC_BYTES === 0 || done === bytes) await file.datasync();
+    }
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,111 @@
+/** PostgreSQL's group at a witness, which needs none of PostgreSQL's programs. */
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { setTimeout as delay } from 'node:timers/promises';
+import { memberId } from '@synod/consensus';
+import { refuseOwnData } from '../../contract/witness.ts';
+import { groupDirectory } from '../../groups/group-directory.ts';
+import type { GroupLog } from '../../groups/groups-api.ts';
+import type { Host, Protocol } from '../../host/host.ts';
+import type { WalArchive } from './log/archive.ts';
+import { openArchive, openArchiveGroup } from './log/archive-group.ts';
+import { hangUp } from './proxy/router.ts';
+import { type PostgresPeerRequest, PostgresPeers, STREAM_NAME } from './roles/peers.ts';
+import { Witness } from './roles/witness.ts';
+import { RETRY_LAST_MS, STARTUP_TIMEOUT_MS } from './settings/limits.ts';
+import { GROUP_NAME } from './settings/settings.ts';
+import { Changes, inTime } from './waiting/changes.ts';
+import { MessageStream } from './wire/message-stream.ts';
+import { fatal } from './wire/messages.ts';
+
+export class PostgresWitness implements Protocol {
+  private readonly host: Host;
+  private readonly peers: PostgresPeers;
+  private readonly changes = new Changes();
+  private readonly stopping = new AbortController();
+  /** While the group is open. */
+  private running: { readonly group: GroupLog; readonly witness: Witness } | undefined;
+  /** Of the last time that the group was open. */
+  private ended: Promise<void> | undefined;
+
+  constructor(host: Host) {
+    this.host = host;
+    this.peers = new PostgresPeers(host.streams);
+  }
+
+  async prepare(): Promise<void> {
+    const directory = join(groupDirectory(this.host.config.dataDirectory, GROUP_NAME), 'server');
+    if (existsSync(directory)) refuseOwnData('a PostgreSQL server', directory);
+  }
+
+  async listen(): Promise<void> {}
+
+  serve(): void {
+    this.host.streams.serve(STREAM_NAME, (stream) => void this.accept(stream));
+    void this.keepGroupOpen();
+  }
+
+  async stop(): Promise<void> {
+    this.stopping.abort();
+    await this.running?.group.close();
+    await this.ended;
+  }
+
+  private async keepGroupOpen(): Promise<void> {
+    const { groups } = this.host;
+    const { signal } = this.stopping;
+    while ((await groups.untilFounded(GROUP_NAME)) && !signal.aborted) {
+      const archive = openArchive(groups, groups.directoryOf(GROUP_NAME), {
+        changed() {},
+        positionAt: (member) => this.peers.position(member),
+      });
+      if (archive === undefined) await delay(RETRY_LAST_MS, undefined, { signal }).catch(() => {});
+      else await this.runGroup(archive);
+    }
+  }
+
+  private async runGroup(archive: WalArchive): Promise<void> {
+    const { host, peers, changes } = this;
+    const group = await openArchiveGroup(host.groups, archive, {
+      observe: ({ kind }) => kind === 'roleChanged' && changes.notify(),
+    });
+    if (group === undefined || group.closing.aborted || this.stopping.signal.aborted)
+      return archive.abandon();
+    const { replica, closing: stopped } = group;
+    const self = memberId(host.service.memberId);
+    const witness = new Witness({
+      self,
+      replica,
+      archive,
+      peers,
+      changes,
+      stopped,
+      reaches: (member) => host.reaches(member),
+      disk: host.disk,
+      log: host.log,
+    });
+    this.running = { group, witness };
+    this.ended = once(stopped, 'abort').then(async () => {
+      this.running = undefined;
+      changes.notify();
+      await witness.ended;
+      await (this.stopping.signal.aborted ? archive.close() : archive.abandon());
+    });
+    await this.ended;
+  }
+
+  private async accept(stream: Duplex): Promise<void> {
+    const { running } = this;
+    if (running === undefined) return void stream.destroy();
+    const peer = new MessageStream(stream);
+    try {
+      const request = await inTime(peer.nextJson<PostgresPeerRequest>(), STARTUP_TIMEOUT_MS, 'the request');
+      peer.sendJson(await running.witness.answer(request));
+      hangUp(stream);
+    } catch (error) {
+      hangUp(stream, fatal(error as Error));
+    }
+  }
+}

@@ -1,0 +1,37 @@
+/** `--zone`, `--leader-rank` and `--witness`, and the flags that a witness must not have. */
+import { refuse } from '../flags/config-problem.ts';
+import { booleanOf, countOf, invalid } from '../flags/flag-values.ts';
+import type { MemberConfig } from '../host/member-config.ts';
+import { FLAGS, type WorkingFlagName } from './flags.ts';
+import type { Values } from './values.ts';
+
+const NO_CLIENTS = 'a witness serves no clients. For its health and metrics, use --listen-metrics-urls';
+const PORTS_OF_WITNESS = ['listen-peer-urls', 'listen-metrics-urls'];
+
+export function siteFlags(values: Values): Pick<MemberConfig, 'zone' | 'leaderRank' | 'isWitness'> {
+  const zone = values.of('zone');
+  if (!/^[\w.-]{0,63}$/.test(zone.text))
+    invalid(zone, 'it must have at most 63 letters, digits, dots, hyphens and underscores');
+  const isWitness = booleanOf(values.of('witness'));
+  const leaderRank = isWitness ? 0 : countOf(values.of('leader-rank'), 0);
+  if (isWitness) refuseContradictions(values);
+  return { leaderRank, ...(zone.text !== '' && { zone: zone.text }), ...(isWitness && { isWitness }) };
+}
+
+function refuseContradictions(values: Values): void {
+  const contradict = (name: WorkingFlagName, reason: string): never =>
+    refuse(`${values.of(name).origin} contradicts --witness: ${reason}.`);
+  for (const name of Object.keys(FLAGS) as WorkingFlagName[]) {
+    const isForClients = /^(listen-.*|advertise-client)-urls$/.test(name) && !PORTS_OF_WITNESS.includes(name);
+    if (isForClients && values.hasText(name)) contradict(name, NO_CLIENTS);
+  }
+  if (values.hasText('leader-rank') && countOf(values.of('leader-rank'), 0) > 0)
+    contradict('leader-rank', 'a witness has rank 0. Leave the flag out');
+  if (values.hasText('backup-target'))
+    contradict('backup-target', 'a witness has no files to back up. Give it to the other members');
+  if (booleanOf(values.of('force-new-cluster')))
+    contradict(
+      'force-new-cluster',
+      'a witness cannot go on alone. Start it with the flags of an ordinary member',
+    );
+}

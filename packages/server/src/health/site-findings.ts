@@ -1,0 +1,37 @@
+/** Whether the cluster would outlast the loss of a zone. Only members that run tell their zones. */
+import { majoritySize } from '@synod/consensus';
+import type { MemberSite } from '@synod/dashboard/glance/verdict.ts';
+import { counted } from '@synod/dashboard/text/quantities.ts';
+import { type HealthFinding, warning } from '../host/health.ts';
+import { among, idsOf, type Survey } from './survey.ts';
+
+export function sitesIn({ listed }: Survey): MemberSite[] {
+  return listed.flatMap(({ name, report }) =>
+    report?.zone !== undefined || report?.isWitness
+      ? { name, zone: report.zone, isWitness: report.isWitness === true }
+      : [],
+  );
+}
+
+export function* siteFindings(survey: Survey): Generator<HealthFinding> {
+  const { voters, listed } = survey;
+  for (const [zone, members] of Map.groupBy(among(listed, voters), ({ report }) => report?.zone))
+    if (
+      zone !== undefined &&
+      voters.length > 1 &&
+      voters.length - members.length < majoritySize(voters.length)
+    )
+      yield warning(
+        `Zone ${zone} has ${members.length} of ${counted(voters.length, 'voter')}, so the cluster stops if it is lost.`,
+        'Give both sites the same number of voters, and add a witness in a third place.',
+      );
+  const serving = listed.filter(({ report }) => report !== undefined && !report.isWitness);
+  const zoneless = serving.filter(({ report }) => report?.zone === undefined);
+  // Two members beside a witness are two sites, with or without names.
+  const needsZones = zoneless.length < serving.length || (serving.length > 2 && sitesIn(survey).length > 0);
+  if (needsZones && zoneless.length > 0)
+    yield warning(
+      `\`--zone\` is missing at ${survey.namesOf(idsOf(zoneless))}, so copies that should be at two sites may be at one.`,
+      'Give every member the name of its site.',
+    );
+}

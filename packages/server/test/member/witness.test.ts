@@ -1,0 +1,63 @@
+/** Two sites and a witness, in one process. The drills `lose-site` and `lose-site-of-two` add PostgreSQL and real losses. */
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { persistently } from '@synod/network/test/until.ts';
+import { clientOf } from '../capabilities/consul/consul-client.ts';
+import { run } from '../cli/client/recorded-terminal.ts';
+import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { TestCluster, type TestMember } from './test-cluster.ts';
+
+const files = CAPABILITY_CLIENTS['files']!;
+const consul = CAPABILITY_CLIENTS['consul']!;
+
+/** For its next start. */
+function makeWitness({ config }: TestMember): void {
+  const { keys, queues } = config.capabilities;
+  const withoutClients = { listenClientUrls: [], advertiseClientUrls: [], capabilities: { keys, queues } };
+  Object.assign(config, { ...withoutClients, isWitness: true, leaderRank: 0 });
+}
+
+async function says({ running }: TestMember, line: string, code: number, text: RegExp): Promise<void> {
+  await persistently(async () => {
+    const ran = await run([`--endpoints=127.0.0.1:${running!.clientPorts[0]}`, ...line.split(' ')]);
+    assert.match(ran.stdout + ran.stderr, text);
+    assert.equal(ran.code, code);
+  });
+}
+
+for (const protocol of PROTOCOLS)
+  test(`a witness votes, holds no blobs, and gets no clients, on ${protocol}`, {
+    timeout: 180_000,
+  }, async (t) => {
+    const options = { ...files.options, ...consul.options, metricsUrls: ['http://127.0.0.1:0'] };
+    const cluster = await TestCluster.create(t, { ...options, protocol, electionTimeoutMs: 1_000 });
+    const [m1, m2, witness] = cluster.members as [TestMember, TestMember, TestMember];
+    Object.assign(m1.config, { zone: 'east' });
+    Object.assign(m2.config, { zone: 'west' });
+    makeWitness(witness);
+    await cluster.startAll();
+    await persistently(() => files.write(m1, 'thing'));
+
+    await says(m1, 'health --wait', 0, /^Healthy.*loss of 1 member[\s\S]*^files +m[12] +3 of 3/m);
+    await says(m1, 'health -w json', 0, /"name":"m2","zone":"west".*"name":"m3","isWitness":true/);
+    await says(m1, 'health --without m3', 0, /^Yes/);
+    await says(m1, 'health --without m2', 1, /Files could not be written/);
+    await says(m1, 'files health', 0, /m3.*no files/);
+    await says(m1, 'top --once --interval 100ms', 0, /^m3 +witness/m);
+    assert.ok(!existsSync(join(witness.config.dataDirectory, 'groups/files-blobs')));
+    assert.equal(
+      (await fetch(`http://127.0.0.1:${witness.running!.metricsPorts[0]}/health/cluster`)).status,
+      200,
+    );
+    for (const path of ['/v1/agent/members', '/v1/status/peers'])
+      assert.equal(JSON.parse((await clientOf(m1).send(path)).text).length, 2, path);
+
+    await cluster.stop(m2);
+    await persistently(() => files.read(m1, 'thing'));
+    await persistently(() => assert.rejects(files.write(m1, 'other'), /a witness holds none/));
+    makeWitness(m2);
+    await assert.rejects(cluster.start(m2), /cannot become a witness, because it has copies of files/);
+  });
