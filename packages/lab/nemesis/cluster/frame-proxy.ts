@@ -24,6 +24,7 @@ import {
 } from '../../../server/src/transport/handshake.ts';
 import type { Access } from '../../harness/everything-on.ts';
 import type { Address, Machine } from './machines.ts';
+import { pacedBy, type Wire } from './wire.ts';
 
 /** Gets each encoded frame in place of the receiver. */
 export type Tamper = (frame: Buffer, flow: Flow) => void;
@@ -41,6 +42,8 @@ const carriers = new WeakMap<Socket, Socket>();
 export class FrameProxy {
   tamper: Tamper | undefined;
   slowness: Slowness | undefined;
+  /** Undefined: this direction between two members is perfect. */
+  wireOf: ((flow: Flow) => Wire | undefined) | undefined;
   readonly flows = new Set<Flow>();
   private readonly secureContext: SecureContext | undefined;
 
@@ -121,6 +124,7 @@ export class Flow {
   private readonly proxy: FrameProxy;
   private readonly reader = new PeerFrameReader();
   private readonly waiting: { readonly dueMs: number; readonly act: () => void }[] = [];
+  private readonly paced = pacedBy(() => this.proxy.wireOf?.(this));
   private handshakeBytesLeft: number;
   private passesClose = true;
   /** When a slow link has sent all that it has taken. */
@@ -134,14 +138,22 @@ export class Flow {
     ends.source.on('data', (chunk: Buffer) => this.read(chunk));
     ends.source.on('close', () => {
       proxy.flows.delete(this);
-      if (this.passesClose) this.enqueue(0, () => ends.sink.destroySoon());
+      if (this.passesClose) this.enqueue(0, () => this.paced.end());
     });
+    this.paced
+      .on('data', (bytes: Buffer) => ends.sink.writable && ends.sink.write(bytes))
+      .on('drain', () => ends.source.resume())
+      .on('end', () => ends.sink.destroySoon());
   }
 
   /** Keeps the order: later bytes wait for these. */
   send(bytes: Buffer, delayMs = 0): void {
-    const { sink } = this.ends;
-    this.enqueue(delayMs + this.travelMs(bytes), () => sink.writable && sink.write(bytes));
+    const { paced, proxy, ends } = this;
+    this.enqueue(delayMs + this.travelMs(bytes) + (proxy.wireOf?.(this)?.delayMs ?? 0), () => {
+      if (paced.writable) paced.write(bytes);
+      // A thin wire holds the sender up.
+      if (paced.writableNeedDrain) ends.source.pause();
+    });
   }
 
   /** Both members get a TCP reset. */

@@ -1,8 +1,12 @@
 /** Faults of the proxy between members. Each takes effect if it touches a frame or a connection. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Flow, Tamper } from '../cluster/frame-proxy.ts';
+import { Wire } from '../cluster/wire.ts';
 import type { Fault, Scene } from './fault.ts';
 import { chooseLinks, type Link } from './links.ts';
+
+/** Members need some seconds to adapt to a link, so these faults last longer than the others. */
+const WIRE_DURATION_FACTOR = 3;
 
 export const FRAME_FAULTS: readonly Fault[] = [
   tampering('partition', [100], ({ random, durationMs }) => {
@@ -36,6 +40,11 @@ export const FRAME_FAULTS: readonly Fault[] = [
     flow.send(garbled);
   }),
   tampering('reset', [1, 10], () => (_, flow) => flow.reset()),
+  wiring('thin-link', ({ random }) => ({
+    bytesPerMs: random.pick([16, 64, 250, 1_250]),
+    delayMs: random.pick([0, 20]),
+  })),
+  wiring('long-link', ({ random }) => ({ delayMs: random.pick([40, 150, 300, 1_000]) })),
   {
     name: 'half-open',
     async run(scene) {
@@ -70,6 +79,26 @@ function tampering(name: string, percentages: readonly number[], prepare: (scene
       await sleep(scene.durationMs);
       cluster.proxy.tamper = undefined;
       return touched > 0;
+    },
+  };
+}
+
+/** A fault that gives some links these wires. Half of the time their connections break too, so that the handshakes meet the wires. */
+function wiring(name: string, draw: (scene: Scene) => ConstructorParameters<typeof Wire>[0]): Fault {
+  return {
+    name,
+    async run(scene) {
+      const { proxy } = scene.cluster;
+      const quality = draw(scene);
+      const isBroken = scene.random.chance(0.5);
+      const durationMs = WIRE_DURATION_FACTOR * scene.durationMs;
+      const links = chooseLinks({ ...scene, durationMs }, JSON.stringify({ ...quality, isBroken }));
+      const wires = links.map(() => new Wire(quality));
+      proxy.wireOf = (flow) => wires.find((_, at) => isOn([links[at]!], flow));
+      if (isBroken) for (const flow of proxy.flows) if (isOn(links, flow)) flow.reset();
+      await sleep(durationMs);
+      proxy.wireOf = undefined;
+      return wires.some(({ carriedBytes }) => carriedBytes > 0);
     },
   };
 }
