@@ -290,7 +290,7 @@ test('a capability has one name: for its folder, state, world, view, tests and p
   const names = CAPABILITY_NAMES.toSorted();
   assert.deepEqual(folders.sort(), names, 'capabilities/list.ts');
   // Locks are a recipe on keys. PostgreSQL needs the real server, which cannot be simulated.
-  const worlds = Object.keys(WORLDS).filter((name) => name !== 'locks');
+  const worlds = Object.keys(WORLDS).filter((name) => !['locks', 'leaders'].includes(name));
   assert.deepEqual([...worlds, 'postgres'].sort(), names, 'WORLDS');
   const missing = names
     .flatMap((name) => [

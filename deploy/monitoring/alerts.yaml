@@ -59,6 +59,12 @@ groups:
         annotations:
           summary: "{{ $labels.directory }} at {{ $labels.instance }} will reach its floor within four hours."
           description: Delete data, or enlarge the disk.
+      - alert: SynodDiskIsSlow
+        expr: avg_over_time(synod_disk_is_slow{job=~".*synod.*"}[10m]) > 0.5
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has a much slower disk than the others, and is not ready."
+          description: Take other work off the disk, or replace it.
       - alert: SynodRepaired
         expr: increase(synod_repairs_total{job=~".*synod.*"}[1h]) > 0 or (synod_repairs_total{job=~".*synod.*"} > 0 unless synod_repairs_total{job=~".*synod.*"} offset 1h)
         labels: { severity: warning }
@@ -83,7 +89,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} sees many elections."
-          description: Look for a slow disk, a slow network, or too little processor time.
+          description: Run `synod health`, and look for `hands leadership over` in the logs. Look for a slow disk, a slow network, or too little processor time.
       - alert: SynodPostgresChangesOften
         expr: max by (job) (increase(synod_postgres_takeovers_total{job=~".*synod.*"}[1h])) > 3
         for: 10m

@@ -3,6 +3,7 @@ import type { WorldKind } from './run/world-kind.ts';
 import { consulWorld } from './worlds/consul.ts';
 import { filesWorld } from './worlds/files.ts';
 import { keysWorld } from './worlds/keys.ts';
+import { leadersWorld } from './worlds/leaders.ts';
 import { locksWorld } from './worlds/locks.ts';
 import { queuesWorld } from './worlds/queues.ts';
 import { zookeeperWorld } from './worlds/zookeeper.ts';
@@ -14,6 +15,7 @@ export const WORLDS = {
   consul: consulWorld,
   queues: queuesWorld,
   files: filesWorld,
+  leaders: leadersWorld,
 } as const satisfies Record<string, WorldKind>;
 
 export type WorldName = keyof typeof WORLDS;

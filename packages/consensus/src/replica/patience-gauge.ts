@@ -18,6 +18,8 @@ const SYNC_BYTES_MAX = 1024 * 1024;
 const SYNC_WEIGHT = 1 / 4;
 /** The part of the estimate that each idle tick keeps, so that one slow write is forgotten. */
 const SYNC_KEPT_A_TICK = 0.998;
+/** A sync says nothing about the disk after this long. So one slow write does not brand an idle disk. */
+const SYNC_KNOWN_MS = 3_000;
 
 const NO_DISTANCE: RoundTrip = { smoothedMs: 0, variationMs: 0 };
 
@@ -45,6 +47,9 @@ export class PatienceGauge {
   /** See `ReplicaApi.distanceFactor`. */
   distanceFactor = 1;
   private smoothedSyncMs = 0;
+  private lastSyncMs = 0;
+  /** Ticks since the last sync ended. */
+  private syncAgeTicks = 0;
   /** Ticks that the write under way has taken. */
   private writingTicks = 0;
   private leader: MemberId | undefined;
@@ -60,8 +65,11 @@ export class PatienceGauge {
   }
 
   get syncMs(): number {
+    const isKnown = this.syncAgeTicks * this.options.tickMs < SYNC_KNOWN_MS;
+    // One fast sync shows that the disk has recovered.
+    const usualMs = isKnown ? Math.min(this.smoothedSyncMs, this.lastSyncMs) : 0;
     // The first tick may come at any time after the write began.
-    return Math.max(this.smoothedSyncMs, (this.writingTicks - 1) * this.options.tickMs);
+    return Math.max(usualMs, (this.writingTicks - 1) * this.options.tickMs);
   }
 
   /** Whether the link to the leader, or at the leader any link, was backlogged within an election timeout. */
@@ -77,6 +85,8 @@ export class PatienceGauge {
       2 * this.electionTimeoutTicks * tickMs,
     );
     this.smoothedSyncMs += (sampleMs - this.smoothedSyncMs) * SYNC_WEIGHT;
+    this.lastSyncMs = sampleMs;
+    this.syncAgeTicks = 0;
     this.writingTicks = 0;
   }
 
@@ -91,6 +101,7 @@ export class PatienceGauge {
   tick({ membership, isWriting, snapshotFrom }: TickFacts): Patience | undefined {
     const { transport, group, self, tickMs, electionTimeoutTicks: configured } = this.options;
     this.writingTicks = isWriting ? this.writingTicks + 1 : 0;
+    this.syncAgeTicks++;
     if (!isWriting) this.smoothedSyncMs *= SYNC_KEPT_A_TICK;
     const others = allMembers(membership).filter((id) => id !== self);
     const { smoothedMs, variationMs } = this.distance(membership, others);

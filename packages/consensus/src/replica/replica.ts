@@ -266,7 +266,7 @@ export class Replica implements ReplicaApi {
     return this.isLogStuck ? 'log' : undefined;
   }
 
-  /** How long this replica's disk takes for a small write, or has taken for the current one if that is longer. */
+  /** How long this replica's disk takes for a small write, or has taken for the current one if that is longer. 0 if it is idle. */
   get syncMs(): number {
     return this.patience.syncMs;
   }

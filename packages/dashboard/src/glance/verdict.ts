@@ -25,6 +25,8 @@ export interface HealthVerdict {
   readonly backupAgeSeconds?: number | undefined;
   /** Group 0 comes first. */
   readonly groups: readonly GroupVerdict[];
+  /** Undefined: a member of an earlier release has judged. */
+  readonly members?: readonly MemberVerdict[];
   /** The running members that have a zone or are witnesses. Undefined: there is none. */
   readonly sites?: readonly MemberSite[];
 }
@@ -35,11 +37,24 @@ export interface MemberSite {
   readonly isWitness: boolean;
 }
 
+/** Members are given by name. What a member has not reported is missing. */
+export interface MemberVerdict {
+  readonly name: string;
+  readonly rank?: number | undefined;
+  /** The election timeout in force, if a slow network or disk has raised it above `--election-timeout`. */
+  readonly raisedElectionTimeoutMs?: number | undefined;
+  readonly roundTripsMs: Readonly<Record<string, number>>;
+  /** The members that its messages do not reach. */
+  readonly brokenTo: readonly string[];
+}
+
 /** Members are given by name. */
 export interface GroupVerdict {
   readonly name: string;
   /** Undefined: the member that answers sees none. */
   readonly leader: string | undefined;
+  /** Sentences on why that member leads, and on whether the lead will move. */
+  readonly whyLeader?: string | undefined;
   /** The members that run, vote and keep up. */
   readonly voting: readonly string[];
   readonly voterCount: number;

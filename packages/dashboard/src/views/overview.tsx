@@ -1,9 +1,11 @@
-/** The cluster at a glance: what is wrong, the members, and their load. */
+/** The cluster at a glance: what is wrong, the members, their links and their load. */
 import { useState } from 'preact/hooks';
 import { type OverviewFacts, SAMPLE_INTERVAL_MS } from '../api/calls.ts';
 import { diagnose } from '../glance/diagnosis.ts';
 import { type GlanceMember, roleOf, siteOf } from '../glance/glance.ts';
 import { clusterFigures, EPOCH_TITLES, MEMBER_FIGURES } from '../glance/glance-figures.ts';
+import { BROKEN, leaderReasons, networkFigures } from '../glance/network-figures.ts';
+import type { HealthVerdict, MemberVerdict } from '../glance/verdict.ts';
 import type { ViewProps } from '../page/live-overview.ts';
 import { Badge, Card, Facts, Heading, Notice } from '../parts/blocks.tsx';
 import { Chart, Swatch } from '../parts/chart.tsx';
@@ -59,6 +61,7 @@ export function Overview({ overview }: ViewProps) {
           </p>
         )}
       </Card>
+      {overview.health && <Network health={overview.health} />}
       <Charts overview={overview} />
     </>
   );
@@ -100,6 +103,29 @@ function memberColumns(overview: OverviewFacts): PageColumn<GlanceMember>[] {
       }),
     ),
   ];
+}
+
+function Network({ health }: { readonly health: HealthVerdict }) {
+  const { members = [] } = health;
+  if (members.length < 2) return null;
+  const figures = networkFigures(members).map(
+    ([title, text]): PageColumn<MemberVerdict> => ({
+      title,
+      kind: 'number',
+      cell: (member) => (text(member) === BROKEN ? <Badge tone="bad">{BROKEN}</Badge> : text(member)),
+    }),
+  );
+  return (
+    <Card title="Round trips and leaders">
+      <Table
+        rows={members}
+        columns={[{ title: 'From', cell: ({ name }) => <strong>{name}</strong> }, ...figures]}
+      />
+      {leaderReasons(health).map((reason) => (
+        <p class="footnote">{reason}</p>
+      ))}
+    </Card>
+  );
 }
 
 function Charts({ overview: { members, samples } }: { readonly overview: OverviewFacts }) {

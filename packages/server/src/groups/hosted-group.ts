@@ -13,6 +13,7 @@ import {
 import {
   type Command,
   type CommandResult,
+  type CoordinationMember,
   foundersAmong,
   type GroupCommand,
   type GroupRecord,
@@ -61,6 +62,7 @@ export class HostedGroup {
   replica: Replica | undefined;
   /** Defined if the group has a store, once that is open. */
   service: CoordinationService | undefined;
+  placement: CoordinationMember['placement'] | undefined;
   check: StateCheck | undefined;
   /** Defined while this member takes part. */
   driver: GroupDriver | undefined;

@@ -163,7 +163,7 @@ export class HostedGroups implements Groups {
   }
 
   /** Undefined: this member does not host the group. */
-  partsOf(name: string): Pick<HostedGroup, 'replica' | 'service' | 'check'> | undefined {
+  partsOf(name: string): Pick<HostedGroup, 'replica' | 'service' | 'placement' | 'check'> | undefined {
     return this.groups.get(name);
   }
 

@@ -83,6 +83,7 @@ export async function openStateGroup(
   });
   outputs.connect(member);
   group.service = member.service;
+  group.placement = member.placement;
   group.check = check;
   check?.begin(member);
   events.on('roleChanged', () => member.roleChanged());

@@ -7,6 +7,7 @@ import type { Host } from '../host/host.ts';
 import type { HttpRoute, RouteHandler } from '../host/http/http-routes.ts';
 import { OwnCallError } from '../host/own-calls.ts';
 import type { HealthSources } from './member-report.ts';
+import { addPlacementMetrics } from './placement-metrics.ts';
 import { QUESTION } from './questions.ts';
 
 /** `recent` and the metrics start a new verdict when the last one is this old. */
@@ -35,6 +36,7 @@ export class HealthDesk implements ClusterHealth {
       QUESTION.capability,
       ({ name, without }) => sources().capabilities.get(name)?.health?.(without) ?? [],
     );
+    addPlacementMetrics(host.metrics, sources);
     // A scrape must not wait for other members. So it shows the verdict that the scrape before it started.
     host.metrics.gauges('synod_health_findings', 'Findings of `synod health`, by severity.', () => {
       this.refreshIfDue();
@@ -50,6 +52,14 @@ export class HealthDesk implements ClusterHealth {
   async recent(): Promise<HealthVerdict> {
     this.refreshIfDue();
     return this.last !== undefined && this.ageMs < OUTDATED_MS ? this.last.verdict : await this.refresh();
+  }
+
+  diskTrouble(): string | undefined {
+    const slow = this.sources().cluster.voterReports.slowDisk;
+    return (
+      slow &&
+      `a sync takes ${Math.round(slow.syncMs)} ms, and ${Math.round(slow.quorumSyncMs)} ms at a majority of the voters`
+    );
   }
 
   /** `done` gets why the member with this id must not be removed now, if there is a reason. */

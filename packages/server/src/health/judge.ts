@@ -11,16 +11,19 @@ import { failure, type HealthFinding } from '../host/health.ts';
 import { OwnCallError } from '../host/own-calls.ts';
 import { groupFindings, isOutOfUse } from './group-findings.ts';
 import { lagIn, memberFindings, reportedFindings } from './member-findings.ts';
-import { type HealthSources, KEEPS_UP_MS, type MemberReport } from './member-report.ts';
+import { type HealthSources, keepsUpMs, type MemberReport } from './member-report.ts';
+import { memberVerdicts } from './network-verdict.ts';
 import { findingsOf } from './own-findings.ts';
 import { QUESTION } from './questions.ts';
 import { objectionToRemoval } from './removal.ts';
 import { siteFindings, sitesIn } from './site-findings.ts';
 import { among, Survey, type SurveyedGroup, type SurveyedMember, spareOf } from './survey.ts';
+import { whyLeader } from './why-leader.ts';
 
 export { reportOf } from './member-report.ts';
 
-const REPORT_TIMEOUT_MS = KEEPS_UP_MS + 2_000;
+/** What a report may take beside the read in it. */
+const REPORT_MS = 2_000;
 const CAPABILITY_TIMEOUT_MS = 15_000;
 /** An objection to a removal counts when it has outlasted an election. */
 const OBJECTION_MS = 2_000;
@@ -62,6 +65,7 @@ export async function judge(sources: HealthSources, given: readonly string[]): P
     backupAgeSeconds: backupMs && Math.max(0, Math.round((Date.now() - backupMs) / 1000)),
     groups: used.map((group) => groupVerdict(survey, group)),
     ...(sites.length > 0 && { sites }),
+    members: memberVerdicts(survey),
   };
 }
 
@@ -84,11 +88,13 @@ function idOf(members: readonly MemberFacts[], given: string): string {
   );
 }
 
-async function takeSurvey({ host, cluster, groups }: HealthSources): Promise<Survey> {
+async function takeSurvey(sources: HealthSources): Promise<Survey> {
+  const { host, cluster, groups } = sources;
+  const timeoutMs = keepsUpMs(sources) + REPORT_MS;
   const ask = async ({ id }: MemberFacts): Promise<Pick<SurveyedMember, 'state' | 'report'>> => {
     if (!host.reaches(id)) return { state: 'down' };
     try {
-      const report = await host.members.ask<MemberReport>(id, QUESTION.report, {}, REPORT_TIMEOUT_MS);
+      const report = await host.members.ask<MemberReport>(id, QUESTION.report, {}, timeoutMs);
       return { state: 'reporting', report };
     } catch (error) {
       if (!host.reaches(id)) return { state: 'down' };
@@ -144,6 +150,7 @@ function groupVerdict(survey: Survey, group: SurveyedGroup): GroupVerdict {
   return {
     name,
     leader: isServed && newest?.leader !== undefined ? survey.nameOf(newest.leader) : undefined,
+    whyLeader: isServed ? whyLeader(survey, group) : undefined,
     voting: among(current, voters).map(({ id }) => survey.nameOf(id)),
     voterCount: voters.length,
     lag: Object.fromEntries(lags),

@@ -3,6 +3,7 @@ import { countText, listText } from '@synod/dashboard/text/quantities.ts';
 import { degraded, type HealthFinding, warning } from '../host/health.ts';
 import { isOutOfUse } from './group-findings.ts';
 import type { MemberReport } from './member-report.ts';
+import { isUnheard } from './network-verdict.ts';
 import { groupsText, idsOf, type Survey, type SurveyedGroup, type SurveyedMember } from './survey.ts';
 
 const WAIT = '`synod health --wait` waits for it. If it lasts, read its log, and check its disk and network.';
@@ -40,14 +41,27 @@ function* partOf(survey: Survey, member: SurveyedMember): Generator<HealthFindin
       `The member at ${addresses} was added, and has not joined yet.`,
       `Start it, and wait while it copies the data. Or run \`synod member remove ${id}\`.`,
     );
-  else if (state === 'down')
-    yield degraded(`${name} cannot be reached.`, `Start ${name}, or repair the network to ${addresses}.`);
+  else if (state === 'down') yield unreachable(survey, member);
   else if (state === 'silent')
     yield degraded(
       `${name} has a link, but does not answer.`,
       `It may be starting, stalled, or refusing new connections at ${addresses}. Read its log.`,
     );
-  else yield* partInGroups(survey, member);
+  else yield* [...partInGroups(survey, member), ...brokenLinks(survey, member)];
+}
+
+function unreachable(survey: Survey, { id, name, peerUrls }: SurveyedMember): HealthFinding {
+  const addresses = listText(peerUrls);
+  const hearing = survey.listed.filter(
+    ({ report }) => report?.reaches.includes(id) && report.network?.peers[id]?.isHeard,
+  );
+  const cut = survey.listed.filter(({ report }) => report?.reaches.includes(id) === false);
+  if (hearing.length === 0)
+    return degraded(`${name} cannot be reached.`, `Start ${name}, or repair the network to ${addresses}.`);
+  return degraded(
+    `${name} cannot be reached from ${survey.namesOf(idsOf(cut))}, but from ${survey.namesOf(idsOf(hearing))}.`,
+    `Check the network and the certificates from ${survey.namesOf(idsOf(cut))} to ${addresses}.`,
+  );
 }
 
 function* partInGroups(survey: Survey, member: SurveyedMember): Generator<HealthFinding> {
@@ -78,6 +92,15 @@ function* partInGroups(survey: Survey, member: SurveyedMember): Generator<Health
   if (behind)
     yield degraded(`${name} has not caught up with ${groupsText(behind)}${lagText(report, behind)}.`, WAIT);
   if (noVote) yield degraded(`${name} does not vote yet in ${groupsText(noVote)}.`, WAIT);
+}
+
+function* brokenLinks(survey: Survey, member: SurveyedMember): Generator<HealthFinding> {
+  const { name, report } = member;
+  for (const other of survey.listed.filter((one) => isUnheard(member, one)))
+    yield degraded(
+      `The messages of ${name} do not arrive at ${other.name}${isUnheard(other, member) ? '' : ', although those in the other direction do'}.`,
+      `Look for a firewall or a route that drops packets from ${name} to ${listText(other.peerUrls)}.`,
+    );
   const unlinked = survey.listed.filter(
     (other) => other.state === 'reporting' && report?.reaches.includes(other.id) === false,
   );

@@ -1,9 +1,10 @@
 /** What a member says about itself when another one asks. Fields may be added, but none may change its meaning. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Membership, Replica } from '@synod/consensus';
-import type { AlarmKind, CoordinationMember } from '@synod/coordination';
+import { allMembers, type Membership, memberId, type Replica, type Transport } from '@synod/consensus';
+import type { AlarmKind, CoordinationMember, PlacementAccount } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { RunningCapability } from '../contract/capability.ts';
+import type { HostedGroup } from '../groups/hosted-group.ts';
 import type { HostedGroups } from '../groups/hosted-groups.ts';
 import type { HealthFinding } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
@@ -12,12 +13,14 @@ import { ownFindings } from './own-findings.ts';
 
 /** The name of group 0 in reports. */
 export const FIRST_GROUP = '0';
-/** A member keeps up with a group if a linearizable read takes less than this. */
-export const KEEPS_UP_MS = 3_000;
+const KEEPS_UP_MS = 3_000;
+/** A read goes to the leader, may wait for a round under way, has its own, and waits for the commit. */
+const ROUND_TRIPS_A_READ = 4;
 
 export interface HealthSources {
   readonly host: Host;
   readonly cluster: CoordinationMember;
+  readonly transport: Pick<Transport, 'roundTrip'>;
   readonly groups: HostedGroups;
   readonly capabilities: ReadonlyMap<string, RunningCapability>;
 }
@@ -43,6 +46,18 @@ export interface MemberReport {
   /** Ids of the members that have data of which no reachable member has a copy. */
   readonly lastCopiesAt: readonly string[];
   readonly findings: readonly HealthFinding[];
+  /** Undefined: it runs an earlier release. */
+  readonly network?: NetworkReport;
+}
+
+export interface NetworkReport {
+  readonly rank: number;
+  /** The election timeout in force in group 0. Undefined: that of its flag. */
+  readonly raisedTimeoutMs: number | undefined;
+  /** By the id of another member. `isHeard` is defined between voters that have known each other for some seconds. */
+  readonly peers: Readonly<
+    Record<string, { readonly roundTripMs: number | undefined; readonly isHeard: boolean | undefined }>
+  >;
 }
 
 export interface ReplicaReport {
@@ -55,6 +70,8 @@ export interface ReplicaReport {
   readonly isCurrent: boolean;
   /** At the leader: the members that answer it, and get entries as they come. */
   readonly followers: readonly string[];
+  /** At a leader that moves to the best member by itself. */
+  readonly placement?: PlacementAccount | undefined;
   /** Undefined: the group has no store. */
   readonly store?: StoreReport | undefined;
 }
@@ -66,19 +83,29 @@ export interface StoreReport {
   readonly alarms: readonly { readonly member: string; readonly kind: AlarmKind }[];
 }
 
+/** A member keeps up with a group if a linearizable read takes less than this. It grows with the longest link of the cluster. */
+export function keepsUpMs({ cluster, transport }: HealthSources): number {
+  const roundTrips = [
+    ...allMembers(cluster.replica.status().membership).map((id) => transport.roundTrip?.(id)?.smoothedMs),
+    ...cluster.voterReports.current.flatMap(({ peers }) => peers.map(({ roundTripMs }) => roundTripMs)),
+  ];
+  return KEEPS_UP_MS + Math.round(ROUND_TRIPS_A_READ * Math.max(0, ...roundTrips.map((ms) => ms ?? 0)));
+}
+
 export async function reportOf(sources: HealthSources): Promise<MemberReport> {
   const { host, cluster, groups, capabilities } = sources;
   const open = [
-    { name: FIRST_GROUP, replica: cluster.replica, service: cluster.service },
+    { name: FIRST_GROUP, replica: cluster.replica, service: cluster.service, placement: cluster.placement },
     ...groups.hosted.map((name) => ({ name, ...groups.partsOf(name) })),
   ];
   const { directory } = cluster.machine;
   const ids = [...directory.list(), ...directory.leaving()].map(({ id }) => id);
+  const timeoutMs = keepsUpMs(sources);
   const [findings, replicas] = await Promise.all([
     ownFindings(host),
     Promise.all(
-      open.map(async ({ name, replica, service }) =>
-        replica === undefined ? [] : [[name, await replicaReport(replica, service)] as const],
+      open.map(async ({ name, replica, ...parts }) =>
+        replica === undefined ? [] : [[name, await replicaReport(replica, parts, timeoutMs)] as const],
       ),
     ),
   ]);
@@ -99,18 +126,39 @@ export async function reportOf(sources: HealthSources): Promise<MemberReport> {
     disputed: groups.hosted.filter((name) => groups.partsOf(name)?.check?.isUndecided),
     lastCopiesAt: ids.filter((id) => groups.hasLastCopy(id)),
     findings,
+    network: networkReport(sources, ids),
+  };
+}
+
+function networkReport({ host, cluster, transport }: HealthSources, ids: readonly string[]): NetworkReport {
+  const { heartbeatMs, electionTimeoutMs } = host.config;
+  const { voterReports, replica } = cluster;
+  const timeoutMs = replica.electionTimeoutTicks * heartbeatMs;
+  const peers = ids
+    .filter((id) => id !== host.service.memberId)
+    .map(memberId)
+    .map((id) => [
+      id,
+      { roundTripMs: transport.roundTrip?.(id)?.smoothedMs, isHeard: voterReports.hears(id) },
+    ]);
+  return {
+    rank: voterReports.rank,
+    // The flag is rounded to ticks.
+    raisedTimeoutMs: timeoutMs >= electionTimeoutMs + heartbeatMs ? timeoutMs : undefined,
+    peers: Object.fromEntries(peers),
   };
 }
 
 async function replicaReport(
   replica: Replica,
-  service: CoordinationService | undefined,
+  { service, placement }: Partial<Pick<HostedGroup, 'service' | 'placement'>>,
+  timeoutMs: number,
 ): Promise<ReplicaReport> {
   const isCurrent =
     replica.status().leader !== undefined &&
     (await Promise.race([
       new Promise<boolean>((resolve) => replica.read((failure) => resolve(failure === undefined))),
-      delay(KEEPS_UP_MS, false, { ref: false }),
+      delay(timeoutMs, false, { ref: false }),
     ]));
   const { leader, epoch, commitIndex, appliedIndex, membership, progress } = replica.status();
   const followers = progress.filter(({ recentlyActive, state }) => recentlyActive && state === 'replicate');
@@ -122,6 +170,7 @@ async function replicaReport(
     membership,
     isCurrent,
     followers: followers.map(({ id }) => id),
+    placement: placement?.account(),
     store: service && storeReport(service),
   };
 }

@@ -1,8 +1,8 @@
-/** What only a member itself can find out: its certificates, its passphrases, and the checks that its parts have added. */
+/** What only a member itself can find out: its certificates, its passphrases, its disk, and the checks that its parts have added. */
 import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import { openSecret } from '../access-keys/secret-seal.ts';
-import { failure, type HealthCheck, type HealthFinding, warning } from '../host/health.ts';
+import { degraded, failure, type HealthCheck, type HealthFinding, warning } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import { isServiceFailure, read } from '../host/service-calls.ts';
 import { certificateFindings } from './certificate-findings.ts';
@@ -12,6 +12,7 @@ export function ownFindings(host: Host): Promise<HealthFinding[]> {
   return findingsOf([
     () => certificateFindings([clientTls, peerTls], Date.now()),
     () => sealedKeys(host),
+    () => slowDisk(host),
     ...host.checks.ofMember,
   ]);
 }
@@ -26,6 +27,17 @@ export async function findingsOf(checks: readonly HealthCheck[]): Promise<Health
     }
   };
   return (await Promise.all(checks.map(run))).flat();
+}
+
+function slowDisk({ health }: Host): HealthFinding[] {
+  const trouble = health.diskTrouble();
+  if (trouble === undefined) return [];
+  return [
+    degraded(
+      `Its disk is slow, so it fails \`/readyz\`: ${trouble}.`,
+      'Take other work off the disk, or replace it. The member is ready again by itself.',
+    ),
+  ];
 }
 
 async function sealedKeys({ service, config }: Host): Promise<HealthFinding[]> {

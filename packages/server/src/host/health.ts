@@ -24,6 +24,8 @@ export class HealthChecks {
 export interface ClusterHealth {
   /** For pages that ask often: the last verdict, if it is only some seconds old. */
   recent(): Promise<HealthVerdict>;
+  /** Why this member's disk counts as failing, if it does. */
+  diskTrouble(): string | undefined;
   /** Gives the verdict over HTTP, also on addresses that give no access to data. */
   readonly route: HttpRoute;
 }

@@ -152,6 +152,7 @@ export class ServingMember {
     this.health = new HealthDesk({ calls, members: parts.members, metrics: parts.metrics.families }, () => ({
       host,
       cluster: this.member,
+      transport,
       groups: this.groups,
       capabilities: this.capabilities,
     }));

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { groupFindings } from '../../src/health/group-findings.ts';
 import { memberFindings } from '../../src/health/member-findings.ts';
 import type { MemberReport, ReplicaReport } from '../../src/health/member-report.ts';
+import { memberVerdicts } from '../../src/health/network-verdict.ts';
 import { objectionToRemoval } from '../../src/health/removal.ts';
 import { siteFindings } from '../../src/health/site-findings.ts';
 import { Survey, type SurveyedMember } from '../../src/health/survey.ts';
@@ -62,6 +63,14 @@ const CLOSED: Sketch = { q: 'closed' };
 const BEHIND: Sketch = { q: { isCurrent: false, appliedIndex: 1_000 } };
 const LEADERLESS: Sketch = { q: { isCurrent: false, leader: undefined } };
 const reaching = (...reaches: string[]): Sketch => ({ report: { reaches } });
+/** Its own report on the others' reports. */
+const hearing = (heard: Record<string, boolean>, reaches = ['m1', 'm2', 'm3']): Sketch => {
+  const peers = Object.entries(heard).map(([id, isHeard]) => [id, { isHeard, roundTripMs: 80.04 }]);
+  return {
+    report: { reaches, network: { rank: 1, raisedTimeoutMs: undefined, peers: Object.fromEntries(peers) } },
+  };
+};
+const ONE_WAY = surveyOf([hearing({ m2: true, m3: true }), hearing({ m1: false }), {}]);
 const storing = (usedBytes: number, alarms: object[] = []) =>
   ({ q: { store: { usedBytes, quotaBytes: 100, alarms } } }) as Sketch;
 const WITNESS: Sketch = { report: { isWitness: true, capabilities: [] } };
@@ -88,6 +97,14 @@ const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]]
     surveyOf([CLOSED, CLOSED, { ...WITNESS, ...LEADERLESS }]),
     '',
     /^warning In group q, there is data that no member serves/,
+  ],
+  [ONE_WAY, '', /^degraded The messages of m1 do not arrive at m2, although .* from m1 to http:..m2/],
+  // m1 has only just started.
+  [surveyOf([hearing({}), hearing({ m1: false }), {}]), ''],
+  [
+    surveyOf([hearing({ m3: false }, ['m1', 'm2']), hearing({ m3: true }), DOWN]),
+    '',
+    /^degraded m3 cannot be reached from m1, but from m2. Check the network/,
   ],
   [ALL, 'm1 m2', /^failure In groups 0 and q, no majority .* m1 and m2: 1 of 3 voters.*Leave more/],
   [surveyOf([{}, {}, DOWN]), '', /^degraded m3 cannot be reached. Start m3/],
@@ -211,3 +228,9 @@ for (const [at, [survey, member, expected]] of REMOVALS.entries())
   test(`removal ${at}: ${expected?.source ?? 'is allowed'}`, () => {
     assert.match(objectionToRemoval(survey, member) ?? 'none', expected ?? /^none$/);
   });
+
+test('a broken direction has no round trip, and the other one has', () => {
+  const [m1, m2] = memberVerdicts(ONE_WAY);
+  assert.deepEqual([m1?.brokenTo, m1?.roundTripsMs], [['m2'], { m3: 80 }]);
+  assert.deepEqual([m2?.brokenTo, m2?.roundTripsMs], [[], { m1: 80 }]);
+});

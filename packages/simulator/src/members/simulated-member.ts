@@ -20,6 +20,7 @@ import {
   type CoordinationMachine,
   CoordinationMember,
   createMachine,
+  DEFAULT_LEADER_RANK,
   type MemberFacts,
   MemoryBackend,
   type StateModules,
@@ -106,6 +107,8 @@ export class SimulatedMember {
   starts = 0;
   /** The state modules from the next start on. Tests change them to simulate another release. */
   modules: StateModules;
+  /** From the next start on. */
+  leaderRank = DEFAULT_LEADER_RANK;
   /** Number of comparisons of its state with other members' that found them equal. */
   comparisons = 0;
   private readonly around: Surroundings;
@@ -303,6 +306,7 @@ export class SimulatedMember {
       storeBytesMax: Number.POSITIVE_INFINITY,
       strictReconfiguration: false,
       learnersMax: 1,
+      leaderRank: this.leaderRank,
       membersChanged: () => around.listChanged(this),
       autoCompaction: undefined,
       corruptionChecks: shape.corruptionChecks,

@@ -52,6 +52,8 @@ interface Rival {
 
 export class LeaderPlacement {
   readonly moves: RecentMoves;
+  /** The transfers that this member has begun, for metrics. */
+  readonly moveCounts = new Map<PlacementMove['reason'], number>();
   private readonly parts: LeaderPlacementParts;
   /** The voters that are clearly better than this leader, in the order in which they became so. */
   private rivals: Rival[] = [];
@@ -180,6 +182,7 @@ export class LeaderPlacement {
 
   private transfer(to: MemberId, reason: PlacementMove['reason'], merits: readonly Merit[]): void {
     const { self, replica, moving } = this.parts;
+    this.moveCounts.set(reason, (this.moveCounts.get(reason) ?? 0) + 1);
     moving({ to, reason, merits: merits.filter(({ id }) => id === self || id === to) });
     replica.transferLeadership(to);
   }

@@ -28,7 +28,7 @@ export interface VoterReport {
   readonly id: MemberId;
   readonly rank: number;
   readonly hindrance: Hindrance | undefined;
-  /** The time of a small sync. 0: nothing was written lately. */
+  /** The longest recent time of a small sync. 0: nothing was written lately. */
   readonly syncMs: number;
   /** The longest recent delay of the event loop. */
   readonly stallMs: number;

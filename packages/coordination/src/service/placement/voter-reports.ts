@@ -6,6 +6,7 @@ import {
   type MemberId,
   type Replica,
   type ReplicaStatus,
+  type RoundTrip,
   successorOf,
   type Transport,
 } from '@synod/consensus';
@@ -23,20 +24,20 @@ import {
 const ROUND_MS = 1_000;
 /** A peer is no longer heard after this many rounds without a report. */
 const SILENT_ROUNDS = 2.5;
-/** A stall is reported for this many rounds after the one in which it ended. */
-const STALL_ROUNDS = 3;
-/** The time of a sync is reported for this long after the last write. So one slow write does not brand an idle disk. */
-const SYNC_LIFE_MS = 5_000;
+/** A report has the longest stall and the longest sync of this many rounds. */
+const PEAK_ROUNDS = 3;
+/** Two voters have had time to hear each other after this long. */
+const ACQUAINTED_MS = 5_000;
 /** A disk counts as failing when it has been slow for this long. */
 const SLOW_DISK_MS = 10_000;
 
-type Journaled = Pick<Replica, 'status' | 'syncMs'>;
+type Journaled = Pick<Replica, 'syncMs'>;
 
 export interface VoterReportsParts {
   readonly self: MemberId;
   readonly rank: number;
   /** Of group 0. */
-  readonly replica: Journaled;
+  readonly replica: Pick<Replica, 'status' | 'syncMs'>;
   readonly calls: Pick<PeerCalls, 'serve' | 'tell'>;
   readonly transport: Pick<Transport, 'roundTrip'>;
   readonly isLinked: (peer: MemberId) => boolean;
@@ -58,10 +59,12 @@ export class VoterReports {
   private readonly parts: VoterReportsParts;
   /** The last report of each peer. */
   private readonly heard = new Map<MemberId, { report: VoterReport; atMs: number; isFresh: boolean }>();
-  private readonly journals = new Map<Journaled, { index: number; syncMs: number; changedAtMs: number }>();
+  private readonly journals = new Set<Journaled>();
   private readonly hindrances = new Set<{ readonly why: Hindrance }>();
-  /** The longest delay of a tick in this round, and in those before. */
-  private readonly stalls = [0];
+  /** The longest delay of a tick and the longest sync in this round, and in those before. */
+  private readonly peaks = [{ stallMs: 0, syncMs: 0 }];
+  /** Since when this member has reported to each other voter. */
+  private toldSinceMs = new Map<MemberId, number>();
   private own: VoterReport | undefined;
   private lastTickMs: number | undefined;
   private ticksToRound = 0;
@@ -89,6 +92,13 @@ export class VoterReports {
     return reports;
   }
 
+  /** Whether the reports of a peer arrive. Undefined: it is too early to say, or one of the two does not vote. */
+  hears(peer: MemberId): boolean | undefined {
+    const sinceMs = this.toldSinceMs.get(peer);
+    if (sinceMs === undefined || this.parts.nowMs() - sinceMs < ACQUAINTED_MS) return undefined;
+    return this.heard.get(peer)?.isFresh === true;
+  }
+
   /** Undefined: the peer has never reported. */
   rankOf(member: MemberId): number | undefined {
     return member === this.parts.self ? this.rank : this.heard.get(member)?.report.rank;
@@ -105,7 +115,7 @@ export class VoterReports {
 
   /** Includes a group's journal in the time of a sync, until the result is called. */
   measure(replica: Journaled): () => void {
-    this.journals.set(replica, { index: 0, syncMs: 0, changedAtMs: 0 });
+    this.journals.add(replica);
     return () => this.journals.delete(replica);
   }
 
@@ -120,7 +130,9 @@ export class VoterReports {
   tick(): void {
     const { tickMs, transport } = this.parts;
     const nowMs = this.parts.nowMs();
-    this.stalls[0] = Math.max(this.stalls[0]!, nowMs - (this.lastTickMs ?? nowMs) - tickMs);
+    const peak = this.peaks[0]!;
+    peak.stallMs = Math.max(peak.stallMs, nowMs - (this.lastTickMs ?? nowMs) - tickMs);
+    for (const { syncMs } of this.journals) peak.syncMs = Math.max(peak.syncMs, syncMs);
     this.lastTickMs = nowMs;
     for (const [peer, heard] of this.heard) {
       const lateMs = nowMs - heard.atMs - SILENT_ROUNDS * this.roundTicks * tickMs;
@@ -132,7 +144,7 @@ export class VoterReports {
     if (isRound || this.hasNews) this.report();
     if (!isRound) return;
     this.ticksToRound = this.roundTicks;
-    if (this.stalls.unshift(0) > STALL_ROUNDS) this.stalls.pop();
+    if (this.peaks.unshift({ stallMs: 0, syncMs: 0 }) > PEAK_ROUNDS) this.peaks.pop();
   }
 
   private report(): void {
@@ -140,17 +152,20 @@ export class VoterReports {
     const { voters } = replica.status().membership;
     const others = voters.includes(self) ? voters.filter((voter) => voter !== self) : [];
     for (const peer of this.heard.keys()) if (!voters.includes(peer)) this.heard.delete(peer);
+    this.toldSinceMs = new Map(
+      others.map((peer) => [peer, this.toldSinceMs.get(peer) ?? this.parts.nowMs()]),
+    );
     this.hasNews = false;
     this.own = {
       id: self,
       rank,
       hindrance: [...this.hindrances][0]?.why ?? this.parts.hindrance(),
-      syncMs: this.syncMs(),
-      stallMs: Math.max(...this.stalls),
+      syncMs: Math.max(...this.peaks.map(({ syncMs }) => syncMs)),
+      stallMs: Math.max(...this.peaks.map(({ stallMs }) => stallMs)),
       peers: others.map((peer) => ({
         peer,
         contact: this.contactWith(peer),
-        roundTripMs: transport.roundTrip?.(peer)?.smoothedMs,
+        roundTripMs: reckoned(transport.roundTrip?.(peer)),
       })),
     };
     this.judgeDisk(this.own, voters.length);
@@ -165,20 +180,6 @@ export class VoterReports {
     return this.parts.isLinked(peer) ? 'linked' : 'none';
   }
 
-  /** Of the slowest journal that is in use. */
-  private syncMs(): number {
-    const nowMs = this.parts.nowMs();
-    let longestMs = 0;
-    for (const [replica, last] of this.journals) {
-      const { syncMs } = replica;
-      const index = replica.status().durableIndex;
-      if (index !== last.index || syncMs !== last.syncMs)
-        Object.assign(last, { index, syncMs, changedAtMs: nowMs });
-      if (nowMs - last.changedAtMs < SYNC_LIFE_MS) longestMs = Math.max(longestMs, syncMs);
-    }
-    return longestMs;
-  }
-
   private judgeDisk(own: VoterReport, voterCount: number): void {
     const nowMs = this.parts.nowMs();
     const quorumSyncMs = fasterQuorumSyncMs(own, this.current.slice(1), voterCount);
@@ -189,4 +190,9 @@ export class VoterReports {
       if (nowMs - this.diskSlowSinceMs >= SLOW_DISK_MS) this.slowDisk = { syncMs: own.syncMs, quorumSyncMs };
     }
   }
+}
+
+/** When a link becomes long, the smoothed time follows slowly and the variation at once. When it recovers, it is the other way round. */
+function reckoned(roundTrip: RoundTrip | undefined): number | undefined {
+  return roundTrip && roundTrip.smoothedMs + Math.min(roundTrip.variationMs, 2 * roundTrip.smoothedMs);
 }

@@ -69,6 +69,7 @@ export class Etcd implements RunningCapability {
         pieces: this.calls.pieces,
         observer: this.observer,
         etcdObserver: this.metrics,
+        diskTrouble: () => host.health.diskTrouble(),
       }),
     );
     addEtcdFacts(host.metrics, {
@@ -105,7 +106,11 @@ export class Etcd implements RunningCapability {
     const health = new HttpRoutes();
     health.add(
       this.host.health.route,
-      ...healthRoutes(service, { metrics: metricsPage, etcdObserver: this.metrics }),
+      ...healthRoutes(service, {
+        metrics: metricsPage,
+        etcdObserver: this.metrics,
+        diskTrouble: () => this.host.health.diskTrouble(),
+      }),
     );
     await listeners.http('metrics', config.listenMetricsUrls, health.handler(), {
       endpoint: 'client',

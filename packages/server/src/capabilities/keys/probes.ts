@@ -1,6 +1,6 @@
 /**
  * Health checks over HTTP: `/health`, etcd's older form, and `/livez` and `/readyz` in the form of Kubernetes, with a path for each
- * check. The answers are etcd's, down to the order of the fields.
+ * check. The answers are etcd's, down to the order of the fields. Only the check `disk_speed` is Synod's own.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import {
@@ -21,6 +21,8 @@ import type { EtcdObserver } from './calls/etcd-observer.ts';
 export interface ProbeRequest {
   readonly service: CoordinationService;
   readonly observer: EtcdObserver;
+  /** Why the disk counts as failing, if it does. */
+  readonly diskTrouble?: (() => string | undefined) | undefined;
   readonly query: URLSearchParams;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
@@ -72,24 +74,25 @@ function sendHealth(response: ServerResponse, reason: string): void {
   else sendText(response, 503, `${body}\n`);
 }
 
-type Check = (service: CoordinationService, done: (trouble: string | undefined) => void) => void;
+type Check = (request: ProbeRequest, done: (trouble: string | undefined) => void) => void;
 
 const CHECKS = {
-  serializable_read: (service, done) => read(service, false, done),
-  linearizable_read: (service, done) => read(service, true, done),
-  data_corruption: (service, done) =>
+  serializable_read: ({ service }, done) => read(service, false, done),
+  linearizable_read: ({ service }, done) => read(service, true, done),
+  data_corruption: ({ service }, done) =>
     done(
       service.activeAlarms().some(({ kind }) => kind === 'corrupt')
         ? `alarm activated: ${alarmName('corrupt')}`
         : undefined,
     ),
-  non_learner: (service, done) => done(service.isLearner ? 'not supported for learner' : undefined),
+  non_learner: ({ service }, done) => done(service.isLearner ? 'not supported for learner' : undefined),
+  disk_speed: ({ diskTrouble }, done) => done(diskTrouble?.()),
 } as const satisfies Record<string, Check>;
 type CheckName = keyof typeof CHECKS;
 
 export const PROBES: Readonly<Record<'livez' | 'readyz', readonly CheckName[]>> = {
   livez: ['serializable_read'],
-  readyz: ['data_corruption', 'serializable_read', 'linearizable_read', 'non_learner'],
+  readyz: ['data_corruption', 'serializable_read', 'linearizable_read', 'non_learner', 'disk_speed'],
 };
 
 /**
@@ -101,7 +104,7 @@ export function probe(
   kind: keyof typeof PROBES,
   checkName: string | undefined,
 ): void {
-  const { service, observer, query, request, response } = probeRequest;
+  const { observer, query, request, response } = probeRequest;
   const excluded = new Set(query.getAll('exclude'));
   const names = PROBES[kind].filter((name) =>
     checkName === undefined ? !excluded.has(name) : name === checkName,
@@ -121,7 +124,7 @@ export function probe(
       else sendText(response, 200, `${query.has('verbose') ? report : ''}ok\n`);
       return;
     }
-    CHECKS[name](service, (trouble) => {
+    CHECKS[name](probeRequest, (trouble) => {
       failed ||= trouble !== undefined;
       observer.checked(kind, name, trouble === undefined);
       lines.push(trouble === undefined ? `[+]${name} ok\n` : `[-]${name} failed: ${trouble}\n`);

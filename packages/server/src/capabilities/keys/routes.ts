@@ -12,7 +12,7 @@ import { type EtcdObserver, UNOBSERVED } from './calls/etcd-observer.ts';
 import type { RpcTable } from './calls/rpc.ts';
 import { type GatewayObserver, JsonGateway } from './gateway/gateway.ts';
 import { openApiDocument } from './openapi.ts';
-import { health, PROBES, probe } from './probes.ts';
+import { health, PROBES, type ProbeRequest, probe } from './probes.ts';
 
 export interface RouteOptions {
   readonly serverVersion: string;
@@ -27,6 +27,7 @@ export interface RouteOptions {
   readonly pieces?: PieceQueue;
   readonly observer?: GatewayObserver | undefined;
   readonly etcdObserver?: EtcdObserver;
+  readonly diskTrouble?: ProbeRequest['diskTrouble'];
 }
 
 export function etcdRoutes(service: CoordinationService, options: RouteOptions): readonly HttpRoute[] {
@@ -60,7 +61,11 @@ function gatewayRoutes(options: RouteOptions): readonly HttpRoute[] {
 /** Metrics and health only, for addresses that give no access to the cluster's data. */
 export function healthRoutes(
   service: CoordinationService,
-  { metrics, etcdObserver: observer = UNOBSERVED }: Pick<RouteOptions, 'metrics' | 'etcdObserver'>,
+  {
+    metrics,
+    diskTrouble,
+    etcdObserver: observer = UNOBSERVED,
+  }: Pick<RouteOptions, 'metrics' | 'diskTrouble' | 'etcdObserver'>,
 ): readonly HttpRoute[] {
   const routes: HttpRoute[] = [
     {
@@ -75,7 +80,11 @@ export function healthRoutes(
       routes.push({
         path: check === undefined ? `/${kind}` : `/${kind}/${check}`,
         handler: (request, response, { query }) =>
-          probe({ service, observer, query: new URLSearchParams(query), request, response }, kind, check),
+          probe(
+            { service, observer, diskTrouble, query: new URLSearchParams(query), request, response },
+            kind,
+            check,
+          ),
       });
   return routes;
 }

@@ -8,7 +8,7 @@ import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 
 /** The member waits for the others, and for the capabilities. */
-const JUDGING_MS = 20_000;
+const JUDGING_MS = 30_000;
 
 /**
  * A member that is cut off cannot judge the others. So unless the first answer names a leader, all members are asked.

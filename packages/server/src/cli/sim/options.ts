@@ -174,7 +174,12 @@ function checkWorlds({ worlds, allMutants, members, faults, keep }: SimPlan): vo
       throw new SimOptionProblem(
         `the world ${name} needs --members ${membersMin} or more: choose another with --world`,
       );
-    if (worlds?.length === 1 && faults.length > 0 && !faults.some((fault) => known.includes(fault)))
+    if (
+      worlds?.length === 1 &&
+      faults.length > 0 &&
+      known.length > 0 &&
+      !faults.some((fault) => known.includes(fault))
+    )
       throw new SimOptionProblem(`the world ${name} has none of these --faults. It has: ${known.join(', ')}`);
   }
 }

@@ -40,7 +40,10 @@ export class MemberReports {
     this.host = host;
     this.capabilities = capabilities;
     this.history = history;
-    host.streams.serve(STREAM_NAME, (stream) => void this.answer(stream).catch(() => stream.destroy()));
+    host.streams.serve(
+      STREAM_NAME,
+      (stream, from) => void this.answer(stream, from).catch(() => stream.destroy()),
+    );
   }
 
   async overview(wantedMs: number): Promise<OverviewFacts> {
@@ -101,13 +104,17 @@ export class MemberReports {
     return { isReachable: true, vitals, samples: this.history.ofLast(historyMs) };
   }
 
+  private timeoutMs(peer: string): number {
+    return REPORT_TIMEOUT_MS + this.host.streams.travelMs(memberId(peer));
+  }
+
   private async connected(): Promise<string[]> {
     return connectedPeers(await metricRows(this.host.metrics, GLANCE_METRICS.peers));
   }
 
   private async ofPeer(id: string, historyMs: number): Promise<Report> {
     if (!(await this.connected()).includes(id)) return { isReachable: false };
-    const late = AbortSignal.timeout(REPORT_TIMEOUT_MS);
+    const late = AbortSignal.timeout(this.timeoutMs(id));
     const report = await Promise.race([
       this.ask(id, historyMs, late).catch(() => undefined),
       once(late, 'abort').then(() => undefined),
@@ -129,8 +136,8 @@ export class MemberReports {
     return JSON.parse(text) as Report;
   }
 
-  private async answer(stream: Socket): Promise<void> {
-    stream.setTimeout(REPORT_TIMEOUT_MS, () => stream.destroy());
+  private async answer(stream: Socket, from: string): Promise<void> {
+    stream.setTimeout(this.timeoutMs(from), () => stream.destroy());
     let question = Buffer.alloc(0);
     for await (const chunk of stream) {
       question = Buffer.concat([question, chunk as Buffer]);

@@ -1,8 +1,9 @@
 /** `synod health`. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
+import { leaderReasons, networkFigures } from '@synod/dashboard/glance/network-figures.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
-import { counted, countText, durationText, listText } from '@synod/dashboard/text/quantities.ts';
+import { counted, countText, durationText, listText, UNKNOWN } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
 import { printable } from '../../process/help-layout.ts';
@@ -100,7 +101,22 @@ function linesOf(context: OwnContext, verdict: HealthVerdict): string[] {
     ]),
     '',
     ...columns(context, ['Group', 'Leader', 'Voting', 'Lag'], rows).flatMap((text) => text.split('\n')),
+    ...networkLines(context, verdict),
   ];
+}
+
+function networkLines(context: OwnContext, verdict: HealthVerdict): string[] {
+  const { members = [] } = verdict;
+  if (members.length < 2) return [];
+  const figures = networkFigures(members);
+  // A table takes only ASCII.
+  const rows = members.map((member) => [
+    member.name,
+    ...figures.map(([, text]) => text(member).replace(UNKNOWN, '-')),
+  ]);
+  const table = columns(context, ['Member', ...figures.map(([title]) => title)], rows);
+  const reasons = leaderReasons(verdict);
+  return ['', ...table.flatMap((text) => text.split('\n')), ...(reasons.length > 0 ? ['', ...reasons] : [])];
 }
 
 function headline({ isOk, without, findings, spare }: HealthVerdict): string {
