@@ -43,6 +43,11 @@ export class Timeouts {
     return RETRY_INTERVALS * (this.configured.heartbeatTicks + (this.patience?.roundTripTicks ?? 0));
   }
 
+  /** The same for a request whose answer may be large. It leaves the transport time to notice a backlog (W2). */
+  get fetchRetryTicks(): number {
+    return 2 * this.retryTicks;
+  }
+
   /** A replica whose disk hangs does not campaign: it could neither vote for itself nor lead (pitfall 31). */
   get diskHangs(): boolean {
     return this.diskSilenceTicks >= this.diskTicks;

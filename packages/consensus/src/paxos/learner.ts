@@ -106,7 +106,7 @@ function askToLearn(state: PaxosState): void {
   const whom = learning.snapshotFrom ?? candidates[learning.tries % Math.max(1, candidates.length)];
   if (whom === undefined) return;
   learning.asked = whom;
-  learning.waitTicks = state.timeouts.retryTicks;
+  learning.waitTicks = state.timeouts.fetchRetryTicks;
   state.outbox.send(whom, { kind: 'learnRequest', from: logIndex(state.commitIndex + 1) });
 }
 

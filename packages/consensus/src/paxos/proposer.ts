@@ -88,7 +88,7 @@ function awaitsBacklog({ timeouts, learning, memberships }: PaxosState, promises
 
 /** Advances one tick. Asks again for the promises that are overdue. */
 function prepareAgain(state: PaxosState, proposer: PaxosCandidate | PaxosLeader, from: LogIndex): void {
-  if (++proposer.askedTicks < state.timeouts.retryTicks) return;
+  if (++proposer.askedTicks < state.timeouts.fetchRetryTicks) return;
   proposer.askedTicks = 0;
   // W2: a backlogged link may still carry the promise.
   prepareOthers(state, proposer.promises, from, (id) => !state.timeouts.isBacklogged(id));

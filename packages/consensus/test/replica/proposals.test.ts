@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { latin1Decode, latin1Encode } from '../../src/bytes/reader.ts';
 import { decodeEnvelope, Proposals } from '../../src/replica/proposals.ts';
+import type { RequestDelay } from '../../src/replica/replica-api.ts';
 import { memberId } from '../../src/vocabulary/numbers.ts';
 
 const MEMBER = memberId('00000000000000a1');
@@ -12,12 +13,16 @@ const OTHER = memberId('00000000000000a2');
 class Bench {
   submitted: { sequence: number; oldestPending: number; body: string }[] = [];
   full = false;
+  readonly replica = {
+    submit: (payload: Uint8Array) => this.submit(payload),
+    delay: undefined as RequestDelay | undefined,
+  };
   readonly outcomes: string[] = [];
   readonly proposals: Proposals<string>;
 
   constructor(pendingMax = 100) {
     this.proposals = new Proposals<string>({
-      replica: { submit: (payload) => this.submit(payload) },
+      replica: this.replica,
       member: MEMBER,
       incarnation: 7,
       timeoutTicks: 50,
@@ -182,4 +187,20 @@ test('refused and timed out proposals count as failed; those that end with the m
   bench.proposals.stop();
   assert.equal(bench.proposals.failedCount, 3);
   assert.deepEqual(bench.outcomes.slice(-2), ['b: timeout', 'c: stopped']);
+});
+
+test('W2 a proposal that is held up is not submitted again, and only a moving link puts its end off', () => {
+  for (const [delay, lastTick] of [
+    ['log', 50],
+    ['link', 200],
+  ] as const) {
+    const bench = new Bench();
+    bench.proposals.leaderChanged(OTHER);
+    bench.replica.delay = delay;
+    bench.propose('a');
+    bench.tick(lastTick - 1);
+    assert.deepEqual([bench.submitted.length, bench.outcomes], [1, []]);
+    bench.tick(1);
+    assert.deepEqual(bench.outcomes, ['a: timeout']);
+  }
 });

@@ -198,8 +198,8 @@ export class Network {
       queuedBytes: (to, lane, group = GROUP_ZERO) =>
         outgoing(to).connection(linkKindOf(lane, group, false)).queuedBytes,
       roundTrip: (peer) => (isOpen(peer) ? outgoing(peer).roundTrip : undefined),
-      isBacklogged: (peer, group = GROUP_ZERO) => {
-        const kind = linkKindOf('consensus', group, false);
+      isBacklogged: (peer, group = GROUP_ZERO, lane = 'consensus') => {
+        const kind = linkKindOf(lane, group, false);
         const isLate = (link: Link) => link.connection(kind).isBacklogged(this.queue.nowMs);
         return isOpen(peer) && (isLate(outgoing(peer)) || isLate(incoming(peer)));
       },
