@@ -88,7 +88,11 @@ function hearsLeader(state: PaxosState): boolean {
 /** Whether this replica could lead: it reaches a quorum of each phase. */
 function isQuorumConnected(state: PaxosState): boolean {
   const { membership } = state.memberships.latest;
-  const reached = (id: MemberId): boolean => id === state.id || state.poll.replies.has(id);
+  const { role, poll, timeouts } = state;
+  // Answers to heartbeats keep coming on a link that has just become slower than a round.
+  const answersLeader = (id: MemberId): boolean =>
+    role.kind === 'leader' && (role.peers.get(id)?.silentTicks ?? Infinity) < timeouts.electionTicks;
+  const reached = (id: MemberId): boolean => id === state.id || poll.replies.has(id) || answersLeader(id);
   return isPhase1Quorum(membership, reached) && isPhase2Quorum(membership, reached);
 }
 
@@ -108,7 +112,8 @@ function endRound(state: PaxosState): void {
         // Its owner would submit all its commands again when the next heartbeat names the same leader (W2).
         if (!hearsLeader(state)) setLeader(state, undefined);
         const someoneIs = [...poll.replies.values()].some(({ content }) => content);
-        if (able && !someoneIs && state.isVoter) campaign(state);
+        const ownerIsLate = hearsLeader(state) && !poll.replies.has(state.leader!);
+        if (able && !someoneIs && !ownerIsLate && state.isVoter) campaign(state);
       }
       break;
     default:

@@ -46,6 +46,8 @@ export class PatienceGauge {
   electionTimeoutTicks: number;
   /** See `ReplicaApi.distanceFactor`. */
   distanceFactor = 1;
+  /** Kept while no quorum is reached, since links that broke take a few round trips to open again. */
+  private distance = NO_DISTANCE;
   private smoothedSyncMs = 0;
   private lastSyncMs = 0;
   /** Ticks since the last sync ended. */
@@ -104,7 +106,8 @@ export class PatienceGauge {
     this.syncAgeTicks++;
     if (!isWriting) this.smoothedSyncMs *= SYNC_KEPT_A_TICK;
     const others = allMembers(membership).filter((id) => id !== self);
-    const { smoothedMs, variationMs } = this.distance(membership, others);
+    this.distance = this.measureDistance(membership, others) ?? this.distance;
+    const { smoothedMs, variationMs } = this.distance;
     const timeoutFor = (voteMs: number): number =>
       Math.max(configured, Math.ceil((VOTES_A_TIMEOUT * voteMs) / tickMs));
     // The voters' disks may be slower than this one. Only elections that fail show that.
@@ -127,8 +130,8 @@ export class PatienceGauge {
     return { electionTimeoutTicks: this.electionTimeoutTicks, roundTripTicks, backlogged };
   }
 
-  /** The round trip to the leader or to the nearest quorum, whichever is longer. */
-  private distance(membership: Membership, others: readonly MemberId[]): RoundTrip {
+  /** The round trip to the leader or to the nearest quorum, whichever is longer. Undefined without a quorum. */
+  private measureDistance(membership: Membership, others: readonly MemberId[]): RoundTrip | undefined {
     const { transport, self } = this.options;
     const nearestFirst = others
       .flatMap((id) => {
@@ -137,12 +140,12 @@ export class PatienceGauge {
       })
       .sort((left, right) => left.roundTrip.smoothedMs - right.roundTrip.smoothedMs);
     const reached = [self];
+    const hasQuorum = (): boolean => isQuorum(membership, (voter) => reached.includes(voter));
     let farthest = NO_DISTANCE;
     for (const { id, roundTrip } of nearestFirst) {
-      if (id === this.leader || !isQuorum(membership, (voter) => reached.includes(voter)))
-        farthest = roundTrip;
+      if (id === this.leader || !hasQuorum()) farthest = roundTrip;
       reached.push(id);
     }
-    return farthest;
+    return hasQuorum() ? farthest : undefined;
   }
 }

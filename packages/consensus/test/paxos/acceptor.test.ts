@@ -377,7 +377,19 @@ test('pitfall 31 a replica whose disk hangs neither leads nor campaigns, and is 
   const core = coreWith();
   makeLeader(core);
   propose(core, 'a');
-  for (let tick = 0; tick < 5; tick++) give(core, { kind: 'tick' });
+  const { promised: ballot, slots, settings } = core.state;
+  const answerForTimeouts = (count: number): void => {
+    for (let tick = 0; tick < count * settings.electionTimeoutTicks; tick++) {
+      hear(core, 2, { kind: 'heartbeatReply', ballot, readRound: 0, chosenUpTo: none });
+      give(core, { kind: 'tick' });
+    }
+  };
+  answerForTimeouts(5);
+  assert.equal(core.state.role.kind, 'leader', 'W2: it stays while the disks of the others are no faster');
+  const slot = slots.lastIndex;
+  for (const from of [2, 3])
+    hear(core, from, { kind: 'accepted', ballot, first: slot, last: slot, chosenUpTo: none });
+  answerForTimeouts(2);
   assert.equal(core.state.role.kind, 'follower');
   const [reply] = messagesOf(hear(core, 2, { kind: 'poll', round: 1 }));
   assert.ok(reply?.kind === 'pollReply' && !reply.content);

@@ -39,6 +39,14 @@ test('the timeout is five round trips to the nearest quorum or to the leader, wi
   assert.deepEqual([timeout(), gauge.distanceFactor], [30, 3]);
 });
 
+test('the timeout stays while all links are down', () => {
+  const milliseconds: Record<string, number> = { [NEAR]: 600 };
+  const { timeout } = gaugeWith(milliseconds);
+  assert.equal(timeout(), 30);
+  delete milliseconds[NEAR];
+  assert.equal(timeout(), 30);
+});
+
 test('slow syncs raise the timeout but no limit of clients, and a single one is forgotten', () => {
   const { gauge, timeout } = gaugeWith({ [NEAR]: 0 });
   gauge.synced(16 * 1024 * 1024, 2_000);
