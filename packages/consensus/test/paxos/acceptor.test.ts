@@ -385,7 +385,7 @@ test('pitfall 31 a replica whose disk hangs neither leads nor campaigns, and is 
     }
   };
   answerForTimeouts(5);
-  assert.equal(core.state.role.kind, 'leader', 'W2: it stays while the disks of the others are no faster');
+  assert.equal(core.status().role, 'leader', 'W2: it stays while the disks of the others are no faster');
   const slot = slots.lastIndex;
   for (const from of [2, 3])
     hear(core, from, { kind: 'accepted', ballot, first: slot, last: slot, chosenUpTo: none });
