@@ -43,8 +43,8 @@ export function Stage({ player, selection }: { player: Player; selection?: Membe
           <span class="entry" data-committed="true" /> known to be committed
         </li>
         <li>
-          Each term or ballot has a colour. The arc around a member is its timer. “no-op” and “leases” are a
-          leader’s own entries.
+          Each term or ballot has a colour. The arc around a member is its timer. “no-op”, “leases” and
+          “version” are a leader’s own entries.
         </li>
       </ul>
     </div>
