@@ -289,8 +289,8 @@ test('a capability has one name: for its folder, state, world, view, tests and p
   );
   const names = CAPABILITY_NAMES.toSorted();
   assert.deepEqual(folders.sort(), names, 'capabilities/list.ts');
-  // Locks are a recipe on keys. PostgreSQL needs the real server, which cannot be simulated.
-  const worlds = Object.keys(WORLDS).filter((name) => !['locks', 'leaders'].includes(name));
+  // The worlds of locks, leaders and networks use keys. PostgreSQL needs the real server, which cannot be simulated.
+  const worlds = Object.keys(WORLDS).filter((name) => !['locks', 'leaders', 'networks'].includes(name));
   assert.deepEqual([...worlds, 'postgres'].sort(), names, 'WORLDS');
   const missing = names
     .flatMap((name) => [

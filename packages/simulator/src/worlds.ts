@@ -5,6 +5,7 @@ import { filesWorld } from './worlds/files.ts';
 import { keysWorld } from './worlds/keys.ts';
 import { leadersWorld } from './worlds/leaders.ts';
 import { locksWorld } from './worlds/locks.ts';
+import { networksWorld } from './worlds/networks.ts';
 import { queuesWorld } from './worlds/queues.ts';
 import { zookeeperWorld } from './worlds/zookeeper.ts';
 
@@ -16,6 +17,7 @@ export const WORLDS = {
   queues: queuesWorld,
   files: filesWorld,
   leaders: leadersWorld,
+  networks: networksWorld,
 } as const satisfies Record<string, WorldKind>;
 
 export type WorldName = keyof typeof WORLDS;

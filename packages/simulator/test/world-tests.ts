@@ -53,7 +53,8 @@ export function testWorld({
   for (const mutant of sample(WORLDS[name].mutants, 4))
     test(`${mutant.of}: the checkers find the planted bug ${mutant.name}`, async (context) => {
       for (const seed of new Set([knownSeeds[mutant.name] ?? 1, ...upTo(HUNT_SEEDS_MAX)])) {
-        const { failure } = await runWorld(world, seed, { protocol: raftUnderTest, mutant });
+        const protocol = mutant.protocol === 'paxos' ? paxosUnderTest : raftUnderTest;
+        const { failure } = await runWorld(world, seed, { protocol, mutant });
         if (failure === undefined) continue;
         assert.notEqual(failure.rule, 'exception', failure.stack);
         if (failure.rule === mutant.of || foundByAnyRule === true)

@@ -1,23 +1,19 @@
 /** The clusters that run beside each other, for each choice of protocol. */
-import type { RaftCore } from '@synod/consensus';
-import type { RaftMessage } from '@synod/consensus/raft/messages.ts';
 import { paxosUnderTest } from '@synod/simulator/checkers/paxos/paxos-under-test.ts';
 import { raftUnderTest } from '@synod/simulator/checkers/raft/raft-under-test.ts';
 import type { Mutant } from '@synod/simulator/members/mutant.ts';
-import { patchesOf } from '@synod/simulator/mutants/core-patches.ts';
+import { raftPatches } from '@synod/simulator/mutants/core-patches.ts';
 import type { WorldOptions } from '@synod/simulator/run/world.ts';
 import type { HandScript } from './action.ts';
 
 export type LineupSide = Pick<WorldOptions, 'protocol' | 'mutant'>;
-
-const { insteadOfMessage } = patchesOf<RaftCore, RaftMessage>((core) => core as RaftCore);
 
 const OLD_ANSWER_CONFIRMS: Mutant = {
   name: 'old-answer-confirms-read',
   of: 'pitfall 20',
   what: 'the answer to any earlier heartbeat confirms the newest read',
   protocol: 'raft',
-  core: insteadOfMessage('heartbeatResponse', ({ state }, message) => ({
+  core: raftPatches.insteadOfMessage('heartbeatResponse', ({ state }, message) => ({
     ...message,
     readRound: state.readRound,
   })),

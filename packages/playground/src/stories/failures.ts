@@ -68,8 +68,8 @@ export const SPLIT: Story = {
     {
       text: 'The network is repaired. Watch entry 4 of m0 and m1.',
       actions: [{ kind: 'heal' }],
-      until: (cluster) => applied(cluster, 'x=B') === 5 && cluster.cell(0, 4)?.round === 2,
-      outcome: 'The newer term has replaced their entry 4. All five agree that x is B.',
+      until: (cluster) => copies(cluster, 'x=B') === 5 && cluster.cell(0, 4)?.round === 2,
+      outcome: 'The newer term has replaced their entry 4. All five logs now hold x=B.',
     },
     {
       text: 'The first client still waits, so m0 has handed its write to the new leader.',

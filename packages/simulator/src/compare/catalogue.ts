@@ -4,6 +4,7 @@ import { measureFailOver } from './fail-over.ts';
 import { measureLatency } from './latency.ts';
 import type { MeasurementTable } from './measurement-table.ts';
 import { measureMembership } from './membership.ts';
+import { measureNetworks } from './networks.ts';
 import { measurePartitions } from './partitions.ts';
 import { measureRecovery } from './recovery.ts';
 import { measureCommits, measureIdle } from './traffic.ts';
@@ -16,6 +17,7 @@ export const MEASUREMENTS: ReadonlyMap<string, Measurement> = new Map([
   ['latency', measureLatency],
   ['failover', measureFailOver],
   ['partitions', measurePartitions],
+  ['networks', measureNetworks],
   ['recovery', measureRecovery],
   ['membership', measureMembership],
 ]);

@@ -1,11 +1,22 @@
 /** The ways in which planted bugs change a core. Only mutants may use them. */
-import type { ConsensusCore, Effect, Input, MemberId, PeerMessage } from '@synod/consensus';
+import {
+  type ConsensusCore,
+  type Effect,
+  type Input,
+  type MemberId,
+  PaxosCore,
+  type PeerMessage,
+  RaftCore,
+} from '@synod/consensus';
+import type { PaxosMessage } from '@synod/consensus/paxos/messages.ts';
+import type { RaftMessage } from '@synod/consensus/raft/messages.ts';
+import { RuleBroken } from '../model/rule-broken.ts';
 
 export type SendEffect = Extract<Effect, { kind: 'send' }>;
 export type PatchCore = (core: ConsensusCore) => void;
 
 /** Returns the patches for one protocol. `as` throws if the core is of another protocol. */
-export function patchesOf<Core extends ConsensusCore, Message extends PeerMessage>(
+function patchesOf<Core extends ConsensusCore, Message extends PeerMessage>(
   as: (core: ConsensusCore) => Core,
 ) {
   return {
@@ -84,3 +95,13 @@ export function patchesOf<Core extends ConsensusCore, Message extends PeerMessag
       },
   };
 }
+
+export const raftPatches = patchesOf<RaftCore, RaftMessage>((core) => {
+  if (core instanceof RaftCore) return core;
+  throw new RuleBroken('mutant', 'this bug can be planted only in Raft');
+});
+
+export const paxosPatches = patchesOf<PaxosCore, PaxosMessage>((core) => {
+  if (core instanceof PaxosCore) return core;
+  throw new RuleBroken('mutant', 'this bug can be planted only in Multi-Paxos');
+});

@@ -6,12 +6,12 @@ import {
   type MemberId,
   NO_INDEX,
   NO_TICKET,
-  PaxosCore,
+  type PaxosCore,
   quorumOf,
 } from '@synod/consensus';
 import { acceptOne } from '@synod/consensus/paxos/acceptor.ts';
 import { commitUpTo } from '@synod/consensus/paxos/learner.ts';
-import type { Accept, PaxosMessage } from '@synod/consensus/paxos/messages.ts';
+import type { Accept } from '@synod/consensus/paxos/messages.ts';
 import type { Promises } from '@synod/consensus/paxos/progress.ts';
 import { advanceCommit, campaign, continuePhase1 } from '@synod/consensus/paxos/proposer.ts';
 import { sendHeartbeats } from '@synod/consensus/paxos/replicate.ts';
@@ -23,16 +23,9 @@ import {
 } from '@synod/consensus/paxos/state.ts';
 import { ballotTag } from '@synod/consensus/paxos/transitions.ts';
 import type { Mutant } from '../members/mutant.ts';
-import { RuleBroken } from '../model/rule-broken.ts';
-import { patchesOf } from './core-patches.ts';
+import { paxosPatches } from './core-patches.ts';
 
-const { afterEachStep, insteadOfInput, insteadOfMessage, insteadOfSend, insteadOfStep } = patchesOf<
-  PaxosCore,
-  PaxosMessage
->((core) => {
-  if (core instanceof PaxosCore) return core;
-  throw new RuleBroken('mutant', 'this bug can be planted only in Multi-Paxos');
-});
+const { afterEachStep, insteadOfInput, insteadOfMessage, insteadOfSend, insteadOfStep } = paxosPatches;
 
 const forgetPromise: Mutant['recovered'] = (found) =>
   found.hardState === undefined

@@ -7,28 +7,20 @@ import {
   majoritySize,
   NO_TICKET,
   quorumValue,
-  RaftCore,
   simpleMembership,
 } from '@synod/consensus';
 import { valueHeldByQuorum } from '@synod/consensus/quorum/majority.ts';
 import { receiveVote } from '@synod/consensus/raft/election.ts';
 import { takeEntries } from '@synod/consensus/raft/follower.ts';
 import { firstStep } from '@synod/consensus/raft/leader-commit.ts';
-import type { PullRequest, PullResponse, RaftMessage } from '@synod/consensus/raft/messages.ts';
+import type { PullRequest, PullResponse } from '@synod/consensus/raft/messages.ts';
 import { appendOwn, replicateToAll } from '@synod/consensus/raft/replicate.ts';
 import { decodeHardState, encodeHardState, type RaftState } from '@synod/consensus/raft/state.ts';
 import { commitUpTo, logTruncated, uncommittedBytes } from '@synod/consensus/raft/transitions.ts';
 import type { Mutant } from '../members/mutant.ts';
-import { RuleBroken } from '../model/rule-broken.ts';
-import { patchesOf } from './core-patches.ts';
+import { raftPatches } from './core-patches.ts';
 
-const { afterEachStep, insteadOfInput, insteadOfMessage, insteadOfSend, insteadOfStep } = patchesOf<
-  RaftCore,
-  RaftMessage
->((core) => {
-  if (core instanceof RaftCore) return core;
-  throw new RuleBroken('mutant', 'this bug can be planted only in Raft');
-});
+const { afterEachStep, insteadOfInput, insteadOfMessage, insteadOfSend, insteadOfStep } = raftPatches;
 
 function commitAsLeader(state: RaftState, index: number): void {
   if (state.role.kind !== 'leader' || index <= state.commitIndex) return;

@@ -3,10 +3,11 @@
 import { judgeAvailability, measureAvailability } from '../compare/availability.ts';
 import { BAD_NETWORKS } from '../compare/bad-networks.ts';
 import { CalmCluster, calmWorld } from '../compare/calm-cluster.ts';
+import { NETWORK_MUTANTS } from '../mutants/network-mutants.ts';
 import type { WorldKind } from '../run/world-kind.ts';
 
 export const networksWorld: WorldKind = {
-  mutants: [],
+  mutants: NETWORK_MUTANTS,
   faults: [],
   membersMin: 3,
   open({ seed, protocol, members = 3, mutant, listener }) {
