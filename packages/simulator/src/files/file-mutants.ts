@@ -155,4 +155,10 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
     what: 'a folder may be moved below itself',
     state: ({ moves }) => plant(moves, 'checkApart', () => () => {}),
   },
+  {
+    name: 'zones-not-told',
+    of: 'W7',
+    what: 'a disk does not tell its zone',
+    keeper: ({ life }) => Object.assign(life.ports, { zone: undefined }),
+  },
 ];

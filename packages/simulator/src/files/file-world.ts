@@ -8,6 +8,7 @@ import { isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts'
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import type { FilesCommand } from '@synod/coordination/files/state/files-state.ts';
 import { assertFileInvariants } from '@synod/coordination/files/state/invariants.ts';
+import type { SimulatedMember } from '../members/simulated-member.ts';
 import { require } from '../model/rule-broken.ts';
 import type { SimulatedModule } from '../model/simulated-module.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
@@ -37,12 +38,15 @@ export class FileWorld implements KeeperSurroundings {
   isCalm = false;
   private readonly settle: Settle;
   private readonly spares: SimulatedKeeper[];
+  /** The first so many members lie in one zone, and the rest in another. 0: there are no zones. */
+  private readonly easternCount: number;
   private failure: unknown;
 
   constructor(options: WorldOptions, settle: Settle) {
     this.random = new SeededRandom(options.seed, 'files');
     this.mutant = options.mutant;
     this.settle = settle;
+    this.easternCount = options.seed % 3 === 0 ? 1 + (options.seed % 2) : 0;
     const members = options.members ?? this.random.pick([3, 4, 4, 5]);
     this.world = new World({
       ...options,
@@ -63,6 +67,11 @@ export class FileWorld implements KeeperSurroundings {
     });
   };
 
+  zoneOf({ place }: SimulatedMember): string | undefined {
+    if (this.easternCount === 0) return undefined;
+    return place < this.easternCount ? 'east' : 'west';
+  }
+
   /** Rejects with RuleBroken for the first rule that breaks. */
   async run(): Promise<void> {
     const { world, checker } = this;
@@ -76,6 +85,7 @@ export class FileWorld implements KeeperSurroundings {
     world.injector.heal();
     await this.advance(WINDING_DOWN_MS);
     await this.demand(() => this.unrest());
+    await this.demand(() => this.blobInOneZone(), 'W7');
     let isRead = false;
     const { keeper } = this.keepers.find(({ disk }) => disk !== undefined)!;
     this.watch(
@@ -119,10 +129,10 @@ export class FileWorld implements KeeperSurroundings {
       this.world.administrator.transfer(this.random.below(this.keepers.length));
   }
 
-  private async demand(missing: () => string | undefined): Promise<void> {
+  private async demand(missing: () => string | undefined, rule = 'F10'): Promise<void> {
     const { queue } = this.world;
     for (const untilMs = queue.nowMs + CALM_MS; missing() !== undefined; await this.advance(STEP_MS))
-      require(queue.nowMs < untilMs, 'F10', () => `after everything healed, ${missing()}`);
+      require(queue.nowMs < untilMs, rule, () => `after everything healed, ${missing()}`);
   }
 
   private unrest(): string | undefined {
@@ -132,6 +142,20 @@ export class FileWorld implements KeeperSurroundings {
     const applied = this.world.members.map(({ life }) => life?.machine.appliedIndex);
     if (applied.some((index) => index !== this.world.commandLog.last)) return 'a member lags';
     return this.checker.unrest();
+  }
+
+  private blobInOneZone(): string | undefined {
+    const { checker } = this;
+    const zonesOf = (has: (disk: SimulatedBlobDisk) => boolean): number =>
+      new Set(this.keepers.filter(({ disk }) => disk && has(disk)).map(({ member }) => this.zoneOf(member)))
+        .size;
+    const blob = checker
+      .blobs()
+      .find(
+        ({ have }) =>
+          zonesOf((disk) => have.some((number) => checker.diskOf(number) === disk)) < zonesOf(() => true),
+      );
+    return blob && `${blobPath(blob)} lies in one zone`;
   }
 
   /** Data is harmed only when the last harm has been repaired, because two at once may lose a write. */

@@ -42,6 +42,7 @@ export interface KeeperSurroundings {
   /** Stands for the list of members in group 0. */
   readonly listed: ReadonlySet<string>;
   readonly isCalm: boolean;
+  zoneOf(member: SimulatedMember): string | undefined;
   /** Ends the world if the work rejects. */
   watch(work: Promise<unknown>): void;
 }
@@ -110,6 +111,7 @@ export class SimulatedKeeper {
     const pass = () => this.sleep(life, this.drawDelayMs());
     return {
       member: member.id,
+      zone: around.zoneOf(member),
       tuning: TUNING,
       state: this.statePort(life, pass),
       disk: disk.open(pass, (path) => checker.removing(disk, path)),

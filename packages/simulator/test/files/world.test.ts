@@ -3,7 +3,7 @@ import { testWorld } from '../world-tests.ts';
 
 testWorld({
   name: 'files',
-  rules: 'F1 to F15',
+  rules: 'F1 to F15 and W7',
   cases: [],
   shortSeeds: [1],
   longSeeds: 6,
@@ -12,5 +12,6 @@ testWorld({
     'blob-jobs-side-by-side': 2,
     'floor-never-rises': 2,
     'block-checksums-ignored': 2,
+    'zones-not-told': 6,
   },
 });
