@@ -1,14 +1,12 @@
 /** `node --import=plant.ts?NAME` builds a bug into the members of a drill. Shipped code knows nothing of it. */
 import { editSources } from '../crash-images/source-edits.ts';
 
-const STEERING = 'postgres/roles/steering.ts';
-
 /** Each with the drill that it must fail. */
 export const DRILL_BUGS = {
   // W6. The witness acts as any leader whose primary is gone.
   'witness-takes-over': {
     drill: 'lose-site',
-    file: STEERING,
+    file: 'postgres/roles/steering.ts',
     find: 'const choices = others',
     replacement: `const { Reign } = await import('../replication/reign.ts');
       if (archive.state.primary === parts.self) return;

@@ -13,25 +13,15 @@ import { startEmpty, untilHealthy } from './members.ts';
 /** Each begins a new segment of 16 MiB, so together they make a new base copy due. */
 const WAL_SWITCHES = 10;
 
-/** 1+1+1. Each site in turn is destroyed while only it and the witness have the last writes. */
 export const LOSE_SITE: Drill = {
   zones: ['east', 'west', 'witness'],
+  run: (site, operator) => loseAhead(site.founders[0], site, operator),
+};
+
+export const LOSE_EACH_SITE: Drill = {
+  ...LOSE_SITE,
   async run(site, operator) {
-    const [east, west] = site.founders;
-    for (const [lost, survivor] of [
-      [east, west],
-      [west, east],
-    ] as const) {
-      await survivor.kill();
-      await site.work();
-      await expectNoUploads(lost, site);
-      await lost.destroy();
-      await site.load.stop();
-      await survivor.start();
-      await site.compare(survivor);
-      site.load.start();
-      await replaceSite([lost], operator);
-    }
+    for (const lost of site.serving) await loseAhead(lost, site, operator);
   },
 };
 
@@ -58,6 +48,20 @@ export const LOSE_SITE_OF_TWO: Drill = {
     assert.match(stdout, /is the primary/);
   },
 };
+
+/** 1+1+1. A site is destroyed while only it and the witness have the last writes. */
+async function loseAhead(lost: Machine, site: Site, operator: Operator): Promise<void> {
+  const survivor = site.serving.find((machine) => machine !== lost)!;
+  await survivor.kill();
+  await site.work();
+  await expectNoUploads(lost, site);
+  await lost.destroy();
+  await site.load.stop();
+  await survivor.start();
+  await site.compare(survivor);
+  site.load.start();
+  await replaceSite([lost], operator);
+}
 
 async function replaceSite(lost: readonly Machine[], operator: Operator): Promise<void> {
   const section = new Section('sites', 'When a site is lost');
