@@ -339,7 +339,7 @@ export class CoordinationMember implements OutputReceivers {
     return new LeaderMoves({
       self: this.parts.id,
       replica: this.replica,
-      timeoutTicks: this.timeoutTicks,
+      timeoutTicks: () => this.timeoutTicks,
       rankOf: (member) => this.voterReports.rankOf(member),
       moved: (to) => this.placement.moves.record(to, 'hand'),
     });

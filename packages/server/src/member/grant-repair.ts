@@ -12,7 +12,7 @@ import type { HostedGroups } from '../groups/hosted-groups.ts';
 import type { Log } from '../log/log.ts';
 import type { RepairRequest, RepairVerdict } from '../transport/cluster-question.ts';
 
-/** Shorter than the time after which the transport closes the connection. */
+/** Shorter than the damaged member waits. */
 const VERDICT_TIMEOUT_MS = 4_000;
 const NO_QUORUM: RepairVerdict = {
   kind: 'later',
@@ -28,7 +28,8 @@ export interface GrantingParts {
 
 /** The damaged member does not run while it asks, so every quorum here consists of others. */
 export function grantRepair(request: RepairRequest, parts: GrantingParts): Promise<RepairVerdict> {
-  return Promise.race([judge(request, parts), delay(VERDICT_TIMEOUT_MS, NO_QUORUM, { ref: false })]);
+  const timeoutMs = VERDICT_TIMEOUT_MS * parts.member.service.distanceFactor;
+  return Promise.race([judge(request, parts), delay(timeoutMs, NO_QUORUM, { ref: false })]);
 }
 
 async function judge(request: RepairRequest, parts: GrantingParts): Promise<RepairVerdict> {

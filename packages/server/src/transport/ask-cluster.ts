@@ -11,20 +11,31 @@ import {
   type RepairRequest,
 } from './cluster-question.ts';
 import { dialPeer } from './dial-peer.ts';
+import { TRANSPORT_TIMING } from './limits.ts';
+
+/** The member that is asked for a repair needs several rounds with its quorum. */
+const ROUND_TRIPS_A_REPAIR = 8;
 
 /** Rejects with a message for operators if there is no valid answer in time. */
 export async function askCluster(
   address: SocketAddress,
   options: {
     readonly dialer: SecureDialer | undefined;
+    /** For the answer of a member nearby. A far one gets more time. */
     readonly timeoutMs: number;
     readonly request?: RepairRequest | undefined;
   },
 ): Promise<ClusterFacts> {
   const late = new AbortController();
-  const timer = setTimeout(() => late.abort(), options.timeoutMs);
+  const beganMs = performance.now();
+  let timer = setTimeout(() => late.abort(), TRANSPORT_TIMING.handshakeTimeoutMs);
   try {
     const socket = await dialPeer(address, options.dialer, late.signal);
+    clearTimeout(timer);
+    // Connecting took at least one round trip.
+    const travelMs =
+      (performance.now() - beganMs) * (options.request === undefined ? 2 : ROUND_TRIPS_A_REPAIR);
+    timer = setTimeout(() => late.abort(), options.timeoutMs + travelMs);
     const question = options.request === undefined ? CLUSTER_QUESTION : encodeRepairRequest(options.request);
     return await answerOn(socket, question, late.signal);
   } catch (error) {

@@ -79,7 +79,7 @@ export class IncomingLink {
   private readonly owner: IncomingLinkOwner;
   /** Without the port, which a stranger could vary. */
   private readonly address: string;
-  private readonly handshakeTimer: NodeJS.Timeout;
+  private handshakeTimer: NodeJS.Timeout;
   /** From the accepted hello on. Each chunk from the peer starts it again. */
   private silenceTimer: NodeJS.Timeout | undefined;
   private early = Buffer.alloc(0);
@@ -196,7 +196,11 @@ export class IncomingLink {
     if (question === undefined) return;
     // A connection has one question.
     this.socket.removeAllListeners('data');
+    // The verdict has a deadline of its own.
+    clearTimeout(this.handshakeTimer);
     const repair = question.request && (await this.owner.grantRepair(question.request));
+    if (this.socket.destroyed) return;
+    this.handshakeTimer = setTimeout(() => this.giveUp(), this.timing.handshakeTimeoutMs);
     const facts = this.owner.clusterFacts();
     if (facts === undefined) this.socket.destroy();
     else this.socket.end(encodeClusterFacts(repair === undefined ? facts : { ...facts, repair }));
