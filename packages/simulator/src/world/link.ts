@@ -51,6 +51,8 @@ export class Link {
   cloggedUntilMs = 0;
   /** What the sender has measured. */
   roundTrip: RoundTrip | undefined;
+  /** When its connections last broke. */
+  brokenMs = Number.NEGATIVE_INFINITY;
   /** Earlier messages that may be replayed. */
   readonly memory: Packet[] = [];
   private readonly connections = new Map<LinkKind, Connection>();

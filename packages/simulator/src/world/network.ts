@@ -286,6 +286,7 @@ export class Network {
     for (const link of [this.links[one]![other]!, this.links[other]![one]!]) {
       this.lost += link.takeWaiting().length;
       link.roundTrip = undefined;
+      link.brokenMs = this.queue.nowMs;
     }
   }
 
@@ -295,7 +296,8 @@ export class Network {
       for (const [to, link] of row.entries()) {
         if (from === to) continue;
         const measure = (): void => {
-          link.roundTrip = withRoundTrip(link.roundTrip, this.queue.nowMs - sentMs);
+          if (link.brokenMs < sentMs)
+            link.roundTrip = withRoundTrip(link.roundTrip, this.queue.nowMs - sentMs);
         };
         this.carryPing(from, to, () => this.carryPing(to, from, measure));
       }
