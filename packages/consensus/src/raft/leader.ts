@@ -70,8 +70,8 @@ function refusal(
   leader: RaftLeader,
   payloads: readonly Uint8Array[],
 ): RejectReason | undefined {
-  // If the log kept growing, the successor would never hold all of it.
-  if (leader.transfer !== undefined) return 'transferring';
+  // If the log kept growing, the successor would never hold all of it. A removed leader needs a successor too.
+  if (leader.transfer !== undefined || !state.selfIsVoter) return 'transferring';
   let bytes = leader.uncommittedBytes;
   for (const payload of payloads) bytes += payload.length + ENTRY_OVERHEAD_BYTES;
   // One batch is always accepted, otherwise a batch above the limit could never be.

@@ -450,6 +450,7 @@ export class CoordinationMember implements OutputReceivers {
       reaches: (peer) => this.isLinked(peer),
       roundTicks: electionTimeoutTicks,
       submit: this.submitAsMember,
+      admitted: (peer) => this.parts.agreedTransport.release(peer),
       tooOld: (peer, clusterVersion) => observe({ kind: 'peerTooOld', peer, clusterVersion }),
       releaseUnknown: (peer) => observe({ kind: 'peerReleaseUnknown', peer }),
     });

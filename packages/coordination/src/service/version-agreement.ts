@@ -28,6 +28,8 @@ export interface VersionAgreementParts {
   /** The time between two rounds of questions. */
   readonly roundTicks: number;
   readonly submit: (command: RaiseVersionCommand, done: () => void) => void;
+  /** A peer has said that it understands the cluster version. */
+  readonly admitted: (peer: MemberId) => void;
   /** A peer gets no entries until it is upgraded. */
   readonly tooOld: (peer: MemberId, clusterVersion: number) => void;
   /** A peer does not say which release it runs. The first one does not know the question, but the peer may also hang. */
@@ -136,7 +138,8 @@ export class VersionAgreement {
     // The cluster can use what is new as soon as the last member has said that it knows it.
     if (isNews) this.ticksToRound = 0;
     this.versions.set(peer, version);
-    if (isNews && version < clusterVersion) this.parts.tooOld(peer, clusterVersion);
+    if (version >= clusterVersion) this.parts.admitted(peer);
+    else if (isNews) this.parts.tooOld(peer, clusterVersion);
   }
 
   /** A single answer may be lost. A peer that never answers runs the first release, which does not know the question. */
@@ -168,6 +171,8 @@ export class AgreedTransport implements Transport {
   private agreement: Pick<VersionAgreement, 'admits'> | undefined = undefined;
   /** Messages that were not sent, by peer. A lost peer's version is unknown, so its messages end here. */
   readonly withheld = new Map<string, number>();
+  /** By peer, the newest urgent one of them. A lost request for a vote would cost a whole election timeout. */
+  private readonly held = new Map<MemberId, Parameters<Transport['send']>>();
 
   constructor(inner: Transport) {
     this.inner = inner;
@@ -180,7 +185,17 @@ export class AgreedTransport implements Transport {
   send(...[to, lane, bytes, group, isUrgent]: Parameters<Transport['send']>): void {
     if (lane === 'call' || this.agreement === undefined || this.agreement.admits(to))
       this.inner.send(to, lane, bytes, group, isUrgent);
-    else this.withheld.set(to, (this.withheld.get(to) ?? 0) + 1);
+    else {
+      this.withheld.set(to, (this.withheld.get(to) ?? 0) + 1);
+      if (isUrgent === true) this.held.set(to, [to, lane, bytes, group, isUrgent]);
+    }
+  }
+
+  /** Sends the urgent message that waited for this peer's version. */
+  release(peer: MemberId): void {
+    const message = this.held.get(peer);
+    this.held.delete(peer);
+    if (message !== undefined) this.send(...message);
   }
 
   queuedBytes(...[to, lane, group]: Parameters<Transport['queuedBytes']>): number {

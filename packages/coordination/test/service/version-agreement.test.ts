@@ -17,6 +17,7 @@ test('S9 a follower can ask for votes right after the first raise of the cluster
     calls: { serve: () => {}, call: (...given: never[]) => questions.push(given[3]!) },
     reaches: () => true,
     roundTicks: 10,
+    admitted: () => {},
   } as unknown as VersionAgreementParts);
   agreement.tick();
   for (const answer of questions) answer({ kind: 'answered', payload: Uint8Array.of(3) });

@@ -37,7 +37,7 @@ const SEEDS_MAX = 30;
 
 /** Seeds to try first, for bugs that the first seeds do not show. */
 const KNOWN_SEEDS: Readonly<Record<string, number>> = {
-  'lower-ballot-accepted': 62,
+  'lower-ballot-accepted': 157,
   'commit-of-lower-ballot': 91,
   'unbounded-window': 34,
   'stale-promises-counted': 506,
