@@ -59,7 +59,7 @@ function unreachable(survey: Survey, { id, name, peerUrls }: SurveyedMember): He
   if (hearing.length === 0)
     return degraded(`${name} cannot be reached.`, `Start ${name}, or repair the network to ${addresses}.`);
   return degraded(
-    `${name} cannot be reached from ${survey.namesOf(idsOf(cut))}, but from ${survey.namesOf(idsOf(hearing))}.`,
+    `${name} cannot be reached from ${survey.namesOf(idsOf(cut))}, only from ${survey.namesOf(idsOf(hearing))}.`,
     `Check the network and the certificates from ${survey.namesOf(idsOf(cut))} to ${addresses}.`,
   );
 }

@@ -104,7 +104,7 @@ const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]]
   [
     surveyOf([hearing({ m3: false }, ['m1', 'm2']), hearing({ m3: true }), DOWN]),
     '',
-    /^degraded m3 cannot be reached from m1, but from m2. Check the network/,
+    /^degraded m3 cannot be reached from m1, only from m2. Check the network/,
   ],
   [ALL, 'm1 m2', /^failure In groups 0 and q, no majority .* m1 and m2: 1 of 3 voters.*Leave more/],
   [surveyOf([{}, {}, DOWN]), '', /^degraded m3 cannot be reached. Start m3/],

@@ -106,6 +106,19 @@ export const LEADER_TRIALS: Readonly<Record<string, (trial: LeaderTrial) => void
     }
   },
 
+  'the leader stalls'(trial) {
+    const { first, cluster } = trial;
+    const { queue } = cluster.world;
+    const stall = (): void => {
+      first.pause();
+      queue.after(700, () => first.resume());
+      queue.after(710, stall);
+    };
+    stall();
+    // It misses most of its ticks, and must still report once a second.
+    trial.moves(PROOF_MS, PROOF_MS + 3_000, 'the leader stalls');
+  },
+
   'noise moves nothing'(trial) {
     const { first } = trial;
     trial.distance(first, 12);

@@ -14,12 +14,14 @@ import { type MoveReason, RecentMoves, type RecentMovesParts } from './recent-mo
 import type { VoterReports } from './voter-reports.ts';
 
 const BETTER_FOR_MS = 10_000;
-/** How often in a round of reports a leader compares, while another voter is better. */
-const LOOKS_A_ROUND = 4;
+/** A leader compares at each round of reports, and this often while another voter is better. */
+const LOOK_MS = 200;
+/** The time for writes between two attempts of a leader of rank 0 to hand over. */
+const RETRY_MS = 1_000;
 
 export interface LeaderPlacementParts extends RecentMovesParts {
   readonly replica: Pick<ReplicaApi, 'status' | 'transferLeadership'>;
-  readonly reports: Pick<VoterReports, 'current' | 'rank' | 'rankOf' | 'roundTicks'>;
+  readonly reports: Pick<VoterReports, 'current' | 'rank' | 'rankOf' | 'round'>;
   readonly moving: (move: PlacementMove) => void;
 }
 
@@ -62,9 +64,9 @@ export class LeaderPlacement {
   private leads = false;
   /** The epoch before this member's first one as leader, if it has led ever since. */
   private epochBefore = 0;
-  private ticks = 0;
-  /** A leader of rank 0 tries no transfer before this tick. */
-  private retryTick = 0;
+  private round = 0;
+  private lookDueMs = 0;
+  private retryDueMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: LeaderPlacementParts) {
     this.parts = parts;
@@ -78,16 +80,18 @@ export class LeaderPlacement {
     this.leads = leads;
     this.rivals = [];
     this.commits = [];
-    this.retryTick = 0;
+    this.retryDueMs = Number.NEGATIVE_INFINITY;
   }
 
   tick(): void {
-    const { replica, reports } = this.parts;
-    const isRound = ++this.ticks % reports.roundTicks === 0;
+    const { replica, reports, nowMs } = this.parts;
+    const isRound = reports.round !== this.round;
+    this.round = reports.round;
     if (isRound) this.moves.passOn();
     if (!this.leads) return;
-    const isLook = this.rivals.length > 0 && this.ticks % Math.ceil(reports.roundTicks / LOOKS_A_ROUND) === 0;
+    const isLook = this.rivals.length > 0 && nowMs() >= this.lookDueMs;
     if (!isRound && !isLook && reports.rank > 0) return;
+    this.lookDueMs = nowMs() + LOOK_MS;
     const status = replica.status();
     if (isRound) this.commits = [...this.commits.slice(-1), status.commitIndex];
     const merits = meritsOf(status.membership.voters, reports.current);
@@ -166,10 +170,9 @@ export class LeaderPlacement {
 
   /** A leader of rank 0 hands over as soon as another voter has caught up and could win. */
   private giveAway(status: ReplicaStatus, merits: readonly Merit[]): void {
-    const { reports } = this.parts;
-    // Writes pass between two attempts.
-    if (status.transferring) this.retryTick = this.ticks + reports.roundTicks;
-    if (this.ticks < this.retryTick) return;
+    const { reports, nowMs } = this.parts;
+    if (status.transferring) this.retryDueMs = nowMs() + RETRY_MS;
+    if (nowMs() < this.retryDueMs) return;
     const quorum = majoritySize(status.membership.voters.length);
     const able = merits.filter((merit) => mayLead(merit) && merit.reach >= quorum);
     // Members of earlier releases do not report. One of them is still a better leader than this member.

@@ -53,7 +53,8 @@ export interface SlowDisk {
 
 export class VoterReports {
   readonly rank: number;
-  readonly roundTicks: number;
+  /** Rises with each round of reports. */
+  round = 0;
   /** Defined while this member's disk has been much slower than a majority's for some time. */
   slowDisk: SlowDisk | undefined;
   private readonly parts: VoterReportsParts;
@@ -67,7 +68,8 @@ export class VoterReports {
   private toldSinceMs = new Map<MemberId, number>();
   private own: VoterReport | undefined;
   private lastTickMs: number | undefined;
-  private ticksToRound = 0;
+  /** Rounds go by the clock, because a member that stalls misses ticks. */
+  private roundDueMs = Number.NEGATIVE_INFINITY;
   /** A contact has changed, which the others should know before the next round. */
   private hasNews = false;
   private diskSlowSinceMs: number | undefined;
@@ -75,7 +77,6 @@ export class VoterReports {
   constructor(parts: VoterReportsParts) {
     this.parts = parts;
     this.rank = parts.rank;
-    this.roundTicks = Math.max(1, Math.round(ROUND_MS / parts.tickMs));
     this.measure(parts.replica);
     parts.calls.serve(METHOD.voterReport, (payload, _answer, from) => {
       const report = decodeReport(from, payload);
@@ -135,15 +136,16 @@ export class VoterReports {
     for (const { syncMs } of this.journals) peak.syncMs = Math.max(peak.syncMs, syncMs);
     this.lastTickMs = nowMs;
     for (const [peer, heard] of this.heard) {
-      const lateMs = nowMs - heard.atMs - SILENT_ROUNDS * this.roundTicks * tickMs;
+      const lateMs = nowMs - heard.atMs - SILENT_ROUNDS * Math.max(ROUND_MS, tickMs);
       if (!heard.isFresh || lateMs < 0 || lateMs < (transport.roundTrip?.(peer)?.variationMs ?? 0)) continue;
       heard.isFresh = false;
       this.hasNews = true;
     }
-    const isRound = --this.ticksToRound <= 0;
+    const isRound = nowMs >= this.roundDueMs;
     if (isRound || this.hasNews) this.report();
     if (!isRound) return;
-    this.ticksToRound = this.roundTicks;
+    this.round++;
+    this.roundDueMs = nowMs + ROUND_MS - tickMs / 2;
     if (this.peaks.unshift({ stallMs: 0, syncMs: 0 }) > PEAK_ROUNDS) this.peaks.pop();
   }
 
