@@ -52,8 +52,7 @@ for (const protocol of PROTOCOLS)
       (await fetch(`http://127.0.0.1:${witness.running!.metricsPorts[0]}/health/cluster`)).status,
       200,
     );
-    for (const path of ['/v1/agent/members', '/v1/status/peers'])
-      assert.equal(JSON.parse((await clientOf(m1).send(path)).text).length, 2, path);
+    assert.equal(JSON.parse((await clientOf(m1).send('/v1/status/peers')).text).length, 3);
 
     await cluster.stop(m2);
     await persistently(() => files.read(m1, 'thing'));

@@ -4,7 +4,6 @@ import type { MemberList } from '@synod/coordination/service/service-api.ts';
 import { type ConsulAnswer, json } from './calls/answer.ts';
 import { type ConsulCall, promised } from './calls/consul-call.ts';
 import type { ConsulRoute } from './calls/route.ts';
-import { isAgent } from './catalogue/agent-endpoints.ts';
 import { serverAddress } from './catalogue/agent-node.ts';
 
 export const STATUS_ROUTES: readonly ConsulRoute[] = [
@@ -19,8 +18,7 @@ async function leader(call: ConsulCall): Promise<ConsulAnswer> {
 }
 
 async function peers(call: ConsulCall): Promise<ConsulAnswer> {
-  const voters = (await members(call)).filter(({ isLearner }) => !isLearner);
-  return json(voters.filter((one) => isAgent(one, call)).map(serverAddress));
+  return json((await members(call)).filter(({ isLearner }) => !isLearner).map(serverAddress));
 }
 
 async function members({ service }: ConsulCall): Promise<readonly MemberFacts[]> {

@@ -1,7 +1,6 @@
 /** /v1/agent: the member that answers, and the other ones. */
 import { type CatalogueStep, catalogueModule, type MemberFacts } from '@synod/coordination';
 import type { MemberList } from '@synod/coordination/service/service-api.ts';
-import { servesClients } from '../../../host/health.ts';
 import { type ConsulAnswer, empty, json } from '../calls/answer.ts';
 import { type ConsulCall, promised } from '../calls/consul-call.ts';
 import { ConsulError } from '../calls/consul-error.ts';
@@ -45,11 +44,6 @@ export async function clusterOf(call: ConsulCall): Promise<Cluster> {
   return { members: list.members, silent };
 }
 
-/** Clients look for agents at the addresses in lists of members, so these leave a witness out. */
-export function isAgent(member: MemberFacts, { service }: ConsulCall): boolean {
-  return member.id === service.memberId || servesClients(member);
-}
-
 async function self(call: ConsulCall): Promise<ConsulAnswer> {
   const { member, service } = call;
   const cluster = await clusterOf(call);
@@ -88,7 +82,7 @@ async function members(call: ConsulCall): Promise<ConsulAnswer> {
   const isWide = call.query.has('wan');
   const seen = await call.read(
     catalogueModule,
-    (_, permits) => cluster.members.filter((one) => isAgent(one, call) && permits.sees('node', one.name)),
+    (_, permits) => cluster.members.filter(({ name }) => permits.sees('node', name)),
     false,
   );
   return json(
