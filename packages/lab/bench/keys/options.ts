@@ -34,6 +34,7 @@ interface RawOptions {
   readonly networks?: true | readonly string[];
   readonly systems: readonly string[];
   readonly sideBySide: number;
+  readonly congestionControl?: string;
   readonly rounds?: number;
   readonly withEtcdTools?: true | readonly string[];
   readonly picture: string;
@@ -93,6 +94,7 @@ function benchCommand(): Command {
         .choices(Object.keys(SYSTEMS))
         .default(Object.keys(SYSTEMS), 'all'),
     )
+    .option('--congestion-control <name>', 'of TCP under --networks, such as reno (default: the machine’s)')
     .option('--side-by-side <n>', 'clusters that --networks runs at the same time', count, 3)
     .option('--json', 'the results as JSON on stdout');
 }
@@ -108,10 +110,18 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
   const rows = raw.networks === true ? Object.keys(ROWS) : raw.networks;
   const seconds = raw.seconds ?? (rows ? 30 : 5);
   const warmUpSeconds = raw.warmUp ?? (rows ? 20 : 1);
-  const { systems, sideBySide, directory } = raw;
+  const { systems, sideBySide, congestionControl, directory } = raw;
   return {
     ...(rows && {
-      networks: { rows, systems, sideBySide, directory, seconds, settleSeconds: warmUpSeconds },
+      networks: {
+        rows,
+        systems,
+        sideBySide,
+        congestionControl,
+        directory,
+        seconds,
+        settleSeconds: warmUpSeconds,
+      },
     }),
     ...(scenarios === undefined
       ? { targets: rows ? [] : targets(raw.target), rounds: raw.rounds ?? 2 }

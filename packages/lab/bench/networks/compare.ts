@@ -25,6 +25,7 @@ export interface NetworksPlan {
   readonly settleSeconds: number;
   readonly seconds: number;
   readonly sideBySide: number;
+  readonly congestionControl: string | undefined;
   readonly directory: string;
 }
 
@@ -47,6 +48,7 @@ export class NetworksComparison {
     this.directory = mkdtempSync(join(plan.directory, 'synod-networks-'));
     const common = {
       directory: this.directory,
+      congestionControl: plan.congestionControl,
       settleMs: plan.settleSeconds * 1000,
       durationMs: plan.seconds * 1000,
     };

@@ -16,6 +16,7 @@ export interface Order {
   readonly row: string;
   readonly target: Target;
   readonly directory: string;
+  readonly congestionControl: string | undefined;
   readonly settleMs: number;
   readonly durationMs: number;
 }
@@ -41,7 +42,7 @@ export interface Outcome {
 process.on('disconnect', () => process.exit());
 const order = JSON.parse(process.argv[2]!) as Order;
 const row = ROWS[order.row]!;
-const network = await Network.create();
+const network = await Network.create(order.congestionControl);
 const cluster = await Cluster.start({ target: order.target, parentDirectory: order.directory, machineAt });
 await sleep(NETWORKS.calmMs);
 const firstLeader = await cluster.leader();

@@ -2,7 +2,7 @@
  * The network of one measurement. Each member has a namespace with two devices. Clients use a bridge that changes nothing.
  * Peers use TUN devices, and the program in `router/` carries their packets.
  */
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
@@ -43,7 +43,7 @@ export class Network {
   }
 
   /** All links are perfect at first. The network ends with the namespaces of this process. */
-  static async create(): Promise<Network> {
+  static async create(congestionControl?: string): Promise<Network> {
     createHub();
     const devices = PLACES.map((place) => `peers${place}`);
     const router = spawn(ROUTER, devices, { stdio: ['pipe', 'pipe', 'inherit'] });
@@ -57,6 +57,10 @@ export class Network {
       shell(`ip link set ${device} netns ${name}
         ip -n ${name} address add ${machineAt(place).peerHost}/24 dev ${device}
         ip -n ${name} link set ${device} up`);
+      if (congestionControl !== undefined) {
+        const setting = `net.ipv4.tcp_congestion_control=${congestionControl}`;
+        execFileSync('ip', ['netns', 'exec', name, 'sysctl', '-qw', setting]);
+      }
     }
     return new Network(router.stdin);
   }
