@@ -40,7 +40,7 @@ const KNOWN_SEEDS: Readonly<Record<string, number>> = {
   'lower-ballot-accepted': 157,
   'commit-of-lower-ballot': 91,
   'unbounded-window': 34,
-  'stale-promises-counted': 506,
+  'stale-promises-counted': 2774,
   'chosen-left-out-of-promise': 18,
   'chosen-not-learned-first': 18,
   'promise-with-a-chunk-missing': 18,
