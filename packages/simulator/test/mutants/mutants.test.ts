@@ -38,7 +38,9 @@ const SEEDS_MAX = 30;
 /** Seeds to try first, for bugs that the first seeds do not show. */
 const KNOWN_SEEDS: Readonly<Record<string, number>> = {
   'lower-ballot-accepted': 157,
-  'commit-of-lower-ballot': 91,
+  'commit-of-lower-ballot': 38,
+  'half-entry-seen': 100,
+  'half-entry-committed': 100,
   'unbounded-window': 34,
   'stale-promises-counted': 2774,
   'chosen-left-out-of-promise': 18,
