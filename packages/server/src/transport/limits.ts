@@ -32,9 +32,6 @@ export const STANDSTILL_PINGS = 3;
 /** `bulk` and `data` links are pinged at every this many intervals, while they answer. */
 export const RARE_PING_INTERVALS = 4;
 
-/** A round trip counts as at most this much more than twice the estimate. More is likely a stall of this process. */
-export const ROUND_TRIP_JUMP_MS = 1_000;
-
 /** Connections without a hello. The next one is closed. */
 export const STRANGERS_MAX = 64;
 

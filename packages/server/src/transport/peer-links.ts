@@ -2,21 +2,15 @@
  * All links between this member and one peer: picks the link for a message, and measures the way to the peer. The
  * `prompt` link decides whether the peer is reached. It also carries the messages of any kind of link that is not open.
  */
-import {
-  type GroupNumber,
-  type Lane,
-  type LinkKind,
-  linkKindOf,
-  type RoundTrip,
-  withRoundTrip,
-} from '@synod/consensus';
+import { type GroupNumber, type Lane, type LinkKind, linkKindOf, type RoundTrip } from '@synod/consensus';
 import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import type { IncomingLink } from './incoming-link.ts';
 import type { IncomingLinks } from './incoming-links.ts';
-import { LATE_AFTER_MS, ROUND_TRIP_JUMP_MS, STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
+import { LATE_AFTER_MS, STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
 import { OutgoingLink, type OutgoingLinkEvents } from './outgoing-link.ts';
 import type { StreamRoute } from './peer-streams.ts';
 import type { PingEvents } from './pings.ts';
+import { RoundTripGauge } from './round-trip-gauge.ts';
 
 export interface PeerLinksParts {
   readonly route: StreamRoute;
@@ -41,10 +35,7 @@ export class PeerLinks {
   private readonly own = new Map<LinkKind, OutgoingLink>();
   /** Whether the peer has said that it knows `beat` and `data` links. Forgotten when the `prompt` link breaks. */
   private knowsAllLinks = false;
-  /** Undefined until a ping is answered. */
-  roundTrip: RoundTrip | undefined;
-  /** Since the last pulse. A peer that stalled answers many pings at once, and only the last tells the distance. */
-  private shortestTripMs: number | undefined;
+  private readonly gauge = new RoundTripGauge();
   /** The peer's backlogged links to this member, and the pulses since it named them. */
   private backlogAtPeer = { kinds: new Set<string>(), pulses: 0 };
   private readonly trafficOfClosed = { bytesSent: 0, bytesReceived: 0 };
@@ -70,6 +61,10 @@ export class PeerLinks {
   /** By this process's monotonic clock. Undefined while the peer is not reached. */
   get reachedSinceMs(): number | undefined {
     return this.prompt.connectedSinceMs ?? this.returnLink('prompt')?.openSinceMs;
+  }
+
+  get roundTrip(): RoundTrip | undefined {
+    return this.gauge.estimate;
   }
 
   get traffic(): { bytesSent: number; bytesReceived: number; framesDropped: number } {
@@ -113,8 +108,7 @@ export class PeerLinks {
 
   /** Called once a ping interval. */
   pulse(): void {
-    if (this.shortestTripMs !== undefined) this.estimate(this.shortestTripMs);
-    this.shortestTripMs = undefined;
+    this.gauge.pulse();
     for (const link of this.own.values()) link.pulse();
     if (this.prompt.connectedSinceMs === undefined) for (const link of this.returnLinks()) link.ping();
     if (++this.backlogAtPeer.pulses > STANDSTILL_PINGS) this.backlogAtPeer.kinds.clear();
@@ -202,13 +196,7 @@ export class PeerLinks {
 
   private measured(milliseconds: number): void {
     this.parts.events.roundTrip(milliseconds);
-    if (this.roundTrip === undefined) this.estimate(milliseconds);
-    else this.shortestTripMs = Math.min(this.shortestTripMs ?? milliseconds, milliseconds);
-  }
-
-  private estimate(milliseconds: number): void {
-    const longestMs = ROUND_TRIP_JUMP_MS + 2 * (this.roundTrip?.smoothedMs ?? milliseconds);
-    this.roundTrip = withRoundTrip(this.roundTrip, Math.min(milliseconds, longestMs));
+    this.gauge.answered(milliseconds);
   }
 }
 
