@@ -35,6 +35,7 @@ export class PeerLinks {
   private readonly own = new Map<LinkKind, OutgoingLink>();
   /** Whether the peer has said that it knows `beat` and `data` links. Forgotten when the `prompt` link breaks. */
   private knowsAllLinks = false;
+  private isClosed = false;
   private readonly gauge = new RoundTripGauge();
   /** The peer's backlogged links to this member, and the pulses since it named them. */
   private backlogAtPeer = { kinds: new Set<string>(), pulses: 0 };
@@ -47,6 +48,7 @@ export class PeerLinks {
     this.prompt = this.open('prompt', {
       ...parts.events,
       introduced: () => {
+        if (this.isClosed) return;
         this.knowsAllLinks = true;
         if (!this.own.has('beat')) this.open('beat', IGNORED);
       },
@@ -122,6 +124,7 @@ export class PeerLinks {
   }
 
   async close(): Promise<void> {
+    this.isClosed = true;
     this.knowsAllLinks = false;
     await Promise.all([...this.own.values()].map((link) => link.close()));
   }
