@@ -474,6 +474,7 @@ export class CoordinationMember implements OutputReceivers {
       calls: this.calls,
       hashes: this.hashes,
       kept: (revision) => this.corruption.kept(revision),
+      catchUpWith: (asker, done) => (asker === this.leader ? replica.read(done) : done()),
       others: () => allMembers(replica.status().membership).filter((member) => member !== id),
       isConnected: (member) => this.isLinked(member),
       timeoutTicks: Math.ceil(HASH_ANSWER_MAX_MS / tickMs),

@@ -35,3 +35,20 @@ for (const protocol of [raftUnderTest, paxosUnderTest])
       assert.ok(cluster.since(before).bytes < 1.2 * VALUES * MIB, `${cluster.since(before).bytes} bytes`);
       assert.equal(world.checker.elections, elections);
     });
+
+test('K4 a member has a hash for the leader, although the question overtakes its entries', () => {
+  const cluster = new CalmCluster({ protocol: raftUnderTest, members: 3, seed: 1, delayMs: 1 });
+  const life = cluster.leader.life!;
+  const behind = cluster.member((cluster.leader.place + 1) % 3);
+  cluster.world.network.setBandwidth(cluster.leader.place, behind.place, BYTES_A_SECOND);
+  life.service.submit(putCommand(key('k'), new Uint8Array(BYTES_A_SECOND)), { complete() {} });
+  cluster.world.advance(100);
+  const { revision } = life.machine;
+  assert.ok(behind.life!.machine.revision < revision);
+  let answer: string | undefined;
+  life['corruption']['parts'].hashes.ask(behind.id, { revision, mayBeKept: false }, ({ kind }) => {
+    answer = kind;
+  });
+  cluster.until(() => answer !== undefined, 5_000, 10);
+  assert.equal(answer, 'sum');
+});

@@ -11,6 +11,11 @@ export interface KeyspaceHashCallsParts {
   readonly hashes: Pick<StateHashes, 'ofKeyspace'>;
   /** The hash that this member stored at a compaction of this revision. */
   readonly kept: (revision: Revision) => KeyspaceSum | undefined;
+  /**
+   * Waits for what the asker has committed, if it leads. Its question overtakes entries, and without this member's hash
+   * no majority may be left to name a damaged one.
+   */
+  readonly catchUpWith: (asker: MemberId, done: () => void) => void;
   /** All other members. */
   readonly others: () => readonly MemberId[];
   readonly isConnected: (member: MemberId) => boolean;
@@ -28,8 +33,9 @@ export class KeyspaceHashCalls {
 
   constructor(parts: KeyspaceHashCallsParts) {
     this.parts = parts;
-    parts.calls.serve(METHOD.keyspaceHash, (bytes, answer) => {
-      this.answer(decodeKeyspaceQuestion(bytes), (own) => answer(encodeKeyspaceAnswer(own)));
+    parts.calls.serve(METHOD.keyspaceHash, (bytes, answer, from) => {
+      const question = decodeKeyspaceQuestion(bytes);
+      parts.catchUpWith(from, () => this.answer(question, (own) => answer(encodeKeyspaceAnswer(own))));
     });
   }
 

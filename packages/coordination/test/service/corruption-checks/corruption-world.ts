@@ -139,6 +139,7 @@ export class CorruptionWorld {
         measurements: NOTHING_MEASURED,
       }),
       kept: (at) => checks.kept(at),
+      catchUpWith: (_asker, done) => done(),
       others: () => this.members.map((member) => member.id).filter((other) => other !== id),
       isConnected: (other) => !this.cut.has(other),
       timeoutTicks: TIMEOUT_TICKS,
