@@ -59,6 +59,9 @@ import { Publication } from './publication.ts';
 import { SessionWork } from './session-work.ts';
 import { Upkeep } from './upkeep.ts';
 
+/** After this many election timeouts without a leader, a member tells the others that it is cut off. */
+const CUT_OFF_ELECTIONS = 3;
+
 export class CoordinationMember implements OutputReceivers {
   readonly replica: Replica;
   readonly machine: CoordinationMachine;
@@ -93,6 +96,7 @@ export class CoordinationMember implements OutputReceivers {
   private readonly leaderless: LeaderlessNotice;
   /** The leader that the replica reported last. */
   private leader: MemberId | undefined;
+  private leaderlessTicks = 0;
   private stopped = false;
   /** The member takes part in consensus. Before that, it only exchanges questions with other members. Monotonic. */
   private begun = false;
@@ -186,6 +190,7 @@ export class CoordinationMember implements OutputReceivers {
       return;
     }
     this.replica.tick();
+    this.leaderlessTicks = this.leader === undefined ? this.leaderlessTicks + 1 : 0;
     this.proposals.tick();
     this.calls.tick();
     this.leaderCalls.tick();
@@ -325,6 +330,7 @@ export class CoordinationMember implements OutputReceivers {
     const { id, machine, isDiskFull } = this.parts;
     if ((machine.directory.standing(id) ?? 'member') !== 'member') return 'removed';
     if (isNamedCorrupt(machine, id)) return 'corrupt';
+    if (this.leaderlessTicks > CUT_OFF_ELECTIONS * this.replica.electionTimeoutTicks) return 'cutOff';
     return isDiskFull?.() ? 'diskFull' : undefined;
   }
 

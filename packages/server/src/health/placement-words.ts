@@ -7,6 +7,7 @@ const HINDRANCES: Readonly<Record<Hindrance, string>> = {
   corrupt: 'has damaged data',
   awaitsState: 'waits for a state',
   diskFull: 'has a full disk',
+  cutOff: 'does not hear the leader of group 0',
 };
 
 /** For the log of the member that hands over. */

@@ -5,7 +5,7 @@ import type { Survey, SurveyedGroup } from './survey.ts';
 
 const ADVANTAGES: Readonly<Record<Advantage, string>> = {
   reach: 'links to more voters',
-  hindrance: 'no trouble with its data',
+  hindrance: 'nothing that keeps it from leading',
   disk: 'a faster disk',
   stalls: 'fewer stalls',
   rank: 'a higher rank',

@@ -1,7 +1,7 @@
 /** What a member gives to its capabilities and its dashboard, and how it runs them. Knows no capability. */
 
 import type { Duplex } from 'node:stream';
-import type { RangeQuery } from '@synod/coordination';
+import type { CoordinationMember, RangeQuery } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { HostDisk } from '../disk/disk-api.ts';
 import type { Groups, MemberStreams } from '../groups/groups-api.ts';
@@ -31,6 +31,8 @@ export interface Host {
   readonly listeners: Listeners;
   /** Whether this member has a link to the one with this id. True for itself. */
   reaches(member: string): boolean;
+  /** What the voters' reports say about this member's links. */
+  readonly links: Pick<CoordinationMember['voterReports'], 'isCutOff' | 'betterLinked' | 'successor'>;
   /** For a capability that needs a replicated log of its own. */
   readonly groups: Groups;
   readonly streams: MemberStreams;

@@ -193,6 +193,7 @@ export class ServingMember {
       clusterVersion: () => this.parts.machine.clusterVersion,
       serving: this.serving.promise,
       listeners: this.listeners,
+      links: this.member.voterReports,
       reaches: (member) =>
         member === this.id || this.parts.transport.connectedPeers.includes(toMemberId(member)),
       groups: this.groups,

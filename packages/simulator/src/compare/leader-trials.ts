@@ -60,11 +60,12 @@ export class LeaderTrial {
     this.judged++;
   }
 
-  /** Restarts a follower with another rank. */
+  /** Restarts a follower with another rank, and waits until it follows again: two that start together may elect a leader. */
   rank(member: SimulatedMember, rank: number): void {
     member.end(undefined);
     member.leaderRank = rank;
     member.start();
+    this.cluster.until(() => member.life?.knownLeader !== undefined, REPLACEMENT_MS);
   }
 
   /** Adds this time to all round trips of a member. */
@@ -93,7 +94,8 @@ export const LEADER_TRIALS: Readonly<Record<string, (trial: LeaderTrial) => void
   'the highest rank leads'(trial) {
     trial.rank(trial.second, 2);
     trial.rank(trial.third, 3);
-    trial.moves(PROOF_MS, REPLACEMENT_MS, 'other members have higher ranks', trial.third);
+    // The proof began during the restarts.
+    trial.moves(PROOF_MS - 500, REPLACEMENT_MS, 'other members have higher ranks', trial.third);
     trial.stays(PAUSE_MS + REPLACEMENT_MS, 'the highest rank leads');
   },
 
@@ -195,7 +197,6 @@ export const LEADER_TRIALS: Readonly<Record<string, (trial: LeaderTrial) => void
     const { second, third } = trial;
     trial.rank(second, 3);
     trial.rank(third, 2);
-    trial.cluster.until(() => second.life !== undefined && third.life !== undefined, REPLACEMENT_MS);
     // An earlier release sends no reports.
     second.life!.voterReports.tick = () => {};
     const release = third.life!.voterReports.hinder('awaitsState');
@@ -222,5 +223,15 @@ export const LEADER_TRIALS: Readonly<Record<string, (trial: LeaderTrial) => void
     for (const { disk } of cluster.world.members) disk.bytesPerSecond = 1_000;
     trial.stays(REPLACEMENT_MS, 'all disks are slow');
     expect('', 'all are alike');
+  },
+
+  'two sites reach only their witness'(trial) {
+    const { first, second, third, cluster } = trial;
+    trial.rank(third, 0);
+    cluster.separate(first.place, [second.place]);
+    trial.stays(REPLACEMENT_MS, 'only a member of rank 0 reaches more voters');
+    const isCutOff = [first, second, third].map(({ life }) => life!.voterReports.isCutOff);
+    require(isCutOff.join() === 'false,true,false', 'W5', () =>
+      'the other site does not know that it is cut off');
   },
 };

@@ -14,7 +14,15 @@ const CONTACTS = ['none', 'linked', 'inward', 'mutual'] as const;
 export type Contact = (typeof CONTACTS)[number];
 
 /** Why a member should not lead. The positions are part of the peer protocol. */
-const HINDRANCES = [undefined, 'stopping', 'removed', 'corrupt', 'awaitsState', 'diskFull'] as const;
+const HINDRANCES = [
+  undefined,
+  'stopping',
+  'removed',
+  'corrupt',
+  'awaitsState',
+  'diskFull',
+  'cutOff',
+] as const;
 export type Hindrance = NonNullable<(typeof HINDRANCES)[number]>;
 
 export interface PeerContact {

@@ -11,7 +11,7 @@ import {
   type Transport,
 } from '@synod/consensus';
 import { METHOD, type PeerCalls } from '../peer-calls.ts';
-import { fasterQuorumSyncMs, mayLead } from './merit.ts';
+import { advantageOf, fasterQuorumSyncMs, mayLead, meritsOf } from './merit.ts';
 import {
   type Contact,
   decodeReport,
@@ -105,13 +105,26 @@ export class VoterReports {
     return member === this.parts.self ? this.rank : this.heard.get(member)?.report.rank;
   }
 
-  /** Like `successorOf`, but takes a member that should not lead only if there is no other. */
+  /** Whether group 0 has a leader that this member does not hear. */
+  get isCutOff(): boolean {
+    return this.own?.hindrance === 'cutOff' && this.current.some(({ hindrance }) => hindrance !== 'cutOff');
+  }
+
+  /** The voters that may lead, and reach more voters than this one. */
+  get betterLinked(): MemberId[] {
+    const merits = meritsOf(this.parts.replica.status().membership.voters, this.current);
+    const own = merits.find(({ id }) => id === this.parts.self);
+    return merits.filter((merit) => own && advantageOf(merit, own) === 'reach').map(({ id }) => id);
+  }
+
+  /** Like `successorOf`, but prefers a member that may lead. A sound one of rank 0 comes next, because it passes the lead on. */
   successor(status: ReplicaStatus, isFit: (member: MemberId) => boolean = () => true): MemberId | undefined {
-    const isWilling = (member: MemberId): boolean => {
-      const report = this.heard.get(member)?.report;
-      return report === undefined || mayLead(report);
-    };
-    return successorOf(status, (id) => isFit(id) && isWilling(id)) ?? successorOf(status, isFit);
+    const among = (test: (report: VoterReport) => boolean): MemberId | undefined =>
+      successorOf(status, (id) => {
+        const report = this.heard.get(id)?.report;
+        return isFit(id) && (report === undefined || test(report));
+      });
+    return among(mayLead) ?? among(({ hindrance }) => hindrance === undefined) ?? among(() => true);
   }
 
   /** Includes a group's journal in the time of a sync, until the result is called. */
@@ -141,6 +154,8 @@ export class VoterReports {
       heard.isFresh = false;
       this.hasNews = true;
     }
+    // A leader of rank 0 waits for this news before it hands over.
+    if (this.own?.hindrance === 'cutOff' && this.parts.hindrance() !== 'cutOff') this.hasNews = true;
     const isRound = nowMs >= this.roundDueMs;
     if (isRound || this.hasNews) this.report();
     if (!isRound) return;

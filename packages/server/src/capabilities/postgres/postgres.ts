@@ -213,6 +213,7 @@ export class Postgres implements RunningCapability {
       tell: group.tell,
       clusterVersion: () => host.clusterVersion(),
       reaches: (member) => host.reaches(member),
+      links: host.links,
       electionTimeoutMs: host.config.electionTimeoutMs,
       log: host.log,
       disk: host.disk,

@@ -1,7 +1,9 @@
 /** What all roles of a member's PostgreSQL work with. */
+
 import type { MemberId } from '@synod/consensus';
 import type { HostDisk } from '../../../disk/disk-api.ts';
 import type { GroupLog } from '../../../groups/groups-api.ts';
+import type { Host } from '../../../host/host.ts';
 import type { Log } from '../../../log/log.ts';
 import type { WalArchive } from '../log/archive.ts';
 import type { ReignPorts } from '../replication/reign.ts';
@@ -23,6 +25,7 @@ export interface RoleParts extends ReignPorts {
   readonly peers: PostgresPeers;
   /** Whether this member has a link to another. */
   readonly reaches: (member: MemberId) => boolean;
+  readonly links: Host['links'];
   readonly electionTimeoutMs: number;
   readonly clusterVersion: () => number;
   readonly tell: GroupLog['tell'];

@@ -6,6 +6,7 @@ import type { MemberId } from '@synod/consensus';
 import { foundedDatabase } from '../log/log-state.ts';
 import { catchUp } from '../replication/reign.ts';
 import { QUESTION_MS, SIGN_OF_LIFE_MS } from '../settings/limits.ts';
+import type { LinkWatch } from './link-watch.ts';
 import type { PostgresReport } from './peers.ts';
 import { otherVoters, type RoleParts } from './role-parts.ts';
 
@@ -17,7 +18,11 @@ export function reigns(role: PostgresReport['role'] | undefined): boolean {
  * Gives leadership to the member that is or should become the primary.
  * @returns the reign that this member should end by a takeover; undefined if it should not
  */
-export async function steer(parts: RoleParts, own: PostgresReport): Promise<number | undefined> {
+export async function steer(
+  parts: RoleParts,
+  own: PostgresReport,
+  linkWatch: LinkWatch,
+): Promise<number | undefined> {
   const { replica, archive, peers, self } = parts;
   const { role, transferring } = replica.status();
   if (role !== 'leader' || transferring || reigns(own.role) || !(await catchUp(replica))) return undefined;
@@ -27,7 +32,10 @@ export async function steer(parts: RoleParts, own: PostgresReport): Promise<numb
     followPrimary(parts, primary);
     return undefined;
   }
-  const better = await betterChoice(parts, own);
+  // A witness reaches the site at which the other groups are served.
+  const better = linkWatch.shouldPassOn(performance.now())
+    ? parts.links.successor(replica.status())
+    : await betterChoice(parts, own);
   if (better === undefined) return own.isStopping ? undefined : reign;
   replica.transferLeadership(better);
   return undefined;

@@ -29,6 +29,7 @@ import {
 import { inTime } from '../waiting/changes.ts';
 import { type CopyPurpose, DiskKeeper } from './disk-keeper.ts';
 import { finishFounding, found, hasRestored } from './founding.ts';
+import { LinkWatch } from './link-watch.ts';
 import type { PostgresReport } from './peers.ts';
 import { Primary } from './primary.ts';
 import { recoverPrimary, skipTransactionIds } from './recovery.ts';
@@ -68,10 +69,12 @@ export class Supervisor {
   private successor: MemberId | undefined;
   private isStopping = false;
   private readonly stall = new StallWatch();
+  private readonly linkWatch: LinkWatch;
 
   constructor(parts: RoleParts) {
     this.parts = parts;
     this.disk = new DiskKeeper(parts);
+    this.linkWatch = new LinkWatch(parts.links);
     const release = parts.disk.expect(() => this.unreplayedBytes * REPLAY_AMPLIFICATION);
     this.ended = Promise.all([this.keepRunning(), this.keepSteering()]).finally(release);
   }
@@ -99,7 +102,7 @@ export class Supervisor {
       role: stall === undefined ? role : 'waiting',
       version,
       build: { features, extras },
-      isFit: role === 'standby' && isClose && !isStopping && problem === undefined,
+      isFit: role === 'standby' && isClose && !isStopping && problem === undefined && !parts.links.isCutOff,
       isStopping,
       hasRestored: role === 'waiting' && hasRestored(parts),
       lsn,
@@ -165,12 +168,29 @@ export class Supervisor {
     while (!stopped.aborted) {
       const { role } = this;
       this.watchForStall();
-      const decision = await steer(this.parts, this.report());
+      const decision = await steer(this.parts, this.report(), this.linkWatch);
       if (role !== this.role) continue;
       this.takeoverAfter = decision;
       if (decision !== undefined) changes.notify();
       await changes.next(archive.state.phase === 'serving' ? WATCH_MS : RETRY_FIRST_MS);
     }
+  }
+
+  private async givesWayToBetterLinks(): Promise<boolean> {
+    const advice = this.linkWatch.advice(performance.now());
+    const { log } = this.parts;
+    if (advice === 'cutOff') {
+      log.warn(
+        'lets another member become the primary, because this one does not hear the leader of group 0',
+      );
+      return true;
+    }
+    for (const member of advice) {
+      if (!(await this.handOver(member))) continue;
+      log.warn('hands PostgreSQL over to a member that reaches more voters', { to: member });
+      return true;
+    }
+    return false;
   }
 
   private watchForStall(): void {
@@ -333,6 +353,7 @@ export class Supervisor {
         if (primary.quorum.isCutOff) return 'cutOff';
         this.copyIfDue('archive');
         if (disk.isBetterElsewhere && (await this.handOver())) break;
+        if (await this.givesWayToBetterLinks()) break;
         await Promise.all([
           inTime(disk.measure(), STALL_MS, 'a question to the disk'),
           parts.changes.next(WATCH_MS),
