@@ -25,6 +25,8 @@ import { SilenceCheck } from './silence-check.ts';
 export interface EtcdClientOptions extends MemberConnectionOptions {
   /** The default timeout of a call, and of connecting to a member. */
   readonly commandTimeoutMs: number;
+  /** A member that has accepted the connection gets this much longer, to sign the user in and to answer. */
+  readonly graceMs?: number | undefined;
   readonly user: Credentials | undefined;
   /** A token that was obtained elsewhere, used instead of a user. */
   readonly token?: string | undefined;
@@ -130,7 +132,8 @@ export class EtcdClient {
     request: PartialMessage<Request>,
     options: EtcdCallOptions,
   ): Promise<Response> {
-    const deadline = options.isPatient === true ? undefined : this.deadline() + (options.waitMs ?? 0);
+    const longerMs = (options.waitMs ?? 0) + (this.options.graceMs ?? 0);
+    const deadline = options.isPatient === true ? undefined : this.deadline() + longerMs;
     const message = this.encode(rpc, request);
     const isLocal = rpc.isLocal || options.isLocal === true;
     // If there are other members, one of them may know a leader, so the next one is tried at once. A single member
@@ -269,7 +272,7 @@ export class EtcdClient {
       const rpc = RPC.authenticate;
       const outcome = await this.ask(channel, rpc.path, this.encode(rpc, user), {
         metadata: isLocal ? LOCAL_SIGN_IN : this.metadataOf(undefined, true),
-        timeoutMs: this.left(deadline),
+        timeoutMs: this.left(deadline) + (this.options.graceMs ?? 0),
       });
       if (outcome.kind === 'answer') {
         this.signIn.begin(this.decode(rpc, outcome.bytes).token);

@@ -27,7 +27,9 @@ export function diagnose(glance: ClusterGlance): ClusterFinding[] {
   const spare = health?.spare ?? voters.filter(({ isReachable }) => isReachable).length - majorityOf(voters);
   const margin =
     spare > 0
-      ? `The cluster survives the loss of ${counted(spare, 'member')}.`
+      ? [`The cluster survives the loss of ${counted(spare, 'member')}.`, ...(health?.caveats ?? [])].join(
+          ' ',
+        )
       : 'The cluster stops if a voting member fails.';
   const findings =
     health?.findings.map(({ severity, problem, remedy }) => ({

@@ -21,6 +21,8 @@ export interface HealthVerdict {
   readonly findings: readonly HealthFinding[];
   /** How many more members may fail before some group loses its majority. */
   readonly spare: number;
+  /** Sentences on what would stop all the same. Undefined: nothing. */
+  readonly caveats?: readonly string[];
   /** Since the newest whole backup was begun. Undefined: there is none. */
   readonly backupAgeSeconds?: number | undefined;
   /** Group 0 comes first. */

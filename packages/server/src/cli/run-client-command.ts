@@ -129,7 +129,8 @@ async function run(
     const everywhere = new Map([...given, ...fromEnvironment.given]);
     const globals = flagValues(GLOBAL_FLAGS, everywhere);
     const write = await writerOf(globals);
-    client = new EtcdClient(await clientOptions(globals, terminal, dns));
+    const graceMs = everywhere.has('command-timeout') ? undefined : command.graceMs;
+    client = new EtcdClient({ ...(await clientOptions(globals, terminal, dns)), graceMs });
     const context: CommandContext = {
       flags: flagValues(command.flags, given),
       globals,

@@ -50,8 +50,6 @@ const SHARED_FLAGS: readonly WorkingFlagName[] = [
   'heartbeat-interval',
   'election-timeout',
   'quota-backend-bytes',
-  'max-request-bytes',
-  'max-txn-ops',
   'auto-compaction-mode',
   'auto-compaction-retention',
   'corrupt-check-time',
@@ -177,10 +175,14 @@ function memberConfig(
 function configureCapabilities(values: Values, context: ConfigureContext) {
   const all = CAPABILITIES.map((capability) => ({ ...capability, ...capability.configure(values, context) }));
   const on = all.filter(({ settings }) => settings !== undefined);
-  const serving = booleanOf(values.of('witness')) ? [] : on;
+  const forClients = [
+    'max-request-bytes',
+    'max-txn-ops',
+    ...on.flatMap(({ sharedFlags = [] }) => sharedFlags),
+  ];
   const shared = [
     ...SHARED_FLAGS,
-    ...serving.flatMap(({ sharedFlags = [] }) => sharedFlags as WorkingFlagName[]),
+    ...(booleanOf(values.of('witness')) ? [] : (forClients as WorkingFlagName[])),
   ];
   return {
     sharedFlags: Object.fromEntries(shared.map((name) => [name, values.of(name).text])),

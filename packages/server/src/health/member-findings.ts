@@ -4,7 +4,7 @@ import { degraded, type HealthFinding, warning } from '../host/health.ts';
 import { isOutOfUse } from './group-findings.ts';
 import type { MemberReport } from './member-report.ts';
 import { isUnheard } from './network-verdict.ts';
-import { groupsText, idsOf, type Survey, type SurveyedGroup, type SurveyedMember } from './survey.ts';
+import { among, groupsText, idsOf, type Survey, type SurveyedGroup, type SurveyedMember } from './survey.ts';
 
 const WAIT = '`synod health --wait` waits for it. If it lasts, read its log, and check its disk and network.';
 const SAME_FLAGS = 'Start all members with the same flags.';
@@ -14,6 +14,7 @@ export function memberFindings(survey: Survey): HealthFinding[] {
     ...survey.members.flatMap((member) => [...partOf(survey, member)]),
     ...differingReleases(survey),
     ...differingFlags(survey),
+    ...lackOfRank(survey),
   ];
 }
 
@@ -120,6 +121,16 @@ export function lagIn({ name, newest }: SurveyedGroup, report: MemberReport | un
 function lagText(report: MemberReport | undefined, groups: readonly SurveyedGroup[]): string {
   const lag = groups.reduce((sum, group) => sum + (lagIn(group, report) ?? 0), 0);
   return lag > 1 ? `: it is ${countText(lag)} entries behind` : '';
+}
+
+function lackOfRank({ listed, voters }: Survey): HealthFinding[] {
+  if (voters.length < 2 || among(listed, voters).some(({ report }) => report?.network?.rank !== 0)) return [];
+  return [
+    warning(
+      'All voters have rank 0, so the leader cannot move to a better member.',
+      'Start the members that may lead without `--leader-rank 0`.',
+    ),
+  ];
 }
 
 function differingReleases(survey: Survey): HealthFinding[] {

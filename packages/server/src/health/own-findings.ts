@@ -41,6 +41,8 @@ function slowDisk({ health }: Host): HealthFinding[] {
 }
 
 async function sealedKeys({ service, config }: Host): Promise<HealthFinding[]> {
+  // A witness checks no signatures.
+  if (config.isWitness) return [];
   const passphrases = config.accessKeyPassphrases;
   const count = await read(
     service,

@@ -3,7 +3,7 @@ import { majoritySize } from '@synod/consensus';
 import type { MemberSite } from '@synod/dashboard/glance/verdict.ts';
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import { type HealthFinding, warning } from '../host/health.ts';
-import { among, idsOf, type Survey } from './survey.ts';
+import { among, idsOf, type Survey, type SurveyedMember } from './survey.ts';
 
 export function sitesIn({ listed }: Survey): MemberSite[] {
   return listed.flatMap(({ name, report }) =>
@@ -23,7 +23,7 @@ export function* siteFindings(survey: Survey): Generator<HealthFinding> {
     )
       yield warning(
         `Zone ${zone} has ${members.length} of ${counted(voters.length, 'voter')}, so the cluster stops if it is lost.`,
-        'Give both sites the same number of voters, and add a witness in a third place.',
+        remedyFor(survey, zone, members),
       );
   const serving = listed.filter(({ report }) => report !== undefined && !report.isWitness);
   const zoneless = serving.filter(({ report }) => report?.zone === undefined);
@@ -34,4 +34,12 @@ export function* siteFindings(survey: Survey): Generator<HealthFinding> {
       `\`--zone\` is missing at ${survey.namesOf(idsOf(zoneless))}, so copies that should be at two sites may be at one.`,
       'Give every member the name of its site.',
     );
+}
+
+function remedyFor(survey: Survey, zone: string, members: readonly SurveyedMember[]): string {
+  const witness = members.find(({ report }) => report?.isWitness);
+  if (witness !== undefined)
+    return `The witness ${witness.name} is in zone ${zone}. Move it to a third place. If it is in one, start it without \`--zone\`.`;
+  const hasWitness = survey.listed.some(({ report }) => report?.isWitness);
+  return `Give both sites the same number of voters, and ${hasWitness ? 'keep the' : 'add a'} witness in a third place.`;
 }

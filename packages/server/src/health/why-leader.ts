@@ -22,8 +22,12 @@ const WAITS: Readonly<Record<NonNullable<PlacementAccount['rival']>['wait'], str
 /** Undefined: the leader does not say, or has no other voter. */
 export function whyLeader(survey: Survey, { name, newest, voterSets }: SurveyedGroup): string | undefined {
   const leader = survey.members.find(({ id }) => id === newest?.leader);
-  const account = leader?.report?.replicas[name]?.placement;
-  if (leader === undefined || account === undefined || voterSets.flat().length < 2) return undefined;
+  const replica = leader?.report?.replicas[name];
+  if (leader === undefined || replica === undefined || voterSets.flat().length < 2) return undefined;
+  const { placement: account, store } = replica;
+  // A group without a store is the log of a database, and its capability moves the lead.
+  if (account === undefined)
+    return store === undefined ? `${leader.name} leads. The lead follows the primary.` : undefined;
   if (leader.report?.network?.rank === 0)
     return `${leader.name} has rank 0, and leads only until a member of a higher rank can take over.`;
   const { arrival, holdMs, rival } = account;

@@ -47,6 +47,15 @@ export const failure = finding('failure');
 export const degraded = finding('degraded');
 export const warning = finding('warning');
 
+/** A limit of a sound layout. The verdict states it beside the members that may fail. As a finding, it would raise an alert for good. */
+export function caveat(problem: string): HealthFinding {
+  return warning(problem, '');
+}
+
+export function isCaveat({ remedy }: HealthFinding): boolean {
+  return remedy === '';
+}
+
 function finding(severity: HealthFinding['severity']): (problem: string, remedy: string) => HealthFinding {
   return (problem, remedy) => ({ severity, problem, remedy });
 }

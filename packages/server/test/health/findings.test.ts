@@ -8,6 +8,7 @@ import { memberVerdicts } from '../../src/health/network-verdict.ts';
 import { objectionToRemoval } from '../../src/health/removal.ts';
 import { siteFindings } from '../../src/health/site-findings.ts';
 import { Survey, type SurveyedMember } from '../../src/health/survey.ts';
+import { whyLeader } from '../../src/health/why-leader.ts';
 
 interface Sketch extends Partial<Pick<SurveyedMember, 'state' | 'isLearner' | 'isLeaving' | 'name'>> {
   readonly report?: Partial<MemberReport>;
@@ -75,6 +76,8 @@ const storing = (usedBytes: number, alarms: object[] = []) =>
   ({ q: { store: { usedBytes, quotaBytes: 100, alarms } } }) as Sketch;
 const WITNESS: Sketch = { report: { isWitness: true, capabilities: [] } };
 const inZones = (zones: string): Sketch[] => zones.split(' ').map((zone) => ({ report: { zone } }));
+const ranked = (...ranks: number[]): Sketch[] =>
+  ranks.map((rank) => ({ report: { network: { rank, raisedTimeoutMs: undefined, peers: {} } } }));
 const ALL = surveyOf([{}, {}, {}]);
 const COPYING = surveyOf([{}, {}, BEHIND], { voters: 'm1 m2' });
 
@@ -84,6 +87,15 @@ const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]]
   [ALL, 'm1'],
   [surveyOf([...inZones('a a b b'), WITNESS]), 'm1 m2'],
   [surveyOf([{}, {}, WITNESS]), ''],
+  [
+    surveyOf([...inZones('a b'), { report: { ...WITNESS.report, zone: 'a' } }]),
+    '',
+    /^warning Zone a has 2 of 3 .* The witness m3 is in zone a\. Move it/,
+  ],
+  [surveyOf([...inZones('a a b'), WITNESS]), '', /^warning Zone a has 2 of 4 .* keep the witness/],
+  [surveyOf(ranked(0, 0, 0)), '', /^warning All voters have rank 0.* without `--leader-rank 0`/],
+  [surveyOf(ranked(0, 0, 1)), ''],
+  [surveyOf([...ranked(0, 0), DOWN]), '', /^degraded m3 cannot be reached/],
   [surveyOf(inZones('a a b')), '', /^warning Zone a has 2 of 3 voters, so the cluster stops/],
   [
     surveyOf([...inZones('a a b b'), { isLearner: true, report: { zone: 'c' } }]),
@@ -228,6 +240,12 @@ for (const [at, [survey, member, expected]] of REMOVALS.entries())
   test(`removal ${at}: ${expected?.source ?? 'is allowed'}`, () => {
     assert.match(objectionToRemoval(survey, member) ?? 'none', expected ?? /^none$/);
   });
+
+test('the leader of a group without a store follows the primary', () => {
+  assert.match(whyLeader(ALL, ALL.groups[1]!) ?? '', /^m1 leads.* follows the primary/);
+  const withStore = surveyOf([storing(0), {}, {}]);
+  assert.equal(whyLeader(withStore, withStore.groups[1]!), undefined);
+});
 
 test('a broken direction has no round trip, and the other one has', () => {
   const [m1, m2] = memberVerdicts(ONE_WAY);

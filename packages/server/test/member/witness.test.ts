@@ -17,7 +17,7 @@ const consul = CAPABILITY_CLIENTS['consul']!;
 function makeWitness({ config }: TestMember): void {
   const { keys, queues } = config.capabilities;
   const withoutClients = { listenClientUrls: [], advertiseClientUrls: [], capabilities: { keys, queues } };
-  Object.assign(config, { ...withoutClients, isWitness: true, leaderRank: 0 });
+  Object.assign(config, { ...withoutClients, isWitness: true, leaderRank: 0, accessKeyPassphrases: [] });
 }
 
 async function says({ running }: TestMember, line: string, code: number, text: RegExp): Promise<void> {
@@ -42,6 +42,12 @@ for (const protocol of PROTOCOLS)
     await persistently(() => files.write(m1, 'thing'));
 
     await says(m1, 'health --wait', 0, /^Healthy.*loss of 1 member[\s\S]*^files +m[12] +3 of 3/m);
+    await says(
+      m1,
+      'health',
+      0,
+      /^Healthy.*1 member\. Uploads of files above 4 KiB stop if a site is lost.*\n\nGROUP/,
+    );
     await says(m1, 'health -w json', 0, /"name":"m2","zone":"west".*"name":"m3","isWitness":true/);
     await says(m1, 'health --without m3', 0, /^Yes/);
     await says(m1, 'health --without m2', 1, /Files could not be written/);
@@ -57,6 +63,15 @@ for (const protocol of PROTOCOLS)
     await cluster.stop(m2);
     await persistently(() => files.read(m1, 'thing'));
     await persistently(() => assert.rejects(files.write(m1, 'other'), /a witness holds none/));
+    await says(
+      m1,
+      'health',
+      1,
+      /cannot be written .*copies at 2 members, and 1 .* reached.*\n +Start or replace/,
+    );
+    await says(m1, 'user add ada:secret', 0, /ada/);
+    await says(m1, 'access-key add ada', 0, /AWS_ACCESS_KEY_ID/);
+    await says(m1, 'health', 1, /^Failing(?!.*cannot decrypt).*^0 +m1 +2 of 3/ms);
     makeWitness(m2);
     await assert.rejects(cluster.start(m2), /cannot become a witness, because it has copies of files/);
   });

@@ -9,6 +9,8 @@ import { STATUS } from '@synod/network/grpc/status.ts';
 
 /** The member waits for the others, and for the capabilities. */
 const JUDGING_MS = 30_000;
+/** Signing in goes through the log, which takes several round trips between the members. */
+export const SLOW_NETWORK_GRACE_MS = 45_000;
 
 /**
  * A member that is cut off cannot judge the others. So unless the first answer names a leader, all members are asked.

@@ -17,6 +17,8 @@ export interface ClientCommand<Given extends Flags = Flags> {
   readonly places?: readonly Completions[];
   /** One per line. */
   readonly examples: readonly string[];
+  /** How much longer a member that is connected may take, unless the user gives --command-timeout. */
+  readonly graceMs?: number;
   /** Resolves to the exit code. @throws CommandFailure, CallFailure */
   run(context: CommandContext<Given>): Promise<number>;
 }

@@ -21,7 +21,7 @@ export function badArguments(text: string): CommandFailure {
 export function callFailureText({ status }: CallFailure): string {
   switch (status.code) {
     case STATUS.deadlineExceeded:
-      return `${status.text}: no answer in time. Has the cluster a leader? --command-timeout waits longer.`;
+      return `${status.text}: no answer in time. Has the cluster a leader? If it has, the network may be slow: raise --command-timeout.`;
     case STATUS.unimplemented:
       return `this server does not serve that: ${status.text}`;
     default:

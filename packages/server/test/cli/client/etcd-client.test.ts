@@ -9,7 +9,9 @@ import { type TestContext, test } from 'node:test';
 import { createServer as createTlsServer } from 'node:tls';
 import { type StubAnswer, StubServer } from '@synod/client/test/stub-server.ts';
 import { selfSigned } from '@synod/network/test/tls/self-signed.ts';
-import { run } from './recorded-terminal.ts';
+import { until } from '@synod/network/test/until.ts';
+import { runClientCommand } from '../../../src/cli/run-client-command.ts';
+import { RecordedTerminal, run } from './recorded-terminal.ts';
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
 const DONE: StubAnswer = { kind: 'answer', message: {} };
@@ -49,6 +51,29 @@ test('sends its deadline to the server; a timeout says what to do', async (conte
   assert.equal(code, 1);
   assert.match(stderr, /^Error: context deadline exceeded: no answer in time\. Has the cluster a leader\?/);
   assert.match(String(stub.calls[0]!.headers['grpc-timeout']), /^\d+u$/);
+});
+
+test('health and top wait longer for a sign-in, unless --command-timeout is given', async (context) => {
+  const stub = await StubServer.start(context, () => ({ kind: 'failure', code: 3, text: 'wrong password' }));
+  const allowedSeconds = async (...words: string[]): Promise<number> => {
+    await run([`--endpoints=${stub.endpoint}`, '--user=root:word', ...words]);
+    const [, count, unit] = /^(\d+)([um])$/.exec(String(stub.calls.at(-1)!.headers['grpc-timeout']))!;
+    return Number(count) / (unit === 'u' ? 1e6 : 1e3);
+  };
+  for (const command of ['health', 'top']) {
+    assert.ok((await allowedSeconds(command)) > 40);
+    assert.ok((await allowedSeconds(command, '--command-timeout=5s')) <= 5);
+  }
+  assert.ok((await allowedSeconds('get', 'a')) <= 5);
+});
+
+test('Ctrl-C ends health while it signs in', async (context) => {
+  const stub = await StubServer.start(context, () => ({ kind: 'silence' }));
+  const terminal = new RecordedTerminal();
+  const code = runClientCommand([`--endpoints=${stub.endpoint}`, '--user=root:word', 'health'], {}, terminal);
+  await until(() => stub.calls.length > 0);
+  terminal.interrupt();
+  assert.deepEqual([await code, terminal.stderr], [1, 'Error: interrupted\n']);
 });
 
 test('reports an unsupported call with the server’s message', async (context) => {

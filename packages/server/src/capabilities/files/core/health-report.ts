@@ -14,7 +14,7 @@ import type { QuestionOutput } from '@synod/coordination/files/model/blob-upkeep
 import { FileRefusal, ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { BATCH_MAX, BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
 import { counted, listText } from '@synod/dashboard/text/quantities.ts';
-import { degraded, failure, type HealthFinding, servesClients } from '../../../host/health.ts';
+import { caveat, degraded, failure, type HealthFinding, servesClients } from '../../../host/health.ts';
 
 const ARRIVAL_ROUNDS = 4;
 const NAMED_FILES_MAX = 20;
@@ -63,7 +63,7 @@ export async function reportHealth(
     !hasQuorum && 'this member reaches no quorum, so its figures may be old',
     2 * voting <= voters.length
       ? `${voting} of ${voters.length} voting members is no majority`
-      : lackOfRoom(view, running),
+      : obstacleToWrites(view, running)?.cause,
     isFull && 'the store of names and small files has reached --quota-backend-bytes, so writes fail',
     lost > 0 && `blobs without a copy on a running member: ${lost}`,
   ].filter((problem) => typeof problem === 'string');
@@ -76,12 +76,14 @@ export async function reportHealth(
 
 /** For `synod health`, which judges the quorum and the quota of the group itself. It names no file, because every user may ask. */
 export async function blobFindings(question: HealthQuestion): Promise<HealthFinding[]> {
-  const { absent, view, running, lost, thin } = await assess(question);
+  const { absent, witnesses, view, running, lost, thin } = await assess(question);
   const wait = '`synod files health` shows the copies, and `synod health --wait` waits for them.';
-  const room = lackOfRoom(view, running);
+  const obstacle = obstacleToWrites(view, running);
   const idle = absent.filter(({ state }) => state !== 'leaving').map(({ name }) => name);
   const inOneZone = blobsInOneZone(view);
   const isSupposed = question.without.length > 0;
+  // A witness keeps the majority, so the verdict's count of members that may fail does not show this.
+  const needsEveryDisk = witnesses.length > 0 && inService(view.disks).length === view.receiptsNeeded;
   const blobsHave = (count: number): string =>
     `${counted(count, 'blob')} ${isSupposed ? 'would have' : count === 1 ? 'has' : 'have'}`;
   return [
@@ -90,10 +92,15 @@ export async function blobFindings(question: HealthQuestion): Promise<HealthFind
         `Files: ${blobsHave(lost)} no copy on a running member.`,
         'Start the members that are down, or wait until new ones have their copies. `synod files health` names the files. If their members are lost for good, delete these files and empty the trash.',
       ),
-    room !== undefined &&
+    obstacle !== undefined &&
       failure(
-        `Files ${isSupposed ? 'could not' : 'cannot'} be written (${room}).`,
-        'Start the members that are down, empty the trash, or add space.',
+        `Files ${isSupposed ? 'could not' : 'cannot'} be written (${obstacle.cause}).`,
+        obstacle.remedy,
+      ),
+    obstacle === undefined &&
+      needsEveryDisk &&
+      caveat(
+        `Uploads of files above 4 KiB stop if a site is lost: they need copies at ${counted(view.receiptsNeeded, 'member')}, and a witness holds none.`,
       ),
     idle.length > 0 && degraded(`Files have no working disk at ${listText(idle)}.`, wait),
     thin > 0 && degraded(`Files: ${blobsHave(thin)} fewer than ${view.copiesWanted} copies.`, wait),
@@ -156,13 +163,26 @@ function stateOf(disk: DiskView | undefined): FilesHealth['members'][number]['st
   return disk.isReachable ? 'up' : 'down';
 }
 
-function lackOfRoom({ receiptsNeeded }: StoreView, running: readonly DiskView[]): string | undefined {
-  const roomy = running.filter(
-    ({ status, freeBytes }) => status === 'in' && freeBytes >= BLOB_TUNING.blobBytes,
-  ).length;
-  return roomy < receiptsNeeded
-    ? `members with room: ${roomy}, and a write needs ${receiptsNeeded}`
-    : undefined;
+function inService(disks: readonly DiskView[]): DiskView[] {
+  return disks.filter(({ status }) => status === 'in');
+}
+
+function obstacleToWrites(
+  { receiptsNeeded }: StoreView,
+  running: readonly DiskView[],
+): { cause: string; remedy: string } | undefined {
+  const serving = inService(running);
+  if (serving.length < receiptsNeeded)
+    return {
+      cause: `a file above 4 KiB needs copies at ${counted(receiptsNeeded, 'member')}, and ${serving.length} with a disk for files can be reached`,
+      remedy: 'Start or replace the members that are down, or add one. A witness holds no copies.',
+    };
+  const roomy = serving.filter(({ freeBytes }) => freeBytes >= BLOB_TUNING.blobBytes).length;
+  if (roomy >= receiptsNeeded) return undefined;
+  return {
+    cause: `members with room: ${roomy}, and a write needs ${receiptsNeeded}`,
+    remedy: 'Start the members that are down, empty the trash, or add space.',
+  };
 }
 
 async function unreadableFiles({ ports }: KeeperLife, running: readonly DiskView[]): Promise<string[]> {

@@ -1,4 +1,5 @@
 /** `synod health`. */
+import { addAbortListener } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { leaderReasons, networkFigures } from '@synod/dashboard/glance/network-figures.ts';
@@ -7,7 +8,7 @@ import { counted, countText, durationText, listText, UNKNOWN } from '@synod/dash
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
 import { printable } from '../../process/help-layout.ts';
-import { askHealth } from '../ask-health.ts';
+import { askHealth, SLOW_NETWORK_GRACE_MS } from '../ask-health.ts';
 import { type CommandContext, clientCommand } from '../client-command.ts';
 import { badArguments, CommandFailure } from '../command-failure.ts';
 import { booleanFlag, durationFlag, textFlag } from '../flags.ts';
@@ -27,6 +28,7 @@ export const health = clientCommand({
     'wait-timeout': durationFlag('give up waiting after this time; 0: never', { default: 0 }),
   },
   examples: ['synod health', 'synod health --without m2 --wait && ssh m2 reboot', 'synod health -w json'],
+  graceMs: SLOW_NETWORK_GRACE_MS,
   async run(context) {
     const { flags } = context;
     firstWord(context, 'no argument; name members with --without', { min: 0, max: 0 });
@@ -47,7 +49,15 @@ async function asked(
   { client, terminal }: HealthContext,
   without: readonly string[],
 ): Promise<HealthVerdict> {
-  const verdict = await askHealth(client, without, terminal.interrupted);
+  const { promise: interruption, reject } = Promise.withResolvers<never>();
+  // The signal cancels the call, but not the signing in before it.
+  const listener = addAbortListener(terminal.interrupted, () =>
+    reject(new CommandFailure(EXIT_FAILED, 'interrupted')),
+  );
+  const verdict = await Promise.race([
+    askHealth(client, without, terminal.interrupted),
+    interruption,
+  ]).finally(() => listener[Symbol.dispose]());
   if (verdict !== undefined) return verdict;
   throw new CommandFailure(
     EXIT_FAILED,
@@ -119,7 +129,7 @@ function networkLines(context: OwnContext, verdict: HealthVerdict): string[] {
   return ['', ...table.flatMap((text) => text.split('\n')), ...(reasons.length > 0 ? ['', ...reasons] : [])];
 }
 
-function headline({ isOk, without, findings, spare }: HealthVerdict): string {
+function headline({ isOk, without, findings, spare, caveats = [] }: HealthVerdict): string {
   if (without.length > 0)
     return isOk
       ? `Yes: everything would still be served without ${listText(without)}.`
@@ -129,6 +139,8 @@ function headline({ isOk, without, findings, spare }: HealthVerdict): string {
       ? 'Failing: not everything is served.'
       : 'Degraded: everything is served, but a copy or a vote is missing.';
   const margin =
-    spare > 0 ? `It survives the loss of ${counted(spare, 'member')}.` : 'It stops if a voting member fails.';
+    spare > 0
+      ? [`It survives the loss of ${counted(spare, 'member')}.`, ...caveats].join(' ')
+      : 'It stops if a voting member fails.';
   return `Healthy: the cluster serves everything with all its copies. ${margin}`;
 }

@@ -5,6 +5,7 @@ import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
 import { FullScreen } from '../../top/full-screen.ts';
 import { glanceLines } from '../../top/glance-lines.ts';
 import { GlanceReader } from '../../top/glance-reader.ts';
+import { SLOW_NETWORK_GRACE_MS } from '../ask-health.ts';
 import { clientCommand } from '../client-command.ts';
 import { badArguments } from '../command-failure.ts';
 import { booleanFlag, durationFlag } from '../flags.ts';
@@ -23,6 +24,7 @@ export const top = clientCommand({
     once: booleanFlag('print once, also on a terminal'),
   },
   examples: ['synod top', 'synod top --once --endpoints 10.0.0.1:2379', 'synod top -w json'],
+  graceMs: SLOW_NETWORK_GRACE_MS,
   async run({ client, flags, globals, words, terminal, say }) {
     const format = globals['write-out'];
     if (words.length > 0) throw badArguments('top takes no arguments; name the members with --endpoints');
