@@ -6,6 +6,8 @@ import { Administrator, MEMBERS_MAX } from './administrator.ts';
 export class CoreAdministrator extends Administrator {
   /** The requested membership, until it is in force. */
   private wanted: MembershipChange | undefined;
+  /** The end of the leader's log at the last look. Periodic entries may be uncommitted at every look. */
+  private seen = { epoch: 0, lastIndex: 0 };
 
   protected override get wantsChange(): boolean {
     return this.wanted !== undefined;
@@ -25,10 +27,12 @@ export class CoreAdministrator extends Administrator {
 
   protected override step(leader: SimulatedMember, lost: SimulatedMember | undefined): boolean {
     const { replica } = leader.life!;
-    const { membership, commitIndex, lastIndex, changingMembership } = replica.status();
+    const { membership, epoch, commitIndex, lastIndex, changingMembership } = replica.status();
     if (lost !== undefined && this.wanted === undefined) this.wanted = this.without(lost, membership);
     if (this.wanted === undefined) return true;
-    const isSettled = !changingMembership && commitIndex === lastIndex;
+    const awaitedIndex = this.seen.epoch === epoch ? this.seen.lastIndex : lastIndex;
+    this.seen = { epoch, lastIndex };
+    const isSettled = !changingMembership && commitIndex >= awaitedIndex;
     if (
       isSettled &&
       sameIds(membership.voters, sortedIds(this.wanted.voters)) &&

@@ -42,7 +42,7 @@ const KNOWN_SEEDS: Readonly<Record<string, number>> = {
   'half-entry-seen': 100,
   'half-entry-committed': 100,
   'unbounded-window': 34,
-  'stale-promises-counted': 2774,
+  'stale-promises-counted': 777,
   'chosen-left-out-of-promise': 18,
   'chosen-not-learned-first': 18,
   'promise-with-a-chunk-missing': 18,
