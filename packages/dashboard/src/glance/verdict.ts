@@ -9,6 +9,8 @@ export interface HealthFinding {
   /** Both are sentences. Commands and flags stand between backticks. */
   readonly problem: string;
   readonly remedy: string;
+  /** It belongs among the verdict's `caveats`, and has no remedy. */
+  readonly isCaveat?: true;
 }
 
 export interface HealthVerdict {

@@ -7,7 +7,7 @@ import { listText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { lastBackupMs } from '../backup/taking/backup-history.ts';
 import { StreamNotServed } from '../groups/groups-api.ts';
-import { failure, type HealthFinding, isCaveat } from '../host/health.ts';
+import { failure, type HealthFinding } from '../host/health.ts';
 import { OwnCallError } from '../host/own-calls.ts';
 import { groupFindings, isOutOfUse } from './group-findings.ts';
 import { lagIn, memberFindings, reportedFindings } from './member-findings.ts';
@@ -44,10 +44,10 @@ export async function judge(sources: HealthSources, given: readonly string[]): P
     ...groupFindings(survey, without),
     ...memberFindings(survey),
     ...siteFindings(survey),
-    ...ofCapabilities.filter((one) => !isCaveat(one)),
+    ...ofCapabilities.filter(({ isCaveat }) => !isCaveat),
     ...ofCluster,
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
-  const caveats = ofCapabilities.filter(isCaveat).map(({ problem }) => problem);
+  const caveats = ofCapabilities.filter(({ isCaveat }) => isCaveat).map(({ problem }) => problem);
   const sites = sitesIn(survey);
   const worst = findings[0]?.severity;
   const used = survey.groups.filter((group) => !isOutOfUse(survey, group));

@@ -49,11 +49,7 @@ export const warning = finding('warning');
 
 /** A limit of a sound layout. The verdict states it beside the members that may fail. As a finding, it would raise an alert for good. */
 export function caveat(problem: string): HealthFinding {
-  return warning(problem, '');
-}
-
-export function isCaveat({ remedy }: HealthFinding): boolean {
-  return remedy === '';
+  return { ...warning(problem, ''), isCaveat: true };
 }
 
 function finding(severity: HealthFinding['severity']): (problem: string, remedy: string) => HealthFinding {
