@@ -98,8 +98,8 @@ function isQuorumConnected(state: PaxosState): boolean {
 
 function endRound(state: PaxosState): void {
   const { role, poll, timeouts } = state;
-  // A leader whose disk hangs would apply nothing and keep others from campaigning (pitfall 31).
-  const diskFails = role.kind === 'leader' ? timeouts.diskIsUnfitToLead : timeouts.diskHangs;
+  // A leader compares its disk with the others' at every tick.
+  const diskFails = role.kind !== 'leader' && timeouts.diskHangs;
   const able = isQuorumConnected(state) && !diskFails;
   switch (role.kind) {
     case 'leader':

@@ -17,7 +17,7 @@ import {
 } from '../vocabulary/membership.ts';
 import type { MemberId } from '../vocabulary/numbers.ts';
 import type { Accepted, HeartbeatReply } from './messages.ts';
-import { advanceCommit, tickRecovery, tickRetirement } from './proposer.ts';
+import { advanceCommit, stepDownForSuccessor, tickRecovery, tickRetirement } from './proposer.ts';
 import { confirmReadRounds } from './reads.ts';
 import {
   assign,
@@ -169,6 +169,11 @@ export function receiveHeartbeatReply(
 }
 
 export function tickLeader(state: PaxosState, leader: PaxosLeader): void {
+  // With a hanging disk this leader would apply nothing, and keep others from campaigning (pitfall 31).
+  if (state.timeouts.diskIsUnfitToLead) {
+    stepDownForSuccessor(state, leader);
+    return;
+  }
   tickTransfer(state, leader);
   tickPeers(state, leader);
   tickRecovery(state, leader);

@@ -212,16 +212,19 @@ export function tickRetirement(state: PaxosState, leader: PaxosLeader): void {
   if (retirement.ageTicks < state.settings.heartbeatTicks) return;
   for (const id of retirement.members) leader.peers.delete(id);
   leader.retirement = undefined;
-  if (!isVoter(membership, state.id)) stepDownAsRemoved(state, leader);
+  if (!isVoter(membership, state.id)) stepDownForSuccessor(state, leader);
   // A change left by an earlier ballot may have been waiting for this one.
   else recoverSlots(state, leader);
 }
 
-/** A removed leader names a successor that knows of the change, which saves an election timeout. */
-function stepDownAsRemoved(state: PaxosState, leader: PaxosLeader): void {
+/** A leader that is removed, or whose disk hangs, names the best informed voter. That saves an election timeout. */
+export function stepDownForSuccessor(state: PaxosState, leader: PaxosLeader): void {
   let successor: MemberId | undefined;
   for (const id of state.memberships.latest.membership.voters)
-    if (successor === undefined || chosenAt(state, leader, id) > chosenAt(state, leader, successor))
+    if (
+      id !== state.id &&
+      (successor === undefined || chosenAt(state, leader, id) > chosenAt(state, leader, successor))
+    )
       successor = id;
   if (successor !== undefined) state.outbox.send(successor, { kind: 'timeoutNow', ballot: state.promised });
   stepDown(state);

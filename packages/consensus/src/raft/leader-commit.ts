@@ -111,8 +111,14 @@ function stepDownIfRemoved(state: RaftState, leader: RaftLeader): boolean {
   const { membership, index } = state.memberships.latest;
   if (state.selfIsVoter || isJoint(membership) || index > state.commitIndex) return false;
   sendCommitNotices(state, leader);
-  const successor = membership.voters.find((id) => leader.matchOf(id) === state.log.lastIndex);
-  if (successor !== undefined) state.outbox.send(successor, { kind: 'timeoutNow', term: state.term });
+  nameSuccessor(state, leader);
   becomeFollower(state, state.term, undefined);
   return true;
+}
+
+/** Before a leader steps down: tells a voter that holds its whole log to campaign at once. */
+export function nameSuccessor(state: RaftState, leader: RaftLeader): void {
+  const { voters } = state.memberships.latest.membership;
+  const successor = voters.find((id) => id !== state.id && leader.matchOf(id) === state.log.lastIndex);
+  if (successor !== undefined) state.outbox.send(successor, { kind: 'timeoutNow', term: state.term });
 }

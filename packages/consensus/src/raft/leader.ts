@@ -10,7 +10,7 @@ import { ENTRY_OVERHEAD_BYTES } from '../vocabulary/entry.ts';
 import { isVoter } from '../vocabulary/membership.ts';
 import type { MemberId } from '../vocabulary/numbers.ts';
 import { answerPreVote, answerVote } from './election.ts';
-import { advanceCommit } from './leader-commit.ts';
+import { advanceCommit, nameSuccessor } from './leader-commit.ts';
 import type { AppendRejected, AppendResponse, HeartbeatResponse } from './messages.ts';
 import type { Progress } from './progress.ts';
 import { confirmReadRounds, receiveReadRequest } from './reads.ts';
@@ -183,6 +183,7 @@ export function tickLeader(state: RaftState, leader: RaftLeader): void {
   // With a hanging disk this leader would apply nothing, and its heartbeats would keep others from campaigning
   // (pitfall 31).
   if (state.timeouts.diskIsUnfitToLead) {
+    nameSuccessor(state, leader);
     stepDown(state);
     return;
   }

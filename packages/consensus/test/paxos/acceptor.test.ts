@@ -378,10 +378,11 @@ test('pitfall 31 a replica whose disk hangs neither leads nor campaigns, and is 
   makeLeader(core);
   propose(core, 'a');
   const { promised: ballot, slots, settings } = core.state;
+  const sent: string[] = [];
   const answerForTimeouts = (count: number): void => {
     for (let tick = 0; tick < count * settings.electionTimeoutTicks; tick++) {
       hear(core, 2, { kind: 'heartbeatReply', ballot, readRound: 0, chosenUpTo: none });
-      give(core, { kind: 'tick' });
+      sent.push(...messagesOf(give(core, { kind: 'tick' })).map(({ kind }) => kind));
     }
   };
   answerForTimeouts(5);
@@ -390,6 +391,7 @@ test('pitfall 31 a replica whose disk hangs neither leads nor campaigns, and is 
   for (const from of [2, 3])
     hear(core, from, { kind: 'accepted', ballot, first: slot, last: slot, chosenUpTo: none });
   answerForTimeouts(2);
+  assert.ok(sent.includes('timeoutNow'), 'it names a successor');
   assert.equal(core.state.role.kind, 'follower');
   const [reply] = messagesOf(hear(core, 2, { kind: 'poll', round: 1 }));
   assert.ok(reply?.kind === 'pollReply' && !reply.content);
