@@ -29,7 +29,7 @@ export const LATE_AFTER_MS = 100;
 /** A link on which nothing arrives for this many ping intervals stands still. It no longer counts as backlogged. */
 export const STANDSTILL_PINGS = 3;
 
-/** `bulk` and `data` links are pinged at every this many intervals, while they answer. */
+/** An idle link that does not measure the round trip is pinged at every this many intervals, while it answers. */
 export const RARE_PING_INTERVALS = 4;
 
 /** Connections without a hello. The next one is closed. */

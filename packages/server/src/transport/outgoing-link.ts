@@ -112,6 +112,10 @@ export class OutgoingLink {
     return this.bytesSentBefore + (this.queue?.bytesSent ?? 0);
   }
 
+  get isAnswering(): boolean {
+    return this.queue !== undefined && this.pingsUnanswered === 0;
+  }
+
   get isBacklogged(): boolean {
     return this.pings?.isBacklogged === true && this.pingsUnanswered <= STANDSTILL_PINGS;
   }
@@ -129,12 +133,12 @@ export class OutgoingLink {
   }
 
   /** Called once a ping interval. Closes the connection if the peer has long been silent. */
-  pulse(): void {
+  pulse(mayPingRarely: boolean): void {
     if (this.pings === undefined) return;
     const { pingIntervalMs, silenceMaxMs } = this.timing;
-    const isRare = this.hello.kind !== 'prompt' && this.hello.kind !== 'beat';
+    const isRare = mayPingRarely && this.isAnswering && !this.pings.hasManyBytes;
     if (this.pingsUnanswered * pingIntervalMs >= silenceMaxMs) this.socket?.destroy();
-    else if (!isRare || this.pingsUnanswered > 0 || ++this.pulses % RARE_PING_INTERVALS === 0) {
+    else if (!isRare || ++this.pulses % RARE_PING_INTERVALS === 0) {
       this.pingsUnanswered++;
       this.pings.ping();
     }

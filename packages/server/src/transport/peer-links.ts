@@ -111,7 +111,9 @@ export class PeerLinks {
   /** Called once a ping interval. */
   pulse(): void {
     this.gauge.pulse();
-    for (const link of this.own.values()) link.pulse();
+    // One link is enough to measure the peer, and to notice that it is gone.
+    const measuring = this.own.get('beat')?.isAnswering ? 'beat' : 'prompt';
+    for (const [kind, link] of this.own) link.pulse(kind !== measuring && kind !== 'beat');
     if (this.prompt.connectedSinceMs === undefined) for (const link of this.returnLinks()) link.ping();
     if (++this.backlogAtPeer.pulses > STANDSTILL_PINGS) this.backlogAtPeer.kinds.clear();
     const kinds = this.backloggedKinds();

@@ -29,6 +29,11 @@ export class Pings {
     this.events = events;
   }
 
+  /** Whether a ping would be watched. */
+  get hasManyBytes(): boolean {
+    return this.unwatchedBytes >= BACKLOG_BYTES_MIN;
+  }
+
   /** A frame of this size was queued. */
   sent(bytes: number): void {
     this.unwatchedBytes += bytes;
@@ -41,7 +46,7 @@ export class Pings {
     bytes.writeDoubleBE(sentMs);
     this.queue.put('ping', bytes);
     if (this.watched !== undefined) return;
-    if (this.unwatchedBytes >= BACKLOG_BYTES_MIN) {
+    if (this.hasManyBytes) {
       const timer = setTimeout(() => this.overdue(), this.events.lateAfterMs()).unref();
       this.watched = { sentMs, timer, isLate: false };
     }
