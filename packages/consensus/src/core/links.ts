@@ -42,6 +42,7 @@ export function withRoundTrip(estimate: RoundTrip | undefined, measuredMs: numbe
   const excessMs = measuredMs - smoothedMs;
   return {
     smoothedMs: smoothedMs + excessMs / (excessMs > 0 ? 8 : 2),
+    latestMs: measuredMs,
     variationMs: variationMs + (Math.max(0, excessMs) - variationMs) / 4,
   };
 }

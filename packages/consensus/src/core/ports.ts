@@ -76,6 +76,8 @@ export interface RoundTrip {
   readonly smoothedMs: number;
   /** By how much a measurement exceeds `smoothedMs` on average. */
   readonly variationMs: number;
+  /** The newest measurement. */
+  readonly latestMs?: number;
 }
 
 /**

@@ -209,7 +209,12 @@ export class VoterReports {
   }
 }
 
-/** When a link becomes long, the smoothed time follows slowly and the variation at once. When it recovers, it is the other way round. */
+/**
+ * When a link becomes long, the smoothed time follows slowly and the variation at once. Lost packets raise both, most at the busy links of a leader.
+ * So one quick answer shows that a link is short.
+ */
 function reckoned(roundTrip: RoundTrip | undefined): number | undefined {
-  return roundTrip && roundTrip.smoothedMs + Math.min(roundTrip.variationMs, 2 * roundTrip.smoothedMs);
+  if (roundTrip === undefined) return undefined;
+  const { smoothedMs, variationMs, latestMs = Number.POSITIVE_INFINITY } = roundTrip;
+  return Math.min(latestMs, smoothedMs + Math.min(variationMs, 2 * smoothedMs));
 }
