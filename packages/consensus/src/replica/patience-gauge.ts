@@ -21,6 +21,9 @@ const SYNC_KEPT_A_TICK = 0.998;
 /** A sync says nothing about the disk after this long. So one slow write does not brand an idle disk. */
 const SYNC_KNOWN_MS = 3_000;
 
+/** Round trips change once a second at most, and an idle tick should cost little. */
+const MEASURE_EVERY_TICKS = 4;
+
 const NO_DISTANCE: RoundTrip = { smoothedMs: 0, variationMs: 0 };
 
 /** The election timeout in force. Read it at each use. */
@@ -48,6 +51,9 @@ export class PatienceGauge {
   distanceFactor = 1;
   /** Kept while no quorum is reached, since links that broke take a few round trips to open again. */
   private distance = NO_DISTANCE;
+  private ticksToMeasure = 0;
+  private membership: Membership | undefined;
+  private others: readonly MemberId[] = [];
   private smoothedSyncMs = 0;
   private lastSyncMs = 0;
   /** Ticks since the last sync ended. */
@@ -97,6 +103,7 @@ export class PatienceGauge {
     else if (epoch > this.epoch) this.elections++;
     this.epoch = epoch;
     this.leader = leader;
+    this.ticksToMeasure = 0;
   }
 
   /** Measures again. Returns undefined if the configured timeout is enough, and no link is backlogged. */
@@ -105,8 +112,12 @@ export class PatienceGauge {
     this.writingTicks = isWriting ? this.writingTicks + 1 : 0;
     this.syncAgeTicks++;
     if (!isWriting) this.smoothedSyncMs *= SYNC_KEPT_A_TICK;
-    const others = allMembers(membership).filter((id) => id !== self);
-    this.distance = this.measureDistance(membership, others) ?? this.distance;
+    if (membership !== this.membership || --this.ticksToMeasure <= 0) {
+      this.membership = membership;
+      this.others = allMembers(membership).filter((id) => id !== self);
+      this.distance = this.measureDistance(membership) ?? this.distance;
+      this.ticksToMeasure = MEASURE_EVERY_TICKS;
+    }
     const { smoothedMs, variationMs } = this.distance;
     const timeoutFor = (voteMs: number): number =>
       Math.max(configured, Math.ceil((VOTES_A_TIMEOUT * voteMs) / tickMs));
@@ -117,7 +128,7 @@ export class PatienceGauge {
     this.electionTimeoutTicks = Math.min(neededTicks, ticksMax);
     this.distanceFactor = Math.min(timeoutFor(smoothedMs), ticksMax) / configured;
 
-    const backlogged = others.filter(
+    const backlogged = this.others.filter(
       (id) =>
         transport.isBacklogged?.(id, group) === true ||
         (id === snapshotFrom && transport.isBacklogged?.(id, group, 'snapshot') === true),
@@ -131,9 +142,9 @@ export class PatienceGauge {
   }
 
   /** The round trip to the leader or to the nearest quorum, whichever is longer. Undefined without a quorum. */
-  private measureDistance(membership: Membership, others: readonly MemberId[]): RoundTrip | undefined {
+  private measureDistance(membership: Membership): RoundTrip | undefined {
     const { transport, self } = this.options;
-    const nearestFirst = others
+    const nearestFirst = this.others
       .flatMap((id) => {
         const roundTrip = transport.roundTrip?.(id);
         return roundTrip === undefined ? [] : [{ id, roundTrip }];

@@ -19,7 +19,7 @@ import type {
 import type { Journal } from '../journal/journal.ts';
 import { DiskFailure, describeDiskError } from '../journal/journal-error.ts';
 import { unreachable } from '../vocabulary/assert.ts';
-import type { MembershipChange } from '../vocabulary/membership.ts';
+import type { Membership, MembershipChange } from '../vocabulary/membership.ts';
 import {
   GROUP_ZERO,
   type GroupNumber,
@@ -98,6 +98,7 @@ export class Replica implements ReplicaApi {
   /** Whether such entries wait, and none was applied between the last two ticks. */
   private isLogStuck = false;
   private leader: MemberId | undefined;
+  private membership: Membership;
   private readonly ticks: TickWatch;
   private readonly patience: PatienceGauge;
   /** The owner stopped the replica, or it failed. It takes no more inputs. */
@@ -108,7 +109,8 @@ export class Replica implements ReplicaApi {
     this.journal = journal;
     this.options = options;
     this.group = options.group ?? GROUP_ZERO;
-    const { lastIndex, appliedIndex } = core.status();
+    const { lastIndex, appliedIndex, membership } = core.status();
+    this.membership = membership;
     this.durable = new DurableLog(lastIndex);
     this.appliedIndex = appliedIndex;
     this.patience = new PatienceGauge({ ...options, group: this.group, self: core.id });
@@ -217,12 +219,12 @@ export class Replica implements ReplicaApi {
 
   tick(): void {
     if (this.ended) return;
-    const { membership, progress } = this.core.status();
-    if (this.ticks.ticked(this.options.clock.nowMs(), progress.length)) this.stepper.run({ kind: 'stalled' });
+    const followers = (): number => (this.leader === this.core.id ? this.core.status().progress.length : 0);
+    if (this.ticks.ticked(this.options.clock.nowMs(), followers)) this.stepper.run({ kind: 'stalled' });
     const patience = this.patience.tick({
-      membership,
+      membership: this.membership,
       isWriting: this.durable.askedTicket > this.durable.ticket,
-      snapshotFrom: this.snapshots.transfers.receivingSnapshotFrom,
+      snapshotFrom: this.snapshots.receivingFrom,
     });
     this.stepper.run(patience === undefined ? { kind: 'tick' } : { kind: 'tick', patience });
     this.isLogStuck = this.receivedIndex > this.appliedIndex && this.appliedIndex === this.appliedAtTick;
@@ -330,6 +332,7 @@ export class Replica implements ReplicaApi {
         observer.observe({ kind: 'membershipChangeRejected', reason: effect.reason });
         return;
       case 'membership':
+        this.membership = effect.membership;
         observer.observe({
           kind: 'membershipChanged',
           membership: effect.membership,

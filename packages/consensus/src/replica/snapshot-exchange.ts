@@ -110,6 +110,10 @@ export class SnapshotExchange {
     return { sendingSnapshotsTo: this.sender.recipients, receivingSnapshotFrom: this.receiver.sender };
   }
 
+  get receivingFrom(): MemberId | undefined {
+    return this.receiver.sender;
+  }
+
   get arrivedBytes(): number | undefined {
     return this.receiver.arrivedBytes;
   }

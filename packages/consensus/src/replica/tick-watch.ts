@@ -19,13 +19,13 @@ export class TickWatch {
 
   /**
    * Registers a tick.
-   * @param followers how many members wait for this replica's heartbeats; 0 if it does not lead
+   * @param followers returns how many members wait for this replica's heartbeats; 0 if it does not lead
    * @returns whether the process stalled for longer than an election timeout
    */
-  ticked(nowMs: number, followers: number): boolean {
+  ticked(nowMs: number, followers: () => number): boolean {
     const sinceMs = this.lastMs === undefined ? 0 : nowMs - this.lastMs;
     this.lastMs = nowMs;
-    if (sinceMs > LATE_INTERVALS * this.tickMs) this.lateHeartbeats += followers;
+    if (sinceMs > LATE_INTERVALS * this.tickMs) this.lateHeartbeats += followers();
     return sinceMs > this.patience.electionTimeoutTicks * this.tickMs;
   }
 }

@@ -44,7 +44,7 @@ test('the timeout stays while all links are down', () => {
   const { timeout } = gaugeWith(milliseconds);
   assert.equal(timeout(), 30);
   delete milliseconds[NEAR];
-  assert.equal(timeout(), 30);
+  for (let tick = 0; tick < 10; tick++) assert.equal(timeout(), 30);
 });
 
 test('slow syncs raise the timeout but no limit of clients, and a single one is forgotten', () => {
