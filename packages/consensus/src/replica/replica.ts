@@ -178,10 +178,7 @@ export class Replica implements ReplicaApi {
     journal.attach({
       durable: (reached) => this.becameDurable(reached),
       failed: (error) => this.diskFailed(error),
-      synced: (bytes, milliseconds) => {
-        this.patience.synced(bytes, milliseconds);
-        options.observer.observe({ kind: 'synced', bytes, milliseconds });
-      },
+      synced: (bytes, milliseconds) => this.synced(bytes, milliseconds),
     });
     this.withDisk(() => this.snapshots.removeStale());
     this.stepper.begin();
@@ -359,6 +356,11 @@ export class Replica implements ReplicaApi {
     this.journal.append(ticket, records);
     this.receivedIndex = this.durable.asked(ticket, records) ?? this.receivedIndex;
     if (!this.endingTurn) this.scheduleTurn();
+  }
+
+  private synced(bytes: number, milliseconds: number): void {
+    this.patience.synced(bytes, milliseconds);
+    this.options.observer.observe({ kind: 'synced', bytes, milliseconds });
   }
 
   private becameDurable(reached: Ticket): void {

@@ -38,7 +38,7 @@ const SEEDS_MAX = 30;
 /** Seeds to try first, for bugs that the first seeds do not show. */
 const KNOWN_SEEDS: Readonly<Record<string, number>> = {
   'lower-ballot-accepted': 157,
-  'commit-of-lower-ballot': 38,
+  'commit-of-lower-ballot': 40,
   'half-entry-seen': 100,
   'half-entry-committed': 100,
   'unbounded-window': 34,
