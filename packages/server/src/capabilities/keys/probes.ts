@@ -1,6 +1,6 @@
 /**
  * Health checks over HTTP: `/health`, etcd's older form, and `/livez` and `/readyz` in the form of Kubernetes, with a path for each
- * check. The answers are etcd's, down to the order of the fields. Only the check `disk_speed` is Synod's own.
+ * check. The answers are etcd's, down to the order of the fields. Only the check `disk_speed` is Synod's own, so it is listed only if it fails.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import {
@@ -127,7 +127,8 @@ export function probe(
     CHECKS[name](probeRequest, (trouble) => {
       failed ||= trouble !== undefined;
       observer.checked(kind, name, trouble === undefined);
-      lines.push(trouble === undefined ? `[+]${name} ok\n` : `[-]${name} failed: ${trouble}\n`);
+      if (trouble !== undefined) lines.push(`[-]${name} failed: ${trouble}\n`);
+      else if (name !== 'disk_speed') lines.push(`[+]${name} ok\n`);
       next(at + 1);
     });
   };

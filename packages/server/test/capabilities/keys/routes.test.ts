@@ -153,7 +153,7 @@ test('livez checks this member only, and readyz the cluster too', async () => {
   assert.equal(await body('/livez?verbose'), '200 [+]serializable_read ok\nok\n');
   assert.equal(
     await body('/readyz'),
-    '503 [+]data_corruption ok\n[+]serializable_read ok\n[-]linearizable_read failed: etcdserver: no leader\n[+]non_learner ok\n[+]disk_speed ok\n\n',
+    '503 [+]data_corruption ok\n[+]serializable_read ok\n[-]linearizable_read failed: etcdserver: no leader\n[+]non_learner ok\n\n',
   );
   assert.equal(await body('/readyz?exclude=linearizable_read&exclude=unheard_of'), '200 ok\n');
   assert.equal(await body('/readyz/serializable_read'), '200 ok\n');
