@@ -39,6 +39,7 @@ import {
 } from './handshake.ts';
 import { decodeIntroduction, encodeIntroduction, type Introduction } from './introduction.ts';
 import { STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
+import { LinkProgress } from './link-progress.ts';
 import { mayBeStreamRequest, STREAM_REQUEST_BYTES } from './peer-streams.ts';
 import { type PingEvents, Pings } from './pings.ts';
 
@@ -84,12 +85,13 @@ export class IncomingLink {
   private silenceTimer: NodeJS.Timeout | undefined;
   private early = Buffer.alloc(0);
   private readonly frames = new PeerFrameReader();
+  private readonly progress = new LinkProgress();
   private readonly queue: FrameQueue;
   /** Whether the peer receives frames on this link. */
   private takesFrames = false;
   /** Undefined if the peer's release answers no pings on this link. */
   private pings: Pings | undefined;
-  /** Pulses since bytes last came. */
+  /** Pulses since bytes last moved. */
   private silentPulses = 0;
   /** Whether a ping was answered since the last pulse. */
   private hasAnswered = false;
@@ -177,7 +179,6 @@ export class IncomingLink {
   private read(chunk: Buffer): void {
     this.bytesReceived += chunk.length;
     this.silenceTimer?.refresh();
-    this.silentPulses = 0;
     if (this.hello !== undefined) {
       this.readFrames(chunk);
       return;
@@ -246,7 +247,13 @@ export class IncomingLink {
   }
 
   private readFrames(chunk: Buffer): void {
-    if (takeFrames(this.frames, chunk, (frame) => this.take(frame))) return;
+    let hasFrame = false;
+    const isSound = takeFrames(this.frames, chunk, (frame) => {
+      hasFrame = true;
+      this.take(frame);
+    });
+    if (this.progress.isShownBy(this.hello!.kind, chunk.length, hasFrame)) this.silentPulses = 0;
+    if (isSound) return;
     this.fail('malformed', 'a member sent bytes that are no frames');
     this.owner.malformed(this.hello!.from);
   }

@@ -33,6 +33,7 @@ import {
   type Hello,
 } from './handshake.ts';
 import { RARE_PING_INTERVALS, STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
+import { LinkProgress } from './link-progress.ts';
 import { type PingEvents, Pings } from './pings.ts';
 import { reconnectDelayMs } from './reconnect-delay.ts';
 
@@ -72,7 +73,7 @@ export class OutgoingLink {
   /** All attempts. Determines the address. */
   private tries = 0;
   private retryTimer: NodeJS.Timeout | undefined;
-  /** Pings since bytes last came (W1). Counting pings instead of time ignores periods in which this process stalled. */
+  /** Pings since bytes last moved (W1). Counting pings instead of time ignores periods in which this process stalled. */
   private pingsUnanswered = 0;
   private pulses = 0;
   private closed = false;
@@ -236,10 +237,16 @@ export class OutgoingLink {
     this.pingsUnanswered = 0;
     queue.put('introduction', this.introduction);
     const frames = new PeerFrameReader();
+    const progress = new LinkProgress();
     const read = (chunk: Buffer): void => {
       this.bytesReceived += chunk.length;
-      this.pingsUnanswered = 0;
-      if (!takeFrames(frames, chunk, (frame) => this.take(queue, frame))) socket.destroy();
+      let hasFrame = false;
+      const isSound = takeFrames(frames, chunk, (frame) => {
+        hasFrame = true;
+        this.take(queue, frame);
+      });
+      if (progress.isShownBy(this.hello.kind, chunk.length, hasFrame)) this.pingsUnanswered = 0;
+      if (!isSound) socket.destroy();
     };
     socket.on('data', read);
     if (bytes.length > ANSWER_BYTES) read(bytes.subarray(ANSWER_BYTES));

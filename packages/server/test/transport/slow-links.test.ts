@@ -20,6 +20,8 @@ async function relayedPair(t: TestContext, { bConnects = true } = {}) {
   const throttled = new Map<LinkKind, number>();
   const kinds = new Set<LinkKind>();
   const arrived: string[] = [];
+  /** Each makes one link's reader wait for a frame that never ends. */
+  const damage = new Map<LinkKind, () => void>();
   const peersOfB = new Map<MemberId, readonly TcpAddress[]>();
   const b = await listeningMember(t, B, {
     peers: peersOfB,
@@ -41,6 +43,7 @@ async function relayedPair(t: TestContext, { bConnects = true } = {}) {
       waiting = Buffer.concat([waiting, chunk]);
       kind ??= (decodeHello(waiting.subarray(0, HELLO_BYTES)) as Hello).kind;
       kinds.add(kind);
+      damage.set(kind, () => far.write(frameHead('consensus', new Uint8Array(2 ** 24))));
       if (!throttled.has(kind)) pass(waiting.length);
     });
     near.on('close', () => {
@@ -57,7 +60,7 @@ async function relayedPair(t: TestContext, { bConnects = true } = {}) {
   await until(() => kinds.has('beat') && a.transport.roundTrip(B) !== undefined);
   await b.events.until(isConnected);
   const breaks = (): number => a.events.count(({ kind }) => kind === 'unreachable');
-  return { a: a.transport, b: b.transport, throttled, kinds, arrived, breaks };
+  return { a: a.transport, b: b.transport, throttled, kinds, arrived, breaks, damage };
 }
 
 test('N2 heartbeats, calls and other groups overtake the entries of a group', LIMIT, async (t) => {
@@ -65,7 +68,7 @@ test('N2 heartbeats, calls and other groups overtake the entries of a group', LI
   const [bulky, other] = [groupNumber(1), groupNumber(2)];
   a.send(B, 'consensus', text('opens the link'), bulky);
   await until(() => kinds.has('data1'));
-  throttled.set('data1', 1);
+  throttled.set('data1', 1024);
   await until(() => {
     a.send(B, 'consensus', LARGE, bulky);
     return a.isBacklogged(B, bulky);
@@ -108,13 +111,25 @@ test('W1 a link whose bytes stand still is closed, and is no longer backlogged',
   await until(() => !a.isBacklogged(B) && !b.isBacklogged(A));
 });
 
+for (const kind of ['beat', 'prompt'] as const)
+  test(`W1 pings do not keep a ${kind} link open whose reader has a wrong length`, LIMIT, async (t) => {
+    const { a, arrived, damage } = await relayedPair(t);
+    const passes = (message: string) => {
+      a.send(B, 'consensus', text(message), GROUP_ZERO, kind === 'beat');
+      return arrived.includes(message);
+    };
+    await until(() => passes('before'));
+    damage.get(kind)!();
+    await until(() => passes('after'), { withinMs: 20_000 });
+  });
+
 for (const bConnects of [true, false])
   test(
     `W2 both ends know of a backlog, if ${bConnects ? 'both' : 'only one'} can connect`,
     LIMIT,
     async (t) => {
       const { a, b, throttled, arrived } = await relayedPair(t, { bConnects });
-      throttled.set('prompt', 1);
+      throttled.set('prompt', 1024);
       a.send(B, 'consensus', LARGE);
       await until(() => a.isBacklogged(B) && b.isBacklogged(A));
       assert.equal(a.isBacklogged(B, GROUP_ZERO, 'snapshot'), false);
