@@ -36,18 +36,34 @@ export interface CallEvent {
 
 const CALLS: TracingChannel<string, CallEvent> = tracingChannel('synod.call');
 
+/** Work that `close()` lets finish before it releases anything. */
+export interface Stoppable {
+  /** Begins nothing new. After `graceMs`, it gives up what still runs. */
+  stop(options: { readonly graceMs?: number }): Promise<void>;
+}
+
 export class Requests {
   /** @internal */
   readonly client: EtcdClient;
+  /** @internal Begins all names of the application. */
+  readonly prefix: string;
+  /** @internal Each one adds itself when it begins, and removes itself when it has ended. */
+  readonly running = new Set<Stoppable>();
 
   /** Fires when the connection is closed. Ends everything that would otherwise retry forever. */
   readonly closed: AbortSignal;
   private readonly closing = new AbortController();
 
   /** @internal */
-  constructor(client: EtcdClient) {
+  constructor(client: EtcdClient, prefix = '') {
     this.client = client;
+    this.prefix = prefix;
     this.closed = this.closing.signal;
+  }
+
+  /** @internal The cluster's name for a queue, a topic or a service, which allows few characters: `shop/` makes `shop--mail`. */
+  plainName(name: string): string {
+    return this.prefix.replace(/^[^\w-]+/, '').replace(/[^\w-]+/g, '--') + name;
   }
 
   /** @internal For all timers of the SDK. */

@@ -64,10 +64,18 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
   }
 
   apply(entry: EntryInProgress, command: QueueCommand): QueueResult {
-    this.begin(entry);
-    const outcome = this.outcomeOf(entry, command);
-    this.finish();
+    const outcome = this.change(entry, () => this.outcomeOf(entry, command));
     return Object.assign(outcome, { revision: entry.current });
+  }
+
+  /** Runs one command that changes the store, also of another module. */
+  change<Outcome>({ index, meter }: EntryInProgress, work: () => Outcome): Outcome {
+    const { clock } = this.store;
+    clock.stamp = Math.max(clock.stamp + 1, index);
+    meter.spend(1);
+    const outcome = work();
+    this.finish();
+    return outcome;
   }
 
   applyInSteps(entry: EntryInProgress, command: QueueCommand): Generator<void, QueueResult> | undefined {
@@ -120,22 +128,16 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
     );
     if (result.kind !== 'transaction') return result;
     if (!areLatest || !result.succeeded) return { ...result, succeeded: false };
-    this.begin(entry);
-    for (const receipt of receipts)
-      if (receipt.settles)
-        this.deliveries.settle(
-          present(this.store.edit(receipt.queue), 'the queue of a valid receipt exists'),
-          receipt,
-          'latest',
-        );
-    this.finish();
+    this.change(entry, () => {
+      for (const receipt of receipts)
+        if (receipt.settles)
+          this.deliveries.settle(
+            present(this.store.edit(receipt.queue), 'the queue of a valid receipt exists'),
+            receipt,
+            'latest',
+          );
+    });
     return result;
-  }
-
-  private begin({ index, meter }: EntryInProgress): void {
-    const { clock } = this.store;
-    clock.stamp = Math.max(clock.stamp + 1, index);
-    meter.spend(1);
   }
 
   private finish(): void {

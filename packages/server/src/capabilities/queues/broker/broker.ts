@@ -14,6 +14,7 @@ import type { Queues } from '@synod/coordination/queues/queues.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { Host } from '../../../host/host.ts';
 import { decodeContent } from '../model/message-content.ts';
 import {
@@ -33,6 +34,8 @@ const TRIMMING = { logBytesMax: 16 * 1024 * 1024 };
 export class QueueBroker {
   readonly service: CoordinationService;
   readonly directory: QueueDirectory;
+  /** For all dates and timers of queues, which also run in simulated time. */
+  readonly clock: TimerClock = SYSTEM_CLOCK;
   /** By number: the groups that are open at this member. */
   readonly groups = new Map<number, QueueGroup>();
   /** Called inside the apply after each command of a group, with the queues that it touched. They may only take note. */
