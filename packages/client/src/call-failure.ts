@@ -11,8 +11,10 @@ export class CallFailure extends Error {
   override readonly name = 'CallFailure';
   readonly kind: CallFailureKind;
   readonly status: GrpcStatus;
-  /** The server has certainly not processed the call, so it can be sent again without being done twice. */
+  /** No server has processed any attempt of the call, so it can be sent again without being done twice. */
   readonly isUnsent: boolean;
+  /** After `permission denied`: who needs which rights for the call. */
+  needs: string | undefined = undefined;
 
   constructor(kind: CallFailureKind, status: GrpcStatus, isUnsent = kind !== 'call') {
     super(status.text);

@@ -13,8 +13,10 @@ import type { FieldPair } from '@synod/network/http2/hpack/encoder.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { CallFailure } from './call-failure.ts';
 import type { Endpoint } from './endpoint.ts';
-import { RETRY_DELAY_MS_MAX, RETRY_DELAY_MS_MIN, SILENCE_PING_TIMEOUT_MS } from './limits.ts';
+import { withKeyPrefix, withoutKeyPrefix } from './key-prefix.ts';
+import { LEADER_POLL_MS, RETRY_DELAY_MS_MAX, RETRY_DELAY_MS_MIN, SILENCE_PING_TIMEOUT_MS } from './limits.ts';
 import { MemberConnection, type MemberConnectionOptions } from './member-connection.ts';
+import { neededRights } from './needed-rights.ts';
 import type { MessageType, PartialMessage } from './protobuf/message-type.ts';
 import { ProtobufReader } from './protobuf/reader.ts';
 import { ProtobufWriter } from './protobuf/writer.ts';
@@ -32,6 +34,10 @@ export interface EtcdClientOptions extends MemberConnectionOptions {
   readonly token?: string | undefined;
   /** A longer request fails without being sent. */
   readonly requestBytesMax?: number | undefined;
+  /** Begins every key that is sent, and is taken from every key that arrives. */
+  readonly keyPrefix?: string | undefined;
+  /** Calls wait for a leader here instead of at the only member. A write that finds none is then known to have had no effect. */
+  readonly awaitsLeaderItself?: boolean;
 }
 
 export interface EtcdCallOptions {
@@ -98,12 +104,15 @@ export class EtcdClient {
   /** Undefined if there is no other member to try. */
   private readonly silence: SilenceCheck | undefined;
 
-  constructor(options: EtcdClientOptions) {
+  /** @param sibling shares its connection and its token with this client */
+  constructor(options: EtcdClientOptions, sibling?: EtcdClient) {
     this.options = options;
-    this.connection = new MemberConnection(options);
-    this.signIn = new SignIn(options.user, options.token);
+    this.connection = sibling?.connection ?? new MemberConnection(options);
+    this.signIn = sibling?.signIn ?? new SignIn(options.user, options.token);
     if (options.endpoints.length > 1)
-      this.silence = new SilenceCheck(this.clock, () => this.connection.probe(SILENCE_PING_TIMEOUT_MS));
+      this.silence =
+        sibling?.silence ??
+        new SilenceCheck(this.clock, () => this.connection.probe(SILENCE_PING_TIMEOUT_MS));
   }
 
   /** A client with the same options for only this endpoint. It has this one's token, since its member may refuse sign-ins. */
@@ -138,16 +147,25 @@ export class EtcdClient {
     const isLocal = rpc.isLocal || options.isLocal === true;
     // If there are other members, one of them may know a leader, so the next one is tried at once. A single member
     // may wait for the next leader.
-    const isElsewhereBetter = !isLocal && this.options.endpoints.length > 1;
+    const hasOthers = this.options.endpoints.length > 1;
+    const needsLeader =
+      options.needsLeader ?? (!isLocal && (hasOthers || this.options.awaitsLeaderItself === true));
     let delayMs = RETRY_DELAY_MS_MIN;
+    let wasSent = false;
     for (;;) {
       // Awaiting a connection that is there would cost a tenth of a call.
       const channel =
         this.ready(isLocal) ??
-        (await this.signedIn(Math.min(deadline ?? Infinity, this.deadline()), isLocal));
+        (await this.signedIn(Math.min(deadline ?? Infinity, this.deadline()), isLocal).catch(
+          (error: unknown) => {
+            throw wasSent && error instanceof CallFailure
+              ? new CallFailure(error.kind, error.status, false)
+              : error;
+          },
+        ));
       const { token } = this.signIn;
       const outcome = await this.ask(channel, rpc.path, message, {
-        metadata: this.metadataOf(token, options.needsLeader ?? isElsewhereBetter),
+        metadata: this.metadataOf(token, needsLeader),
         timeoutMs: deadline === undefined ? undefined : this.left(deadline),
         signal: options.signal,
       });
@@ -158,16 +176,29 @@ export class EtcdClient {
       const { status, isUnsent } = outcome;
       if (this.signIn.hasEnded(token, status.text)) continue;
       const isUndone = isUnsent || status.text === NO_LEADER_TEXT;
+      wasSent ||= !isUndone;
       const mayRetry =
         status.code === STATUS.unavailable &&
         options.signal?.aborted !== true &&
         (rpc.isRepeatable || isUndone) &&
         (deadline === undefined || this.left(deadline) > delayMs);
-      if (!mayRetry) throw new CallFailure('call', status, isUndone);
-      this.connection.leave(channel);
-      await this.clock.pause(delayMs);
-      delayMs = Math.min(2 * delayMs, RETRY_DELAY_MS_MAX);
+      if (!mayRetry) {
+        const failure = new CallFailure('call', status, !wasSent);
+        if (status.code === STATUS.permissionDenied) failure.needs = this.needs(rpc, request as object);
+        throw failure;
+      }
+      const staysHere = !hasOthers && status.text === NO_LEADER_TEXT;
+      if (!staysHere) this.connection.leave(channel);
+      await this.clock.pause(delayMs, this.connection.closed);
+      delayMs = Math.min(2 * delayMs, staysHere ? LEADER_POLL_MS : RETRY_DELAY_MS_MAX);
     }
+  }
+
+  /** As in `the user 'shop' needs the right to read the key "a"`. Undefined if the request names no keys. */
+  needs(rpc: Pick<Rpc, 'path'>, request: object): string | undefined {
+    const { keyPrefix, user } = this.options;
+    const rights = neededRights(rpc, keyPrefix ? withKeyPrefix(keyPrefix, request) : request);
+    return rights && `the user${user === undefined ? '' : ` '${user.name}'`} needs the right to ${rights}`;
   }
 
   /** Opens a stream of messages. It is not resumed when its connection is lost. @throws CallFailure */
@@ -288,7 +319,7 @@ export class EtcdClient {
       if (!(isDamaged || status.code === STATUS.unavailable) || this.left(deadline) <= delayMs)
         throw new CallFailure('unauthenticated', status);
       this.connection.leave(channel);
-      await this.clock.pause(delayMs);
+      await this.clock.pause(delayMs, this.connection.closed);
       delayMs = Math.min(2 * delayMs, RETRY_DELAY_MS_MAX);
     }
   }
@@ -296,7 +327,8 @@ export class EtcdClient {
   private encode<Request>(rpc: Rpc<Request, unknown>, request: PartialMessage<Request>): Uint8Array {
     // A request that could not be written to its end, because of a value of a wrong type, must not leave bytes for the next one.
     this.writer.discard();
-    rpc.request.encode(this.writer, request);
+    const { keyPrefix } = this.options;
+    rpc.request.encode(this.writer, keyPrefix ? withKeyPrefix(keyPrefix, request) : request);
     const message = this.writer.finish();
     const { requestBytesMax = Number.POSITIVE_INFINITY } = this.options;
     if (message.length > requestBytesMax)
@@ -311,6 +343,7 @@ export class EtcdClient {
     this.reader.open(bytes);
     const message = rpc.response.decode(this.reader);
     this.reader.close();
-    return message;
+    const { keyPrefix } = this.options;
+    return keyPrefix ? withoutKeyPrefix(keyPrefix, message) : message;
   }
 }

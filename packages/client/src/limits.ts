@@ -5,6 +5,8 @@ export const ANSWER_BYTES_MAX = 2 ** 31 - 1;
 /** The shortest and the longest delay before endpoints are tried again. It doubles each time. */
 export const RETRY_DELAY_MS_MIN = 50;
 export const RETRY_DELAY_MS_MAX = 1_000;
+/** The longest delay before the only endpoint is asked again whether it has a leader. */
+export const LEADER_POLL_MS = 100;
 /** The shortest interval of pings, whatever --keepalive-time says: servers close connections that ping too often. */
 export const KEEPALIVE_TIME_MS_MIN = 10_000;
 /** How long a member that cannot serve new calls may still answer earlier ones. */

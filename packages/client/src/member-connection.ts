@@ -7,7 +7,7 @@ import { STATUS } from '@synod/network/grpc/status.ts';
 import { Http2Client } from '@synod/network/http2/client.ts';
 import type { ConnectionEnd } from '@synod/network/http2/connection-end.ts';
 import { firstSuccess } from '@synod/network/sockets/first-success.ts';
-import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { SYSTEM_CLOCK, type Timer, type TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { CallFailure } from './call-failure.ts';
 import {
   clientCertificateText,
@@ -44,6 +44,8 @@ export interface MemberConnectionOptions {
   readonly clock?: TimerClock | undefined;
   /** What the user calls the settings, for advice in errors. Default: flags of the command line. */
   readonly nameOf?: NameOfSetting | undefined;
+  /** Hears when calls begin and cease to go to a member, but not of `close`. */
+  readonly onChange?: ((kind: 'connected' | 'lost', endpoint: Endpoint) => void) | undefined;
 }
 
 export class MemberConnection {
@@ -55,6 +57,9 @@ export class MemberConnection {
   /** The index of the endpoint in use, or to try first. */
   private at = 0;
   private readonly closing = new AbortController();
+  readonly closed: AbortSignal = this.closing.signal;
+  /** The known problem of each endpoint while a connection is opened. The last attempt may have too little time to find it again. */
+  private readonly causes = new Map<number, DialFailure>();
   /** Connections that get no new calls, but may still answer earlier ones. */
   private readonly left = new Set<GrpcClient>();
 
@@ -80,7 +85,7 @@ export class MemberConnection {
         this.opening = undefined;
       });
       try {
-        return await this.opening;
+        return await (isShared ? this.before(deadline, this.opening) : this.opening);
       } catch (error) {
         // The caller that began the attempt may have had less time.
         if (!isShared || deadline - this.clock.nowMs() <= RETRY_DELAY_MS_MIN) throw error;
@@ -95,7 +100,7 @@ export class MemberConnection {
    */
   leave(channel: GrpcClient): void {
     if (this.current !== channel) return;
-    this.current = undefined;
+    this.use(undefined);
     this.at = (this.at + 1) % this.options.endpoints.length;
     this.left.add(channel);
     const end = (): void => {
@@ -117,12 +122,34 @@ export class MemberConnection {
     this.current = undefined;
   }
 
+  /** The caller that began the attempt may have more time than this one. */
+  private before(deadline: number, opening: Promise<GrpcClient>): Promise<GrpcClient> {
+    let timer: Timer | undefined;
+    const late = new Promise<never>((_, reject) => {
+      timer = this.clock.setTimeout(
+        () => reject(this.unreachable()),
+        Math.max(0, deadline - this.clock.nowMs()),
+      );
+    });
+    return Promise.race([opening, late]).finally(() => this.clock.clear(timer));
+  }
+
+  private use(channel: GrpcClient | undefined, at = this.at): void {
+    const { onChange, endpoints } = this.options;
+    const lost = this.current && endpoints[this.at];
+    this.current = channel;
+    this.at = at;
+    if (this.closed.aborted) return;
+    if (lost !== undefined) onChange?.('lost', lost);
+    if (channel !== undefined) onChange?.('connected', endpoints[at]!);
+  }
+
   /** Tries the endpoints repeatedly until the deadline. */
   private async open(deadline: number): Promise<GrpcClient> {
     const { endpoints, dialTimeoutMs } = this.options;
     const { signal } = this.closing;
-    /** The known problem of each endpoint. The last attempt may have too little time to find it again. */
-    const causes = new Map<number, DialFailure>();
+    const { causes } = this;
+    causes.clear();
     let delayMs = RETRY_DELAY_MS_MIN;
     for (;;) {
       const order = endpoints.map((_, step) => (this.at + step) % endpoints.length);
@@ -132,8 +159,7 @@ export class MemberConnection {
         { staggerMs: ENDPOINT_STAGGER_MS, clock: this.clock, signal, discard: (late) => late.destroy() },
       );
       if (first.kind === 'success' && !signal.aborted) {
-        this.at = order[first.at]!;
-        this.current = first.result;
+        this.use(first.result, order[first.at]!);
         return first.result;
       }
       // The client was closed at this moment.
@@ -144,9 +170,8 @@ export class MemberConnection {
         if (failure.isLate !== true || !causes.has(at)) causes.set(at, failure);
       });
       const isHopeless = !failures.some(({ mayPass }) => mayPass);
-      if (isHopeless || signal.aborted || deadline - this.clock.nowMs() <= delayMs)
-        throw this.unreachable([...causes].map(([at, { text }]) => `${endpoints[at]!.text} (${text})`));
-      await this.clock.pause(delayMs);
+      if (isHopeless || signal.aborted || deadline - this.clock.nowMs() <= delayMs) throw this.unreachable();
+      await this.clock.pause(delayMs, signal);
       delayMs = Math.min(2 * delayMs, RETRY_DELAY_MS_MAX);
     }
   }
@@ -172,7 +197,10 @@ export class MemberConnection {
         pingTimeoutMs: keepaliveTimeoutMs,
       },
       onReady: () => answer('ready'),
-      onEnd: (end) => answer(end),
+      onEnd: (end) => {
+        answer(end);
+        if (this.current?.http2 === http2) this.use(undefined);
+      },
     });
     const client = new GrpcClient(http2, {
       authority: authorityOf(endpoint),
@@ -215,7 +243,10 @@ export class MemberConnection {
     return this.options.nameOf ?? nameOfFlag;
   }
 
-  private unreachable(failures: readonly string[]): CallFailure {
+  private unreachable(): CallFailure {
+    const failures = this.options.endpoints.map(
+      ({ text }, at) => `${text} (${this.causes.get(at)?.text ?? 'no answer in time'})`,
+    );
     const text = `no endpoint can be reached: ${failures.join(', ')}. Is a member running there? ${this.nameOf('endpoints')} names others.`;
     return new CallFailure('unreachable', { code: STATUS.unavailable, text });
   }

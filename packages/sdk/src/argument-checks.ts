@@ -31,6 +31,19 @@ export function checkMilliseconds(name: string, given: number | undefined): void
     throw new InvalidError(`\`${name}\` is ${given}`, 'Give a number of milliseconds, more than 0.');
 }
 
+/**
+ * The `graceMs` of a method that may also be a listener, as in `process.on('SIGTERM', synod.close.bind(synod))`. So only a plain
+ * object counts as options. A number is refused, because it is meant as a grace. @throws InvalidError
+ */
+export function graceOf(what: string, given: unknown): number | undefined {
+  if (typeof given !== 'number' && given?.constructor?.name !== 'Object') return undefined;
+  checkOptions(what, given, { graceMs: true });
+  const { graceMs } = given as { readonly graceMs?: number };
+  if (graceMs !== undefined && !(typeof graceMs === 'number' && graceMs >= 0 && graceMs < 2 ** 31))
+    throw new InvalidError(`\`graceMs\` is ${graceMs}`, 'Give a number of milliseconds, from 0 to 24 days.');
+  return graceMs;
+}
+
 /** JSON.stringify() writes these as `{}`. Their tags also match objects of another realm, as in Jest. */
 const EMPTY_IN_JSON: ReadonlySet<unknown> = new Set(['Map', 'Set', 'Promise']);
 

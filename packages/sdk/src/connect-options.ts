@@ -5,6 +5,7 @@ import type { TlsOptions } from '@synod/client/dial.ts';
 import { type Endpoint, parseEndpoint } from '@synod/client/endpoint.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { checkMilliseconds, checkOptions, type OptionNames } from './argument-checks.ts';
+import type { ConnectionEvent } from './connection-events.ts';
 import { InvalidError } from './errors.ts';
 import type { Cancellable } from './requests.ts';
 
@@ -25,10 +26,20 @@ export interface ConnectOptions extends Cancellable {
   };
   /** Time limit for a call, and for finding a member. 5,000 by default. */
   readonly timeoutMs?: number;
+  /**
+   * Keeps this application apart from others, as in `shop/`. It begins every key, also those of locks, elections and schedules.
+   * Queues, topics and services get it as `shop--`. Letters, digits and `-_./:` are allowed.
+   */
+  readonly prefix?: string | undefined;
+  /** How long `connect()` waits for a cluster that is not up yet. May be `Infinity`. Default: as long as a call. */
+  readonly waitMs?: number | undefined;
+  /** Hears when a member is found or lost. With it, a connection without calls is tested and restored, too. */
+  readonly onConnection?: ((event: ConnectionEvent) => void) | undefined;
 }
 
 /** @internal */
-export interface ConnectionSettings extends Cancellable {
+export interface ConnectionSettings
+  extends Pick<ConnectOptions, 'signal' | 'prefix' | 'waitMs' | 'onConnection'> {
   readonly endpoints: readonly Endpoint[];
   readonly user?: ConnectOptions['user'] | undefined;
   readonly timeoutMs: number;
@@ -46,17 +57,32 @@ const OPTIONS: OptionNames<ConnectOptions> = {
   user: true,
   tls: true,
   timeoutMs: true,
+  prefix: true,
+  waitMs: true,
+  onConnection: true,
   signal: true,
 };
 
 /** @internal @throws InvalidError */
 export function settingsOf(given: readonly unknown[]): ConnectionSettings {
   const options = optionsOf(given);
-  const { user, timeoutMs = TIMEOUT_MS, signal } = options;
+  const { user, timeoutMs = TIMEOUT_MS, signal, prefix, waitMs, onConnection } = options;
+  if (waitMs !== 0 && waitMs !== Number.POSITIVE_INFINITY) checkMilliseconds('waitMs', waitMs);
+  if (onConnection !== undefined && typeof onConnection !== 'function')
+    throw new InvalidError(`\`onConnection\` is of type ${typeof onConnection}`, 'Give a function.');
   checkMilliseconds('timeoutMs', timeoutMs);
   // A variable that is undefined by mistake must not lead to the default endpoint, where another cluster may run.
   const endpoints = endpointsOf('endpoints' in options ? options.endpoints : ENDPOINT_DEFAULT);
-  return { endpoints, user, timeoutMs, signal, tls: tlsOf(options.tls) };
+  return { endpoints, user, timeoutMs, signal, prefix, waitMs, onConnection, tls: tlsOf(options.tls) };
+}
+
+/** @internal Other characters would vanish from the names of queues, and two applications would share them. @throws InvalidError */
+export function checkPrefix(prefix: unknown = ''): void {
+  if (typeof prefix === 'string' && (prefix === '' || /^[./:]*[\w-][\w./:-]*$/.test(prefix))) return;
+  throw new InvalidError(
+    `\`prefix\` is ${typeof prefix === 'string' ? JSON.stringify(prefix) : `of type ${typeof prefix}`}`,
+    "Give a name with a separator at its end, as in 'shop/'. Letters, digits and -_./: are allowed.",
+  );
 }
 
 /** Refuses names that are no options, because a misspelt `endpoints` must not lead to the default endpoint either. */

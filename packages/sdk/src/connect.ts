@@ -1,14 +1,16 @@
 /** Opens a connection to a cluster. */
 import type { Endpoint } from '@synod/client/endpoint.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
-import { RPC } from '@synod/client/rpc.ts';
 import {
   type ConnectionSettings,
   type ConnectOptions,
+  checkPrefix,
   settingsOf,
   TIMEOUT_MS,
   tlsOf,
 } from './connect-options.ts';
+import { type ConnectionEvent, firstAnswer, keepTesting } from './connection-events.ts';
+import { notify } from './listeners.ts';
 import { Requests } from './requests.ts';
 import { Synod } from './synod.ts';
 
@@ -37,8 +39,13 @@ export async function connectTo(
     signal,
     tls = tlsOf(),
     clock,
+    prefix,
+    waitMs = 0,
+    onConnection,
   }: Partial<Omit<ConnectionSettings, 'endpoints'>>,
 ): Promise<Synod> {
+  checkPrefix(prefix);
+  const tell = (event: ConnectionEvent): void => notify(onConnection ? [onConnection] : [], event);
   const client = new EtcdClient({
     endpoints,
     dialTimeoutMs: timeoutMs,
@@ -48,15 +55,19 @@ export async function connectTo(
     user,
     tls,
     clock,
+    keyPrefix: prefix,
+    awaitsLeaderItself: true,
+    // Later, so that a listener that makes calls finds the client in a settled state.
+    onChange: (kind, { text }) => queueMicrotask(() => tell({ kind, endpoint: text })),
     nameOf: (setting) => NAMES[setting],
   });
   const requests = new Requests(client);
   try {
-    // Finds a member and signs in; needs neither a leader nor a permission.
-    await requests.call(RPC.status, {}, { signal });
+    await firstAnswer(requests, { waitMs, tell, signal });
   } catch (error) {
     requests.close();
     throw error;
   }
+  if (onConnection !== undefined) keepTesting(requests);
   return new Synod(requests);
 }

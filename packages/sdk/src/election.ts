@@ -22,24 +22,31 @@ export type Term = Lock;
  * campaigning.
  */
 export async function* terms(locks: Locks, name: string, options: CandidateOptions): AsyncGenerator<Term> {
-  while (options.signal?.aborted !== true) {
-    let term: Term;
-    try {
-      term = await locks.exclusive(name, options, 'elections');
-    } catch (error) {
-      if (options.signal?.aborted) return;
-      if (error instanceof ClosedError) return;
-      if (!mayPass(error) && !(error instanceof LeaseLostError || error instanceof LockNotAcquiredError))
-        throw error;
-      // The candidate lost its lease or its key while it waited, or no member answered. Campaign again with a new lease.
-      await locks.clock.pause(RETRY_MS, options.signal);
-      continue;
+  const { requests } = locks;
+  const end = new AbortController();
+  const { signal } = end;
+  const forget = atAbort([options.signal, requests.stopping], () => end.abort(options.signal?.reason));
+  try {
+    while (!signal.aborted) {
+      let term: Term;
+      try {
+        term = await locks.exclusive(name, { ...options, signal }, 'term');
+      } catch (error) {
+        if (signal.aborted || error instanceof ClosedError) return;
+        if (!mayPass(error) && !(error instanceof LeaseLostError || error instanceof LockNotAcquiredError))
+          throw error;
+        // The candidate lost its lease or its key while it waited, or no member answered. Campaign again with a new lease.
+        await requests.clock.pause(RETRY_MS, signal);
+        continue;
+      }
+      try {
+        yield term;
+      } finally {
+        await term.release();
+      }
     }
-    try {
-      yield term;
-    } finally {
-      await term.release();
-    }
+  } finally {
+    forget();
   }
 }
 

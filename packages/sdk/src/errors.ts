@@ -72,6 +72,12 @@ export function mayPass(error: unknown): boolean {
   return error instanceof SynodError && PASSING.has(error.code);
 }
 
+/** For a write that does no harm if it has taken effect: the caller can simply try again. */
+export function asHarmless(error: unknown): unknown {
+  if (!(error instanceof OutcomeUnknownError)) return error;
+  return new TimeoutError('The cluster did not answer in time', { cause: error.cause });
+}
+
 /** A write is never sent a second time when the first may have taken effect. */
 export class OutcomeUnknownError extends SynodError {
   override readonly name = 'OutcomeUnknownError';
@@ -147,8 +153,12 @@ export class InvalidError extends SynodError {
 /** The application closed the connection. Nothing was sent. */
 export class ClosedError extends SynodError {
   override readonly name = 'ClosedError';
-  constructor(what = 'The connection is closed', remedy = 'Use it before close(), or call connect() again.') {
-    super('CLOSED', what, remedy);
+  constructor(
+    what = 'The connection is closed',
+    remedy = 'Use it before close(), or call connect() again.',
+    options?: ErrorOptions,
+  ) {
+    super('CLOSED', what, remedy, options);
   }
 }
 

@@ -4,6 +4,7 @@ export type { Cache } from './cache.ts';
 export type { Configuration, SettingsChange } from './configuration.ts';
 export { connect } from './connect.ts';
 export type { ConnectOptions } from './connect-options.ts';
+export type { ConnectionEvent } from './connection-events.ts';
 export type { CandidateOptions, Term } from './election.ts';
 export {
   AccessDeniedError,
@@ -40,6 +41,7 @@ export type { QueueHandler, QueueWorker, WorkOptions } from './queue-worker.ts';
 export type { CallEvent, Cancellable } from './requests.ts';
 export type { Job, Run, RunRecord, Schedule, ScheduleClock, ScheduleOptions } from './schedule.ts';
 export type { Instance, Registration, RegistrationOptions, Service } from './services.ts';
+export type { CloseOptions } from './shutdown.ts';
 export type { StoredValue } from './stored-value.ts';
 export type { Synod } from './synod.ts';
 export type { Data } from './text.ts';

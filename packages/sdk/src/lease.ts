@@ -9,7 +9,7 @@ import { RPC } from '@synod/client/rpc.ts';
 import { leaseId } from '@synod/coordination/state/values.ts';
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { OptionNames } from './argument-checks.ts';
-import { ClosedError, InvalidError, LeaseLostError, SynodError } from './errors.ts';
+import { asHarmless, ClosedError, InvalidError, LeaseLostError, SynodError } from './errors.ts';
 import { type Cancellable, errorOf, type Requests } from './requests.ts';
 
 /** How long a lease outlives its process. */
@@ -90,6 +90,11 @@ export class Lease implements AsyncDisposable {
     return !this.signal.aborted;
   }
 
+  /** @internal How long before the end of the lease its signal fires. */
+  get warningMs(): number {
+    return this.ttlMs * SAFETY_PART;
+  }
+
   /** Ends the lease and deletes its keys. Never rejects: if no member answers, the lease ends when its TTL is over. */
   async release(): Promise<void> {
     if (!this.signal.aborted) {
@@ -142,7 +147,7 @@ export class Lease implements AsyncDisposable {
   }
 
   private get stopAtMs(): number {
-    return this.endsAtMs - this.ttlMs * SAFETY_PART;
+    return this.endsAtMs - this.warningMs;
   }
 
   private schedule(fromMs: number): void {
@@ -189,7 +194,9 @@ export class LeaseKeeper {
   /** Runs while renewals are under way, from the last answer. */
   private silence: Timer | undefined = undefined;
   private isOpening = false;
-  private isClosed = false;
+  /** No lease is granted any more, and no lock acquired. */
+  isClosed = false;
+  private readonly revocations = new Set<Promise<unknown>>();
   private retryMs = RETRY_MS_MIN;
 
   constructor(requests: Requests) {
@@ -203,10 +210,14 @@ export class LeaseKeeper {
     if (this.isClosed) throw new ClosedError();
     let grantedAtMs = 0;
     // A lease whose grant was not answered has no keys, and soon expires.
-    const { ID, TTL } = await this.requests.untilKnownInTime(() => {
-      grantedAtMs = this.clock.nowMs();
-      return this.requests.call(RPC.leaseGrant, { TTL: ttlSeconds }, { signal });
-    });
+    const { ID, TTL } = await this.requests
+      .untilKnownInTime(() => {
+        grantedAtMs = this.clock.nowMs();
+        return this.requests.call(RPC.leaseGrant, { TTL: ttlSeconds }, { signal });
+      })
+      .catch((error: unknown) => {
+        throw this.isClosed && error instanceof SynodError ? new ClosedError() : asHarmless(error);
+      });
     const lease = new Lease(this, ID, { ttlMs: TTL * 1000, grantedAtMs });
     // The answer came too late.
     if (!lease.isAlive) throw lease.signal.reason;
@@ -235,12 +246,16 @@ export class LeaseKeeper {
   }
 
   async revoke(lease: Lease): Promise<void> {
+    const revocation = this.requests.untilKnownInTime(() =>
+      this.requests.call(RPC.leaseRevoke, { ID: leaseId(lease.id) }),
+    );
+    this.revocations.add(revocation);
     try {
-      await this.requests.untilKnownInTime(() =>
-        this.requests.call(RPC.leaseRevoke, { ID: leaseId(lease.id) }),
-      );
+      await revocation;
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
+    } finally {
+      this.revocations.delete(revocation);
     }
   }
 
@@ -253,10 +268,15 @@ export class LeaseKeeper {
     this.stream = undefined;
   }
 
+  refuseNew(): void {
+    this.isClosed = true;
+  }
+
   /** Releases all leases, so that others do not have to wait for them to expire. */
   async close(): Promise<void> {
     this.isClosed = true;
     await Promise.all([...this.leases.values()].map((lease) => lease.release()));
+    await Promise.allSettled(this.revocations);
   }
 
   private expectAnswer(isExpected: boolean): void {

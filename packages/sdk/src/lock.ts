@@ -20,7 +20,8 @@ import { checkOptions, type OptionNames } from './argument-checks.ts';
 import { ClosedError, InvalidError, LeaseLostError, LockNotAcquiredError, SynodError } from './errors.ts';
 import { ownPrefix } from './key-selection.ts';
 import type { Lease, LeaseKeeper, LeaseOptions } from './lease.ts';
-import { atAbort, errorOf, firstOf, orAborted, type Requests, untilKnown } from './requests.ts';
+import { atAbort, errorOf, orAborted, type Requests, untilKnown } from './requests.ts';
+import { Holding } from './shutdown.ts';
 import { type Data, toText, toWire } from './text.ts';
 import { type Condition, when } from './transaction.ts';
 
@@ -48,16 +49,19 @@ export class Lock implements AsyncDisposable {
   readonly signal: AbortSignal;
   /** Condition for `if` of a transaction: its writes take effect only while this lock is held. */
   readonly held: Condition;
+  /** @internal */
+  readonly holding: Holding;
   private readonly lease: Lease;
 
   /** @internal */
-  constructor(name: string, lease: Lease, { key, revision }: Turn, stopping?: AbortSignal) {
+  constructor(name: string, holding: Holding, { key, revision }: Turn) {
     this.name = name;
     this.key = toText(key);
     this.fence = revision;
     this.held = when(Buffer.from(key, 'latin1')).createdRevision(revision);
-    this.signal = stopping === undefined ? lease.signal : firstOf(lease.signal, stopping);
-    this.lease = lease;
+    this.signal = holding.signal;
+    this.holding = holding;
+    this.lease = holding.lease;
   }
 
   /** Checks the clock, so it is correct even after the process was paused. */
@@ -84,8 +88,8 @@ interface Place {
   /** The prefix of the waiter's key. Default: the queue itself. */
   readonly prefix?: string;
   readonly wait: Wait;
-  /** Fires the signal of the lock, which stays held until it is released. */
-  readonly stopping?: AbortSignal | undefined;
+  /** The caller's signal also fires that of a term, which stays held until it is released. */
+  readonly kind?: Holding['kind'];
 }
 
 /** The locks that `withLock` holds for the running function, innermost first. */
@@ -98,8 +102,8 @@ interface HeldHere {
 const heldHere = new AsyncLocalStorage<HeldHere>();
 
 export class Locks {
-  readonly clock: TimerClock;
-  private readonly requests: Requests;
+  private readonly clock: TimerClock;
+  readonly requests: Requests;
   private readonly leases: LeaseKeeper;
 
   constructor(requests: Requests, leases: LeaseKeeper) {
@@ -108,17 +112,12 @@ export class Locks {
     this.leases = leases;
   }
 
-  async exclusive(
-    name: string,
-    options: LockOptions,
-    purpose: 'elections' | 'locks' = 'locks',
-  ): Promise<Lock> {
-    const queue = prefixOf(name, purpose);
+  async exclusive(name: string, options: LockOptions, kind: Holding['kind'] = 'lock'): Promise<Lock> {
+    const queue = prefixOf(name, kind === 'term' ? 'elections' : 'locks');
     const wait: Wait = async (turn, waiting) => {
       if (!turn.isFirst) await untilFirst(this.requests.client, prefixRange(queue), turn, waiting);
     };
-    const stopping = purpose === 'elections' ? options.signal : undefined;
-    return await this.acquire({ name, queue, wait, stopping }, options);
+    return await this.acquire({ name, queue, wait, kind }, options);
   }
 
   /** Runs the work with the lock held, then always releases it. */
@@ -127,10 +126,10 @@ export class Locks {
     work: (lock: Lock) => Result | Promise<Result>,
     options: LockOptions,
   ): Promise<Result> {
-    const lock = await this.exclusive(name, options);
+    const lock = await this.exclusive(name, options, 'work');
     try {
       const frame = { locks: this, lock, outer: heldHere.getStore() };
-      return await heldHere.run(frame, () => work(lock));
+      return await heldHere.run(frame, () => lock.holding.run(() => work(lock)));
     } finally {
       await lock.release();
     }
@@ -188,7 +187,8 @@ export class Locks {
       return await (timer === undefined ? acquired : this.clock.awaited(acquired));
     } catch (error) {
       if (signal?.aborted) throw signal.reason;
-      if (end.signal.aborted && !(error instanceof SynodError)) throw notAcquired(name, waitMs);
+      if (end.signal.aborted && !(error instanceof SynodError))
+        throw notAcquired(this.requests, name, waitMs);
       throw errorOf(error, RPC.range);
     } finally {
       this.clock.clear(timer);
@@ -198,9 +198,9 @@ export class Locks {
 
   /** Waits with this lease until `end` fires. The lease ends unless the lock is acquired. */
   private async inTurn(
-    { name, queue, prefix = queue, wait, stopping }: Place,
+    { name, queue, prefix = queue, wait, kind = 'lock' }: Place,
     lease: Lease,
-    { value = '', waitMs, end }: LockOptions & { readonly end: AbortController },
+    { value = '', waitMs, end, signal }: LockOptions & { readonly end: AbortController },
   ): Promise<Lock> {
     const stop = end.signal;
     const forget = atAbort([lease.signal], () => end.abort());
@@ -215,7 +215,12 @@ export class Locks {
       if (hasWaited) await this.stillThere(name, turn, stop);
       // Checks the clock too: after a pause of this process the lease may be over before its signal could fire.
       if (!lease.isAlive || stop.aborted) throw stop.reason;
-      return new Lock(name, lease, turn, stopping);
+      if (this.leases.isClosed) throw new ClosedError();
+      return new Lock(
+        name,
+        new Holding(this.requests, lease, kind, kind === 'term' ? signal : undefined),
+        turn,
+      );
     } catch (error) {
       const { aborted, reason } = lease.signal;
       await lease.abandon();
@@ -269,9 +274,9 @@ function prefixOf(name: string, purpose: 'elections' | 'locks' = 'locks'): strin
   return toWire(ownPrefix(purpose, name));
 }
 
-function notAcquired(name: string, waitMs: number | undefined): LockNotAcquiredError {
+function notAcquired({ prefix }: Requests, name: string, waitMs: number | undefined): LockNotAcquiredError {
   return new LockNotAcquiredError(
     waitMs === 0 ? `The lock '${name}' is not free` : `The lock '${name}' was not free within ${waitMs} ms`,
-    `Raise waitMs, or see who holds it: synod get --prefix ${JSON.stringify(ownPrefix('locks', name))}.`,
+    `Raise waitMs, or see who holds it: synod get --prefix ${JSON.stringify(prefix + ownPrefix('locks', name))}.`,
   );
 }

@@ -4,7 +4,7 @@
  */
 import { type TracingChannel, tracingChannel } from 'node:diagnostics_channel';
 import { CallFailure } from '@synod/client/call-failure.ts';
-import type { EtcdClient } from '@synod/client/etcd-client.ts';
+import { EtcdClient } from '@synod/client/etcd-client.ts';
 import type { PartialMessage } from '@synod/client/protobuf/message-type.ts';
 import type { Rpc } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
@@ -49,16 +49,30 @@ export class Requests {
   readonly prefix: string;
   /** @internal Each one adds itself when it begins, and removes itself when it has ended. */
   readonly running = new Set<Stoppable>();
+  /** @internal Without those that wait by design. */
+  readonly callsUnderWay = new Set<Promise<unknown>>();
+  /** Fires when `close()` is called. Nothing begins by itself after that. */
+  readonly stopping: AbortSignal;
+  private readonly stop = new AbortController();
 
   /** Fires when the connection is closed. Ends everything that would otherwise retry forever. */
   readonly closed: AbortSignal;
   private readonly closing = new AbortController();
 
-  /** @internal */
-  constructor(client: EtcdClient, prefix = '') {
+  /** @internal @param owner decides when these requests stop and close */
+  constructor(client: EtcdClient, owner?: Requests) {
     this.client = client;
-    this.prefix = prefix;
-    this.closed = this.closing.signal;
+    this.prefix = client.options.keyPrefix ?? '';
+    this.stopping = owner?.stopping ?? this.stop.signal;
+    this.closed = owner?.closed ?? this.closing.signal;
+  }
+
+  /** @internal For keys that all applications share, on the same connection. */
+  withoutPrefix(): Requests {
+    const { client } = this;
+    return this.prefix === ''
+      ? this
+      : new Requests(new EtcdClient({ ...client.options, keyPrefix: '' }, client), this);
   }
 
   /** @internal The cluster's name for a queue, a topic or a service, which allows few characters: `shop/` makes `shop--mail`. */
@@ -77,7 +91,12 @@ export class Requests {
     return untilKnown(write, () => this.clock.nowMs() < endsAtMs);
   }
 
+  beginStop(): void {
+    this.stop.abort();
+  }
+
   close(): void {
+    this.stop.abort();
     this.closing.abort();
     this.client.close();
   }
@@ -92,13 +111,18 @@ export class Requests {
     const send = async (): Promise<Response> => {
       signal?.throwIfAborted();
       if (this.closed.aborted) throw new ClosedError();
+      const answer = orAborted(this.client.call(rpc, request, { signal, waitMs }), signal);
+      if (!waitMs) this.callsUnderWay.add(answer);
       try {
-        return await orAborted(this.client.call(rpc, request, { signal, waitMs }), signal);
+        return await answer;
       } catch (error) {
         signal?.throwIfAborted();
         const failure = errorOf(error, rpc);
-        if (this.closed.aborted && !(failure instanceof OutcomeUnknownError)) throw new ClosedError();
+        if (this.closed.aborted && !(failure instanceof OutcomeUnknownError))
+          throw new ClosedError(undefined, undefined, { cause: error });
         throw failure;
+      } finally {
+        this.callsUnderWay.delete(answer);
       }
     };
     return CALLS.hasSubscribers ? CALLS.tracePromise(send, { method: rpc.path }) : send();
@@ -119,6 +143,11 @@ export async function untilKnown<Result>(
     } catch (error) {
       if (!(error instanceof OutcomeUnknownError) || !mayRepeat()) throw error;
     }
+}
+
+/** Whether any attempt of the call that failed with this error may have reached a member. If not, it has had no effect. */
+export function wasSent(error: unknown): boolean {
+  return error instanceof SynodError && error.cause instanceof CallFailure && !error.cause.isUnsent;
 }
 
 /** Rejects with the signal's reason as soon as it fires, even while the wire client looks for a member. */
@@ -170,7 +199,7 @@ export function errorOf(error: unknown, call: { readonly isRepeatable: boolean }
   switch (LATE_TEXT.test(text) ? STATUS.deadlineExceeded : error.status.code) {
     case STATUS.unauthenticated:
     case STATUS.permissionDenied:
-      return new AccessDeniedError(text, options);
+      return new AccessDeniedError(error.needs === undefined ? text : `${text}: ${error.needs}`, options);
     case STATUS.outOfRange:
       if (text.includes('compacted')) return new CompactedError(text, options);
       break;

@@ -1,7 +1,7 @@
 /** The object that `connect()` returns. Has a documented method for each feature of the SDK; the other files implement them. */
 
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { checkOptions } from './argument-checks.ts';
+import { checkOptions, graceOf } from './argument-checks.ts';
 import type { BarrierOptions, Passage } from './barrier.ts';
 import { Cache } from './cache.ts';
 import type { Configuration } from './configuration.ts';
@@ -17,6 +17,7 @@ import type { QueueOptions } from './queue-calls.ts';
 import type { Cancellable, Requests } from './requests.ts';
 import type { Job, Schedule, ScheduleOptions } from './schedule.ts';
 import type { Instance, Registration, RegistrationOptions, Service } from './services.ts';
+import { type CloseOptions, Shutdown } from './shutdown.ts';
 import type { StoredValue } from './stored-value.ts';
 import type { Data } from './text.ts';
 import { type Operations, type Transaction, type TransactionResult, transact } from './transaction.ts';
@@ -29,13 +30,14 @@ export class Synod implements AsyncDisposable {
   private readonly locks: Locks;
   /** The names of the schedules that run. */
   private readonly schedules = new Set<string>();
-  private closing: Promise<void> | undefined = undefined;
+  private readonly shutdown: Shutdown;
 
   /** @internal Use `connect()`. */
   constructor(requests: Requests) {
     this.requests = requests;
     this.leases = new LeaseKeeper(requests);
     this.locks = new Locks(requests, this.leases);
+    this.shutdown = new Shutdown(requests, this.leases);
   }
 
   /** The key's entry, or undefined if there is none. */
@@ -184,10 +186,14 @@ export class Synod implements AsyncDisposable {
     return new Queue(this.requests, name, options);
   }
 
-  /** Releases all leases and closes the connection. */
-  close(): Promise<void> {
-    this.closing ??= this.leases.close().then(() => this.requests.close());
-    return this.closing;
+  /**
+   * Takes this process's services off the list, and begins no more terms, runs or messages. Lets what runs finish within `graceMs`.
+   * Then releases all leases and closes the connection.
+   */
+  close(options?: CloseOptions): Promise<void>;
+  close(): Promise<void>;
+  async close(options?: CloseOptions): Promise<void> {
+    await this.shutdown.close(graceOf('close()', options));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -95,8 +95,9 @@ export async function transact<const Do extends Operations = [], const Else exte
       '`do` or `else` has an element that is no operation',
       "Make it with op, as in op.put('a', '2').",
     );
+  const onlyReads = [...operations, ...otherwise].every(({ request }) => request.request_range !== undefined);
   const answer = await requests.call(
-    RPC.transaction,
+    onlyReads ? { ...RPC.transaction, isRepeatable: true } : RPC.transaction,
     {
       compare: conditions.map((condition) => condition.compare),
       success: operations.map(({ request }) => request),

@@ -49,6 +49,8 @@ export class Watch implements AsyncIterable<Change>, AsyncDisposable {
   private readonly clock: TimerClock;
   private readonly watcher: ResumingWatcher;
   private readonly answers: AsyncGenerator<WatchResponse>;
+  /** Who needs which right for this watch. */
+  private readonly needs: () => string | undefined;
   private onProgress: () => void = () => undefined;
   /** Requested in the constructor, so that the watch begins before the caller reads from it. */
   private first: Promise<IteratorResult<WatchResponse>> | undefined;
@@ -63,6 +65,7 @@ export class Watch implements AsyncIterable<Change>, AsyncDisposable {
     // The error also reaches the reader of the changes, so an unused `begun` must not count as an unhandled rejection.
     this.begun.catch(() => undefined);
     this.clock = requests.clock;
+    this.needs = () => requests.client.needs(RPC.watch, selectionOf(keys));
     this.watcher = new ResumingWatcher(
       requests.client,
       // Without progress, a watch of quiet keys would continue from a revision that was compacted long ago.
@@ -76,7 +79,9 @@ export class Watch implements AsyncIterable<Change>, AsyncDisposable {
     this.first.then(
       ({ done, value }) => {
         if (done || value.canceled)
-          reject(done ? new ClosedError('The watch was closed before it began') : refusal(value));
+          reject(
+            done ? new ClosedError('The watch was closed before it began') : refusal(value, this.needs()),
+          );
       },
       (error: unknown) => {
         reject(errorOf(error, RPC.watch));
@@ -98,7 +103,7 @@ export class Watch implements AsyncIterable<Change>, AsyncDisposable {
         this.first = undefined;
         const { done, value } = await next;
         if (done) return;
-        if (value.canceled) throw refusal(value);
+        if (value.canceled) throw refusal(value, this.needs());
         if (value.events.length > 0) yield value.events.map(changeOf);
         else this.onProgress();
       }
@@ -144,14 +149,14 @@ export class Watch implements AsyncIterable<Change>, AsyncDisposable {
 
 const PROGRESS_MS = 100;
 
-function refusal({ compact_revision, cancel_reason }: WatchResponse): SynodError {
+function refusal({ compact_revision, cancel_reason }: WatchResponse, needs: string | undefined): SynodError {
   if (compact_revision > 0)
     return new CompactedError(`Changes up to revision ${compact_revision} are gone`, {
       compactedRevision: compact_revision,
     });
   const text = `The server ended the watch: ${cancel_reason}`;
   return cancel_reason.includes('permission denied')
-    ? new AccessDeniedError(text)
+    ? new AccessDeniedError(`${text}: ${needs}`)
     : new SynodError('SERVER', text, 'Open a new one.');
 }
 

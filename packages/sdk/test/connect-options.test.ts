@@ -38,7 +38,8 @@ test('only a call that leaves out `endpoints` uses the default endpoint', () => 
 test('options that do not exist are refused, such as those of other clients', () => {
   assert.throws(() => settingsOf([{ hosts: 'a:1' }]), {
     name: 'InvalidError',
-    message: 'connect() has no option `hosts`. Its options are endpoints, user, tls, timeoutMs, signal.',
+    message:
+      'connect() has no option `hosts`. Its options are endpoints, user, tls, timeoutMs, prefix, waitMs, onConnection, signal.',
   });
 });
 

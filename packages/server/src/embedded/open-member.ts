@@ -4,10 +4,10 @@
  */
 
 import { readFileSync } from 'node:fs';
-import type { Synod } from '@synod/sdk';
+import type { CloseOptions, Synod } from '@synod/sdk';
 import { checkMilliseconds, checkOptions, type OptionNames } from '@synod/sdk/argument-checks.ts';
 import { connectTo } from '@synod/sdk/connect.ts';
-import { TIMEOUT_MS } from '@synod/sdk/connect-options.ts';
+import { checkPrefix, TIMEOUT_MS } from '@synod/sdk/connect-options.ts';
 import { InvalidError, SynodError } from '@synod/sdk/errors.ts';
 import { type Cancellable, orAborted } from '@synod/sdk/requests.ts';
 import { readConfig } from '../config/read-config.ts';
@@ -43,6 +43,8 @@ export interface MemberOptions extends Cancellable {
   readonly user?: { readonly name: string; readonly password: string };
   /** Time limit for a call of `member.synod`. 5,000 by default. */
   readonly timeoutMs?: number;
+  /** Keeps the keys, locks, schedules, queues and services of `member.synod` apart, as for `connect()`. */
+  readonly prefix?: string | undefined;
   /** Receives the member's log. Default: nothing is logged. */
   readonly log?: (level: 'debug' | 'info' | 'warn' | 'error', message: string, facts?: LogFacts) => void;
 }
@@ -56,6 +58,7 @@ const OPTIONS: OptionNames<MemberOptions> = {
   settings: true,
   user: true,
   timeoutMs: true,
+  prefix: true,
   log: true,
   signal: true,
 };
@@ -67,7 +70,8 @@ export interface EmbeddedMember extends AsyncDisposable {
   readonly synod: Synod;
   /** Resolves with the reason if the member cannot go on. The application decides what to do; usually it ends. */
   readonly failed: Promise<string>;
-  /** Hands leadership over and stops. What was acknowledged is durable. */
+  /** Closes `synod` with these options, hands leadership over and stops. What was acknowledged is durable. */
+  close(options?: CloseOptions): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -77,7 +81,8 @@ export interface EmbeddedMember extends AsyncDisposable {
  */
 export async function openMember(options: MemberOptions): Promise<EmbeddedMember> {
   checkOptions('openMember()', options, OPTIONS);
-  const { user, timeoutMs = TIMEOUT_MS, signal } = options;
+  const { user, timeoutMs = TIMEOUT_MS, signal, prefix } = options;
+  checkPrefix(prefix);
   checkMilliseconds('timeoutMs', timeoutMs);
   signal?.throwIfAborted();
   const config = configOf(options);
@@ -100,10 +105,10 @@ export async function openMember(options: MemberOptions): Promise<EmbeddedMember
     if (names.length > 1 && running.memberNames.length === 1) throw isAlone(config.dataDirectory, names);
     const synod = await connectTo(
       [{ text: name, address: { kind: 'local', connect: () => running.connect() }, isSecure: false }],
-      { user, timeoutMs, signal },
+      { user, timeoutMs, signal, prefix },
     );
-    const close = async (): Promise<void> => {
-      await synod.close();
+    const close = async (closing?: CloseOptions): Promise<void> => {
+      await synod.close(closing);
       await running.stop();
     };
     return { name, synod, failed: running.failed, close, [Symbol.asyncDispose]: close };
