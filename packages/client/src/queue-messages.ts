@@ -1,4 +1,4 @@
-/** Inputs and outputs of the calls for queues, which are those of Amazon SQS. */
+/** Inputs and outputs of the calls for queues, which are those of Amazon SQS and some of Synod's own. */
 
 export interface AnsweredMessage {
   readonly MessageId: string;
@@ -12,15 +12,70 @@ export interface AnsweredMessage {
     readonly ApproximateReceiveCount: string;
     readonly MessageGroupId?: string;
     readonly SynodFence?: string;
+    /** An AnsweredStory as JSON. */
+    readonly SynodStory?: string;
   };
   readonly MessageAttributes?: Readonly<
     Record<string, { readonly StringValue?: string; readonly BinaryValue?: string }>
   >;
 }
 
+export interface AnsweredStory {
+  /** The sender's id. */
+  readonly Id?: string | undefined;
+  /** JSON. */
+  readonly Progress?: string | undefined;
+  readonly Failures: readonly { readonly Attempt: number; readonly AtMs: number; readonly Error: string }[];
+}
+
+/**
+ * `retrying`: it waits for its next attempt. `failed`: it became a dead letter. `expired`: it was older than the
+ * queue's retention.
+ */
+export type JobState = 'delayed' | 'waiting' | 'running' | 'retrying' | 'done' | 'failed' | 'expired';
+
+export interface AnsweredJob extends AnsweredStory {
+  /** The sender's id, or else that of the message. */
+  readonly Id: string;
+  readonly State: JobState;
+  readonly Attempts: number;
+  readonly SentMs: number;
+  /** Only while its message exists. */
+  readonly Body?: string | undefined;
+  /** JSON. */
+  readonly Result?: string | undefined;
+}
+
+export interface DescribedQueue {
+  readonly Name: string;
+  readonly Id: number;
+  readonly Ready: number;
+  readonly InFlight: number;
+  readonly Delayed: number;
+  /** Those in flight that wait for their next attempt. */
+  readonly Retrying: number;
+  /** Its own messages that are now in its dead-letter queue. */
+  readonly Failed: number;
+  /** The messages in it that have failed in other queues. */
+  readonly DeadLetters: number;
+  readonly OldestAgeMs: number;
+  readonly DeadLetterQueue?: string | undefined;
+  readonly Groups: readonly number[];
+  readonly IsPaused: boolean;
+  readonly RateLimit?: { readonly Count: number; readonly PeriodMs: number } | undefined;
+}
+
+export function hasEnded(state: JobState): boolean {
+  return state === 'done' || state === 'failed' || state === 'expired';
+}
+
+export function defaultDeadLetterQueue(name: string): string {
+  return name.replace(/(\.fifo)?$/, '-dead$1');
+}
+
 /** What a receive asks for to get all fields of AnsweredMessage. */
 export const ALL_ATTRIBUTES = {
-  AttributeNames: ['All', 'SynodFence'],
+  AttributeNames: ['All', 'SynodFence', 'SynodStory'],
   MessageAttributeNames: ['All'],
 } as const;
 

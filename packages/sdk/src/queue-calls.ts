@@ -1,7 +1,7 @@
 /** The calls for one queue. Creates the queue before the first one, and gives each an id, so that a repetition has no second effect. */
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
-import { redrivePolicy } from '@synod/client/queue-messages.ts';
+import { type DescribedQueue, defaultDeadLetterQueue, redrivePolicy } from '@synod/client/queue-messages.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { checkChoice, checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
 import { InvalidError } from './errors.ts';
@@ -17,10 +17,12 @@ export interface QueueOptions {
   readonly attempts?: number;
   /** Created if it is missing. Default: the name of this queue with `-dead`. */
   readonly deadLetterQueue?: string;
-  /** Keeps the queue in the log of the keys, which `message.commit()` needs. Cannot be changed later. */
+  /** Keeps the queue in the log of the keys, which `message.commit()` needs. It stays there. */
   readonly withKeys?: boolean;
-  /** Spreads a queue without order over this many logs. Cannot be changed later. */
+  /** Spreads a new queue without order over this many logs. */
   readonly parts?: number;
+  /** All workers together begin at most `count` attempts in any `perSeconds`, 1 by default. `false` ends a limit. */
+  readonly rateLimit?: { readonly count: number; readonly perSeconds?: number } | false;
   /** `json`, the default, or `text` for bodies that are taken as they are. */
   readonly format?: 'json' | 'text';
 }
@@ -32,9 +34,12 @@ const OPTIONS: OptionNames<QueueOptions> = {
   deadLetterQueue: true,
   withKeys: true,
   parts: true,
+  rateLimit: true,
   format: true,
 };
 export const VISIBILITY_SECONDS_MAX = 43_200;
+const NAME = /^(?=.{1,80}$)[\w-]+(\.fifo)?$/;
+const RATE_LIMIT_MAX = { count: 1_000_000_000, perSeconds: 31 * 86_400 };
 const RETENTION_SECONDS_MAX = 1_209_600;
 /** The first queue of a group waits for an election. */
 const FOUNDING_MS = 10_000;
@@ -46,21 +51,27 @@ interface CallOptions extends Cancellable {
 
 export class QueueCalls {
   readonly requests: Requests;
+  /** With the connection's prefix. */
   readonly name: string;
   readonly options: QueueOptions;
   private creating: Promise<void> | undefined;
 
   constructor(requests: Requests, name: string, options: QueueOptions) {
     checkOptions('queue()', options, OPTIONS);
-    if (typeof name !== 'string' || !/^(?=.{1,80}$)[\w-]+(\.fifo)?$/.test(name))
+    if (typeof name !== 'string' || !NAME.test(name) || !NAME.test(requests.plainName(name)))
       throw new InvalidError(
         `A queue cannot have the name ${JSON.stringify(name)}`,
-        'Use up to 80 letters, digits, - and _, with .fifo at the end for a queue in order.',
+        'Use letters, digits, - and _, with .fifo at the end for a queue in order. With the prefix, it may have 80 characters.',
       );
     checkWhole('visibilitySeconds', options.visibilitySeconds, 1, VISIBILITY_SECONDS_MAX);
     checkWhole('retentionSeconds', options.retentionSeconds, 60, RETENTION_SECONDS_MAX);
     checkWhole('attempts', options.attempts, 1, 1_000);
     checkWhole('parts', options.parts, 1, 16);
+    if (options.rateLimit !== undefined && options.rateLimit !== false) {
+      checkOptions('`rateLimit`', options.rateLimit, { count: true, perSeconds: true });
+      checkWhole('rateLimit.count', options.rateLimit.count ?? 0, 1, RATE_LIMIT_MAX.count);
+      checkWhole('rateLimit.perSeconds', options.rateLimit.perSeconds, 1, RATE_LIMIT_MAX.perSeconds);
+    }
     checkChoice('format', options.format, ['json', 'text']);
     if (options.deadLetterQueue !== undefined && options.attempts === undefined)
       throw new InvalidError(
@@ -68,7 +79,7 @@ export class QueueCalls {
         'Say after how many attempts a message goes there.',
       );
     this.requests = requests;
-    this.name = name;
+    this.name = requests.plainName(name);
     this.options = options;
   }
 
@@ -110,35 +121,79 @@ export class QueueCalls {
       input: JSON.stringify({ QueueUrl: this.name, ...input }),
       invocation,
     };
-    return JSON.parse((await this.requests.call(OWN_CALL, request, { signal }, waitMs)).output);
+    try {
+      return JSON.parse((await this.requests.call(OWN_CALL, request, { signal }, waitMs)).output);
+    } catch (cause) {
+      if (!isRefusal(cause, 'InvalidAction')) throw cause;
+      throw new InvalidError(`The member does not know ${action}`, 'Upgrade all members.', {
+        cause: failureOf(cause),
+      });
+    }
   }
 
+  /** Undefined: it was deleted just now. */
+  async describe(options: Cancellable): Promise<DescribedQueue | undefined> {
+    const input = { QueueNamePrefix: this.name };
+    const { Queues } = await this.callOnce<{ Queues: DescribedQueue[] }>('DescribeQueues', input, options);
+    return Queues.find(({ Name }) => Name === this.name);
+  }
+
+  /** A dead letter keeps its age, so this queue has the longest retention. */
+  async createDeadLetterQueue(): Promise<string> {
+    const { deadLetterQueue } = this.options;
+    const name =
+      deadLetterQueue === undefined
+        ? defaultDeadLetterQueue(this.name)
+        : this.requests.plainName(deadLetterQueue);
+    await this.createQueue(name, { MessageRetentionPeriod: RETENTION_SECONDS_MAX });
+    return name;
+  }
+
+  /** Senders and workers may come in any order: each changes only what its own options name. */
   private async create(): Promise<void> {
     const { name, options } = this;
-    const { attempts, deadLetterQueue = name.replace(/(\.fifo)?$/, '-dead$1') } = options;
-    // A dead letter keeps its age, so it needs the longer retention.
-    if (attempts !== undefined)
-      await this.createQueue(deadLetterQueue, { MessageRetentionPeriod: RETENTION_SECONDS_MAX });
+    const { attempts, withKeys, parts, rateLimit } = options;
     const Attributes = {
       VisibilityTimeout: options.visibilitySeconds,
       MessageRetentionPeriod: options.retentionSeconds,
-      RedrivePolicy: attempts && redrivePolicy(deadLetterQueue, attempts),
+      RedrivePolicy: attempts && redrivePolicy(await this.createDeadLetterQueue(), attempts),
     };
-    const tags = { 'synod:group': options.withKeys ? 0 : undefined, 'synod:parts': options.parts };
-    if (await this.createQueue(name, Attributes, tags)) return;
-    if (!(await this.createQueue(name, {}, tags)))
-      throw new InvalidError(
-        `The queue ${name} exists with another \`withKeys\` or \`parts\``,
-        'Use a new name, and give the same options wherever it is used.',
+    const tags = { 'synod:group': withKeys ? 0 : undefined, 'synod:parts': parts };
+    if (!(await this.createQueue(name, Attributes, tags))) {
+      if (!(await this.createQueue(name, {}, tags))) await this.changePlace();
+      if (!(await this.createQueue(name, Attributes)))
+        await this.callOnce('SetQueueAttributes', { Attributes });
+    }
+    if (rateLimit !== undefined) await this.limitRate(rateLimit || { count: 0 });
+  }
+
+  private async changePlace(): Promise<void> {
+    if (this.options.withKeys) await this.callOnce('MoveQueueToKeys', {});
+    else
+      process.emitWarning(
+        `The queue ${this.name} keeps the parts that it was created with. For ${this.options.parts} parts, use a new name, and give \`parts\` wherever it is used.`,
       );
-    await this.callOnce('SetQueueAttributes', { Attributes });
+  }
+
+  /** A sender may give the limit that the queue has, without the right to change it. */
+  private async limitRate({
+    count,
+    perSeconds = 1,
+  }: Exclude<QueueOptions['rateLimit'], false | undefined>): Promise<void> {
+    const { Count = 0, PeriodMs = 1000 } = (await this.describe({}))?.RateLimit ?? {};
+    if (Count !== count || PeriodMs !== perSeconds * 1000)
+      await this.callOnce('RegulateQueue', { RateLimit: count, RateLimitPeriodMs: perSeconds * 1000 });
   }
 
   /** @returns false if it exists with other settings */
   private async createQueue(QueueName: string, attributes: object, tags = {}): Promise<boolean> {
     const Attributes = { ...attributes, FifoQueue: QueueName.endsWith('.fifo') || undefined };
     try {
-      await this.callOnce('CreateQueue', { QueueName, Attributes, tags }, { waitMs: FOUNDING_MS });
+      await this.callOnce(
+        'CreateQueue',
+        { QueueName, Attributes, tags, SynodForSend: true },
+        { waitMs: FOUNDING_MS },
+      );
       return true;
     } catch (error) {
       if (isRefusal(error, 'QueueNameExists')) return false;

@@ -1,9 +1,11 @@
 /** Messages that were received, and the ways to end the work on one. */
+import { inspect } from 'node:util';
 import { ALL_ATTRIBUTES, type AnsweredMessage } from '@synod/client/queue-messages.ts';
-import { checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
-import { InvalidError, LeaseLostError } from './errors.ts';
+import { checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
+import { ExhaustedError, InvalidError, LeaseLostError } from './errors.ts';
 import { op } from './operations.ts';
 import { isRefusal, type QueueCalls, VISIBILITY_SECONDS_MAX } from './queue-calls.ts';
+import { errorsOf, type JobError, storyIn } from './queue-job.ts';
 import type { Cancellable } from './requests.ts';
 import { type Operations, type Transaction, type TransactionResult, transact } from './transaction.ts';
 
@@ -25,10 +27,22 @@ const OPTIONS: OptionNames<ReceiveOptions> = {
 };
 export const BATCH_MESSAGES_MAX = 10;
 export const WAIT_SECONDS_MAX = 20;
+/** Ten years. */
+export const BACKOFF_SECONDS_MAX = 3_650 * 86_400;
+/** The cluster keeps no more. */
+const ERROR_LENGTH_MAX = 2_000;
+
+/** What `message.fail()` takes. */
+export interface FailOptions {
+  /** The time until the next attempt, up to ten years. 0 by default. */
+  readonly backoffSeconds?: number;
+  /** No attempt follows: the message becomes a dead letter. */
+  readonly final?: boolean;
+}
 
 /** A received message. It comes back after its timeout unless it is acknowledged. */
 export class QueueMessage<Payload> {
-  /** The same in all attempts, and in the dead-letter queue. */
+  /** What `send()` has returned. The same in all attempts, and in the dead-letter queue. */
   readonly id: string;
   readonly body: string;
   /** From 1. */
@@ -39,6 +53,10 @@ export class QueueMessage<Payload> {
   readonly group: string | undefined;
   /** Binary values of other senders are in Base64. */
   readonly attributes: Readonly<Record<string, string>>;
+  /** Of its earlier attempts. */
+  readonly errors: readonly JobError[];
+  /** @internal Whether the sender gave it an id, so that it keeps a result. */
+  readonly isJob: boolean;
   /** @internal Whether it was acknowledged or given back, or a call for that is under way. */
   isSettled = false;
   readonly #calls: QueueCalls;
@@ -52,7 +70,10 @@ export class QueueMessage<Payload> {
   ) {
     this.#calls = calls;
     this.#handle = ReceiptHandle;
-    this.id = MessageId;
+    const story = storyIn(Attributes.SynodStory);
+    this.id = story.Id ?? MessageId;
+    this.isJob = story.Id !== undefined;
+    this.errors = errorsOf(story);
     this.body = Body;
     this.attempt = Number(Attributes.ApproximateReceiveCount);
     this.fence = Number(Attributes.SynodFence);
@@ -85,9 +106,44 @@ export class QueueMessage<Payload> {
     return this.settle(this.call('DeleteMessage', { SynodReceipt: 'latest' }));
   }
 
-  /** Gives the message back, to be received again after the delay. */
+  /** As `ack()`. A job that was sent with an `id` keeps the result, as JSON of up to 64 KiB. */
+  async finish(result: unknown): Promise<void> {
+    if (!this.isJob || result === undefined) return await this.ack();
+    await this.settle(this.call('FinishMessage', { Result: toJson('The result', result) }));
+  }
+
+  /** Gives the message back, to be received again after the delay of up to 12 hours. */
   retry(delaySeconds = 0): Promise<void> {
     return this.settle(this.hide(delaySeconds, 'latest'));
+  }
+
+  /** Ends the attempt, and keeps the error with the message. After the queue's last attempt, it is a dead letter. */
+  async fail(error: unknown, options: FailOptions = {}): Promise<void> {
+    checkOptions('fail()', options, { backoffSeconds: true, final: true });
+    const { backoffSeconds = 0, final = false } = options;
+    checkWhole('backoffSeconds', backoffSeconds, 0, BACKOFF_SECONDS_MAX);
+    const text = (typeof error === 'string' ? error : inspect(error)).slice(0, ERROR_LENGTH_MAX);
+    const input = { Error: text, BackoffMs: backoffSeconds * 1000, IsFinal: String(final) };
+    const tell = async (): Promise<void> => {
+      if (final && (await this.#calls.describe({}))?.DeadLetterQueue === undefined)
+        await this.#calls.createDeadLetterQueue();
+      await this.call('FailMessage', input).catch((refusal: unknown) => {
+        // A full store has no room for the text.
+        if (!(refusal instanceof ExhaustedError)) throw refusal;
+        return this.call('FailMessage', { ...input, Error: '' });
+      });
+    };
+    await this.settle(this.orRetry(tell(), backoffSeconds));
+  }
+
+  /** Shows how far the work is, as JSON of up to 4 KiB. Rejects with LeaseLostError if the timeout has ended. */
+  async progress(value: unknown): Promise<void> {
+    await this.call('ReportProgress', { Progress: toJson('The progress', value) });
+  }
+
+  /** @internal Gives the message back without counting the attempt. */
+  release(): Promise<void> {
+    return this.settle(this.orRetry(this.call('FailMessage', {}), 0));
   }
 
   /** Keeps the message hidden for this long from now. Rejects with LeaseLostError if its timeout has ended. */
@@ -121,6 +177,14 @@ export class QueueMessage<Payload> {
     }
   }
 
+  /** Members of an earlier release keep no failures. */
+  private async orRetry(call: Promise<void>, seconds: number): Promise<void> {
+    await call.catch((error: unknown) => {
+      if (!isRefusal(error, 'InvalidAction') && !isRefusal(error, 'UnsupportedOperation')) throw error;
+      return this.hide(Math.min(seconds, VISIBILITY_SECONDS_MAX), 'latest');
+    });
+  }
+
   private async hide(seconds: number, SynodReceipt: 'latest' | 'held'): Promise<void> {
     checkWhole('seconds', seconds, 0, VISIBILITY_SECONDS_MAX);
     await this.call('ChangeMessageVisibility', { VisibilityTimeout: seconds, SynodReceipt });
@@ -130,11 +194,9 @@ export class QueueMessage<Payload> {
     try {
       await this.#calls.callOnce(action, { ReceiptHandle: this.#handle, ...input });
     } catch (cause) {
-      if (
-        !['InvalidParameterValue', 'QueueDoesNotExist', 'ReceiptHandleIsInvalid'].some((name) =>
-          isRefusal(cause, name),
-        )
-      )
+      // SQS's own actions call an old receipt an invalid parameter.
+      const isOld = 'SynodReceipt' in input && isRefusal(cause, 'InvalidParameterValue');
+      if (!isOld && !isRefusal(cause, 'QueueDoesNotExist') && !isRefusal(cause, 'ReceiptHandleIsInvalid'))
         throw cause;
       throw new LeaseLostError(`The message ${this.id} is no longer held by this receiver`, { cause });
     }

@@ -1,21 +1,30 @@
 /** Receives messages and runs a handler for each, with a limit on concurrency, heartbeats, retries and a clean stop. */
 import { checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
-import { ClosedError, InvalidError } from './errors.ts';
+import { ClosedError, ExhaustedError, InvalidError, TooLargeError } from './errors.ts';
 import { notify } from './listeners.ts';
 import type { QueueCalls } from './queue-calls.ts';
 import { MessageHeartbeat } from './queue-heartbeat.ts';
-import { BATCH_MESSAGES_MAX, type QueueMessage, receiveMessages, WAIT_SECONDS_MAX } from './queue-message.ts';
+import {
+  BACKOFF_SECONDS_MAX,
+  BATCH_MESSAGES_MAX,
+  type QueueMessage,
+  receiveMessages,
+  WAIT_SECONDS_MAX,
+} from './queue-message.ts';
 import { atAbort, type Cancellable, orAborted } from './requests.ts';
 
-/** The message is deleted if this returns, and retried if it throws. The signal fires when another worker may get the message. */
+/**
+ * The message is deleted if this returns, and retried if it throws. A job with an `id` keeps what it returns. The signal fires
+ * when another worker may get the message.
+ */
 export type QueueHandler<Payload> = (message: QueueMessage<Payload>, signal: AbortSignal) => unknown;
 
 /** What `queue.work()` takes. Its signal stops the worker. */
 export interface WorkOptions<Payload> extends Cancellable {
   /** How many handlers run at once. 1 by default. */
   readonly concurrency?: number;
-  /** The delay after a failed attempt, which counts from 1. Default: 1, 2, 4 … seconds, up to 15 minutes. */
-  readonly backoffSeconds?: (attempt: number) => number;
+  /** The delay after a failed attempt, which counts from 1. May be days. Default: 1, 2, 4 … seconds, up to 15 minutes. */
+  readonly backoffSeconds?: (attempt: number, error: unknown) => number;
   /** Called when a handler or a call fails. The worker goes on. Default: emits a process warning. */
   readonly onError?: (error: unknown, message: QueueMessage<Payload> | undefined) => void;
 }
@@ -27,11 +36,13 @@ const OPTIONS: OptionNames<WorkOptions<unknown>> = {
   signal: true,
 };
 const CONCURRENCY_MAX = 100_000;
-const BACKOFF_SECONDS_MAX = 900;
+const DOUBLING_SECONDS_MAX = 900;
+/** A sender that starts later may change the queue's settings. */
+const SETTINGS_AGE_MS_MAX = 10_000;
 const RECEIVE_RETRY_MS = 1_000;
 
-/** The settings that the queue had when the worker began. */
 interface QueueSettings {
+  readonly readAtMs: number;
   readonly visibilitySeconds: number;
   /** Undefined: the queue has no dead-letter queue. */
   readonly lastAttempt: number | undefined;
@@ -42,7 +53,7 @@ export class QueueWorker<Payload> implements AsyncDisposable {
   private readonly calls: QueueCalls;
   private readonly handler: QueueHandler<Payload>;
   private readonly options: WorkOptions<Payload>;
-  private readonly settings: QueueSettings;
+  private settings: QueueSettings;
   private readonly stopping = new AbortController();
   /** One for each message in work. Aborting it ends the wait for the handler. */
   private readonly running = new Set<AbortController>();
@@ -59,9 +70,14 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     this.handler = handler;
     this.options = options;
     this.settings = settings;
-    const forgetSignal = atAbort([options.signal], () => this.stopping.abort());
+    const forgetSignal = atAbort([options.signal, calls.requests.stopping], () => this.stopping.abort());
     const forgetClose = atAbort([calls.requests.closed], () => this.abandon(new ClosedError()));
-    this.ended = this.run().finally(forgetSignal).finally(forgetClose);
+    calls.requests.running.add(this);
+    this.ended = this.run().finally(() => {
+      forgetSignal();
+      forgetClose();
+      calls.requests.running.delete(this);
+    });
   }
 
   /** @internal */
@@ -83,7 +99,7 @@ export class QueueWorker<Payload> implements AsyncDisposable {
 
   /**
    * Receives no more, and waits for the handlers that run. After `graceMs`, if it is given, their signals fire and their
-   * messages go back to the queue.
+   * messages go back to the queue. Those attempts do not count.
    */
   async stop(options: { readonly graceMs?: number } = {}): Promise<void> {
     checkOptions('stop()', options, { graceMs: true });
@@ -121,6 +137,8 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     const { calls } = this;
     const { signal } = this.stopping;
     try {
+      if (calls.requests.clock.nowMs() - this.settings.readAtMs > SETTINGS_AGE_MS_MAX)
+        this.settings = await settingsOf(calls, { signal });
       return await receiveMessages(calls, {
         count,
         waitSeconds: WAIT_SECONDS_MAX,
@@ -138,9 +156,8 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     const abandoned = new AbortController();
     this.running.add(abandoned);
     try {
-      const delaySeconds = await this.handle(message, abandoned.signal);
-      if (!message.isSettled)
-        await (delaySeconds === undefined ? message.ack() : message.retry(delaySeconds));
+      const settle = await this.handle(message, abandoned.signal);
+      if (!message.isSettled) await settle();
     } catch (error) {
       if (!this.calls.requests.closed.aborted) this.report(error, message);
     }
@@ -148,25 +165,63 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     this.onFinished?.();
   }
 
-  /** @returns the seconds until the next attempt, or undefined if the message is done */
-  private async handle(message: QueueMessage<Payload>, abandoned: AbortSignal): Promise<number | undefined> {
-    const { visibilitySeconds, lastAttempt } = this.settings;
-    const heartbeat = new MessageHeartbeat(message, visibilitySeconds, this.calls.requests.clock);
+  /** @returns the call that ends the attempt */
+  private async handle(message: QueueMessage<Payload>, abandoned: AbortSignal): Promise<() => Promise<void>> {
+    const heartbeat = new MessageHeartbeat(
+      message,
+      this.settings.visibilitySeconds,
+      this.calls.requests.clock,
+    );
     const { signal } = heartbeat.lost;
     atAbort([abandoned], () => heartbeat.lost.abort(abandoned.reason));
     try {
-      await orAborted(Promise.resolve(this.handler(message, signal)), abandoned);
+      const result = await orAborted(Promise.resolve(this.handler(message, signal)), abandoned);
       // A handler that returns after its signal may have left its work undone.
       signal.throwIfAborted();
-      return undefined;
+      return () => this.finish(message, result);
     } catch (error) {
-      if (abandoned.aborted) return 0;
+      if (abandoned.aborted) return () => message.release();
       this.report(error, message);
-      // The next receive makes it a dead letter. If it comes back instead, it backs off again.
-      if (message.attempt === lastAttempt) return 0;
-      return Math.ceil((this.options.backoffSeconds ?? doubling)(message.attempt));
+      return () => this.fail(message, error);
     } finally {
       await heartbeat.stop();
+    }
+  }
+
+  /** The work is done, so a result that cannot be kept does not make it run again. */
+  private async finish(message: QueueMessage<Payload>, result: unknown): Promise<void> {
+    try {
+      await message.finish(result);
+    } catch (error) {
+      if (
+        !message.isJob ||
+        !(error instanceof InvalidError || error instanceof ExhaustedError || error instanceof TooLargeError)
+      )
+        throw error;
+      this.report(error, message);
+      await message.ack();
+    }
+  }
+
+  private fail(message: QueueMessage<Payload>, error: unknown): Promise<void> {
+    // By name, because each entry point of the package has its own copy of the class.
+    if ((error as Error | undefined)?.name === 'DoNotRetryError') return message.fail(error, { final: true });
+    const isLast = message.attempt === this.settings.lastAttempt;
+    return message.fail(error, { backoffSeconds: isLast ? 0 : this.backoffOf(message, error) });
+  }
+
+  /** A mistake in `backoffSeconds` must not lose the handler's error. */
+  private backoffOf(message: QueueMessage<Payload>, error: unknown): number {
+    try {
+      const seconds = (this.options.backoffSeconds ?? doubling)(message.attempt, error);
+      if (seconds >= 0) return Math.min(Math.ceil(seconds), BACKOFF_SECONDS_MAX);
+      throw new InvalidError(
+        `\`backoffSeconds\` has returned ${seconds}`,
+        'Return a number of seconds, 0 or more.',
+      );
+    } catch (mistake) {
+      this.report(mistake, message);
+      return doubling(message.attempt);
     }
   }
 
@@ -192,11 +247,12 @@ async function settingsOf(calls: QueueCalls, options: Cancellable): Promise<Queu
     Attributes: { VisibilityTimeout: string; RedrivePolicy?: string };
   }>('GetQueueAttributes', { AttributeNames: ['VisibilityTimeout', 'RedrivePolicy'] }, options);
   return {
+    readAtMs: calls.requests.clock.nowMs(),
     visibilitySeconds: Math.max(1, Number(Attributes.VisibilityTimeout)),
     lastAttempt: JSON.parse(Attributes.RedrivePolicy ?? '{}').maxReceiveCount,
   };
 }
 
 function doubling(attempt: number): number {
-  return Math.min(BACKOFF_SECONDS_MAX, 2 ** (attempt - 1));
+  return Math.min(DOUBLING_SECONDS_MAX, 2 ** (attempt - 1));
 }

@@ -2,16 +2,15 @@
  * The ranges of the numbers in commands. Members propose nothing outside them. The log can hold larger numbers, which
  * would take a sum past 2^53 or spill over in the key of a row (S10).
  */
-import { PRIORITY_MAX } from './limits.ts';
-import type { PartAddress, QueueCommand } from './queue-commands.ts';
+import { JOB_ID_LENGTH_MAX, PRIORITY_MAX, QUEUE_TIME_MS_MAX } from './limits.ts';
+import type { Letter, MessageStory, NewMessage, PartAddress, QueueCommand } from './queue-commands.ts';
+import { ROW_NUMBER_MAX } from './queue-rows.ts';
 import type { QueueClock } from './queue-store.ts';
 
 /** Of delays, timeouts, ages and counts of receives. As milliseconds, it is more than a century. */
 const AMOUNT_MAX = 2 ** 42;
-const QUEUE_TIME_MS_MAX = 2 ** 52;
-/** What the two numbers of `rowKey` can hold. */
+/** What the first number of `rowKey` can hold. */
 const GROUP_MAX = 2 ** 32 - 2;
-const QUEUE_MAX = 2 ** 48 - 1;
 
 export function isInRange(command: QueueCommand, clock: QueueClock): boolean {
   switch (command.kind) {
@@ -19,26 +18,44 @@ export function isInRange(command: QueueCommand, clock: QueueClock): boolean {
       return clock.nowMs + command.elapsedMs <= QUEUE_TIME_MS_MAX;
     case 'configure':
     case 'drop':
-      return command.queue <= QUEUE_MAX;
+      return command.queue <= ROW_NUMBER_MAX;
+    case 'regulate': {
+      const { perMs = 1 } = command.gate.limit ?? {};
+      return command.queue <= ROW_NUMBER_MAX && perMs >= 1 && perMs <= AMOUNT_MAX;
+    }
     case 'send':
-      return command.messages.every(
-        ({ delayMs, priority }) => delayMs <= AMOUNT_MAX && priority <= PRIORITY_MAX,
+      return command.messages.every(isMessage);
+    case 'sendJob':
+      return isMessage(command.message) && isJob(command);
+    case 'fail':
+      return command.backoffMs <= AMOUNT_MAX && isAddress(command.deadLetters?.to);
+    case 'remove':
+      return command.ended.every(
+        ({ id, source }) => id.length <= JOB_ID_LENGTH_MAX && source <= ROW_NUMBER_MAX,
       );
     case 'take':
       return command.hiddenMs <= AMOUNT_MAX && isAddress(command.deadLetters?.to);
     case 'move':
       return command.moves.every(({ to }) => isAddress(to));
     case 'adopt':
-      return (
-        command.fromGroup <= GROUP_MAX &&
-        command.letters.every(
-          ({ letter }) =>
-            Math.max(letter.receives, letter.ageMs) <= AMOUNT_MAX && letter.priority <= PRIORITY_MAX,
-        )
-      );
+    case 'adoptStories':
+      return command.fromGroup <= GROUP_MAX && command.letters.every(({ letter }) => isLetter(letter));
     default:
       return true;
   }
+}
+
+function isMessage({ delayMs, priority }: NewMessage): boolean {
+  return delayMs <= AMOUNT_MAX && priority <= PRIORITY_MAX;
+}
+
+function isJob({ id, keepMs }: Pick<MessageStory, 'id' | 'keepMs'>): boolean {
+  return id.length <= JOB_ID_LENGTH_MAX && keepMs <= AMOUNT_MAX;
+}
+
+function isLetter({ receives, ageMs, priority, source, story }: Letter): boolean {
+  if (Math.max(receives, ageMs) > AMOUNT_MAX || priority > PRIORITY_MAX) return false;
+  return story === undefined || (isJob(story) && story.moves <= AMOUNT_MAX && source <= ROW_NUMBER_MAX);
 }
 
 function isAddress(address: PartAddress | undefined): boolean {

@@ -3,14 +3,18 @@
 import { ByteReader, ByteWriter, latin1Decode, latin1Encode, unreachable } from '@synod/consensus';
 import { COUNT, fieldsOf, LATIN1, listOf, optional, rowOf } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
-import { DEAD_LETTER_ROUNDS_MAX, HIDDEN_MS_MAX, IN_FLIGHT_MAX } from './limits.ts';
+import { DEAD_LETTER_ROUNDS_MAX, FAILURES_KEPT, HIDDEN_MS_MAX } from './limits.ts';
 import { turnOf } from './message-order.ts';
 import type { MessageState } from './message-state.ts';
 import {
   type AcceptedMessage,
+  type JobFailure,
+  type JobRemoval,
+  type JobSend,
   type Letter,
   MESSAGE_ID_BYTES,
   type MessageMove,
+  type MessageStory,
   type NewMessage,
   type PartAddress,
   type PartCommand,
@@ -25,6 +29,7 @@ import {
 } from './queue-commands.ts';
 import type { QueuePart } from './queue-part.ts';
 import type { QueueStore } from './queue-store.ts';
+import { EMPTY_STORY } from './stories.ts';
 
 type History = Pick<Letter, 'receives' | 'firstReceivedMs' | 'ageMs' | 'source'>;
 const NO_HISTORY: History = { receives: 0, firstReceivedMs: 0, ageMs: 0, source: 0 };
@@ -65,6 +70,18 @@ export class Deliveries {
         return { kind: 'queueDone' };
       case 'move':
         return { kind: 'queueMoved', count: command.moves.filter((move) => this.move(part, move)).length };
+      case 'sendJob':
+        return this.sendJob(part, command);
+      case 'report':
+        return outcomeOf(this.report(part, command.receipt, command.progress));
+      case 'finish':
+        return outcomeOf(this.settle(part, command.receipt, 'latest', command.result));
+      case 'fail':
+        return outcomeOf(this.fail(part, command));
+      case 'hasten':
+        return { kind: 'queueMoved', count: hasten(part, command.number) ? 1 : 0 };
+      case 'remove':
+        return { kind: 'queueMoved', count: this.remove(part, command) };
       default:
         return unreachable(command);
     }
@@ -75,13 +92,14 @@ export class Deliveries {
     const message = part.shelf.get(number);
     if (message === undefined || fence > message.fence) return 'gone';
     if (demand !== 'any' && fence < message.fence) return 'stale';
-    return demand === 'held' && message.status !== 'inFlight' ? 'stale' : message;
+    const isHeld = message.status === 'inFlight' && message.since !== 'failed';
+    return demand === 'held' && !isHeld ? 'stale' : message;
   }
 
-  settle(part: QueuePart, receipt: Receipt, demand: ReceiptDemand): ReceiptOutcome {
+  settle(part: QueuePart, receipt: Receipt, demand: ReceiptDemand, result?: string): ReceiptOutcome {
     const message = this.find(part, receipt, demand);
     if (typeof message === 'string') return message;
-    part.remove(message);
+    part.remove(message, 'done', result);
     part.facts.deleted++;
     return 'done';
   }
@@ -93,7 +111,7 @@ export class Deliveries {
     const [fence, ...numbers] = unpack(remembered);
     const messages = numbers.flatMap((number) => part.shelf.get(number) ?? []);
     const isUntouched = (message: MessageState): boolean =>
-      message.fence === fence && message.since !== 'changed';
+      message.fence === fence && (message.since === 'taken' || message.since === 'repeated');
     return messages.length === numbers.length && messages.every(isUntouched) ? messages : undefined;
   }
 
@@ -108,7 +126,16 @@ export class Deliveries {
     return true;
   }
 
-  private send(part: QueuePart, { invocation, messages }: QueueSend): QueueOutcome {
+  private sendJob(part: QueuePart, { invocation, message, id, keepMs, sentMs }: JobSend): QueueOutcome {
+    if (part.job(id) !== undefined) return { kind: 'queueSent', messages: [] };
+    return this.send(part, { invocation, messages: [message] }, { ...EMPTY_STORY, id, keepMs, sentMs });
+  }
+
+  private send(
+    part: QueuePart,
+    { invocation, messages }: Pick<QueueSend, 'invocation' | 'messages'>,
+    story?: MessageStory,
+  ): QueueOutcome {
     const { deduplications, invocations } = this.store;
     const { isOrdered } = part.facts.settings;
     if ((isOrdered ? deduplications : invocations).isFull) return { kind: 'queueBusy' };
@@ -118,14 +145,14 @@ export class Deliveries {
     // The answer of a queue without order follows from the invocation alone.
     const keepsAnswer = isOrdered && invocation !== '' && this.store.isRevised();
     if (keepsAnswer && invocations.isFull) return { kind: 'queueBusy' };
-    const accepted = messages.map((message) => this.accept(part, message));
+    const accepted = messages.map((message) => this.accept(part, message, story));
     const value = keepsAnswer ? latin1Decode(ANSWER.encode(accepted)) : '';
     if (invocation !== '') invocations.remember({ stamp: this.stamp, id: invocation, value });
     return { kind: 'queueSent', messages: accepted };
   }
 
-  private accept(part: QueuePart, message: NewMessage): AcceptedMessage {
-    if (message.deduplication === '') return this.add(part, message);
+  private accept(part: QueuePart, message: NewMessage, story: MessageStory | undefined): AcceptedMessage {
+    if (message.deduplication === '') return this.add(part, message, story);
     // With the shelf, so that a purge forgets the ids (Q19).
     const id = pack([part.shelf.id], latin1Encode(message.deduplication));
     const first = this.store.deduplications.get(id);
@@ -133,16 +160,30 @@ export class Deliveries {
       const reader = new ByteReader(latin1Encode(first));
       return { number: reader.varint(), firstId: first.slice(reader.offset) };
     }
-    const accepted = this.add(part, message);
+    const accepted = this.add(part, message, story);
     const value = pack([accepted.number], message.content.subarray(0, MESSAGE_ID_BYTES));
     this.store.deduplications.remember({ stamp: this.stamp, id, value });
     return accepted;
   }
 
-  private add(part: QueuePart, { content, strand, priority, delayMs }: NewMessage): AcceptedMessage {
+  private add(
+    part: QueuePart,
+    { content, strand, priority, delayMs }: NewMessage,
+    story: MessageStory | undefined,
+  ): AcceptedMessage {
     const { queue, settings } = part.facts;
     part.facts.sent++;
-    const letter = { queue, content, strand, priority, receives: 0, firstReceivedMs: 0, ageMs: 0, source: 0 };
+    const letter = {
+      queue,
+      content,
+      strand,
+      priority,
+      receives: 0,
+      firstReceivedMs: 0,
+      ageMs: 0,
+      source: 0,
+      story,
+    };
     return { number: part.add(letter, this.stamp, settings.isOrdered ? 0 : delayMs), firstId: undefined };
   }
 
@@ -169,6 +210,7 @@ export class Deliveries {
       part.hide(message, { hiddenMs, stamp });
     }
     part.facts.received += messages.length;
+    part.gate.pass(messages.length, stamp);
     if (attempt !== '' && messages.length > 0 && !this.store.attempts.isFull)
       this.store.attempts.remember({
         stamp,
@@ -180,7 +222,7 @@ export class Deliveries {
 
   /** The next messages, after those that were received too often have left for the dead-letter queue (Q20). */
   private nextAlive(part: QueuePart, { count, deadLetters }: QueueTake): MessageState[] {
-    const room = Math.min(count, IN_FLIGHT_MAX - part.counts.inFlight);
+    const room = Math.min(count, part.room);
     if (deadLetters === undefined || !this.reaches(deadLetters.to)) return part.order.next(room);
     for (let round = 0; round < DEAD_LETTER_ROUNDS_MAX; round++) {
       const messages = part.order.next(room);
@@ -189,19 +231,59 @@ export class Deliveries {
         ({ receives, fence }) => fence !== 0 && receives >= deadLetters.receivesMax,
       );
       if (dead.length === 0) return messages;
-      for (const message of dead) this.forward(part, message, deadLetters.to, this.historyOf(part, message));
-      part.facts.deadLettered += dead.length;
+      for (const message of dead) this.deadLetter(part, message, deadLetters.to);
     }
     return [];
   }
 
   /** A dead letter keeps its age, except in an ordered queue (Q21). */
-  private historyOf(
-    { facts }: QueuePart,
-    { receives, firstReceivedMs, bornMs, broughtAgeMs }: MessageState,
-  ): History {
-    const ageMs = broughtAgeMs + (bornMs === 0 ? 0 : this.store.clock.nowMs - bornMs);
-    return { receives, firstReceivedMs, ageMs: facts.settings.isOrdered ? 0 : ageMs, source: facts.queue };
+  private deadLetter(part: QueuePart, message: MessageState, to: PartAddress): void {
+    const { facts } = part;
+    const { receives, firstReceivedMs, bornMs, broughtAgeMs } = message;
+    // A hastened message has left its delay before its age began.
+    const ownAgeMs = bornMs === 0 ? 0 : Math.max(0, this.store.clock.nowMs - bornMs);
+    const ageMs = facts.settings.isOrdered ? 0 : broughtAgeMs + ownAgeMs;
+    this.forward(part, message, to, { receives, firstReceivedMs, ageMs, source: facts.queue });
+    facts.deadLettered++;
+  }
+
+  private report(part: QueuePart, receipt: Receipt, progress: string): ReceiptOutcome {
+    const message = this.find(part, receipt, 'held');
+    if (typeof message === 'string') return message;
+    part.tell(message, { ...(part.storyOf(message.number) ?? EMPTY_STORY), progress });
+    return 'done';
+  }
+
+  private fail(part: QueuePart, { receipt, failure, backoffMs, deadLetters }: JobFailure): ReceiptOutcome {
+    const message = this.find(part, receipt, 'latest');
+    if (typeof message === 'string') return message;
+    // The call was repeated, or the receipt is made up.
+    if (message.since === 'failed' || message.fence === 0 || message.receives === 0) return 'done';
+    if (failure === undefined) {
+      message.since = 'failed';
+      message.receives--;
+      part.makeReady(message);
+      return 'done';
+    }
+    const story = part.storyOf(message.number) ?? EMPTY_STORY;
+    const kept = story.failures.length < FAILURES_KEPT ? story.failures : story.failures.toSpliced(1, 1);
+    part.tell(message, { ...story, failures: [...kept, { ...failure, attempt: message.receives }] });
+    if (deadLetters && message.receives >= deadLetters.receivesMax && this.reaches(deadLetters.to))
+      this.deadLetter(part, message, deadLetters.to);
+    else part.backOff(message, backoffMs, this.stamp);
+    return 'done';
+  }
+
+  private remove(part: QueuePart, { numbers, ended }: JobRemoval): number {
+    let count = ended.filter(({ id, source }) => this.store.stories.forget(part.shelf.id, id, source)).length;
+    for (const number of numbers) {
+      const message = part.shelf.get(number);
+      if (message === undefined) continue;
+      part.remove(message);
+      part.facts.deleted++;
+      count++;
+    }
+    return count;
   }
 
   private hide(
@@ -247,14 +329,16 @@ export class Deliveries {
     history: History,
   ): void {
     const { number, strand, priority } = message;
+    const story = message.hasStory ? part.storyOf(number) : undefined;
     const letter = {
       queue,
       content: present(part.shelf.content(number), 'a stored message has its content'),
       strand,
       priority,
       ...history,
+      story: story && { ...story, moves: story.moves + 1 },
     };
-    part.remove(message);
+    part.remove(message, history.source === 0 ? 'moved' : 'failed');
     if (group === undefined)
       present(this.store.edit(queue), 'a message is forwarded only to a queue that exists').add(
         letter,
@@ -262,6 +346,17 @@ export class Deliveries {
       );
     else this.store.outbox.post(group, letter);
   }
+}
+
+function hasten(part: QueuePart, number: number): boolean {
+  const message = part.shelf.get(number);
+  if (message === undefined || (message.status !== 'delayed' && !part.backingOff.has(number))) return false;
+  part.makeReady(message);
+  return true;
+}
+
+function outcomeOf(outcome: ReceiptOutcome): QueueOutcome {
+  return { kind: 'queueReceipts', outcomes: [outcome] };
 }
 
 function takenOf({ number, fence, receives, firstReceivedMs, source }: MessageState): TakenMessage {

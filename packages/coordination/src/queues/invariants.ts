@@ -25,8 +25,13 @@ function assertPart(part: QueuePart, clock: QueueClock): void {
       `the count of ${status} messages is right`,
     );
   assert(
-    part.awaitsTick === messages.some(({ awaits }) => awaits !== 0),
-    'a part awaits a tick exactly if a message does',
+    part.awaitsTick === (part.gate.awaitsTick || messages.some(({ awaits }) => awaits !== 0)),
+    'a part awaits a tick exactly if its gate or a message does',
+  );
+  assert(
+    part.backingOff.size ===
+      messages.filter(({ status, since }) => status === 'inFlight' && since === 'failed').length,
+    'exactly the failed messages in flight back off',
   );
   assert(
     part.order.offeredCount === offeredOf(messages, part).length,
@@ -39,7 +44,9 @@ function assertPart(part: QueuePart, clock: QueueClock): void {
   );
 }
 
-function assertMessage(message: MessageState, { facts, shelf }: QueuePart, clock: QueueClock): void {
+function assertMessage(message: MessageState, part: QueuePart, clock: QueueClock): void {
+  const { facts, shelf } = part;
+  assert(message.hasStory === (part.storyOf(message.number) !== undefined), 'a message knows of its story');
   assert(message.number <= facts.lastNumber, 'a message has a number that was given out');
   assert(shelf.content(message.number) !== undefined, 'a stored message has its content');
   assert(message.fence <= clock.stamp, 'U5: a fence is the stamp of an applied command');

@@ -4,14 +4,28 @@ import { CLIENT_RETRIES_MS } from '../state/client-retries.ts';
 /** The cluster version from which the rules that ask `isRevised` hold. */
 export const REVISED_IN = 4;
 
+/** The cluster version that has jobs: ids, failures, results, pauses and rate limits. */
+export const JOBS_VERSION = 5;
+
 /** Queues in a cluster. Past it, no queue is created. */
 export const QUEUES_MAX = 10_000;
 
-/** Messages in flight in one part of a queue. Past it, a receive gets nothing. */
+/** Messages that receivers hold in one part of a queue. Past it, a receive gets nothing. */
 export const IN_FLIGHT_MAX = 120_000;
 
 /** How long one receive may hide a message, with all extensions. */
 export const HIDDEN_MS_MAX = 12 * 60 * 60 * 1000;
+
+/** A longer backoff does not count against the retention. Shorter ones do, so a message that always fails expires. */
+export const AGEING_BACKOFF_MS_MAX = 60 * 60 * 1000;
+
+/** Failures that a message keeps: the first, and the latest. */
+export const FAILURES_KEPT = 10;
+
+export const JOB_ID_LENGTH_MAX = 128;
+
+/** Leaves room below 2^53 for the longest delay. */
+export const QUEUE_TIME_MS_MAX = 2 ** 52;
 
 export const PRIORITY_MAX = 9;
 

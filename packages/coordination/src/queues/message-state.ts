@@ -1,4 +1,5 @@
 /** Everything that the state knows of a message besides its content, and its bytes. All of it is durable. */
+import { MalformedBytes } from '@synod/consensus';
 import { type FieldCodec, oneOf } from '../state/field-codec.ts';
 
 export type MessageStatus = 'delayed' | 'ready' | 'inFlight';
@@ -16,8 +17,10 @@ export interface MessageState {
   /** The age with which it came from another queue. */
   readonly broughtAgeMs: number;
   status: MessageStatus;
-  /** What happened since the latest take: nothing, it was repeated, or the timeout was changed. */
-  since: 'taken' | 'repeated' | 'changed';
+  /** What happened since the latest take: nothing, it was repeated, the timeout was changed, or the attempt has failed. */
+  since: (typeof SINCE)[number];
+  /** Whether it has a row in stories.ts. */
+  hasStory: boolean;
   receives: number;
   /** The stamp of the latest take. 0: there was none. Only rises. */
   fence: number;
@@ -34,7 +37,9 @@ export interface MessageState {
 }
 
 const STATUS = oneOf<MessageStatus>('delayed', 'ready', 'inFlight');
-const SINCE = oneOf<MessageState['since']>('taken', 'repeated', 'changed');
+const SINCE = ['taken', 'repeated', 'changed', 'failed'] as const;
+/** A bit in the byte of `since`. It and `failed` occur from cluster version 5 on. */
+const HAS_STORY = 128;
 
 /** Written out, because a table of fields would take several times as long for each message. */
 export const MESSAGE_STATE: FieldCodec<MessageState> = {
@@ -46,7 +51,7 @@ export const MESSAGE_STATE: FieldCodec<MessageState> = {
     writer.varint(message.source);
     writer.varint(message.broughtAgeMs);
     STATUS.write(writer, message.status);
-    SINCE.write(writer, message.since);
+    writer.u8(SINCE.indexOf(message.since) + (message.hasStory ? HAS_STORY : 0));
     writer.varint(message.receives);
     writer.varint(message.fence);
     writer.varint(message.firstReceivedMs);
@@ -55,21 +60,34 @@ export const MESSAGE_STATE: FieldCodec<MessageState> = {
     writer.varint(message.bornMs);
     writer.varint(message.takenMs);
   },
-  read: (reader) => ({
-    number: reader.varint(),
-    strand: reader.varint(),
-    priority: reader.varint(),
-    turn: reader.varint(),
-    source: reader.varint(),
-    broughtAgeMs: reader.varint(),
-    status: STATUS.read(reader),
-    since: SINCE.read(reader),
-    receives: reader.varint(),
-    fence: reader.varint(),
-    firstReceivedMs: reader.varint(),
-    awaits: reader.varint(),
-    dueMs: reader.varint(),
-    bornMs: reader.varint(),
-    takenMs: reader.varint(),
-  }),
+  read(reader) {
+    const number = reader.varint();
+    const strand = reader.varint();
+    const priority = reader.varint();
+    const turn = reader.varint();
+    const source = reader.varint();
+    const broughtAgeMs = reader.varint();
+    const status = STATUS.read(reader);
+    const marks = reader.u8();
+    const since = SINCE[marks % HAS_STORY];
+    if (since === undefined) throw new MalformedBytes(`a message with the marks ${marks}`);
+    return {
+      number,
+      strand,
+      priority,
+      turn,
+      source,
+      broughtAgeMs,
+      status,
+      since,
+      hasStory: marks >= HAS_STORY,
+      receives: reader.varint(),
+      fence: reader.varint(),
+      firstReceivedMs: reader.varint(),
+      awaits: reader.varint(),
+      dueMs: reader.varint(),
+      bornMs: reader.varint(),
+      takenMs: reader.varint(),
+    };
+  },
 };

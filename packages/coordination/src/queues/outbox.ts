@@ -10,6 +10,7 @@ import type { Letter, NumberedLetter } from './queue-commands.ts';
 import {
   ADOPTED_TABLE,
   FACTS_TABLE,
+  LETTER_WITH_STORY,
   NUMBERED_LETTER,
   OUTBOX_TABLE,
   rowKey,
@@ -26,6 +27,8 @@ interface Route {
 
 const ROUTE_ROW = rowOf(1, fieldsOf<Route>({ posted: COUNT, handedOver: COUNT }));
 const LETTER_ROW = rowOf(1, NUMBERED_LETTER);
+const STORY_VERSION = 2;
+const STORY_LETTER_ROW = rowOf(STORY_VERSION, LETTER_WITH_STORY);
 const SEQUENCE_ROW = rowOf(1, COUNT);
 
 /** A group's first series of letters has the group's number. Each further one is this much higher. */
@@ -57,7 +60,8 @@ export class QueueOutbox {
   post(group: number, letter: Letter): void {
     const route = this.routeTo(group);
     const sequence = route.posted + 1;
-    this.backend.put(OUTBOX_TABLE, rowKey(group, sequence), LETTER_ROW.encode({ sequence, letter }));
+    const codec = letter.story === undefined ? LETTER_ROW : STORY_LETTER_ROW;
+    this.backend.put(OUTBOX_TABLE, rowKey(group, sequence), codec.encode({ sequence, letter }));
     this.keep(group, { ...route, posted: sequence });
   }
 
@@ -73,7 +77,7 @@ export class QueueOutbox {
       );
       bytes += row.length;
       if (bytes > bytesMax && letters.length > 0) break;
-      letters.push(LETTER_ROW.decode(row));
+      letters.push((row[0] === STORY_VERSION ? STORY_LETTER_ROW : LETTER_ROW).decode(row));
     }
     return letters;
   }

@@ -8,10 +8,19 @@ export type QueueCommand = { readonly module: 'queues' } & (
   | QueueCommit
   /** Creates the queue's part in this group, or gives it newer settings. */
   | { readonly kind: 'configure'; readonly queue: number; readonly settings: PartSettings }
+  /** As `configure`, for a queue with a pause or a rate limit. */
+  | {
+      readonly kind: 'regulate';
+      readonly queue: number;
+      readonly settings: PartSettings;
+      readonly gate: GateRules;
+    }
   /** Deletes the part for good: a late `configure` does not bring it back. */
   | { readonly kind: 'drop'; readonly queue: number }
   /** Takes letters from the outbox of another group, except those that were taken before. `fromGroup` is their series (outbox.ts). */
   | { readonly kind: 'adopt'; readonly fromGroup: number; readonly letters: readonly NumberedLetter[] }
+  /** As `adopt`, whose bytes have no place for the stories of letters. */
+  | { readonly kind: 'adoptStories'; readonly fromGroup: number; readonly letters: readonly NumberedLetter[] }
   /** Removes the letters from the outbox that another group has adopted. */
   | { readonly kind: 'handedOver'; readonly toGroup: number; readonly through: number }
 );
@@ -25,7 +34,75 @@ export type PartCommand =
   | { readonly kind: 'giveBack'; readonly queue: number; readonly receipts: readonly Receipt[] }
   | { readonly kind: 'purge'; readonly queue: number; readonly invocation: string }
   /** Moves ready messages to other queues, where they begin again. */
-  | { readonly kind: 'move'; readonly queue: number; readonly moves: readonly MessageMove[] };
+  | { readonly kind: 'move'; readonly queue: number; readonly moves: readonly MessageMove[] }
+  | JobCommand;
+
+export type JobCommand =
+  | JobSend
+  | JobFailure
+  /** Notes the progress of a message that the receipt still holds. */
+  | { readonly kind: 'report'; readonly queue: number; readonly receipt: Receipt; readonly progress: string }
+  /** As `settle` with the latest receipt. A job keeps the result. */
+  | { readonly kind: 'finish'; readonly queue: number; readonly receipt: Receipt; readonly result: string }
+  /** Ends the delay or the backoff of a message. */
+  | { readonly kind: 'hasten'; readonly queue: number; readonly number: number }
+  | JobRemoval;
+
+/** Sends a message, unless the part knows its id (U7). */
+export interface JobSend extends Pick<MessageStory, 'id' | 'keepMs' | 'sentMs'> {
+  readonly kind: 'sendJob';
+  readonly queue: number;
+  readonly invocation: string;
+  readonly message: NewMessage;
+}
+
+/** Ends the latest attempt. The message comes back after the backoff, or becomes a dead letter now. */
+export interface JobFailure {
+  readonly kind: 'fail';
+  readonly queue: number;
+  readonly receipt: Receipt;
+  /** Undefined: the worker was stopped. The attempt does not count, and the message keeps its place. */
+  readonly failure: Omit<FailedAttempt, 'attempt'> | undefined;
+  readonly backoffMs: number;
+  readonly deadLetters: QueueTake['deadLetters'];
+}
+
+/** Deletes messages in any state, and frees their ids. */
+export interface JobRemoval {
+  readonly kind: 'remove';
+  readonly queue: number;
+  readonly numbers: readonly number[];
+  /** Jobs that have ended, each with the queue in which it became a dead letter, or 0. */
+  readonly ended: readonly { readonly id: string; readonly source: number }[];
+}
+
+/** What a message takes along to every queue, besides its content. Most messages have none. */
+export interface MessageStory {
+  /** The sender's id, which makes the message a job. Empty: it has none. */
+  readonly id: string;
+  /** How long the id and the result stay after the job has ended. */
+  readonly keepMs: number;
+  /** Since 1970. With `moves`, it tells which of the queues that know an id had the job last. */
+  readonly sentMs: number;
+  readonly moves: number;
+  /** JSON. Empty: none was reported. */
+  readonly progress: string;
+  /** The first and the latest ones, oldest first. */
+  readonly failures: readonly FailedAttempt[];
+}
+
+export interface FailedAttempt {
+  readonly attempt: number;
+  /** Since 1970. */
+  readonly wallMs: number;
+  readonly error: string;
+}
+
+export interface GateRules {
+  readonly isPaused: boolean;
+  /** At most `count` messages are received in any `perMs`. */
+  readonly limit: { readonly count: number; readonly perMs: number } | undefined;
+}
 
 export interface PartSettings {
   /** The version of the queue in the directory. Only rises. */
@@ -124,6 +201,9 @@ export interface QueueTick {
   readonly seenAgoMs: number;
 }
 
+/** The `source` of a letter that comes from a topic. No queue has this id. */
+export const PUBLISHED = 2 ** 48;
+
 /** A message on its way to another queue. */
 export interface Letter {
   readonly queue: number;
@@ -135,6 +215,7 @@ export interface Letter {
   readonly ageMs: number;
   /** The queue in which it became a dead letter. 0: it is none. */
   readonly source: number;
+  readonly story?: MessageStory | undefined;
 }
 
 export interface NumberedLetter {
@@ -168,6 +249,7 @@ export type QueueOutcome =
   | { readonly kind: 'queueSent'; readonly messages: readonly AcceptedMessage[] }
   | { readonly kind: 'queueTaken'; readonly messages: readonly TakenMessage[] }
   | { readonly kind: 'queueReceipts'; readonly outcomes: readonly ReceiptOutcome[] }
+  /** How many messages were moved, hastened or removed. */
   | { readonly kind: 'queueMoved'; readonly count: number }
   | { readonly kind: 'queueTickVoid' };
 

@@ -2,13 +2,15 @@
 import { assert } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
 import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
-import { IN_FLIGHT_MAX, URGENT_RECEIVES_MAX } from './limits.ts';
+import { AGEING_BACKOFF_MS_MAX, IN_FLIGHT_MAX, QUEUE_TIME_MS_MAX, URGENT_RECEIVES_MAX } from './limits.ts';
 import { MessageOrder } from './message-order.ts';
 import { MessageShelf } from './message-shelf.ts';
 import type { MessageState, MessageStatus } from './message-state.ts';
-import type { Letter, PartSettings } from './queue-commands.ts';
+import type { Letter, MessageStory, PartSettings } from './queue-commands.ts';
 import { FACTS_TABLE, rowKey, SECTION, SETTINGS } from './queue-rows.ts';
+import { ReceiveGate } from './receive-gate.ts';
 import { SortedPairs } from './sorted-pairs.ts';
+import type { JobOutcome, JobRecord, Stories } from './stories.ts';
 
 /** Durable. The numbers only rise. */
 export interface PartFacts {
@@ -51,12 +53,25 @@ export interface StampTime {
   readonly atMs: number;
 }
 
+/** What the parts of one group share. */
+export interface PartSurroundings {
+  readonly backend: Backend;
+  readonly stories: Stories;
+  readonly isRevised: () => boolean;
+}
+
 export class QueuePart {
   readonly facts: PartFacts;
   readonly shelf: MessageShelf;
   readonly order: MessageOrder;
   readonly counts: Record<MessageStatus, number> = { delayed: 0, ready: 0, inFlight: 0 };
+  readonly gate: ReceiveGate;
+  /** The numbers of the messages in flight that no receiver holds: they wait for their next attempt. */
+  readonly backingOff = new Set<number>();
+  /** By the queue in which they failed: how many dead letters are here. */
+  readonly deadLetters = new Map<number, number>();
   private readonly backend: Backend;
+  private readonly stories: Stories;
   private readonly isRevised: () => boolean;
   /** The numbers of messages that await a tick. */
   private readonly awaiting = new Set<number>();
@@ -66,7 +81,9 @@ export class QueuePart {
   private readonly births = new SortedPairs();
 
   /** Loads the messages of the shelf. */
-  constructor(backend: Backend, facts: PartFacts, isRevised: () => boolean) {
+  constructor({ backend, stories, isRevised }: PartSurroundings, facts: PartFacts) {
+    this.stories = stories;
+    this.gate = new ReceiveGate(backend, facts.queue);
     this.isRevised = isRevised;
     this.backend = backend;
     this.facts = facts;
@@ -77,17 +94,27 @@ export class QueuePart {
 
   /** How many receives of one message each would succeed. */
   get available(): number {
-    return Math.min(this.order.offeredCount, IN_FLIGHT_MAX - this.counts.inFlight);
+    return Math.min(this.order.offeredCount, this.room);
+  }
+
+  /** How many messages receivers have. */
+  get held(): number {
+    return this.counts.inFlight - this.backingOff.size;
+  }
+
+  /** How many more they may get now. */
+  get room(): number {
+    return Math.min(IN_FLIGHT_MAX - this.held, this.gate.room);
   }
 
   get awaitsTick(): boolean {
-    return this.awaiting.size > 0;
+    return this.awaiting.size > 0 || this.gate.awaitsTick;
   }
 
-  /** When the next hidden message becomes ready, in queue time. */
+  /** When the next hidden message becomes ready, or the rate limit has room again, in queue time. */
   get nextReadyMs(): number {
     const { delayed, inFlight } = this.deadlines;
-    return Math.min(firstRank(delayed) + this.sharedDelayMs, firstRank(inFlight));
+    return Math.min(firstRank(delayed) + this.sharedDelayMs, firstRank(inFlight), this.gate.nextRoomMs);
   }
 
   /** When the next message is too old, in queue time. */
@@ -108,6 +135,20 @@ export class QueuePart {
     return message?.status === 'delayed' ? undefined : message;
   }
 
+  storyOf(number: number): MessageStory | undefined {
+    return this.stories.of(this.shelf.id, number);
+  }
+
+  /** @param source for a dead letter, the queue in which it failed */
+  job(id: string, source = 0): JobRecord | undefined {
+    return this.stories.job(this.shelf.id, id, source);
+  }
+
+  tell(message: MessageState, story: MessageStory): void {
+    this.stories.write(this.shelf.id, message, story);
+    this.shelf.save(message);
+  }
+
   /** @param delayMs besides the shared delay. Undefined: the message is ready at once @returns its number */
   add(letter: Letter, stamp: number, delayMs?: number): number {
     const message: MessageState = {
@@ -119,6 +160,7 @@ export class QueuePart {
       broughtAgeMs: letter.ageMs,
       status: delayMs !== undefined && delayMs + this.sharedDelayMs > 0 ? 'delayed' : 'ready',
       since: 'changed',
+      hasStory: false,
       receives: letter.receives,
       fence: 0,
       firstReceivedMs: letter.firstReceivedMs,
@@ -128,12 +170,16 @@ export class QueuePart {
       takenMs: 0,
     };
     this.shelf.add(message, letter.content);
+    if (letter.story !== undefined) this.tell(message, letter.story);
     this.index(message);
     return message.number;
   }
 
-  remove(message: MessageState): void {
+  /** A job keeps its id with the outcome, if one is given. */
+  remove(message: MessageState, outcome?: JobOutcome, result?: string): void {
     assert(this.counts[message.status] > 0, 'a removed message was counted');
+    this.stories.end(this.shelf.id, message, outcome, result);
+    this.countDeadLetter(message, -1);
     this.forgetDeadline(message);
     this.awaiting.delete(message.number);
     if (message.bornMs !== 0) this.births.delete(birthOf(message), message.number);
@@ -158,6 +204,17 @@ export class QueuePart {
     this.shelf.save(message);
   }
 
+  /** Hides a message whose attempt has failed. */
+  backOff(message: MessageState, backoffMs: number, stamp: number): void {
+    message.since = 'failed';
+    this.hide(message, { hiddenMs: backoffMs, stamp });
+    if (backoffMs > 0) this.backingOff.add(message.number);
+    if (backoffMs <= AGEING_BACKOFF_MS_MAX || message.bornMs === 0) return;
+    this.births.delete(birthOf(message), message.number);
+    message.bornMs = Math.min(message.bornMs + backoffMs, QUEUE_TIME_MS_MAX);
+    this.births.add(birthOf(message), message.number);
+  }
+
   /** The message keeps its place in the order. */
   makeReady(message: MessageState): void {
     this.changeStatus(message, 'ready');
@@ -176,7 +233,8 @@ export class QueuePart {
       if (message.status === 'inFlight' && message.takenMs === 0) message.takenMs = atMs;
       if (message.bornMs === 0) {
         // A message does not age during its own delay, which may be longer than the retention.
-        message.bornMs = message.status === 'delayed' ? message.dueMs : atMs;
+        const isLong = this.backingOff.has(number) && message.dueMs - atMs > AGEING_BACKOFF_MS_MAX;
+        message.bornMs = message.status === 'delayed' || isLong ? message.dueMs : atMs;
         this.births.add(birthOf(message), number);
       }
       this.shelf.save(message);
@@ -191,7 +249,7 @@ export class QueuePart {
       if (message.status === 'inFlight') this.comeBack(message);
       else this.makeReady(message);
     const old = this.births.numbers(countMax - due.length, { to: nowMs - this.facts.settings.retentionMs });
-    for (const number of old) this.remove(this.shelf.indexed(number));
+    for (const number of old) this.remove(this.shelf.indexed(number), 'expired');
     this.facts.expired += old.length;
     return due.length + old.length;
   }
@@ -226,6 +284,8 @@ export class QueuePart {
   private index(message: MessageState): void {
     this.counts[message.status]++;
     this.order.added(message);
+    this.countDeadLetter(message, 1);
+    if (message.status === 'inFlight' && message.since === 'failed') this.backingOff.add(message.number);
     if (message.bornMs !== 0) this.births.add(birthOf(message), message.number);
     if (message.awaits !== 0) this.awaiting.add(message.number);
     else if (message.status !== 'ready') this.deadlines[message.status].add(message.dueMs, message.number);
@@ -242,7 +302,15 @@ export class QueuePart {
     if (status === 'ready') this.order.offer(message);
   }
 
+  private countDeadLetter({ source }: MessageState, change: 1 | -1): void {
+    if (source === 0) return;
+    const count = (this.deadLetters.get(source) ?? 0) + change;
+    if (count === 0) this.deadLetters.delete(source);
+    else this.deadLetters.set(source, count);
+  }
+
   private forgetDeadline({ status, awaits, dueMs, number }: MessageState): void {
+    this.backingOff.delete(number);
     if (status !== 'ready' && awaits === 0) this.deadlines[status].delete(dueMs, number);
   }
 }

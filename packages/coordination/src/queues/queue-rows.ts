@@ -1,7 +1,14 @@
 /** The tables of queues, and the keys and shared fields of their rows. All numbers are part of the store's format. */
 import type { ScanOptions } from '../backend/backend.ts';
-import { BYTES, COUNT, FLAG, fieldsOf } from '../state/field-codec.ts';
-import type { Letter, NumberedLetter, PartSettings } from './queue-commands.ts';
+import { BYTES, COUNT, FLAG, fieldsOf, LATIN1, listOf, optional, TEXT } from '../state/field-codec.ts';
+import type {
+  FailedAttempt,
+  GateRules,
+  Letter,
+  MessageStory,
+  NumberedLetter,
+  PartSettings,
+} from './queue-commands.ts';
 
 export const DIRECTORY_TABLE = 48;
 /** By SECTION and a number. */
@@ -14,6 +21,10 @@ export const CONTENTS_TABLE = 51;
 export const OUTBOX_TABLE = 52;
 /** By source group, or a later series of it: the last sequence that was adopted. */
 export const ADOPTED_TABLE = 53;
+/** By shelf and number. */
+export const STORIES_TABLE = 54;
+/** By shelf, the source of a dead letter, and id. */
+export const JOBS_TABLE = 60;
 
 export const SECTION = {
   clock: 0,
@@ -24,10 +35,15 @@ export const SECTION = {
   invocations: 5,
   deduplications: 6,
   attempts: 7,
+  gates: 8,
+  recentEnds: 9,
+  keptEnds: 10,
 } as const;
 
 const FIRST_BYTES = 4;
 const KEY_BYTES = 10;
+/** The highest second number of a key. */
+export const ROW_NUMBER_MAX = 2 ** 48 - 1;
 
 /** Two numbers, below 2^32 and 2^48, as bytes that sort like them. */
 export function rowKey(first: number, second: number): Uint8Array {
@@ -42,7 +58,7 @@ function writeNumber(key: Uint8Array, number: number, end: number): void {
 }
 
 export function secondOf(key: Uint8Array): number {
-  return key.subarray(FIRST_BYTES).reduce((number, byte) => number * 256 + byte, 0);
+  return key.subarray(FIRST_BYTES, KEY_BYTES).reduce((number, byte) => number * 256 + byte, 0);
 }
 
 /** The rows with this first number, from a second one on. */
@@ -57,16 +73,37 @@ export const SETTINGS = fieldsOf<PartSettings>({
   delayMs: COUNT,
 });
 
+export const GATE_RULES = fieldsOf<GateRules>({
+  isPaused: FLAG,
+  limit: optional(fieldsOf({ count: COUNT, perMs: COUNT })),
+});
+
+export const STORY = fieldsOf<MessageStory>({
+  id: LATIN1,
+  keepMs: COUNT,
+  sentMs: COUNT,
+  moves: COUNT,
+  progress: TEXT,
+  failures: listOf(fieldsOf<FailedAttempt>({ attempt: COUNT, wallMs: COUNT, error: TEXT })),
+});
+
+const LETTER_FIELDS = {
+  queue: COUNT,
+  content: BYTES,
+  strand: COUNT,
+  priority: COUNT,
+  receives: COUNT,
+  firstReceivedMs: COUNT,
+  ageMs: COUNT,
+  source: COUNT,
+};
+
 export const NUMBERED_LETTER = fieldsOf<NumberedLetter>({
   sequence: COUNT,
-  letter: fieldsOf<Letter>({
-    queue: COUNT,
-    content: BYTES,
-    strand: COUNT,
-    priority: COUNT,
-    receives: COUNT,
-    firstReceivedMs: COUNT,
-    ageMs: COUNT,
-    source: COUNT,
-  }),
+  letter: fieldsOf<Omit<Letter, 'story'>>(LETTER_FIELDS),
+});
+
+export const LETTER_WITH_STORY = fieldsOf<NumberedLetter>({
+  sequence: COUNT,
+  letter: fieldsOf<Letter>({ ...LETTER_FIELDS, story: optional(STORY) }),
 });

@@ -12,10 +12,17 @@ import {
 } from './limits.ts';
 import { MessageShelf } from './message-shelf.ts';
 import { QueueOutbox } from './outbox.ts';
-import type { PartSettings, QueueTick } from './queue-commands.ts';
+import {
+  type GateRules,
+  type Letter,
+  type PartSettings,
+  PUBLISHED,
+  type QueueTick,
+} from './queue-commands.ts';
 import { PART_ROW, type PartFacts, QueuePart } from './queue-part.ts';
 import { FACTS_TABLE, rowKey, rowsOf, SECTION, secondOf } from './queue-rows.ts';
 import { RecentIds } from './recent-ids.ts';
+import { Stories } from './stories.ts';
 
 /** Durable. All numbers only rise. */
 export interface QueueClock {
@@ -49,6 +56,7 @@ export class QueueStore {
   /** By queue. The order differs between members. */
   readonly parts = new Map<number, QueuePart>();
   readonly outbox: QueueOutbox;
+  readonly stories: Stories;
   readonly invocations: RecentIds;
   readonly deduplications: RecentIds;
   readonly attempts: RecentIds;
@@ -57,7 +65,7 @@ export class QueueStore {
   readonly touched = new Set<number>();
   /** Whether the cluster version has reached REVISED_IN. */
   readonly isRevised: () => boolean;
-  private readonly backend: Backend;
+  readonly backend: Backend;
   /** The parts that have changed since the last commit. */
   private readonly changed = new Set<QueuePart>();
   /** Shelves of purged and deleted parts that still have rows, lowest first. */
@@ -68,6 +76,7 @@ export class QueueStore {
     this.isRevised = isRevised;
     this.backend = backend;
     this.outbox = new QueueOutbox(backend);
+    this.stories = new Stories(backend, () => this.clock.stamp);
     const callsOf = (name: keyof typeof EARLIER_WINDOWS_MS) =>
       new RecentIds(backend, {
         section: SECTION[name],
@@ -102,11 +111,12 @@ export class QueueStore {
     const parts = Array.from(backend.scan(FACTS_TABLE, rowsOf(SECTION.parts)), ({ value }) =>
       PART_ROW.decode(value),
     );
-    for (const facts of parts) this.parts.set(facts.queue, new QueuePart(backend, facts, this.isRevised));
+    for (const facts of parts) this.parts.set(facts.queue, new QueuePart(this, facts));
     this.oldShelves = Array.from(backend.scan(FACTS_TABLE, rowsOf(SECTION.garbage)), ({ key }) =>
       secondOf(key),
     );
     this.outbox.load();
+    this.stories.load();
     for (const window of this.windows) window.load();
   }
 
@@ -129,17 +139,31 @@ export class QueueStore {
     return part;
   }
 
+  /** A letter for a deleted queue ends with that queue. A published one counts as sent, and waits for the queue's delay. */
+  deliver(letter: Letter): void {
+    const part = this.edit(letter.queue);
+    if (part === undefined || letter.source !== PUBLISHED) {
+      part?.add(letter, this.clock.stamp);
+      return;
+    }
+    const { isOrdered, delayMs } = part.facts.settings;
+    part.facts.sent++;
+    part.add({ ...letter, source: 0 }, this.clock.stamp, isOrdered ? 0 : delayMs);
+  }
+
   hasDropped(queue: number): boolean {
     return this.backend.get(FACTS_TABLE, rowKey(SECTION.dropped, queue)) !== undefined;
   }
 
   /** @returns false if the queue was deleted */
-  configure(queue: number, settings: PartSettings): boolean {
+  configure(queue: number, settings: PartSettings, gate?: GateRules): boolean {
     if (this.hasDropped(queue)) return false;
     const facts = this.edit(queue)?.facts;
     if (facts === undefined) this.openPart({ ...NEW_PART, queue, settings });
     else if (settings.version > facts.settings.version)
       facts.settings = { ...settings, isOrdered: facts.settings.isOrdered };
+    else return true;
+    this.parts.get(queue)?.gate.set(gate);
     return true;
   }
 
@@ -151,6 +175,7 @@ export class QueueStore {
 
   drop(queue: number): void {
     const part = this.edit(queue);
+    part?.gate.set(undefined);
     if (part !== undefined) this.closePart(part);
     this.backend.remove(FACTS_TABLE, rowKey(SECTION.parts, queue));
     this.backend.put(FACTS_TABLE, rowKey(SECTION.dropped, queue), NUMBER_ROW.encode(this.clock.stamp));
@@ -172,10 +197,11 @@ export class QueueStore {
     );
     // Equal shares: a queue with many due messages does not delay the others, and the order of parts does not matter.
     const share = Math.ceil(MESSAGES_A_TICK_MAX / busy.length);
-    let count = this.sweep();
+    let count = this.sweep() + this.stories.passTime(time, nowMs, MESSAGES_A_TICK_MAX);
     for (const part of busy) {
       this.edit(part.facts.queue);
       part.learnTime(time);
+      part.gate.passTime(time, nowMs);
       count += part.passTime(nowMs, share);
     }
     return count;
@@ -190,10 +216,7 @@ export class QueueStore {
   }
 
   private openPart(facts: Omit<PartFacts, 'shelf'>): void {
-    this.parts.set(
-      facts.queue,
-      new QueuePart(this.backend, { ...facts, shelf: ++this.clock.lastShelf }, this.isRevised),
-    );
+    this.parts.set(facts.queue, new QueuePart(this, { ...facts, shelf: ++this.clock.lastShelf }));
     this.edit(facts.queue);
   }
 
@@ -219,7 +242,10 @@ export class QueueStore {
       ),
       MESSAGES_A_TICK_MAX,
     );
-    for (const { number } of messages) shelf.remove(number);
+    for (const message of messages) {
+      this.stories.end(id, message);
+      shelf.remove(message.number);
+    }
     shelf.store();
     if (messages.length === MESSAGES_A_TICK_MAX)
       this.backend.put(

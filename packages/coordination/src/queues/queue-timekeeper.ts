@@ -66,8 +66,8 @@ export class QueueTimekeeper implements LeaderWork {
   };
 
   private neededPauseMs(): number {
-    const { parts, windows, clock, hasOldShelves } = this.queues.store;
-    const ageing = [...parts.values(), ...windows];
+    const { parts, windows, stories, clock, hasOldShelves } = this.queues.store;
+    const ageing = [...parts.values(), ...windows, stories];
     if (hasOldShelves || ageing.some(({ awaitsTick }) => awaitsTick)) return 0;
     let pauseMs = Number.POSITIVE_INFINITY;
     const heed = (dueMs: number, paceMs: number): void => {

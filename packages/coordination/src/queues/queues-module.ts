@@ -14,10 +14,11 @@ import {
   listOf,
   oneOf,
   optional,
+  TEXT,
 } from '../state/field-codec.ts';
 import type { StateModule } from '../state/state-module.ts';
 import { versionsModule } from '../versions/versions-module.ts';
-import { REVISED_IN } from './limits.ts';
+import { JOBS_VERSION, REVISED_IN } from './limits.ts';
 import type {
   MessageMove,
   NewMessage,
@@ -27,7 +28,7 @@ import type {
   Receipt,
   ReceiptDemand,
 } from './queue-commands.ts';
-import { NUMBERED_LETTER, SETTINGS } from './queue-rows.ts';
+import { GATE_RULES, LETTER_WITH_STORY, NUMBERED_LETTER, SETTINGS } from './queue-rows.ts';
 import { QueueTimekeeper } from './queue-timekeeper.ts';
 import { QUEUE_TABLES, Queues } from './queues.ts';
 
@@ -35,9 +36,11 @@ import { QUEUE_TABLES, Queues } from './queues.ts';
 const MESSAGE_BYTES = 96;
 
 const RECEIPT_FIELDS = { number: COUNT, fence: COUNT };
-const RECEIPTS = listOf(fieldsOf<Receipt>(RECEIPT_FIELDS));
+const RECEIPT = fieldsOf<Receipt>(RECEIPT_FIELDS);
+const RECEIPTS = listOf(RECEIPT);
 const DEMAND = oneOf<ReceiptDemand>('any', 'latest', 'held');
 const ADDRESS = fieldsOf<PartAddress>({ queue: COUNT, group: optional(COUNT) });
+const DEAD_LETTERS = optional(fieldsOf({ receivesMax: COUNT, to: ADDRESS }));
 const NEW_MESSAGE = fieldsOf<NewMessage>({
   content: BYTES,
   strand: COUNT,
@@ -65,7 +68,7 @@ export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
         count: COUNT,
         hiddenMs: COUNT,
         wallMs: COUNT,
-        deadLetters: optional(fieldsOf({ receivesMax: COUNT, to: ADDRESS })),
+        deadLetters: DEAD_LETTERS,
       },
     ],
     settle: [226, { queue: COUNT, demand: DEMAND, receipts: RECEIPTS }],
@@ -88,14 +91,47 @@ export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
         transaction: TRANSACTION,
       },
     ],
+    sendJob: [
+      216,
+      { queue: COUNT, invocation: LATIN1, message: NEW_MESSAGE, id: LATIN1, keepMs: COUNT, sentMs: COUNT },
+    ],
+    report: [217, { queue: COUNT, receipt: RECEIPT, progress: TEXT }],
+    finish: [218, { queue: COUNT, receipt: RECEIPT, result: TEXT }],
+    fail: [
+      219,
+      {
+        queue: COUNT,
+        receipt: RECEIPT,
+        failure: optional(fieldsOf({ wallMs: COUNT, error: TEXT })),
+        backoffMs: COUNT,
+        deadLetters: DEAD_LETTERS,
+      },
+    ],
+    hasten: [220, { queue: COUNT, number: COUNT }],
+    remove: [
+      221,
+      { queue: COUNT, numbers: listOf(COUNT), ended: listOf(fieldsOf({ id: LATIN1, source: COUNT })) },
+    ],
+    regulate: [222, { queue: COUNT, settings: SETTINGS, gate: GATE_RULES }],
+    adoptStories: [223, { fromGroup: COUNT, letters: listOf(LETTER_WITH_STORY) }],
   }),
   tables: QUEUE_TABLES,
   since: 3,
+  newerCommands: {
+    sendJob: JOBS_VERSION,
+    report: JOBS_VERSION,
+    finish: JOBS_VERSION,
+    fail: JOBS_VERSION,
+    hasten: JOBS_VERSION,
+    remove: JOBS_VERSION,
+    regulate: JOBS_VERSION,
+    adoptStories: JOBS_VERSION,
+  },
   revisedIn: REVISED_IN,
   // Only `commit` changes keys, and it is always submitted alone.
   sharesEntries: true,
   spaceOf,
-  isBulk: ({ kind }) => kind === 'send',
+  isBulk: ({ kind }) => kind === 'send' || kind === 'sendJob',
   changesKeys: ({ kind }) => kind === 'commit',
   open: ({ backend, state }) =>
     new Queues(backend, state(keyspaceModule), state(authModule).rights, state(versionsModule)),
@@ -104,9 +140,25 @@ export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
 
 /** Receiving and deleting need no space, so that workers can empty a full store. */
 function spaceOf(command: QueueCommand): number {
-  if (command.kind === 'commit') return keyspaceModule.spaceOf(command.transaction);
-  if (command.kind === 'adopt') return bytesOf(command.letters.map(({ letter }) => letter));
-  return command.kind === 'send' ? bytesOf(command.messages) : 0;
+  switch (command.kind) {
+    case 'commit':
+      return keyspaceModule.spaceOf(command.transaction);
+    case 'adopt':
+    case 'adoptStories':
+      return bytesOf(command.letters.map(({ letter }) => letter));
+    case 'send':
+      return bytesOf(command.messages);
+    case 'sendJob':
+      return bytesOf([command.message]) + MESSAGE_BYTES + 2 * command.id.length;
+    case 'report':
+      return command.progress.length;
+    case 'finish':
+      return command.result.length;
+    case 'fail':
+      return command.failure?.error.length ?? 0;
+    default:
+      return 0;
+  }
 }
 
 function bytesOf(messages: readonly { readonly content: Uint8Array }[]): number {

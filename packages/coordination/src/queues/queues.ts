@@ -12,7 +12,15 @@ import { isInRange } from './command-ranges.ts';
 import { Deliveries } from './deliveries.ts';
 import { REVISED_IN } from './limits.ts';
 import type { QueueCommand, QueueCommit, QueueOutcome, QueueResult } from './queue-commands.ts';
-import { ADOPTED_TABLE, CONTENTS_TABLE, FACTS_TABLE, OUTBOX_TABLE, PAGES_TABLE } from './queue-rows.ts';
+import {
+  ADOPTED_TABLE,
+  CONTENTS_TABLE,
+  FACTS_TABLE,
+  JOBS_TABLE,
+  OUTBOX_TABLE,
+  PAGES_TABLE,
+  STORIES_TABLE,
+} from './queue-rows.ts';
 import { QueueStore } from './queue-store.ts';
 
 export const QUEUE_TABLES: readonly StateTable[] = [
@@ -22,6 +30,8 @@ export const QUEUE_TABLES: readonly StateTable[] = [
   { number: OUTBOX_TABLE, inNewCluster: 'kept' },
   // Groups that are founded anew number their letters from the start.
   { number: ADOPTED_TABLE, inNewCluster: 'keptWithGroups' },
+  { number: STORIES_TABLE, inNewCluster: 'kept' },
+  { number: JOBS_TABLE, inNewCluster: 'kept' },
 ];
 
 export class Queues implements ModuleState<QueueCommand, QueueResult> {
@@ -87,7 +97,10 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
     if (!isInRange(command, store.clock)) return { kind: 'queueOutOfRange' };
     switch (command.kind) {
       case 'configure':
-        return { kind: store.configure(command.queue, command.settings) ? 'queueDone' : 'queueGone' };
+      case 'regulate': {
+        const gate = command.kind === 'regulate' ? command.gate : undefined;
+        return { kind: store.configure(command.queue, command.settings, gate) ? 'queueDone' : 'queueGone' };
+      }
       case 'drop':
         store.drop(command.queue);
         return { kind: 'queueDone' };
@@ -96,9 +109,8 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
         meter.spend(store.tick(command));
         return { kind: 'queueDone' };
       case 'adopt':
-        // A letter for a deleted queue ends with that queue.
-        for (const letter of store.outbox.adopt(command.fromGroup, command.letters))
-          store.edit(letter.queue)?.add(letter, store.clock.stamp);
+      case 'adoptStories':
+        for (const letter of store.outbox.adopt(command.fromGroup, command.letters)) store.deliver(letter);
         meter.spend(command.letters.length);
         return { kind: 'queueDone' };
       case 'handedOver':
@@ -141,9 +153,10 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
   }
 
   private finish(): void {
-    const { touched, parts } = this.store;
+    const { touched, parts, stories } = this.store;
     for (const queue of touched) parts.get(queue)?.shelf.trim();
     for (const listener of this.listeners) listener(touched);
     touched.clear();
+    if (stories.gone.size > 0) stories.gone.clear();
   }
 }

@@ -1,4 +1,5 @@
 /** The table's requests for queues, over SQS and through Synod's own call. */
+import { until } from '@synod/network/test/until.ts';
 import { ACTIONS } from '../../src/capabilities/queues/actions/action-list.ts';
 import { signed } from '../capabilities/queues/signing.ts';
 import type { Surface } from './authority-table.ts';
@@ -35,11 +36,17 @@ export function queueSurface(member: GuardedMember): Surface {
     served: () => ACTIONS.keys(),
     forms: () => ['SQS', 'own call'],
     state: () =>
-      Promise.allSettled(
-        ['ListQueues', 'GetQueueAttributes', 'ListQueueTags', 'ListMessageMoveTasks'].map((action) =>
-          ask(action),
-        ),
-      ),
+      Promise.allSettled([
+        ...[
+          'ListQueues',
+          'GetQueueAttributes',
+          'ListQueueTags',
+          'ListMessageMoveTasks',
+          'GetJob',
+          'ListFailedJobs',
+        ].map((action) => ask(action)),
+        ask<{ Queues: { IsPaused: boolean }[] }>('DescribeQueues').then(({ Queues }) => Queues[0]?.IsPaused),
+      ]),
     async prepare(call) {
       const name = await seedQueue(member);
       const arn = `arn:aws:sqs:us-east-1:000000000000:${name}`;
@@ -47,13 +54,14 @@ export function queueSurface(member: GuardedMember): Surface {
       const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: arn, maxReceiveCount: 1 });
       if (/Queues|Start/.test(call))
         await ask('CreateQueue', { QueueName: `${name}-${SECRET}`, Attributes: { RedrivePolicy } });
-      const received = /^(Delete|Change)Message/.test(call)
+      const Id = /Job|Progress/.test(call) && call !== 'SendJob' ? await seedJob(ask, call) : 'a';
+      const received = /^(Delete|Change|Fail|Finish)Message|Progress/.test(call)
         ? await ask<{ Messages: { ReceiptHandle: string }[] }>('ReceiveMessage', {
             VisibilityTimeout: 43_200,
           })
         : undefined;
       const entry = {
-        Id: 'a',
+        Id,
         MessageBody: 'new',
         ReceiptHandle: received?.Messages[0]?.ReceiptHandle,
         VisibilityTimeout: received ? 0 : 600,
@@ -71,11 +79,34 @@ export function queueSurface(member: GuardedMember): Surface {
   };
 }
 
+/** Makes the message of the queue a dead letter, unless the call needs it held. @returns its id */
+async function seedJob(
+  ask: <Output>(action: string, more?: object) => Promise<Output>,
+  call: string,
+): Promise<string> {
+  const { Messages } = await ask<{ Messages: { MessageId: string; ReceiptHandle: string }[] }>(
+    'ReceiveMessage',
+    { VisibilityTimeout: 0 },
+  );
+  const { MessageId, ReceiptHandle } = Messages[0]!;
+  if (call === 'ReportProgress') return MessageId;
+  const { QueueUrl } = await ask<{ QueueUrl: string }>('GetQueueUrl');
+  await ask('CreateQueue', { QueueName: `${QueueUrl.split('/').at(-1)}-dead` });
+  await ask('FailMessage', { ReceiptHandle, IsFinal: 'true' });
+  await until(async () => (await ask<{ Jobs: [] }>('ListFailedJobs')).Jobs.length > 0);
+  return MessageId;
+}
+
 /** Actions ignore the parameters of other actions. */
 function inputFor(name: string, arn: string): object {
   return {
     QueueUrl: name,
+    QueueName: name,
     QueueNamePrefix: name,
+    Error: 'failed',
+    Progress: '1',
+    Result: '1',
+    IsPaused: 'true',
     SourceArn: arn,
     TaskHandle: btoa(JSON.stringify({ taskId: 'none', sourceArn: arn })),
     AttributeNames: ['All'],

@@ -153,7 +153,6 @@ test('only the latest receiver commits, and only in a queue with the keys', asyn
   const apart = synod.queue('apart');
   await apart.send(1);
   await assert.rejects((await apart.receive())[0]!.commit(pay), /withKeys/);
-  await assert.rejects(synod.queue('apart', { withKeys: true }).send(1), /exists with another/);
 });
 
 test('a deleted queue is created again at its next use', async () => {

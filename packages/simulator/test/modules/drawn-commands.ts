@@ -330,17 +330,63 @@ const receipts = (d) => {
 };
 const message = (d) => ({ content: d.bytes(), strand: d.below(4), priority: d.of(0, 0, 5) });
 const once = (d) => d.maybe(`${d.below(20)}`) ?? '';
+const configure = (d) => {
+  const id = queue(d);
+  const settings = {
+    version: d.index,
+    isOrdered: id === 2,
+    retentionMs: d.of(9e3, 9e6),
+    delayMs: d.of(0, 900),
+  };
+  return { queue: id, settings };
+};
+const oneReceipt = (d) => {
+  const { queue, number, fence } = d.recall('fence', { queue: 1, number: 1, fence: 1 });
+  return { queue, receipt: { number, fence } };
+};
+const job = (d) => ({ id: d.name(), keepMs: d.of(0, 9e3), sentMs: d.nowMs });
+const letters = (d, more = {}) => ({
+  fromGroup: 1,
+  letters: d.some((_, at) => ({
+    sequence: d.index + at,
+    letter: {
+      ...message(d),
+      queue: queue(d),
+      receives: 1,
+      firstReceivedMs: d.nowMs,
+      ageMs: d.below(9e3),
+      source: 1,
+      ...more,
+    },
+  })),
+});
 const queues = {
-  configure: (d) => {
-    const id = queue(d);
-    const settings = {
-      version: d.index,
-      isOrdered: id === 2,
-      retentionMs: d.of(9e3, 9e6),
-      delayMs: d.of(0, 900),
-    };
-    return { queue: id, settings };
-  },
+  configure,
+  regulate: (d) => ({
+    ...configure(d),
+    gate: { isPaused: d.chance(0.2), limit: d.maybe({ count: d.whole(1, 9), perMs: d.of(1e3, 9e3) }, 0.8) },
+  }),
+  sendJob: (d) => ({
+    queue: queue(d),
+    invocation: once(d),
+    message: { ...message(d), delayMs: d.of(0, 0, 900), deduplication: '' },
+    ...job(d),
+  }),
+  report: (d) => ({ ...oneReceipt(d), progress: `${d.below(9)}` }),
+  finish: (d) => ({ ...oneReceipt(d), result: `${d.below(9)}` }),
+  fail: (d) => ({
+    ...oneReceipt(d),
+    failure: d.maybe({ wallMs: d.nowMs, error: d.name() }, 0.8),
+    backoffMs: d.of(0, 900, 9e6),
+    deadLetters: d.maybe({ receivesMax: d.below(3), to: address(d) }),
+  }),
+  hasten: (d) => ({ queue: oneReceipt(d).queue, number: oneReceipt(d).receipt.number }),
+  remove: (d) => ({
+    queue: queue(d),
+    numbers: [oneReceipt(d).receipt.number],
+    ended: [{ id: d.name(), source: d.below(2) }],
+  }),
+  adoptStories: (d) => letters(d, { story: { ...job(d), moves: 1, progress: '', failures: [] } }),
   send: (d) => ({
     queue: queue(d),
     invocation: once(d),
@@ -370,20 +416,7 @@ const queues = {
     queue: queue(d),
     moves: d.some(() => ({ number: d.recall('number', { number: 1 }).number, to: address(d) })),
   }),
-  adopt: (d) => ({
-    fromGroup: 1,
-    letters: d.some((_, at) => ({
-      sequence: d.index + at,
-      letter: {
-        ...message(d),
-        queue: queue(d),
-        receives: 1,
-        firstReceivedMs: d.nowMs,
-        ageMs: d.below(9e3),
-        source: 1,
-      },
-    })),
-  }),
+  adopt: letters,
   handedOver: (d) => ({ toGroup: 1, through: d.below(5) }),
 };
 
@@ -511,7 +544,7 @@ export const MIXES = {
   groups: mix('groups members'),
   accessKeys: mix('accessKeys auth.addUser auth.deleteUser'),
   queueDirectory: mix('queueDirectory'),
-  queues: mix('queues queues.send queues.take queues.tick'),
+  queues: mix('queues queues.send queues.sendJob queues.take queues.tick'),
   files: mix('files files files files files.put files.putPart files.copy files.createBucket files.boot'),
 };
 

@@ -98,8 +98,8 @@ function tryLimits(run: ModuleRun): void {
   });
 }
 
-function search(module: string): void {
-  for (let seed = 0; seed < SEEDS; seed++) tryLimits(new ModuleRun(module, seed));
+function search(module: string, seeds = SEEDS): void {
+  for (let seed = 0; seed < seeds; seed++) tryLimits(new ModuleRun(module, seed));
 }
 
 for (const { name } of ALL_MODULES.list)
@@ -117,7 +117,7 @@ test('finds a planted bug: queue time can pass 2^53', (context) => {
   context.mock.method(QueueStore.prototype, 'tick', function (command) {
     return tick.call(this, { ...command, elapsedMs: 1000 * command.elapsedMs });
   });
-  assert.throws(() => search('queues'), /a varint is a safe integer/);
+  assert.throws(() => search('queues', 100), /a varint is a safe integer/);
 });
 
 test('catalogue: a node without a name can have a check', () => {

@@ -26,6 +26,7 @@ import { PLACE, peek, peekedOutput } from './actions/peek.ts';
 import { catchUp } from './broker/service-calls.ts';
 import { RESULTS_A_LIST } from './model/limits.ts';
 import type { DefinedQueue } from './model/queue-definition.ts';
+import { isBesideKeys } from './model/queue-tags.ts';
 import { queueIdIn, readHandle } from './model/receipt-handle.ts';
 import { SqsError, shown } from './model/sqs-error.ts';
 
@@ -162,7 +163,7 @@ async function committedReceipt(
   settles: boolean,
 ): Promise<QueueCommit['receipts'][number]> {
   const { queue, receipt } = await receiptIn(caller, span, 'readwrite');
-  if (receipt.group !== 0)
+  if (receipt.group !== 0 || !isBesideKeys(queue.definition.tags))
     throw new SqsError(
       'UnsupportedOperation',
       `The queue ${queue.name} is not in the log of the keys. Create it with the tag synod:group=0 (in the SDK: withKeys).`,

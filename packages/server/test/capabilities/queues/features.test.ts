@@ -333,7 +333,11 @@ test('an access key has the rights of its user, and ends with that user', async 
     actions.filter((action) => !/^(Get|List|Describe|Create)/.test(action));
   assert.deepEqual(await permitted('readwrite', other), ['ListQueues', 'DescribeQueues']);
   assert.deepEqual(beyondSettings(await permitted('read', queue)), ['PeekMessages']);
-  assert.deepEqual(beyondSettings(await permitted('write', queue)), ['SendMessage', 'SendMessageBatch']);
+  assert.deepEqual(beyondSettings(await permitted('write', queue)), [
+    'SendMessage',
+    'SendMessageBatch',
+    'SendJob',
+  ]);
   assert.deepEqual(await call('read', 'ListQueues', {}), {
     QueueUrls: [`http://127.0.0.1/000000000000/${queue.name}`],
   });

@@ -1,5 +1,8 @@
-/** All actions by name: the 23 of Amazon SQS, and three of Synod. */
+/** All actions by name: the 23 of Amazon SQS, and Synod's own. */
 import type { QueueAction } from './action-call.ts';
+import { failMessage, finishMessage, reportProgress } from './attempts.ts';
+import { listFailedJobs, removeFailedJobs, retryFailedJobs } from './failed-jobs.ts';
+import { getJob, removeJob, retryJob } from './jobs.ts';
 import { cancelMessageMoveTask, listMessageMoveTasks, startMessageMoveTask } from './move-tasks.ts';
 import { peekMessages } from './peek.ts';
 import { createQueue, deleteQueue, purgeQueue } from './queue-lifecycle.ts';
@@ -20,7 +23,8 @@ import {
   deleteMessageBatch,
 } from './receipts.ts';
 import { cancelReceive, receiveMessage } from './receive.ts';
-import { sendMessage, sendMessageBatch } from './send.ts';
+import { moveQueueToKeys, regulateQueue } from './regulation.ts';
+import { sendJob, sendMessage, sendMessageBatch } from './send.ts';
 
 export const ACTIONS: ReadonlyMap<string, QueueAction> = new Map(
   Object.entries({
@@ -49,6 +53,18 @@ export const ACTIONS: ReadonlyMap<string, QueueAction> = new Map(
     UntagQueue: untagQueue,
     CancelReceive: cancelReceive,
     DescribeQueues: describeQueues,
+    FailMessage: failMessage,
+    FinishMessage: finishMessage,
+    GetJob: getJob,
+    ListFailedJobs: listFailedJobs,
+    MoveQueueToKeys: moveQueueToKeys,
     PeekMessages: peekMessages,
+    RegulateQueue: regulateQueue,
+    RemoveFailedJobs: removeFailedJobs,
+    RemoveJob: removeJob,
+    ReportProgress: reportProgress,
+    RetryFailedJobs: retryFailedJobs,
+    RetryJob: retryJob,
+    SendJob: sendJob,
   }),
 );

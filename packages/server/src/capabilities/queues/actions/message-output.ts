@@ -11,9 +11,11 @@ import {
 import type { DefinedQueue } from '../model/queue-definition.ts';
 import { arnOf } from '../model/queue-names.ts';
 import type { QueueMember } from './action-call.ts';
+import { storyOutput } from './job-output.ts';
 
-/** Not part of `All`, because clients with a fixed list of names may refuse it. */
+/** These are not part of `All`, because clients with a fixed list of names may refuse them. */
 const FENCE = 'SynodFence';
+export const STORY_ATTRIBUTE = 'SynodStory';
 
 export interface MessageView {
   readonly member: QueueMember;
@@ -38,10 +40,13 @@ export function messageOutput(view: MessageView, message: ReceivedMessage, handl
 
 function systemAttributes(
   { member, queue, systemNames }: MessageView,
-  { taken }: ReceivedMessage,
+  { group, taken }: ReceivedMessage,
   content: MessageContent,
 ): object | undefined {
   const source = member.broker.withId(taken.source);
+  const story = systemNames.includes(STORY_ATTRIBUTE)
+    ? member.broker.groups.get(group)?.partOf(queue)?.storyOf(taken.number)
+    : undefined;
   const all = {
     SenderId: content.sender,
     SentTimestamp: String(content.sentMs),
@@ -53,6 +58,7 @@ function systemAttributes(
     AWSTraceHeader: content.traceHeader,
     DeadLetterQueueSourceArn: source && arnOf(member.settings, source.name),
     [FENCE]: systemNames.includes(FENCE) ? String(taken.fence) : undefined,
+    [STORY_ATTRIBUTE]: story && JSON.stringify(storyOutput(story)),
   };
   if (systemNames.includes('All') || systemNames.includes('.*')) return all;
   const asked = Object.entries(all).filter(

@@ -5,7 +5,13 @@ import { parseJsonInput } from '../../../host/json-input.ts';
 import { catchUp } from '../broker/service-calls.ts';
 import { MOVES_A_SECOND, TASKS_A_LIST } from '../model/limits.ts';
 import { messageIdOf } from '../model/message-content.ts';
-import { activeTask, type DefinedQueue, type MoveTask, withActiveTask } from '../model/queue-definition.ts';
+import {
+  activeTask,
+  type DefinedQueue,
+  deadLetterName,
+  type MoveTask,
+  withActiveTask,
+} from '../model/queue-definition.ts';
 import { arnOf, nameInArn } from '../model/queue-names.ts';
 import { invalidValue, SqsError } from '../model/sqs-error.ts';
 import { type ActionCall, demand, invocationOf, isPermitted, type QueueRight } from './action-call.ts';
@@ -14,7 +20,7 @@ export async function startMessageMoveTask(call: ActionCall): Promise<object> {
   const { broker, auth } = call.member;
   const perSecond = call.input.whole('MaxNumberOfMessagesPerSecond', MOVES_A_SECOND);
   const source = await queueIn(call, 'SourceArn', 'readwrite');
-  if (!broker.all().some(({ deadLetters }) => deadLetters?.name === source.name))
+  if (!broker.all().some((queue) => deadLetterName(queue) === source.name))
     throw invalidValue('SourceArn', source.name, 'Must be the dead-letter queue of another queue');
   const destination = call.input.text('DestinationArn')
     ? await queueIn(call, 'DestinationArn', 'write')
@@ -32,7 +38,7 @@ export async function startMessageMoveTask(call: ActionCall): Promise<object> {
       ? targets.filter(({ name }) => isPermitted(call, name, 'write')).map(({ id }) => id)
       : undefined,
     perSecond,
-    startedMs: Date.now(),
+    startedMs: broker.clock.dateMs(),
     total: broker.countOf(source, 'ready'),
     moved: 0,
   };

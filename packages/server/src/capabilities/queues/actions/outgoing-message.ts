@@ -38,7 +38,7 @@ const NOT_FOR_THIS_TYPE = 'The request include parameter that is not valid for t
 export function readOutgoing(
   entry: RequestParameters,
   queue: DefinedQueue,
-  { sender, traceHeader }: ActionCall,
+  { member, sender, traceHeader }: ActionCall,
 ): OutgoingMessage {
   const text = entry.requiredText('MessageBody');
   if (FORBIDDEN_CHARACTER.test(text))
@@ -51,8 +51,9 @@ export function readOutgoing(
   const body = Buffer.from(text);
   const attributes = readMessageAttributes(entry);
   const trace = readTraceHeader(entry);
+  const sentMs = member.broker.clock.dateMs();
   return {
-    sentMs: Date.now(),
+    sentMs,
     sender,
     groupId: entry.token('MessageGroupId'),
     deduplicationId: deduplicationIdOf(entry, queue, body),
@@ -60,7 +61,7 @@ export function readOutgoing(
     attributes,
     body,
     priority: priorityOf(attributes),
-    delayMs: Math.max(delayMsOf(entry, queue), longDelayMsOf(attributes, queue)),
+    delayMs: Math.max(delayMsOf(entry, queue), longDelayMsOf(attributes, queue, sentMs)),
     bytes: body.length + bytesOfAttributes(attributes),
     md5OfBody: hash('md5', body),
     md5OfAttributes: md5OfAttributes(attributes),
@@ -103,11 +104,14 @@ function delayMsOf(entry: RequestParameters, { isFifo, settings }: DefinedQueue)
   return ms ?? (seconds === undefined ? settings.delayMs : seconds * 1000);
 }
 
-function longDelayMsOf(attributes: readonly MessageAttribute[], { isFifo }: DefinedQueue): number {
+function longDelayMsOf(
+  attributes: readonly MessageAttribute[],
+  { isFifo }: DefinedQueue,
+  nowMs: number,
+): number {
   const text = textOf(attributes, NOT_BEFORE);
   if (text === undefined) return 0;
   if (isFifo) throw invalidValue(NOT_BEFORE, text, NOT_FOR_THIS_TYPE);
-  const nowMs = Date.now();
   const timeMs = wholeIn(TIME_WITH_ZONE.test(text) ? Date.parse(text) : text, {
     min: 0,
     max: nowMs + LONG_DELAY_MS_MAX,

@@ -7,7 +7,7 @@ import { MESSAGES_A_RECEIVE, PEEK_BYTES_MAX, RESULTS_A_LIST } from '../model/lim
 import type { DefinedQueue } from '../model/queue-definition.ts';
 import { invalidValue } from '../model/sqs-error.ts';
 import { type ActionCall, permittedName, type QueueMember } from './action-call.ts';
-import { messageOutput } from './message-output.ts';
+import { messageOutput, STORY_ATTRIBUTE } from './message-output.ts';
 
 /** A place is the group and the number of a message, in digits that sort as the messages do. */
 export const PLACE = /^(\d\d)-(\d{14})$/;
@@ -58,6 +58,6 @@ export function peekedOutput(
   queue: DefinedQueue,
   message: ReceivedMessage & { readonly taken: MessageState },
 ): object {
-  const view = { member, queue, systemNames: ['All'], attributeNames: ['All'] };
+  const view = { member, queue, systemNames: ['All', STORY_ATTRIBUTE], attributeNames: ['All'] };
   return { ...messageOutput(view, message), Status: message.taken.status };
 }

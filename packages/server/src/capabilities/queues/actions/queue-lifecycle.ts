@@ -35,7 +35,7 @@ export async function createQueue(call: ActionCall): Promise<object> {
   await catchUp(broker.service);
   let queue = broker.named(name);
   while (queue === undefined) {
-    demand(call, name, 'readwrite');
+    demand(call, name, isForSend(call, wanted) ? 'write' : 'readwrite');
     const definition = newDefinition(call, wanted);
     for (const number of broker.groupNumbers())
       if (definition.groups.includes(number)) await catchUp((await broker.group(number)).service);
@@ -63,9 +63,9 @@ export async function purgeQueue(call: ActionCall): Promise<undefined> {
   const name = permittedName(call, 'readwrite');
   if (settings.hasCooldowns)
     await broker.change(name, ({ definition }) => {
-      if (isRecent(definition.purgedMs ?? 0))
+      if (isRecent(call, definition.purgedMs ?? 0))
         throw new SqsError('PurgeQueueInProgress', `The queue ${name} can be purged once in 60 seconds.`);
-      return { ...definition, purgedMs: Date.now() };
+      return { ...definition, purgedMs: broker.clock.dateMs() };
     });
   const queue = await broker.current(name);
   // A repeated call must not take the messages that were sent since its first attempt.
@@ -88,11 +88,18 @@ function readWanted({ input }: ActionCall): WantedQueue {
   return { name, attributes: readAttributes(given, isFifo), tags };
 }
 
+/** The SDK's sender may start before its worker. It chooses no settings then. */
+function isForSend({ input }: ActionCall, { attributes, tags }: WantedQueue): boolean {
+  return (
+    input.has('SynodForSend') && Object.keys({ ...attributes, ...tags }).every((key) => key === 'FifoQueue')
+  );
+}
+
 function newDefinition(call: ActionCall, { name, attributes, tags }: WantedQueue): QueueDefinition {
   const { member } = call;
   if (
     member.settings.hasCooldowns &&
-    member.broker.directory.facts.deleted.some((other) => other.name === name && isRecent(other.wallMs))
+    member.broker.directory.facts.deleted.some((other) => other.name === name && isRecent(call, other.wallMs))
   )
     throw new SqsError(
       'QueueDeletedRecently',
@@ -100,7 +107,7 @@ function newDefinition(call: ActionCall, { name, attributes, tags }: WantedQueue
     );
   // Beside its dead-letter queue, a message moves in one entry. But no queue joins the keys without asking.
   const beside = deadLetterTarget(call, name, attributes)?.definition.groups.find((group) => group !== 0);
-  const nowMs = Date.now();
+  const nowMs = member.broker.clock.dateMs();
   return {
     format: 1,
     groups: groupsAskedFor(tags, isFifoName(name)) ?? [beside ?? emptiestGroup(member)],
@@ -131,6 +138,6 @@ function differenceOf({ definition }: DefinedQueue, { attributes, tags }: Wanted
   );
 }
 
-function isRecent(wallMs: number): boolean {
-  return Date.now() - wallMs < COOLDOWN_MS;
+function isRecent({ member }: ActionCall, wallMs: number): boolean {
+  return member.broker.clock.dateMs() - wallMs < COOLDOWN_MS;
 }

@@ -1,8 +1,10 @@
 /** The actions that find queues. A list has only those that the caller has a right to. */
+import type { DescribedQueue } from '@synod/client/queue-messages.ts';
+import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
 import { byBytes } from '@synod/coordination/state/values.ts';
 import { catchUp } from '../broker/service-calls.ts';
 import { RESULTS_A_LIST } from '../model/limits.ts';
-import type { DefinedQueue } from '../model/queue-definition.ts';
+import { type DefinedQueue, deadLetterName } from '../model/queue-definition.ts';
 import { invalidValue } from '../model/sqs-error.ts';
 import { type ActionCall, demand, isPermitted, permittedName, urlOf } from './action-call.ts';
 
@@ -32,18 +34,37 @@ export async function listDeadLetterSourceQueues(call: ActionCall): Promise<obje
 export async function describeQueues(call: ActionCall): Promise<object> {
   const { broker } = call.member;
   const queues = await visibleQueues(call);
-  await broker.catchUpWith(queues);
+  await broker.catchUpWith(
+    queues.flatMap((queue) => [queue, broker.named(deadLetterName(queue)) ?? []].flat()),
+  );
+  return { Queues: queues.map((queue) => describe(call, queue)) };
+}
+
+function describe(call: ActionCall, queue: DefinedQueue): DescribedQueue {
+  const { broker } = call.member;
+  const sum = (of: DefinedQueue, count: (part: QueuePart) => number): number =>
+    broker.partsOf(of).reduce((total, part) => total + count(part), 0);
+  const dead = broker.named(deadLetterName(queue));
+  const { isPaused = false, limit } = queue.definition.gate ?? {};
   return {
-    Queues: queues.map((queue) => ({
-      Name: queue.name,
-      Id: queue.id,
-      Ready: broker.countOf(queue, 'ready'),
-      InFlight: broker.countOf(queue, 'inFlight'),
-      Delayed: broker.countOf(queue, 'delayed'),
-      OldestAgeMs: broker.oldestAgeMs(queue),
-      DeadLetterQueue: queue.deadLetters?.name,
-      Groups: queue.definition.groups,
-    })),
+    Name: queue.name,
+    Id: queue.id,
+    Ready: broker.countOf(queue, 'ready'),
+    InFlight: broker.countOf(queue, 'inFlight'),
+    Delayed: broker.countOf(queue, 'delayed'),
+    Retrying: sum(queue, ({ backingOff }) => backingOff.size),
+    Failed:
+      dead && isPermitted(call, dead.name, 'read or write')
+        ? sum(dead, ({ deadLetters }) => deadLetters.get(queue.id) ?? 0)
+        : 0,
+    DeadLetters: sum(queue, ({ deadLetters }) =>
+      [...deadLetters.values()].reduce((one, other) => one + other, 0),
+    ),
+    OldestAgeMs: broker.oldestAgeMs(queue),
+    DeadLetterQueue: queue.deadLetters?.name,
+    Groups: queue.definition.groups,
+    IsPaused: isPaused,
+    RateLimit: limit && { Count: limit.count, PeriodMs: limit.perMs },
   };
 }
 

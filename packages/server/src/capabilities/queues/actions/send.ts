@@ -1,11 +1,13 @@
-/** SendMessage and SendMessageBatch. All messages of a call are one log entry. */
+/** SendMessage, SendMessageBatch, and Synod's own SendJob. All messages of a call are one log entry. */
 import { createHash, hash, randomUUID } from 'node:crypto';
 import { MESSAGE_ID_BYTES, type NewMessage } from '@synod/coordination/queues/queue-commands.ts';
 import { present } from '@synod/coordination/state/present.ts';
-import { MESSAGE_BYTES_MAX } from '../model/limits.ts';
+import { jobsWithId } from '../broker/job-search.ts';
+import type { QueueGroup } from '../broker/queue-group.ts';
+import { KEEP_SECONDS, KEEP_SECONDS_DEFAULT, MESSAGE_BYTES_MAX } from '../model/limits.ts';
 import { encodeContent, messageIdOf, sequenceNumberOf } from '../model/message-content.ts';
-import type { DefinedQueue } from '../model/queue-definition.ts';
-import { orError, SqsError } from '../model/sqs-error.ts';
+import { type DefinedQueue, entrancesOf, inletsOf } from '../model/queue-definition.ts';
+import { missing, orError, SqsError } from '../model/sqs-error.ts';
 import { type ActionCall, digestOf, invocationOf } from './action-call.ts';
 import { batchAction, type EntryAnswer, isValid, singleAction } from './batches.ts';
 import { lackOfIds, type OutgoingMessage, readOutgoing } from './outgoing-message.ts';
@@ -27,6 +29,39 @@ export const sendMessageBatch = batchAction('SendMessage', 'write', (call, queue
       `Batch requests cannot be longer than ${MESSAGE_BYTES_MAX} bytes. You have sent ${bytes} bytes.`,
     );
   return sendValid(call, queue, messages);
+});
+
+/** The id of the message, and so its part, follow from the id of the job (U7). */
+export const sendJob = singleAction('write', async (call, queue) => {
+  const {
+    input,
+    member: { broker },
+  } = call;
+  broker.demandJobs();
+  const id = input.token('Id');
+  if (id === undefined) throw missing('Id');
+  const keepMs = (input.whole('KeepSeconds', KEEP_SECONDS) ?? KEEP_SECONDS_DEFAULT) * 1000;
+  const outgoing = readOutgoing(input, queue, call);
+  const bytesMax = Number(queue.definition.attributes.MaximumMessageSize);
+  if (outgoing.bytes > bytesMax) throw tooLarge(bytesMax);
+  const messageId = Buffer.from(digestOf(queue.id, id), 'latin1');
+  const answer = [{ MessageId: messageIdOf(messageId) }];
+  // An inlet forgets the id after `keepMs`, also if the job still waits in group 0.
+  if (inletsOf(queue.definition).length > 0) {
+    await broker.catchUpWith([queue]);
+    if (jobsWithId(broker, [{ queue, source: 0 }], id).length > 0) return answer;
+  }
+  const group = await entranceOf(call, queue, messageId);
+  await group.run(queue, {
+    kind: 'sendJob',
+    queue: queue.id,
+    invocation: invocationOf(call, 'sendJob', queue.id, id),
+    message: newMessageOf(queue, outgoing, messageId),
+    id,
+    keepMs,
+    sentMs: outgoing.sentMs,
+  });
+  return answer;
 });
 
 async function sendValid(
@@ -61,9 +96,7 @@ async function send(
   const messages = outgoing.map((message, at) =>
     newMessageOf(queue, message, ids.subarray(at * MESSAGE_ID_BYTES, (at + 1) * MESSAGE_ID_BYTES)),
   );
-  const { groups } = queue.definition;
-  const number = present(groups[(ids[0] ?? 0) % groups.length], 'a queue has a group');
-  const group = await call.member.broker.group(number);
+  const group = await entranceOf(call, queue, ids);
   // Below cluster version 4 a FIFO queue remembers no answers, and has only its deduplication ids.
   const isRemembered = !queue.isFifo || group.state.store.isRevised();
   const sent = await group.run(queue, {
@@ -87,6 +120,15 @@ async function send(
         : undefined,
     };
   });
+}
+
+function entranceOf(
+  { member }: ActionCall,
+  { definition }: DefinedQueue,
+  [byte = 0]: Uint8Array,
+): QueueGroup | Promise<QueueGroup> {
+  const groups = entrancesOf(definition);
+  return member.broker.group(present(groups[byte % groups.length], 'a queue has a group'));
 }
 
 function newMessageOf({ definition }: DefinedQueue, message: OutgoingMessage, id: Uint8Array): NewMessage {

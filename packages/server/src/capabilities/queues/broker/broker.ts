@@ -1,9 +1,9 @@
 /** The queues of a cluster at one member: finds them in the directory, changes their definitions, and opens their groups. */
 
 import type { StateModule } from '@synod/coordination';
-import { QUEUES_MAX } from '@synod/coordination/queues/limits.ts';
+import { JOBS_VERSION, QUEUES_MAX } from '@synod/coordination/queues/limits.ts';
 import type { MessageStatus } from '@synod/coordination/queues/message-state.ts';
-import type { PartAddress } from '@synod/coordination/queues/queue-commands.ts';
+import type { PartAddress, QueueTake } from '@synod/coordination/queues/queue-commands.ts';
 import {
   type QueueDirectory,
   type QueueListing,
@@ -20,6 +20,7 @@ import { decodeContent } from '../model/message-content.ts';
 import {
   type DefinedQueue,
   definedQueue,
+  entrancesOf,
   type QueueDefinition,
   SKIPPING_NAME,
 } from '../model/queue-definition.ts';
@@ -102,7 +103,7 @@ export class QueueBroker {
       name,
       version,
       definition,
-      wallMs: Date.now(),
+      wallMs: this.clock.dateMs(),
     });
     if (outcome === 'tooManyQueues')
       throw new SqsError('OverLimit', `A cluster has at most ${QUEUES_MAX} queues. Delete some.`);
@@ -153,15 +154,44 @@ export class QueueBroker {
   }
 
   /** Where messages of a group go to reach a queue: the same group if possible. */
-  async addressOf(queue: DefinedQueue, from: QueueGroup): Promise<PartAddress> {
-    const { groups } = queue.definition;
+  addressOf(queue: DefinedQueue, from: QueueGroup): Promise<PartAddress> {
+    const groups = entrancesOf(queue.definition);
     const group = groups.includes(from.number) ? undefined : groups[0];
+    return this.addressIn(group, queue, from);
+  }
+
+  /** @param group undefined: the one that the messages come from */
+  async addressIn(group: number | undefined, queue: DefinedQueue, from: QueueGroup): Promise<PartAddress> {
     await (group === undefined ? from.configure(queue) : this.routes.prepare(from, group));
     return { queue: queue.id, group };
   }
 
+  /** When and where the messages of a part become dead letters. A dead-letter queue that is down does not stop its source. */
+  async deadLettersOf({ deadLetters }: DefinedQueue, from: QueueGroup): Promise<QueueTake['deadLetters']> {
+    const target = deadLetters && this.named(deadLetters.name);
+    try {
+      return target && { receivesMax: deadLetters.receivesMax, to: await this.addressOf(target, from) };
+    } catch (error) {
+      if (!(error instanceof SqsError)) throw error;
+      return undefined;
+    }
+  }
+
+  /** @throws SqsError until every member knows jobs */
+  demandJobs(): void {
+    if (this.host.clusterVersion() < JOBS_VERSION)
+      throw new SqsError(
+        'UnsupportedOperation',
+        'This call needs every member on this release. Start or upgrade the others.',
+      );
+  }
+
+  openGroupsOf({ definition }: DefinedQueue): QueueGroup[] {
+    return definition.groups.flatMap((number) => this.groups.get(number) ?? []);
+  }
+
   partsOf(queue: DefinedQueue): QueuePart[] {
-    return queue.definition.groups.flatMap((number) => this.groups.get(number)?.partOf(queue) ?? []);
+    return this.openGroupsOf(queue).flatMap((group) => group.partOf(queue) ?? []);
   }
 
   countOf(queue: DefinedQueue, status: MessageStatus): number {
@@ -173,7 +203,7 @@ export class QueueBroker {
     const ages = this.partsOf(queue).map(({ oldest, shelf }) =>
       oldest === undefined
         ? 0
-        : Date.now() -
+        : this.clock.dateMs() -
           decodeContent(present(shelf.content(oldest.number), 'a stored message has its content')).sentMs,
     );
     return Math.max(0, ...ages);

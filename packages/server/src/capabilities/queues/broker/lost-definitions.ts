@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { initialAttributes } from '../model/queue-attributes.ts';
-import { type DefinedQueue, type QueueDefinition, SKIPPING_NAME } from '../model/queue-definition.ts';
+import { type DefinedQueue, gateIn, type QueueDefinition, SKIPPING_NAME } from '../model/queue-definition.ts';
 import type { QueueBroker } from './broker.ts';
 import type { QueueGroup } from './queue-group.ts';
 import { catchUp } from './service-calls.ts';
@@ -35,11 +35,14 @@ export async function skipLostIds(broker: QueueBroker): Promise<void> {
 
 /** Stores a definition again until its version is above that of lost settings in the group. */
 export async function skipLostVersions(broker: QueueBroker, group: QueueGroup, id: number): Promise<void> {
-  const known = group.state.store.parts.get(id)?.facts.settings;
-  if (known === undefined) return;
+  const part = group.state.store.parts.get(id);
+  if (part === undefined) return;
+  const known = [part.facts.settings, part.gate.rules] as const;
   const behind = (): DefinedQueue | undefined => {
     const queue = broker.withId(id);
-    return queue && queue.version <= known.version && !isDeepStrictEqual(queue.settings, known)
+    return queue &&
+      queue.version <= known[0].version &&
+      !isDeepStrictEqual([queue.settings, gateIn(queue, group.number)], known)
       ? queue
       : undefined;
   };

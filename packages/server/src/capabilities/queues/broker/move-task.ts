@@ -1,5 +1,4 @@
 /** Moves the messages of a dead-letter queue back. The task is in the directory, so the next leader goes on with it. */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { MessageMove } from '@synod/coordination/queues/queue-commands.ts';
 import { activeTask, type DefinedQueue, type MoveTask, withActiveTask } from '../model/queue-definition.ts';
 import type { QueueBroker } from './broker.ts';
@@ -15,7 +14,7 @@ export async function runMoveTask(broker: QueueBroker, id: number, mayGoOn: () =
     const queue = broker.withId(id);
     const task = queue && activeTask(queue.definition);
     if (queue === undefined || task === undefined) return;
-    const pace = delay(task.perSecond === undefined ? 0 : 1_000, undefined, { ref: false });
+    const pace = broker.clock.pause(task.perSecond === undefined ? 0 : 1_000);
     const progress: Progress =
       task.status === 'CANCELLING'
         ? { status: 'CANCELLED', moved: task.moved }

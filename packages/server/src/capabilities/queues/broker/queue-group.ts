@@ -5,7 +5,7 @@ import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
 import type { Queues } from '@synod/coordination/queues/queues.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService, OrderedRequests } from '@synod/coordination/service/service-api.ts';
-import type { DefinedQueue } from '../model/queue-definition.ts';
+import { type DefinedQueue, gateIn } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
 import { errorOf, isFailure, unavailable } from './service-calls.ts';
 
@@ -19,6 +19,12 @@ interface OutcomeKinds {
   giveBack: 'queueDone';
   purge: 'queueDone';
   move: 'queueMoved';
+  sendJob: 'queueSent';
+  report: 'queueReceipts';
+  finish: 'queueReceipts';
+  fail: 'queueReceipts';
+  hasten: 'queueMoved';
+  remove: 'queueMoved';
 }
 
 type OutcomeOf<Command extends PartCommand> = Extract<QueueOutcome, { kind: OutcomeKinds[Command['kind']] }>;
@@ -49,7 +55,11 @@ export class QueueGroup {
   /** Gives the group the queue's part and settings, unless it has them. @returns false if the queue was deleted */
   async configure(queue: DefinedQueue): Promise<boolean> {
     if (this.isConfigured(queue)) return true;
-    const { kind } = await this.submit({ kind: 'configure', queue: queue.id, settings: queue.settings });
+    const gate = gateIn(queue, this.number);
+    const fields = { queue: queue.id, settings: queue.settings };
+    const { kind } = await this.submit(
+      gate ? { kind: 'regulate', ...fields, gate } : { kind: 'configure', ...fields },
+    );
     return kind === 'queueDone';
   }
 

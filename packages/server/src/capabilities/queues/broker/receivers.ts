@@ -2,9 +2,11 @@
  * The receives that wait at this member. It watches its own copy of each queue, and proposes a take only when that has
  * messages. So a waiting receive costs no log entry and no message between members, and outlives a change of leader.
  */
+
 import { IN_FLIGHT_MAX } from '@synod/coordination/queues/limits.ts';
 import type { QueueTake, TakenMessage } from '@synod/coordination/queues/queue-commands.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { WaitingClient } from '../../../host/own-calls.ts';
 import type { DefinedQueue } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
@@ -42,12 +44,15 @@ export class Receivers {
   private readonly broker: QueueBroker;
   /** By queue, while it has receives. */
   private readonly lines = new Map<number, Line>();
+  /** By the id of a job, in any queue: each wakes a call that waits for its end. */
+  private readonly jobWaits = new Map<string, Line['sleepers']>();
   private isStopping = false;
 
   constructor(broker: QueueBroker) {
     this.broker = broker;
-    broker.listeners.push((_, queues) => {
+    broker.listeners.push((group, queues) => {
       for (const queue of queues) this.wakeNext(queue);
+      for (const id of group.state.store.stories.gone) for (const wake of this.jobWaits.get(id) ?? []) wake();
     });
     broker.directory.listeners.add(() => {
       for (const queue of this.lines.keys()) this.wakeNext(queue);
@@ -70,29 +75,43 @@ export class Receivers {
     }
   }
 
+  /** Waits until a job with this id leaves a part. @returns false if there is no time to wait */
+  async awaitJob(id: string, client: WaitingClient, endMs: number): Promise<boolean> {
+    const { clock } = this.broker;
+    if (client.isGone || this.isStopping || clock.nowMs() >= endMs) return false;
+    const sleepers = this.jobWaits.get(id) ?? new Set();
+    this.jobWaits.set(id, sleepers);
+    await sleep(sleepers, client, endMs, clock);
+    if (this.jobWaits.get(id)?.size === 0) this.jobWaits.delete(id);
+    return true;
+  }
+
   /** Ends all waits with empty answers. */
   stop(): void {
     this.isStopping = true;
     for (const { sleepers } of this.lines.values()) for (const wake of sleepers) wake();
+    for (const sleepers of this.jobWaits.values()) for (const wake of sleepers) wake();
   }
 
   private async poll(first: DefinedQueue, line: Line, request: ReceiveRequest): Promise<ReceivedMessage[]> {
-    const endMs = performance.now() + request.waitMs;
-    const groups = await this.broker.groupsOf(first);
+    const { clock } = this.broker;
+    const endMs = clock.nowMs() + request.waitMs;
+    let groups = await this.broker.groupsOf(first);
     let isBehind = request.mayBeRepeated || request.waitMs === 0;
     // Another part could give new messages before this member knows of the first attempt.
     if (request.mayBeRepeated && groups.length > 1) await this.broker.catchUpWith([first]);
     while (!request.client.isGone && !this.isStopping) {
       const queue = this.broker.withId(first.id);
       if (queue === undefined) throw noSuchQueue();
+      if (queue.definition.groups.length !== groups.length) groups = await this.broker.groupsOf(queue);
       const group = choose(queue, groups, line, request);
       if (group !== undefined) {
         const messages = await this.take(queue, group, line, request);
-        if (messages.length > 0 || performance.now() > endMs + SLOW_TAKE.ms) return messages;
+        if (messages.length > 0 || clock.nowMs() > endMs + SLOW_TAKE.ms) return messages;
       } else if (isBehind) {
         await this.broker.catchUpWith([queue]);
         isBehind = false;
-      } else if (performance.now() < endMs) await sleep(line, request.client, endMs);
+      } else if (clock.nowMs() < endMs) await sleep(line.sleepers, request.client, endMs, clock);
       else return await this.nothing(queue, groups, request);
     }
     return [];
@@ -105,11 +124,8 @@ export class Receivers {
     { waitMs }: ReceiveRequest,
   ): Promise<[]> {
     if (groups.some(({ service }) => !service.hasLeader)) await this.broker.catchUpWith([queue]);
-    if (
-      waitMs === 0 &&
-      !queue.isFifo &&
-      this.broker.countOf(queue, 'inFlight') >= IN_FLIGHT_MAX * groups.length
-    )
+    const held = this.broker.partsOf(queue).reduce((count, part) => count + part.held, 0);
+    if (waitMs === 0 && !queue.isFifo && held >= IN_FLIGHT_MAX * groups.length)
       throw new SqsError(
         'OverLimit',
         `${IN_FLIGHT_MAX} messages are in flight. Delete messages when their work is done.`,
@@ -145,24 +161,22 @@ export class Receivers {
     group: QueueGroup,
     { attempt, count, hiddenMs, client }: ReceiveRequest,
   ): Promise<readonly TakenMessage[]> {
-    const target = queue.deadLetters && this.broker.named(queue.deadLetters.name);
-    // A dead-letter queue that is down does not stop its source.
-    const to = target && (await this.broker.addressOf(target, group).catch(ignoreSqsError));
-    const deadLetters = queue.deadLetters && to && { receivesMax: queue.deadLetters.receivesMax, to };
+    const { clock } = this.broker;
+    const deadLetters = queue.deadLetters && (await this.broker.deadLettersOf(queue, group));
     const command: QueueTake = {
       kind: 'take',
       queue: queue.id,
       attempt,
       count,
       hiddenMs,
-      wallMs: Date.now(),
+      wallMs: clock.dateMs(),
       deadLetters,
     };
     // Only one slow take is undone, so that an overloaded cluster still delivers.
-    let slowAtMs = performance.now() + Math.max(SLOW_TAKE.ms, hiddenMs * SLOW_TAKE.shareOfTimeout);
+    let slowAtMs = clock.nowMs() + Math.max(SLOW_TAKE.ms, hiddenMs * SLOW_TAKE.shareOfTimeout);
     while (!client.isGone) {
       const { messages } = await group.run(queue, command);
-      if (messages.length === 0 || (!client.isGone && performance.now() < slowAtMs)) return messages;
+      if (messages.length === 0 || (!client.isGone && clock.nowMs() < slowAtMs)) return messages;
       await group.run(queue, { kind: 'giveBack', queue: queue.id, receipts: messages });
       slowAtMs = Number.POSITIVE_INFINITY;
     }
@@ -205,19 +219,20 @@ function unclaimed(queue: DefinedQueue, group: QueueGroup, { claimed }: Line): n
   return (group.partOf(queue)?.available ?? 0) - (claimed[group.number] ?? 0);
 }
 
-function sleep({ sleepers }: Line, client: WaitingClient, endMs: number): Promise<void> {
+function sleep(
+  sleepers: Line['sleepers'],
+  client: WaitingClient,
+  endMs: number,
+  clock: TimerClock,
+): Promise<void> {
   return new Promise((resolve) => {
     const wake = (): void => {
-      clearTimeout(timer);
+      clock.clear(timer);
       sleepers.delete(wake);
       resolve();
     };
-    const timer = setTimeout(wake, Math.ceil(endMs - performance.now()) + 1);
+    const timer = clock.setTimeout(wake, Math.ceil(endMs - clock.nowMs()) + 1);
     sleepers.add(wake);
     client.onGone = wake;
   });
-}
-
-function ignoreSqsError(error: unknown): undefined {
-  if (!(error instanceof SqsError)) throw error;
 }

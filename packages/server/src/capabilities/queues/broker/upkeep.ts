@@ -3,8 +3,9 @@
  * makes it follow the directory, and brings its letters to other groups. Each step may be repeated, also by two members at once.
  */
 import { present } from '@synod/coordination/state/present.ts';
+import type { Timer } from '@synod/network/timers/timer-clock.ts';
 import type { Log } from '../../../log/log.ts';
-import { activeTask } from '../model/queue-definition.ts';
+import { activeTask, type DefinedQueue, inletsOf } from '../model/queue-definition.ts';
 import { SqsError } from '../model/sqs-error.ts';
 import type { QueueBroker } from './broker.ts';
 import { skipLostIds, skipLostVersions } from './lost-definitions.ts';
@@ -16,11 +17,13 @@ import { catchUp, leads } from './service-calls.ts';
 const REVIEW_INTERVAL_MS = 1_000;
 /** Letters in one entry, unless a single one is larger. */
 const LETTER_BYTES_MAX = 128 * 1024;
+/** Messages that one entry takes from an inlet. */
+const PASSED_ON_MAX = 50;
 
 export class QueueUpkeep {
   private readonly broker: QueueBroker;
   private readonly log: Log;
-  private readonly timer: NodeJS.Timeout;
+  private readonly timer: Timer;
   /** The names of the jobs that run. */
   private readonly running = new Set<string>();
   private isStopped = false;
@@ -28,15 +31,19 @@ export class QueueUpkeep {
   constructor(broker: QueueBroker, log: Log) {
     this.broker = broker;
     this.log = log;
-    this.timer = setInterval(() => this.review(), REVIEW_INTERVAL_MS).unref();
+    this.timer = broker.clock.setInterval(() => this.review(), REVIEW_INTERVAL_MS);
+    this.timer.unref();
     broker.directory.listeners.add(() => queueMicrotask(() => this.followDirectory()));
-    broker.listeners.push((group) => this.emptyOutbox(group));
+    broker.listeners.push((group, queues) => {
+      this.emptyOutbox(group);
+      this.emptyInlets(group, queues);
+    });
     this.followDirectory();
   }
 
   stop(): void {
     this.isStopped = true;
-    clearInterval(this.timer);
+    this.broker.clock.clear(this.timer);
   }
 
   private review(): void {
@@ -44,6 +51,7 @@ export class QueueUpkeep {
     if (leads(this.broker.service)) this.begin('lost ids', () => skipLostIds(this.broker));
     for (const group of this.broker.groups.values()) {
       this.emptyOutbox(group);
+      this.emptyInlets(group, group.state.store.parts.keys());
       if (leads(group.service)) this.begin(`parts of group ${group.number}`, () => this.mendParts(group));
     }
   }
@@ -62,6 +70,28 @@ export class QueueUpkeep {
   private emptyOutbox(group: QueueGroup): void {
     for (const target of group.state.store.outbox.targets)
       this.begin(`letters from group ${group.number} to ${target}`, () => this.bringLetters(group, target));
+  }
+
+  private emptyInlets(group: QueueGroup, ids: Iterable<number>): void {
+    for (const id of ids) {
+      const queue = this.broker.withId(id);
+      if (queue !== undefined && inletsOf(queue.definition).includes(group.number) && leads(group.service))
+        this.begin(`inlet ${group.number} of ${queue.name}`, () => this.passOn(group, queue));
+    }
+  }
+
+  /** The inlet has been closed to receivers before, so that no message of a FIFO group is worked on in each part. */
+  private async passOn(group: QueueGroup, queue: DefinedQueue): Promise<void> {
+    await group.configure(queue);
+    const to = await this.broker.addressIn(0, queue, group);
+    while (!this.isStopped && leads(group.service)) {
+      const moves = group
+        .partOf(queue)
+        ?.order.next(PASSED_ON_MAX)
+        .map(({ number }) => ({ number, to }));
+      if (!moves?.length) return;
+      await group.run(queue, { kind: 'move', queue: queue.id, moves });
+    }
   }
 
   private async mendParts(group: QueueGroup): Promise<void> {
@@ -87,7 +117,8 @@ export class QueueUpkeep {
       }
       await catchUp(to.service);
       const { series } = to.state.store.outbox.adoptedFrom(from.number);
-      await to.submit({ kind: 'adopt', fromGroup: series, letters });
+      const kind = letters.some(({ letter }) => letter.story !== undefined) ? 'adoptStories' : 'adopt';
+      await to.submit({ kind, fromGroup: series, letters });
       await from.submit({
         kind: 'handedOver',
         toGroup,

@@ -35,6 +35,17 @@ export const COOLDOWN_MS = 60_000;
 
 /** How far ahead `synod.not-before` may be: ten years. */
 export const LONG_DELAY_MS_MAX = 3_650 * 24 * 60 * 60 * 1000;
+/** What a worker may store with a job. A longer error is cut. */
+export const RESULT_BYTES_MAX = 64 * 1024;
+export const PROGRESS_BYTES_MAX = 4 * 1024;
+export const ERROR_LENGTH_MAX = 2_000;
+/** How long the id and the result of a job stay after its end. */
+export const KEEP_SECONDS: WholeRange = { min: 0, max: 366 * 86_400 };
+export const KEEP_SECONDS_DEFAULT = 86_400;
+export const RATE_LIMIT = {
+  count: { min: 0, max: 1_000_000_000 },
+  perMs: { min: 1_000, max: 31 * 86_400_000 },
+} as const;
 /** A page of messages that are only looked at ends after this many bytes. */
 export const PEEK_BYTES_MAX = 2 * MESSAGE_BYTES_MAX;
 /** How long a request waits for a member to start, a group to open, or a leader to be elected. Past it: 503. */

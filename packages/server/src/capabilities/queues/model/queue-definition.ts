@@ -1,5 +1,6 @@
 /** What the directory keeps of a queue, and what follows from it. */
-import type { PartSettings } from '@synod/coordination/queues/queue-commands.ts';
+import { defaultDeadLetterQueue } from '@synod/client/queue-messages.ts';
+import type { GateRules, PartSettings } from '@synod/coordination/queues/queue-commands.ts';
 import type { QueueListing } from '@synod/coordination/queues/queue-directory.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { type QueueAttributes, readRedrivePolicy } from './queue-attributes.ts';
@@ -8,8 +9,9 @@ import { isFifoName, nameInArn } from './queue-names.ts';
 /** Stored as JSON, so the names of the fields are part of the format. Times count from 1970. */
 export interface QueueDefinition {
   readonly format: 1;
-  /** Where its parts are: 0 is the group of the keys, and N the group `queues-N`. Never changes. */
+  /** Where its parts are, in rising order: 0 is the group of the keys, and N the group `queues-N`. Only 0 can be added later. */
   readonly groups: readonly number[];
+  readonly gate?: GateRules | undefined;
   /** As the queue was created (Q18). */
   readonly deduplicatesByGroup: boolean;
   readonly createdMs: number;
@@ -67,6 +69,31 @@ export function deadLettersOf({ RedrivePolicy }: QueueAttributes): DefinedQueue[
   const { deadLetterTargetArn, maxReceiveCount } = readRedrivePolicy(RedrivePolicy);
   const name = present(nameInArn(deadLetterTargetArn), 'a redrive policy that was read names a queue');
   return { name, receivesMax: maxReceiveCount };
+}
+
+/** Where its failed jobs are, also if it has no redrive policy. */
+export function deadLetterName({ name, deadLetters }: DefinedQueue): string {
+  return deadLetters?.name ?? defaultDeadLetterQueue(name);
+}
+
+/**
+ * The former groups of a queue that was moved to the keys. They still take all its sends, so their order and their ids
+ * hold. They hand out nothing, and pass each message on to group 0 when it is ready.
+ */
+export function inletsOf({ groups }: QueueDefinition): readonly number[] {
+  return groups[0] === 0 ? groups.slice(1) : [];
+}
+
+/** The groups that take the messages of a queue. */
+export function entrancesOf(definition: QueueDefinition): readonly number[] {
+  const inlets = inletsOf(definition);
+  return inlets.length > 0 ? inlets : definition.groups;
+}
+
+export function gateIn({ definition }: DefinedQueue, group: number): GateRules | undefined {
+  const { isPaused = false, limit } = definition.gate ?? {};
+  if (inletsOf(definition).includes(group)) return { isPaused: true, limit: undefined };
+  return definition.gate && { isPaused, limit };
 }
 
 export function activeTask({ tasks: [task] }: QueueDefinition): MoveTask | undefined {

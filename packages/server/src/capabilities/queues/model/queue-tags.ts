@@ -33,6 +33,14 @@ export function isFenced(tags: Tags): boolean {
   return tags[FENCED] === 'true';
 }
 
+export function besideKeys(tags: Tags): Tags {
+  return { ...tags, [GROUP]: '0' };
+}
+
+export function isBesideKeys(tags: Tags): boolean {
+  return tags[GROUP] !== undefined && Number(tags[GROUP]) === 0;
+}
+
 /** The name of a tag that differs although it is fixed when a queue is created. */
 export function changedPlacement(present: Tags, next: Tags): string | undefined {
   return [GROUP, PARTS].find((key) => present[key] !== next[key]);

@@ -1,0 +1,94 @@
+/** What has happened to a job, and the errors that belong to jobs. */
+import type { AnsweredJob, AnsweredStory, JobState } from '@synod/client/queue-messages.ts';
+import { InvalidError } from './errors.ts';
+import type { QueueOptions } from './queue-calls.ts';
+
+export type { JobState };
+
+/** An attempt whose handler has thrown. One whose process died has no entry. */
+export interface JobError {
+  /** From 1. It begins again after `queue.retry()` of a dead letter. */
+  readonly attempt: number;
+  readonly at: Date;
+  /** The error with its stack and causes, up to 2,000 characters. */
+  readonly error: string;
+}
+
+/** A job as `queue.job()` and `queue.failed()` show it. */
+export interface QueueJob<Payload = unknown> {
+  readonly id: string;
+  readonly state: JobState;
+  /** Undefined once its message is gone, or if the body is not JSON. */
+  readonly data: Payload | undefined;
+  readonly sentAt: Date;
+  /** How often it was received. */
+  readonly attempts: number;
+  /** The first and the latest nine, oldest first. */
+  readonly errors: readonly JobError[];
+  /** The latest value of `message.progress()`. */
+  readonly progress: unknown;
+  /** What its handler has returned. */
+  readonly result: unknown;
+}
+
+/** Throw it in a handler to make the message a dead letter at once, whatever attempts are left. */
+export class DoNotRetryError extends Error {
+  override readonly name = 'DoNotRetryError';
+}
+
+/** `queue.result()` rejects with it if the job has failed for good, or has expired. */
+export class JobFailedError extends Error {
+  override readonly name = 'JobFailedError';
+  readonly job: QueueJob;
+
+  /** @internal */
+  constructor(job: QueueJob) {
+    const [cause] = job.errors.at(-1)?.error.split('\n') ?? [
+      'no worker has told an error, so its processes died or hung',
+    ];
+    super(
+      job.state === 'expired'
+        ? `The job ${job.id} was older than its queue's retention. Start more workers, or raise \`retentionSeconds\`.`
+        : `The job ${job.id} has failed in attempt ${job.attempts}: ${cause}. \`queue.retry(id)\` runs it again.`,
+    );
+    this.job = job;
+  }
+}
+
+export function jobOf<Payload>(job: AnsweredJob, { format }: QueueOptions): QueueJob<Payload> {
+  return {
+    id: job.Id,
+    state: job.State,
+    data: (format === 'text' ? job.Body : parsed(job.Body)) as Payload | undefined,
+    sentAt: new Date(job.SentMs),
+    attempts: job.Attempts,
+    errors: errorsOf(job),
+    progress: parsed(job.Progress),
+    result: parsed(job.Result),
+  };
+}
+
+/** @param json the attribute SynodStory of a message */
+export function storyIn(json: string | undefined): AnsweredStory {
+  return json === undefined ? { Failures: [] } : JSON.parse(json);
+}
+
+export function errorsOf({ Failures }: AnsweredStory): JobError[] {
+  return Failures.map(({ Attempt, AtMs, Error: error }) => ({ attempt: Attempt, at: new Date(AtMs), error }));
+}
+
+export function checkJobId(id: unknown): void {
+  if (typeof id !== 'string' || !/^[!-~]{1,128}$/.test(id))
+    throw new InvalidError(
+      `A job cannot have the id ${typeof id === 'string' ? JSON.stringify(id) : `of type ${typeof id}`}`,
+      'Give a text of 1 to 128 ASCII characters without spaces, such as `order-17`.',
+    );
+}
+
+function parsed(json: string | undefined): unknown {
+  try {
+    return json === undefined ? undefined : JSON.parse(json);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,61 @@
+/** A job as answers show it. */
+import type { AnsweredJob, AnsweredStory, JobState } from '@synod/client/queue-messages.ts';
+import type { MessageStory } from '@synod/coordination/queues/queue-commands.ts';
+import { present } from '@synod/coordination/state/present.ts';
+import type { FoundJob } from '../broker/job-search.ts';
+import { decodeContent, messageIdOf } from '../model/message-content.ts';
+
+export function jobOutput(found: FoundJob): AnsweredJob {
+  if (found.end !== undefined) {
+    const { receives, result } = found.end;
+    const { id, sentMs } = found.story;
+    return {
+      ...storyOutput(found.story),
+      Id: id,
+      State: stateOf(found),
+      Attempts: receives,
+      SentMs: sentMs,
+      Result: result || undefined,
+    };
+  }
+  const { queue, group, message, story } = found;
+  const bytes = present(
+    group.partOf(queue)?.shelf.content(message.number),
+    'a stored message has its content',
+  );
+  const { sentMs, body } = decodeContent(bytes);
+  return {
+    ...storyOutput(story),
+    Id: story?.id || messageIdOf(bytes),
+    State: stateOf(found),
+    Attempts: message.receives,
+    SentMs: sentMs,
+    Body: body.toString(),
+  };
+}
+
+export function storyOutput(story: MessageStory | undefined): AnsweredStory {
+  return {
+    Id: story?.id || undefined,
+    Progress: story?.progress || undefined,
+    Failures:
+      story?.failures.map(({ attempt, wallMs, error }) => ({
+        Attempt: attempt,
+        AtMs: wallMs,
+        Error: error,
+      })) ?? [],
+  };
+}
+
+export function stateOf(found: FoundJob): JobState {
+  if (found.end !== undefined) {
+    const { outcome } = found.end;
+    // Between two groups, only the one that it has left knows the job.
+    if (outcome === 'moved') return 'waiting';
+    return found.source === 0 ? outcome : 'failed';
+  }
+  const { source, status, since } = found.message;
+  if (source !== 0) return 'failed';
+  if (status === 'inFlight') return since === 'failed' ? 'retrying' : 'running';
+  return status === 'ready' ? 'waiting' : 'delayed';
+}
