@@ -1,4 +1,4 @@
-/** Calls an action of the queues at a member. */
+/** What the commands for queues share: calls of actions at a member, and texts that are safe to print. */
 import { randomUUID } from 'node:crypto';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { checkFormat, type OwnContext } from '../../../cli/client/own-commands.ts';
@@ -15,4 +15,9 @@ export async function callQueues<Output extends object>(
   checkFormat(context);
   const request = { service: 'queues', action, input: JSON.stringify(input), invocation: randomUUID() };
   return JSON.parse((await context.client.call(OWN_CALL, request, { waitMs })).output);
+}
+
+/** Without characters that a terminal would obey. */
+export function oneLine(text: string): string {
+  return text.replace(/\p{C}/gu, ' ');
 }

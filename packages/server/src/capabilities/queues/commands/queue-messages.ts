@@ -8,15 +8,16 @@ import { badArguments } from '../../../cli/client/command-failure.ts';
 import { booleanFlag, durationFlag, numberFlag, textFlag } from '../../../cli/client/flags.ts';
 import { columns, firstWord, report } from '../../../cli/client/own-commands.ts';
 import { EXIT_OK } from '../../../cli/process/exit-codes.ts';
-import { callQueues } from './queue-call.ts';
+import { callQueues, oneLine } from './queue-call.ts';
 
 /** Characters of a body in a column. */
 const SHOWN_BODY_LENGTH = 60;
 
 export const queueSend = clientCommand({
   usage: '[options] <name> [body]',
-  description: 'Without a body, reads it from standard input. Prints the id of the message.',
+  description: 'Without a body, reads it from standard input. Prints the id of the job or the message.',
   flags: {
+    id: textFlag('makes it a job: another send with this id has no effect'),
     delay: durationFlag('how long the message stays hidden', { default: 0 }),
     priority: numberFlag('0 to 9; higher ones are received first'),
     group: textFlag('the message group'),
@@ -35,8 +36,13 @@ export const queueSend = clientCommand({
       group: flags.group || undefined,
       deduplicationId: flags['deduplication-id'] || undefined,
     });
-    const output = await callQueues<{ MessageId: string }>(context, 'SendMessage', { QueueUrl, ...input });
-    return report(context, output, [output.MessageId]);
+    const Id = flags.id || undefined;
+    const output = await callQueues<{ MessageId: string }>(context, Id ? 'SendJob' : 'SendMessage', {
+      QueueUrl,
+      Id,
+      ...input,
+    });
+    return report(context, output, [Id ?? output.MessageId]);
   },
 });
 
@@ -118,8 +124,7 @@ export const queuePeek = clientCommand({
   },
 });
 
-/** One line, without characters that a terminal would obey. */
 function shortened(body: string): string {
-  const start = body.slice(0, SHOWN_BODY_LENGTH).replace(/\p{C}/gu, ' ');
+  const start = oneLine(body.slice(0, SHOWN_BODY_LENGTH));
   return body.length > SHOWN_BODY_LENGTH ? `${start}…` : start;
 }

@@ -1,7 +1,7 @@
 /** `synod queue create|list|get|set|redrive|purge|delete`. */
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { queueArn, redrivePolicy } from '@synod/client/queue-messages.ts';
+import { type DescribedQueue, queueArn, redrivePolicy } from '@synod/client/queue-messages.ts';
 import {
   type ClientCommand,
   type CommandContext,
@@ -20,16 +20,6 @@ const DEAD_LETTER_FLAGS = {
   'dead-letter-queue': textFlag('an existing queue for messages that fail too often'),
   attempts: numberFlag('receives of a message before it goes to --dead-letter-queue'),
 };
-
-interface DescribedQueue {
-  readonly Name: string;
-  readonly Ready: number;
-  readonly InFlight: number;
-  readonly Delayed: number;
-  readonly OldestAgeMs: number;
-  readonly DeadLetterQueue?: string;
-  readonly Groups: readonly number[];
-}
 
 interface ListedTask {
   readonly Status: string;
@@ -106,17 +96,34 @@ export const queueList = clientCommand({
     const output = await callQueues<{ Queues: DescribedQueue[] }>(context, 'DescribeQueues', {
       QueueNamePrefix,
     });
-    const rows = output.Queues.map(
-      ({ Name, Ready, InFlight, Delayed, OldestAgeMs, Groups, DeadLetterQueue = '' }) =>
-        [Name, Ready, InFlight, Delayed, `${Math.round(OldestAgeMs / 1000)}s`, Groups, DeadLetterQueue].map(
-          String,
-        ),
-    );
-    return report(
-      context,
-      output,
-      columns(context, ['Name', 'Ready', 'In flight', 'Delayed', 'Oldest', 'Groups', 'Dead letters'], rows),
-    );
+    const rows = output.Queues.map((queue) => {
+      const {
+        Name,
+        Ready,
+        InFlight,
+        Delayed,
+        OldestAgeMs,
+        Groups,
+        DeadLetterQueue = '',
+        Failed = '',
+      } = queue;
+      const oldest = `${Math.round(OldestAgeMs / 1000)}s`;
+      return [Name, Ready, InFlight, Delayed, oldest, Groups, DeadLetterQueue, Failed, limitOf(queue)].map(
+        String,
+      );
+    });
+    const titles = [
+      'Name',
+      'Ready',
+      'In flight',
+      'Delayed',
+      'Oldest',
+      'Groups',
+      'Dead letters',
+      'Failed',
+      'Limit',
+    ];
+    return report(context, output, columns(context, titles, rows));
   },
 });
 
@@ -167,6 +174,11 @@ function removal(verb: 'purge' | 'delete', action: string): ClientCommand {
       return report(context, await callQueues(context, action, { QueueUrl }), [`Queue ${QueueUrl} ${verb}d`]);
     },
   });
+}
+
+function limitOf({ IsPaused, RateLimit }: DescribedQueue): string {
+  if (IsPaused) return 'paused';
+  return RateLimit === undefined ? '' : `${RateLimit.Count} in ${RateLimit.PeriodMs / 1000}s`;
 }
 
 function attributesOf({ words, flags }: CommandContext<typeof DEAD_LETTER_FLAGS>): Record<string, string> {
