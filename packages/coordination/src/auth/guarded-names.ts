@@ -19,14 +19,18 @@ export function keyOfName({ kind, name }: GuardedName): Key {
   return key(`//${kind}/${plain(name).replace(/[^\0-\x7f]+/gu, utf8Of)}`);
 }
 
-/** Only a permission that begins with two slashes counts for queues and files. A role for the keys below `/` gets none. */
+/** Only a permission that begins with two slashes counts for queues, topics and files. A role for the keys below `/` gets none. */
 export function reachesQueuesAndFiles({ span }: Permission): boolean {
   return span.from.startsWith('//');
 }
 
-/** Names of queues are ASCII, and their case counts. */
+/** Names of queues and topics are ASCII, and their case counts. */
 export function keyOfQueue(name: string): Key {
   return key(`//queue/${name}`);
+}
+
+export function keyOfTopic(name: string): Key {
+  return key(`//topic/${name}`);
 }
 
 /** One character for each byte. Half of a surrogate pair has no encoding, so it counts as the replacement character. */

@@ -6,7 +6,13 @@ import type { Caller, Refusal } from '../state/caller.ts';
 import type { Key, KeySpan } from '../state/values.ts';
 import type { Role, User } from './accounts.ts';
 import { type Access, type Permission, ROOT } from './auth-commands.ts';
-import { type GuardedName, keyOfName, keyOfQueue, reachesQueuesAndFiles } from './guarded-names.ts';
+import {
+  type GuardedName,
+  keyOfName,
+  keyOfQueue,
+  keyOfTopic,
+  reachesQueuesAndFiles,
+} from './guarded-names.ts';
 import { MergedSpans } from './merged-spans.ts';
 
 /** The users and roles that rights are derived from. */
@@ -89,13 +95,21 @@ export class Rights {
   }
 
   permitsQueue(userName: string, access: Access, queue: string): boolean {
-    const user = this.auth.user(userName);
-    return user !== undefined && (isRoot(user) || this.rightsOf(user).queues[access].has(keyOfQueue(queue)));
+    return this.permitsGuarded(userName, access, keyOfQueue(queue));
+  }
+
+  permitsTopic(userName: string, access: Access, topic: string): boolean {
+    return this.permitsGuarded(userName, access, keyOfTopic(topic));
   }
 
   /** Clears the cache, after the state was replaced. */
   forget(): void {
     this.cache.clear();
+  }
+
+  private permitsGuarded(userName: string, access: Access, key: Key): boolean {
+    const user = this.auth.user(userName);
+    return user !== undefined && (isRoot(user) || this.rightsOf(user).queues[access].has(key));
   }
 
   /** The keys that a caller may access, or why the caller is refused. Undefined: all keys. */

@@ -16,6 +16,8 @@ import { queueDirectoryModule } from '../queues/queue-directory.ts';
 import { queuesModule } from '../queues/queues-module.ts';
 import { sessionsModule } from '../sessions/sessions-module.ts';
 import type { StateCommand, StateModule, StateTable } from '../state/state-module.ts';
+import { topicDirectoryModule } from '../topics/topic-directory.ts';
+import { topicsModule } from '../topics/topics-module.ts';
 import { treeModule } from '../tree/tree-module.ts';
 import { FIRST_VERSION, versionsModule } from '../versions/versions-module.ts';
 
@@ -41,6 +43,8 @@ export const MODULES = [
   queueDirectoryModule,
   queuesModule,
   importsModule,
+  topicDirectoryModule,
+  topicsModule,
 ] as const;
 
 /** The machine's own tables: the meta row, and which proposals were applied. */

@@ -29,10 +29,10 @@ export async function tourOfActions(call: ClientCall, name: string): Promise<voi
   assert.deepEqual((await queue('ListQueueTags', {}))['Tags'], { b: '2', 'c d': '<3>' });
   await queue('AddPermission', {
     Label: 'friend',
-    AWSAccountIds: ['111122223333'],
+    AWSAccountIds: ['000000000000'],
     Actions: ['SendMessage'],
   });
-  assert.match((await attributes())['Policy']!, /friend.*111122223333.*SQS:SendMessage/);
+  assert.match((await attributes())['Policy']!, /friend.*000000000000.*SQS:SendMessage/);
   await queue('RemovePermission', { Label: 'friend' });
   assert.equal((await attributes())['Policy'], undefined);
 

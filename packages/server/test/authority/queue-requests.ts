@@ -22,7 +22,7 @@ export async function sendSqs(
 
 /** A queue with one message. */
 export async function seedQueue(member: GuardedMember, name = member.newName()): Promise<string> {
-  const Policy = JSON.stringify({ Statement: [{ Sid: 'old' }, { Sid: SECRET }] });
+  const Policy = JSON.stringify({ Statement: ['old', SECRET].map((Sid) => ({ Sid, Effect: 'Allow' })) });
   await member.own('queues CreateQueue', { QueueName: name, tags: { old: SECRET }, Attributes: { Policy } });
   await member.own('queues SendMessage', { QueueUrl: name, MessageBody: SECRET });
   return name;

@@ -88,6 +88,8 @@ export class KeyspaceModel {
       case 'accessKeys':
       case 'queueDirectory':
       case 'queues':
+      case 'topicDirectory':
+      case 'topics':
       case 'imports':
         throw new Error('not a part of this model');
       case 'leases': {

@@ -40,8 +40,8 @@ export const queues: Capability<SqsSettings> = {
   },
   dashboard: async (host) => (await import('./dashboard-calls.ts')).dashboardPart(host),
   async restore(parts, site) {
-    const { queuesModule } = await import('@synod/coordination/queues/queues-module.ts');
-    for (const part of parts) await site.restoreStore(part, [queuesModule]);
+    const { QUEUE_GROUP_MODULES } = await import('@synod/coordination/topics/topics-module.ts');
+    for (const part of parts) await site.restoreStore(part, QUEUE_GROUP_MODULES);
   },
   async load(settings) {
     const { QueuesOnDemand } = await import('./queues.ts');

@@ -6,7 +6,7 @@
 import { QUEUE_GROUPS_MAX } from '@synod/coordination/queues/limits.ts';
 import type { QueueDirectory } from '@synod/coordination/queues/queue-directory.ts';
 import type { QueueStore } from '@synod/coordination/queues/queue-store.ts';
-import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
+import { QUEUE_GROUP_MODULES } from '@synod/coordination/topics/topics-module.ts';
 import { catchUpWith, isStopped, storeObstacle, storePart } from '../../backup/taking/store-part.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart } from '../../contract/backup.ts';
 import type { Groups, StoredState } from '../../groups/groups-api.ts';
@@ -51,7 +51,7 @@ export class QueueBackup implements BackupShare {
     this.withoutQuorum = open.filter((_, at) => !haveQuorum[at]);
     for (const { name } of this.underWay.takesStored ? parts.groups.list() : []) {
       if (!/^queues-\d+$/.test(name) || this.stores.has(name)) continue;
-      const stored = await parts.groups.storedState({ name, modules: [queuesModule] });
+      const stored = await parts.groups.storedState({ name, modules: QUEUE_GROUP_MODULES });
       if (stored !== undefined) this.stored.set(name, stored.service);
     }
     return [...this.withoutQuorum.filter(({ number }) => number !== 0).map(nameOf), ...this.stored.keys()];

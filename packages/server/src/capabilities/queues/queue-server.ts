@@ -1,12 +1,17 @@
-/** Queues in a running member: connects the broker with the HTTP port, the calls of the SDK, the keys and the metrics. */
+/** Queues and topics in a running member: connects the broker with the HTTP port, the calls of the SDK, the keys and the metrics. */
 
+import type { ServerResponse } from 'node:http';
 import { type AccessKeys, accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
 import { type QueueDirectory, queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
+import { present } from '@synod/coordination/state/present.ts';
+import { type TopicDirectory, topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
+import { sendText } from '@synod/network/http1/text-answers.ts';
 import type { Host } from '../../host/host.ts';
 import { type OwnCall, OwnCallError, WaitingClient } from '../../host/own-calls.ts';
+import { unreadiness } from '../../host/readiness.ts';
 import { Counts, Distributions, doubling } from '../../metrics/distribution.ts';
 import type { ActionCall, QueueMember } from './actions/action-call.ts';
 import { ACTIONS } from './actions/action-list.ts';
@@ -21,11 +26,20 @@ import type { SqsSettings } from './model/settings.ts';
 import { SqsError, type SqsErrorName, shown } from './model/sqs-error.ts';
 import { commitWithReceipts, KEY_PREFIX, namesQueueKey, queueCaller, rangeOfQueue } from './queue-keys.ts';
 import { addQueueMetrics } from './queue-metrics.ts';
+import { EVENT_ACTIONS } from './topics/events.ts';
+import { TOPIC_ACTIONS } from './topics/topic-actions.ts';
+import type { TopicParts } from './topics/topic-call.ts';
+import { addTopicMetrics } from './topics/topic-metrics.ts';
+import { TopicRegistry } from './topics/topic-registry.ts';
+
+/** The second path is also that of the port of S3, where the first could be a bucket. */
+const HEALTH_REQUEST = /^(GET|HEAD) \/_?health$/;
 
 /** All other errors are invalid arguments. */
 const CALL_STATUS: Partial<Record<SqsErrorName, StatusCode>> = {
   AccessDenied: STATUS.permissionDenied,
   InternalFailure: STATUS.internal,
+  NotFound: STATUS.notFound,
   OverLimit: STATUS.resourceExhausted,
   QueueDoesNotExist: STATUS.notFound,
   RequestThrottled: STATUS.resourceExhausted,
@@ -39,6 +53,7 @@ export class QueueServer implements SqsFrontParts {
   private readonly seconds = new Distributions(doubling(0.001, 16), (action) => ({ action }));
   private readonly errors = new Counts((error) => ({ error }));
   private started: ServedQueues | undefined;
+  private topicParts: TopicParts | undefined;
   private upkeep: QueueUpkeep | undefined;
   private isStopping = false;
 
@@ -71,11 +86,11 @@ export class QueueServer implements SqsFrontParts {
   async listen(): Promise<void> {
     const { listeners, config } = this.host;
     const front = new SqsFront(this, config.webAccess);
-    await listeners.http(
-      'sqs',
-      this.settings.listenUrls,
-      (request, response) => void front.handle(request, response),
-    );
+    await listeners.http('sqs', this.settings.listenUrls, (request, response) => {
+      const { method = '', url = '' } = request;
+      if (HEALTH_REQUEST.test(`${method} ${url}`)) void this.tellHealth(response);
+      else void front.handle(request, response);
+    });
   }
 
   served(): ServedQueues | Promise<ServedQueues> {
@@ -85,7 +100,10 @@ export class QueueServer implements SqsFrontParts {
   }
 
   async run(name: string, call: ActionCall): Promise<object | undefined> {
-    const action = ACTIONS.get(name);
+    const ofTopics = TOPIC_ACTIONS.get(name) ?? EVENT_ACTIONS.get(name);
+    const action = ofTopics
+      ? () => ofTopics({ ...call, ...present(this.topicParts, 'a member that serves has its topics') })
+      : ACTIONS.get(name);
     if (action === undefined) throw new SqsError('InvalidAction', `Queues have no action ${shown(name)}.`);
     const startedMs = performance.now();
     const output = await action(call);
@@ -107,6 +125,9 @@ export class QueueServer implements SqsFrontParts {
   answer({ action, input, caller, invocation, client = new WaitingClient() }: OwnCall): Promise<object> {
     return this.forOwnClient(async (member) => {
       const { user } = queueCaller(member, caller);
+      const { auth } = member;
+      if (EVENT_ACTIONS.has(action) && auth.isEnabled && auth.rights.refusalOfRoot(caller) !== undefined)
+        throw new SqsError('AccessDenied', `Only root may call ${action}.`);
       const call = {
         member,
         user,
@@ -128,10 +149,17 @@ export class QueueServer implements SqsFrontParts {
     this.started?.member.receivers.stop();
   }
 
+  private async tellHealth(response: ServerResponse): Promise<void> {
+    const serves = this.started !== undefined && !this.isStopping;
+    const trouble = serves ? await unreadiness(this.host) : 'this member starts or stops';
+    sendText(response, trouble === undefined ? 200 : 503, `${trouble ?? 'ok'}\n`);
+  }
+
   private async start(): Promise<ServedQueues> {
     const { service, follow, log, metrics } = this.host;
-    const [directory, auth, keys] = await Promise.all([
+    const [directory, topicDirectory, auth, keys] = await Promise.all([
       new Promise<QueueDirectory>((take) => follow(queueDirectoryModule, take)),
+      new Promise<TopicDirectory>((take) => follow(topicDirectoryModule, take)),
       new Promise<AuthState>((take) => follow(authModule, take)),
       new Promise<AccessKeys>((take) => follow(accessKeysModule, take)),
     ]);
@@ -140,6 +168,8 @@ export class QueueServer implements SqsFrontParts {
     const member = { broker, receivers: new Receivers(broker), auth, settings: this.settings, log };
     this.upkeep = new QueueUpkeep(broker, log);
     addQueueMetrics(metrics, member);
+    const topics = new TopicRegistry(broker, topicDirectory);
+    this.topicParts = { topics, counts: addTopicMetrics(metrics, member, topics) };
     this.started = {
       member,
       signers: new Signers(service, keys, {

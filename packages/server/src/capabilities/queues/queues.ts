@@ -1,9 +1,10 @@
 /**
  * Queues, for clients of Amazon SQS and for Synod's own. A member loads the rest of this folder when it has a port for
- * them, gets a call for them, or sees that the cluster has a queue: every member keeps a copy of every queue.
+ * them, gets a call for them, or sees that the cluster has a queue or topic: every member keeps a copy of every queue.
  */
 
 import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
+import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import type { Host } from '../../host/host.ts';
@@ -32,6 +33,13 @@ export class QueuesOnDemand implements RunningCapability {
     this.host.follow(queueDirectoryModule, (directory) => {
       const loadIfNeeded = (): void => {
         if (directory.facts.lastId > 0) void this.load();
+      };
+      directory.listeners.add(loadIfNeeded);
+      loadIfNeeded();
+    });
+    this.host.follow(topicDirectoryModule, (directory) => {
+      const loadIfNeeded = (): void => {
+        if (directory.wasUsed) void this.load();
       };
       directory.listeners.add(loadIfNeeded);
       loadIfNeeded();

@@ -19,7 +19,9 @@ export function clientAt({ running }: TestMember): QueueClient {
 export async function queueMember(ending: Ending, options: ClusterOptions = {}) {
   /** Group 0, and then the others as they are opened. */
   const services: CoordinationService[] = [];
+  const hosts: Host[] = [];
   const onHost = (host: Host): void => {
+    hosts.push(host);
     const open = host.groups.openState.bind(host.groups);
     services.push(host.service);
     host.groups.openState = async (asked) => {
@@ -39,6 +41,7 @@ export async function queueMember(ending: Ending, options: ClusterOptions = {}) 
   const metrics = async (): Promise<string> => (await fetch(`${endpoint}/metrics`)).text();
   return {
     member,
+    host: hosts[0]!,
     services,
     endpoint,
     metrics,

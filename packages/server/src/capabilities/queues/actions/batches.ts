@@ -28,21 +28,24 @@ export function batchAction(single: string, right: QueueRight, handle: EntriesHa
   return (call) =>
     call.member.broker.use(permittedName(call, right), async (queue) => {
       const entries = readEntries(single, call.input);
-      const answers = await handle(call, queue, [...entries.values()]);
-      const output = { Successful: [] as object[], Failed: [] as object[] };
-      for (const [at, Id] of [...entries.keys()].entries()) {
-        const answer = answers[at];
-        if (answer instanceof SqsError)
-          output.Failed.push({
-            Id,
-            SenderFault: answer.fault === 'Sender',
-            Code: answer.code,
-            Message: answer.message,
-          });
-        else output.Successful.push({ Id, ...answer });
-      }
-      return output;
+      return batchOutput(entries, await handle(call, queue, [...entries.values()]));
     });
+}
+
+export function batchOutput(entries: ReadonlyMap<string, unknown>, answers: readonly EntryAnswer[]): object {
+  const output = { Successful: [] as object[], Failed: [] as object[] };
+  for (const [at, Id] of [...entries.keys()].entries()) {
+    const answer = answers[at];
+    if (answer instanceof SqsError)
+      output.Failed.push({
+        Id,
+        SenderFault: answer.fault === 'Sender',
+        Code: answer.code,
+        Message: answer.message,
+      });
+    else output.Successful.push({ Id, ...answer });
+  }
+  return output;
 }
 
 export function isValid<Entry>(entry: Entry | SqsError): entry is Entry {
@@ -50,7 +53,7 @@ export function isValid<Entry>(entry: Entry | SqsError): entry is Entry {
 }
 
 /** By Id. */
-function readEntries(single: string, input: RequestParameters): Map<string, RequestParameters> {
+export function readEntries(single: string, input: RequestParameters): Map<string, RequestParameters> {
   const list = input.list('Entries');
   if (list.length === 0)
     throw new SqsError(

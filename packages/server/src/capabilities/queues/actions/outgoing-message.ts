@@ -125,7 +125,7 @@ function longDelayMsOf(
   return timeMs - nowMs;
 }
 
-function priorityOf(attributes: readonly MessageAttribute[]): number {
+export function priorityOf(attributes: readonly MessageAttribute[]): number {
   const given = textOf(attributes, PRIORITY) ?? 0;
   const priority = wholeIn(given, { min: 0, max: PRIORITY_MAX });
   if (priority === undefined) throw invalidValue(PRIORITY, given, `Must be between 0 and ${PRIORITY_MAX}`);

@@ -20,7 +20,7 @@ import {
   type QueueMember,
   urlOf,
 } from './action-call.ts';
-import { deadLetterTarget, warnOfPolicy } from './queue-settings.ts';
+import { checkQueuePolicy, deadLetterTarget } from './queue-settings.ts';
 
 interface WantedQueue extends Pick<QueueDefinition, 'attributes' | 'tags'> {
   readonly name: string;
@@ -40,8 +40,7 @@ export async function createQueue(call: ActionCall): Promise<object> {
     for (const number of broker.groupNumbers())
       if (definition.groups.includes(number)) await catchUp((await broker.group(number)).service);
     await skipLostIds(broker);
-    if (await broker.define({ id: 0, name, version: 0 }, definition))
-      warnOfPolicy(call, name, wanted.attributes);
+    await broker.define({ id: 0, name, version: 0 }, definition);
     queue = broker.named(name);
   }
   const differing = differenceOf(queue, wanted);
@@ -105,6 +104,7 @@ function newDefinition(call: ActionCall, { name, attributes, tags }: WantedQueue
       'QueueDeletedRecently',
       `Wait 60 seconds after deleting ${name} before you create it again.`,
     );
+  checkQueuePolicy(call, name, attributes);
   // Beside its dead-letter queue, a message moves in one entry. But no queue joins the keys without asking.
   const beside = deadLetterTarget(call, name, attributes)?.definition.groups.find((group) => group !== 0);
   const nowMs = member.broker.clock.dateMs();

@@ -1,12 +1,13 @@
 /** The actions that read and change the attributes, tags and policy of a queue. */
+import { keyOfQueue } from '@synod/coordination/auth/guarded-names.ts';
 import { parseJsonInput } from '../../../host/json-input.ts';
+import { refuseUnenforced, statementsOf } from '../model/access-policy.ts';
 import {
   allowsSource,
   mergeAttributes,
   type QueueAttributes,
   readAttributes,
   ruleOf,
-  statementsOf,
 } from '../model/queue-attributes.ts';
 import { type DefinedQueue, deadLettersOf } from '../model/queue-definition.ts';
 import { arnOf, isFifoName } from '../model/queue-names.ts';
@@ -130,12 +131,14 @@ export function deadLetterTarget(
   return target;
 }
 
-export function warnOfPolicy({ member }: ActionCall, queue: string, { Policy }: QueueAttributes): void {
-  if (Policy)
-    member.log.warn(
-      'the policy of a queue is kept but not enforced: use roles with permissions for //queue/NAME',
-      { queue },
-    );
+/** @throws SqsError if the changes ask for a policy that would not be enforced */
+export function checkQueuePolicy({ member }: ActionCall, name: string, changes: QueueAttributes): void {
+  refuseUnenforced({
+    next: changes.Policy,
+    present: member.broker.named(name)?.definition.attributes.Policy,
+    account: member.settings.account,
+    key: keyOfQueue(name),
+  });
 }
 
 async function changeAttributes(
@@ -146,7 +149,7 @@ async function changeAttributes(
     const { name, isFifo, definition } = queue;
     const changes = readAttributes(changesOf(queue), isFifo);
     deadLetterTarget(call, name, changes);
-    warnOfPolicy(call, name, changes);
+    checkQueuePolicy(call, name, changes);
     return {
       ...definition,
       attributes: mergeAttributes(definition.attributes, changes),

@@ -146,7 +146,7 @@ function newMessageOf({ definition }: DefinedQueue, message: OutgoingMessage, id
 }
 
 /** 52 bits, and never 0. Two message groups with one hash would wait for each other, and each would stay in order. */
-function strandOf(groupId: string): number {
+export function strandOf(groupId: string): number {
   return Number.parseInt(hash('sha256', groupId).slice(0, 13), 16) + 1;
 }
 

@@ -1,6 +1,5 @@
 /** The queues of a cluster at one member: finds them in the directory, changes their definitions, and opens their groups. */
 
-import type { StateModule } from '@synod/coordination';
 import { JOBS_VERSION, QUEUES_MAX } from '@synod/coordination/queues/limits.ts';
 import type { MessageStatus } from '@synod/coordination/queues/message-state.ts';
 import type { PartAddress, QueueTake } from '@synod/coordination/queues/queue-commands.ts';
@@ -14,6 +13,7 @@ import type { Queues } from '@synod/coordination/queues/queues.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import { QUEUE_GROUP_MODULES } from '@synod/coordination/topics/topics-module.ts';
 import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { Host } from '../../../host/host.ts';
 import { decodeContent } from '../model/message-content.ts';
@@ -217,7 +217,7 @@ export class QueueBroker {
   }
 
   private async openOnce(number: number): Promise<QueueGroup> {
-    const modules = [queuesModule as unknown as StateModule];
+    const modules = QUEUE_GROUP_MODULES;
     const opened =
       number === 0
         ? { service: this.service, closing: undefined }

@@ -10,12 +10,14 @@ interface FieldTree {
 
 /** No parameter lies deeper. */
 const DEPTH_MAX = 8;
+/** An empty one of these comes as an empty field. */
+const SNS_COLLECTION = /^(Tags|TagKeys|(Message)?Attributes|PublishBatchRequestEntries)$/;
 /** In JSON, most lists and maps have the plural of their name in a form. Some clients use that in forms too. */
 const LIST = /^(AttributeName|MessageAttributeName|MessageSystemAttributeName|AWSAccountId|TagKey)s?$/;
 const MAP = /^(Attribute|MessageAttribute|MessageSystemAttribute|Tag|tag)s?$/;
 
 /** @throws SqsError */
-export function inputOfForm(form: string): Record<string, unknown> {
+export function inputOfForm(form: string, service: 'sqs' | 'sns' = 'sqs'): Record<string, unknown> {
   const fields = form.split('&', FORM_FIELDS_MAX + 1);
   if (fields.length > FORM_FIELDS_MAX)
     throw new SqsError('InvalidParameterValue', `A request has at most ${FORM_FIELDS_MAX} fields.`);
@@ -24,7 +26,30 @@ export function inputOfForm(form: string): Record<string, unknown> {
     const [name = ''] = field.split('=', 1);
     decode(name).split('.', DEPTH_MAX).reduce(childOf, root).text = decode(field.slice(name.length + 1));
   }
-  return recordOf(root);
+  return service === 'sqs' ? recordOf(root) : snsRecordOf(root);
+}
+
+function snsRecordOf({ children }: FieldTree): Record<string, unknown> {
+  return Object.fromEntries(
+    Array.from(children, ([name, tree]) => [
+      name === 'PublishBatchRequestEntries' ? 'Entries' : name,
+      tree.text === '' && SNS_COLLECTION.test(name) ? [] : snsValueOf(tree),
+    ]),
+  );
+}
+
+/** SNS names its lists and maps: `Tags.member.1.Key`, `Attributes.entry.1.key`. */
+function snsValueOf(tree: FieldTree): unknown {
+  const { children } = tree;
+  const [members, entries] = [children.get('member'), children.get('entry')];
+  if (members !== undefined) return itemsOf(members).map(snsValueOf);
+  if (entries === undefined) return children.size === 0 ? (tree.text ?? '') : snsRecordOf(tree);
+  return Object.fromEntries(
+    itemsOf(entries).map((item) => [
+      (item.children.get('Name') ?? childOf(item, 'key')).text ?? '',
+      snsValueOf(item.children.get('Value') ?? childOf(item, 'value')),
+    ]),
+  );
 }
 
 function decode(text: string): string {

@@ -11,6 +11,7 @@ import { RequestParameters } from '../model/parameters.ts';
 import { SqsError } from '../model/sqs-error.ts';
 import { JSON_FORM, TARGET_HEADER } from './json-form.ts';
 import type { Signers } from './signers.ts';
+import { asksForSns, SNS_FORM } from './sns-form.ts';
 import type { WireForm } from './wire-form.ts';
 import { XML_FORM } from './xml-form.ts';
 
@@ -40,7 +41,7 @@ export class SqsFront {
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const needsCheck = this.webAccess.hosts !== 'any' || request.headers.origin !== undefined;
     if (needsCheck && answersForAccess(this.webAccess, request, response)) return;
-    const form = TARGET_HEADER in request.headers ? JSON_FORM : XML_FORM;
+    let form = TARGET_HEADER in request.headers ? JSON_FORM : XML_FORM;
     const requestId = randomUUID();
     const client = new WaitingClient();
     response.on('close', () => client.hangUp());
@@ -53,10 +54,16 @@ export class SqsFront {
       response.writeHead(status, headers).end(text);
     };
     try {
-      const { action, output } = await this.answer(request, form, client);
+      const body = await receiveWholeBody(request, this.arriving, {
+        bytesMax: REQUEST_BYTES_MAX,
+        errorOf: errorOfBody,
+      });
+      if (form === XML_FORM && asksForSns(request, body)) form = SNS_FORM;
+      const { action, output } = await this.answer(request, body, form, client);
       send(200, form.writeAnswer(action, output, requestId));
     } catch (thrown) {
-      const error = this.parts.failed(thrown);
+      const failure = this.parts.failed(thrown);
+      const error = form === SNS_FORM ? failure.forTopics() : failure;
       response.setHeader('x-amzn-query-error', `${error.code};${error.fault}`);
       // The client's next attempt may then reach another member.
       if (error.name === 'ServiceUnavailable') response.setHeader('connection', 'close');
@@ -66,15 +73,12 @@ export class SqsFront {
 
   private async answer(
     request: IncomingMessage,
+    body: Buffer,
     form: WireForm,
     client: WaitingClient,
   ): Promise<{ action: string; output: object | undefined }> {
-    const body = await receiveWholeBody(request, this.arriving, {
-      bytesMax: REQUEST_BYTES_MAX,
-      errorOf: errorOfBody,
-    });
     const { member, signers } = await this.parts.served();
-    const { user, sender } = await signers.find(request, body);
+    const { user, sender } = await signers.find(request, body, form.service);
     const { action, input } = form.read(request, body);
     const { headers } = request;
     const invocation = headers['amz-sdk-invocation-id'] as string | undefined;

@@ -9,6 +9,7 @@ export const TARGET_HEADER = 'x-amz-target';
 const TARGET_PREFIX = 'AmazonSQS.';
 
 export const JSON_FORM: WireForm = {
+  service: 'sqs',
   contentType: 'application/x-amz-json-1.0',
   read({ headers, method }, body) {
     const target = String(headers[TARGET_HEADER]);

@@ -11,6 +11,7 @@ import { catchUp } from '../broker/service-calls.ts';
 import type { SqsConfig } from '../model/settings.ts';
 import { SqsError, type SqsErrorName } from '../model/sqs-error.ts';
 import { TARGET_HEADER } from './json-form.ts';
+import type { WireForm } from './wire-form.ts';
 
 type Signer = Pick<ActionCall, 'user' | 'sender'>;
 
@@ -26,22 +27,21 @@ export class Signers {
   private readonly service: CoordinationService;
   private readonly keys: Pick<AccessKeys, 'byId'>;
   private readonly config: SqsConfig;
-  private readonly check: SignatureCheck;
+  private readonly checks: Readonly<Record<WireForm['service'], SignatureCheck>>;
 
   constructor(service: CoordinationService, keys: Pick<AccessKeys, 'byId'>, config: SqsConfig) {
     this.service = service;
     this.keys = keys;
     this.config = config;
-    this.check = new SignatureCheck({
-      keys,
-      passphrases: config.accessKeyPassphrases,
-      service: 'sqs',
-      decisiveHeaders: [TARGET_HEADER],
-    });
+    const parts = { keys, passphrases: config.accessKeyPassphrases, decisiveHeaders: [TARGET_HEADER] };
+    this.checks = {
+      sqs: new SignatureCheck({ ...parts, service: 'sqs' }),
+      sns: new SignatureCheck({ ...parts, service: 'sns' }),
+    };
   }
 
   /** Rejects with SqsError. */
-  async find(request: IncomingMessage, body: Buffer): Promise<Signer> {
+  async find(request: IncomingMessage, body: Buffer, service: WireForm['service'] = 'sqs'): Promise<Signer> {
     if (!this.service.authEnabled && this.keys.byId.size === 0) return this.unchecked(request);
     const { method = '', url = '/' } = request;
     const signed = {
@@ -50,11 +50,11 @@ export class Signers {
       headers: request.headersDistinct,
       payloadHash: hash('sha256', body),
     };
-    let key = this.check.signer(signed, Date.now());
+    let key = this.checks[service].signer(signed, Date.now());
     if ('code' in key && key.code === 'keyUnknown') {
       // Another member may have added it a moment ago.
       await catchUp(this.service);
-      key = this.check.signer(signed, Date.now());
+      key = this.checks[service].signer(signed, Date.now());
     }
     if ('code' in key) throw new SqsError(ERROR_NAMES[key.code], key.message);
     return { user: key.user, sender: key.id };

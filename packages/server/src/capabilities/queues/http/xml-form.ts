@@ -3,7 +3,7 @@ import { ACTIONS } from '../actions/action-list.ts';
 import { FORBIDDEN_CHARACTER } from '../model/message-attributes.ts';
 import { SqsError, shown } from '../model/sqs-error.ts';
 import { inputOfForm } from './form-fields.ts';
-import { textOfBody, type WireForm } from './wire-form.ts';
+import { formOf, type WireForm } from './wire-form.ts';
 
 const NAMESPACE = 'http://queue.amazonaws.com/doc/2012-11-05/';
 /** These have no meaning at the URL of a queue. */
@@ -19,15 +19,17 @@ const ESCAPES: Readonly<Record<string, string>> = {
 const ESCAPED = new RegExp(`[&<>"\\r]|${FORBIDDEN_CHARACTER.source}`, 'gu');
 
 export const XML_FORM: WireForm = {
+  service: 'sqs',
   contentType: 'text/xml',
-  read({ url = '/', method }, body) {
+  read(request, body) {
+    const { url = '/', method } = request;
     const [path = ''] = url.split('?', 1);
-    const input = inputOfForm(`${url.slice(path.length + 1)}&${textOfBody(body)}`);
+    const input = inputOfForm(formOf(request, body));
     const action = input['Action'];
     if (typeof action !== 'string' || (method !== 'GET' && method !== 'POST'))
       throw new SqsError(
         'UnknownOperationException',
-        'This port serves clients of Amazon SQS. A request needs the header X-Amz-Target or the field Action.',
+        'This port serves clients of Amazon SQS and SNS. A request needs the header X-Amz-Target or the field Action.',
       );
     if (!ACTIONS.has(action) || (method === 'GET' && path !== '/' && ONLY_AT_ROOT.includes(action)))
       throw new SqsError('InvalidAction', `The action ${shown(action)} is not valid for this endpoint.`);
@@ -69,11 +71,12 @@ function itemName(parent: string, plural: string): string {
 }
 
 function element(name: string, value: unknown): string {
-  const content =
-    typeof value === 'object'
-      ? childrenOf(name, value ?? {})
-      : String(value).replace(ESCAPED, (sign) => ESCAPES[sign] ?? '\ufffd');
+  const content = typeof value === 'object' ? childrenOf(name, value ?? {}) : escapedForXml(String(value));
   return `<${name}>${content}</${name}>`;
+}
+
+export function escapedForXml(text: string): string {
+  return text.replace(ESCAPED, (sign) => ESCAPES[sign] ?? '\ufffd');
 }
 
 function presentIn(fields: object): [string, unknown][] {

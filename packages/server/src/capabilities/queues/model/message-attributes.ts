@@ -115,6 +115,6 @@ function readAttribute([name, given]: readonly [string, unknown]): MessageAttrib
   return { name, type, value };
 }
 
-function isBinary(type: string): boolean {
+export function isBinary(type: string): boolean {
   return type.startsWith('Binary');
 }

@@ -1,5 +1,6 @@
 /** The attributes that clients may set on a queue: their defaults, their checks, and the one spelling in which each is kept. */
 import { parseJsonInput } from '../../../host/json-input.ts';
+import { statementsOf } from './access-policy.ts';
 import {
   ALLOWED_SOURCES_MAX,
   DELAY_SECONDS,
@@ -129,11 +130,6 @@ function readAllowPolicy(text: string): {
     text,
     `redrivePermission must be allowAll, denyAll, or byQueue with 1 to ${ALLOWED_SOURCES_MAX} sourceQueueArns`,
   );
-}
-
-/** A policy has one statement, or a list of them. */
-export function statementsOf(policy: Readonly<Record<string, unknown>>): Record<string, unknown>[] {
-  return [policy['Statement']].flat().filter(isRecord);
 }
 
 function checkPolicy(text: string): string {

@@ -8,16 +8,20 @@ interface ErrorForm {
   /** Default: the name. */
   readonly code?: string;
   readonly type?: string;
+  /** In Amazon SNS. Default: the same status, and the name. */
+  readonly sns?: readonly [status: number, code: string];
 }
 
 const OLD = 'AWS.SimpleQueueService';
+const INVALID = [400, 'InvalidParameter'] as const;
 
 const ERRORS = {
-  AccessDenied: { status: 403, type: 'AccessDeniedException' },
+  AccessDenied: { status: 403, type: 'AccessDeniedException', sns: [403, 'AuthorizationError'] },
   BatchEntryIdsNotDistinct: { status: 400, code: `${OLD}.BatchEntryIdsNotDistinct` },
   BatchRequestTooLong: { status: 400, code: `${OLD}.BatchRequestTooLong` },
   EmptyBatchRequest: { status: 400, code: `${OLD}.EmptyBatchRequest` },
-  InternalFailure: { status: 500 },
+  FilterPolicyLimitExceeded: { status: 403 },
+  InternalFailure: { status: 500, sns: [500, 'InternalError'] },
   InvalidAction: { status: 400 },
   InvalidAddress: { status: 404 },
   InvalidAttributeName: { status: 400 },
@@ -25,23 +29,28 @@ const ERRORS = {
   InvalidBatchEntryId: { status: 400, code: `${OLD}.InvalidBatchEntryId` },
   InvalidClientTokenId: { status: 403 },
   InvalidMessageContents: { status: 400 },
-  InvalidParameterValue: { status: 400, type: 'InvalidParameterValueException' },
+  InvalidParameterValue: { status: 400, type: 'InvalidParameterValueException', sns: INVALID },
   InvalidSecurity: { status: 403 },
-  MissingParameter: { status: 400, type: 'MissingRequiredParameterException' },
+  MissingParameter: { status: 400, type: 'MissingRequiredParameterException', sns: INVALID },
+  NotFound: { status: 404 },
   OverLimit: { status: 403 },
+  ParameterValueInvalid: { status: 400 },
   PurgeQueueInProgress: { status: 403, code: `${OLD}.PurgeQueueInProgress` },
   QueueDeletedRecently: { status: 400, code: `${OLD}.QueueDeletedRecently` },
   QueueDoesNotExist: { status: 400, code: `${OLD}.NonExistentQueue` },
   QueueNameExists: { status: 400, code: 'QueueAlreadyExists' },
   ReceiptHandleIsInvalid: { status: 404 },
   RequestExpired: { status: 403 },
-  RequestThrottled: { status: 403 },
-  ResourceNotFoundException: { status: 404 },
+  RequestThrottled: { status: 403, sns: [429, 'Throttled'] },
+  ResourceNotFoundException: { status: 404, sns: [404, 'ResourceNotFound'] },
   ServiceUnavailable: { status: 503 },
   SignatureDoesNotMatch: { status: 403 },
+  SubscriptionLimitExceeded: { status: 403 },
+  TagLimitExceeded: { status: 400 },
+  TopicLimitExceeded: { status: 403 },
   TooManyEntriesInBatchRequest: { status: 400, code: `${OLD}.TooManyEntriesInBatchRequest` },
   UnknownOperationException: { status: 404 },
-  UnsupportedOperation: { status: 400, code: `${OLD}.UnsupportedOperation` },
+  UnsupportedOperation: { status: 400, code: `${OLD}.UnsupportedOperation`, sns: INVALID },
 } as const satisfies Record<string, ErrorForm>;
 
 export type SqsErrorName = keyof typeof ERRORS;
@@ -64,6 +73,12 @@ export class SqsError extends Error {
     this.code = code;
     this.type = `com.amazonaws.sqs#${type}`;
     this.fault = status < 500 ? 'Sender' : 'Receiver';
+  }
+
+  /** The same error with the status and the code that Amazon SNS has for it. */
+  forTopics(): SqsError {
+    const { sns: [status, code] = [this.status, this.name] }: ErrorForm = ERRORS[this.name];
+    return Object.assign(new SqsError(this.name, this.message), { status, code });
   }
 }
 

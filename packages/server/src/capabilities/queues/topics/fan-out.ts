@@ -1,0 +1,175 @@
+/** Turns messages into the one command that puts each into all its queues (docs/internals/spec/topics.md). */
+import type { AcceptedMessage, PartAddress } from '@synod/coordination/queues/queue-commands.ts';
+import {
+  NUMBER_DIGITS,
+  type Publish,
+  type PublishedForm,
+  type PublishedMessage,
+} from '@synod/coordination/topics/topic-commands.ts';
+import { topicsModule } from '@synod/coordination/topics/topics-module.ts';
+import { digestOf } from '../actions/action-call.ts';
+import { strandOf } from '../actions/send.ts';
+import type { QueueGroup } from '../broker/queue-group.ts';
+import { submit } from '../broker/service-calls.ts';
+import { isBinary, type MessageAttribute } from '../model/message-attributes.ts';
+import {
+  encodeContent,
+  type MessageContent,
+  messageIdOf,
+  sequenceNumberOf,
+} from '../model/message-content.ts';
+import { SqsError } from '../model/sqs-error.ts';
+import type { TopicCall } from './topic-call.ts';
+import { invalidParameter, topicArnOf } from './topic-names.ts';
+import type { DefinedTopic, StoredSubscription } from './topic-registry.ts';
+
+/** Of all copies that one call makes. A group applies them in one turn. */
+const COPIES_BYTES_MAX = 64 * 1024 * 1024;
+
+export interface TopicMessage extends MessageContent {
+  readonly id: Buffer;
+  readonly subject: string | undefined;
+  readonly priority: number;
+  /** Only events have one. */
+  readonly sequence?: number;
+}
+
+type Origin = Pick<Publish, 'invocation' | 'stream'>;
+
+/** @returns for a FIFO topic, the number of each message that has a deduplication id */
+export async function fanOut(
+  call: TopicCall,
+  topic: DefinedTopic,
+  messages: readonly TopicMessage[],
+  origin: Origin,
+): Promise<readonly AcceptedMessage[]> {
+  const { broker, settings } = call.member;
+  const home = await broker.group(topic.group);
+  const matches = messages.map((message) => matching(call, topic, message));
+  const addresses = new Map<StoredSubscription, PartAddress>();
+  await Promise.all(
+    Array.from(new Set(matches.flat()), async (subscription) => {
+      const queue = broker.named(subscription.queue);
+      if (queue !== undefined) addresses.set(subscription, await broker.addressOf(queue, home));
+    }),
+  );
+  const publications = messages.map((message, at) => {
+    const queuesThat = (areRaw: boolean): PartAddress[] =>
+      (matches[at] ?? []).flatMap((one) => (one.isRaw === areRaw && addresses.get(one)) || []);
+    const [raw, enveloped] = [queuesThat(true), queuesThat(false)];
+    const forms = [
+      ...(raw.length === 0 ? [] : [rawForm(message, raw)]),
+      ...(enveloped.length === 0 ? [] : [envelope(topicArnOf(settings, topic.name), message, enveloped)]),
+    ];
+    return publicationOf(message, forms, deduplicationOf(topic, message));
+  });
+  const accepted = await commitPublications(home, publications, origin);
+  const copies = matches.flat();
+  const delivered = copies.filter((subscription) => addresses.has(subscription)).length;
+  const counts = {
+    published: messages.length,
+    delivered,
+    filtered_out: messages.length * topic.subscriptions.length - copies.length,
+    queue_missing: copies.length - delivered,
+  };
+  for (const [event, count] of Object.entries(counts)) call.counts.add(`${topic.id} ${event}`, count);
+  return accepted;
+}
+
+export function rawForm(message: TopicMessage, to: readonly PartAddress[]): PublishedForm {
+  return { content: encodeContent(message.id, message), numberAt: 0, to };
+}
+
+export function publicationOf(
+  { id, sequence = 0, groupId, priority }: TopicMessage,
+  forms: readonly PublishedForm[],
+  deduplication = '',
+): PublishedMessage {
+  const strand = groupId === undefined ? 0 : strandOf(groupId);
+  return { id: id.toString('latin1'), sequence, deduplication, strand, priority, forms };
+}
+
+export async function commitPublications(
+  group: QueueGroup,
+  messages: readonly PublishedMessage[],
+  origin: Origin,
+): Promise<readonly AcceptedMessage[]> {
+  const command: Publish = { module: 'topics', kind: 'publish', ...origin, messages };
+  if (origin.stream === '' && topicsModule.spaceOf(command) > COPIES_BYTES_MAX)
+    throw invalidParameter(
+      'Message',
+      `The copies for all queues have more than ${COPIES_BYTES_MAX} bytes. Publish smaller messages`,
+    );
+  const result = await submit(group.service, topicsModule, command);
+  if (result.kind === 'published') return result.messages;
+  if (result.kind === 'topicOutOfRange') throw new Error('a publish was out of range');
+  throw new SqsError(
+    'RequestThrottled',
+    'The group of this topic remembers too many recent calls. Publish more slowly.',
+  );
+}
+
+function matching({ topics }: TopicCall, topic: DefinedTopic, message: TopicMessage): StoredSubscription[] {
+  const fields: { MessageBody?: unknown; MessageAttributes?: unknown } = {};
+  return topic.subscriptions.filter((subscription) => {
+    const filter = topics.filterOf(subscription);
+    if (filter === undefined) return true;
+    const { scope } = subscription;
+    fields[scope] ??= scope === 'MessageBody' ? jsonIn(message.body) : fieldsOfAttributes(message.attributes);
+    return filter(fields[scope]);
+  });
+}
+
+/** Filters do not see binary attributes. */
+function fieldsOfAttributes(attributes: readonly MessageAttribute[]): object {
+  const valueIn = ({ type, value }: MessageAttribute): unknown => {
+    if (type === 'String.Array' || type === 'Number.Array') return jsonIn(value);
+    return type.startsWith('Number') ? Number(value.toString()) : value.toString();
+  };
+  return Object.fromEntries(
+    attributes.filter(({ type }) => !isBinary(type)).map((one) => [one.name, valueIn(one)]),
+  );
+}
+
+/** What is not JSON stays a text. */
+function jsonIn(bytes: Buffer): unknown {
+  try {
+    return JSON.parse(bytes.toString());
+  } catch {
+    return bytes.toString();
+  }
+}
+
+/** The notification of Amazon SNS. The sequence number comes last, where the log writes it. */
+function envelope(arn: string, message: TopicMessage, to: readonly PartAddress[]): PublishedForm {
+  const { id, attributes } = message;
+  const isNumbered = arn.endsWith('.fifo');
+  const pairs = attributes.map(({ name, type, value }) => [
+    name,
+    { Type: type, Value: value.toString(isBinary(type) ? 'base64' : 'utf8') },
+  ]);
+  const notification = {
+    Type: 'Notification',
+    MessageId: messageIdOf(id),
+    TopicArn: arn,
+    Subject: message.subject,
+    Message: message.body.toString(),
+    Timestamp: new Date(message.sentMs).toISOString(),
+    MessageAttributes: pairs.length === 0 ? undefined : Object.fromEntries(pairs),
+    SequenceNumber: isNumbered ? sequenceNumberOf(0) : undefined,
+  };
+  const body = Buffer.from(JSON.stringify(notification));
+  const content = encodeContent(id, { ...message, attributes: [], body });
+  const numberAt = isNumbered
+    ? Buffer.from(content).lastIndexOf(body) + body.length - NUMBER_DIGITS - '"}'.length
+    : 0;
+  return { content, numberAt, to };
+}
+
+function deduplicationOf(
+  { id, attributes }: DefinedTopic,
+  { deduplicationId, groupId }: TopicMessage,
+): string {
+  if (deduplicationId === undefined) return '';
+  return digestOf(id, deduplicationId, attributes['FifoThroughputScope'] === 'MessageGroup' ? groupId : '');
+}

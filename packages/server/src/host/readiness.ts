@@ -1,0 +1,16 @@
+/** Whether a load balancer should send requests to this member, for the health routes on the ports of capabilities. */
+import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
+import type { Host } from './host.ts';
+
+/** Judges as `/readyz` does. Undefined: the member is ready. */
+export async function unreadiness({
+  service,
+  health,
+}: Pick<Host, 'service' | 'health'>): Promise<string | undefined> {
+  if (service.activeAlarms().some(({ kind }) => kind === 'corrupt')) return 'the alarm CORRUPT is active';
+  if (service.isLearner) return 'this member is a learner';
+  const failure = await new Promise((complete) =>
+    service.ask(versionsModule, true, () => undefined, { complete }),
+  );
+  return failure === undefined ? health.diskTrouble() : 'this member reaches no leader with a quorum';
+}
