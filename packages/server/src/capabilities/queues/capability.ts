@@ -1,4 +1,4 @@
-/** Durable queues for clients of Amazon SQS and for Synod's own. */
+/** Durable queues and topics, for clients of Amazon SQS and SNS and for Synod's own. */
 
 import { commandsOf } from '../../cli/client/client-command.ts';
 import type { Capability } from '../../contract/capability.ts';
@@ -25,6 +25,23 @@ export const queues: Capability<SqsSettings> = {
       'queue receive': ['queueReceive', 'receive messages'],
       'queue ack': ['queueAck', 'delete a received message'],
       'queue peek': ['queuePeek', 'show messages without receiving them'],
+    }),
+    ...commandsOf(() => import('./commands/queue-jobs.ts'), {
+      'queue job': ['queueJob', 'show a job with its errors and its result'],
+      'queue failed': ['queueFailed', 'list the dead letters of a queue, with their errors'],
+      'queue retry': ['queueRetry', 'run a job now, or all failed ones again'],
+      'queue remove': ['queueRemove', 'remove a job, or all failed ones'],
+      'queue pause': ['queuePause', 'hand out no messages'],
+      'queue resume': ['queueResume', 'end a pause'],
+      'queue limit': ['queueLimit', 'limit how fast all workers together receive'],
+    }),
+    ...commandsOf(() => import('./commands/topic.ts'), {
+      'topic create': ['topicCreate', 'create a topic'],
+      'topic list': ['topicList', 'list the topics, with their queues'],
+      'topic subscribe': ['topicSubscribe', 'let a queue get the messages of a topic'],
+      'topic unsubscribe': ['topicUnsubscribe', 'end the subscription of a queue'],
+      'topic publish': ['topicPublish', 'publish a message to all queues of a topic'],
+      'topic delete': ['topicDelete', 'delete a topic with its subscriptions'],
     }),
   },
   dev: {

@@ -153,7 +153,7 @@ async function changeAttributes(
     return {
       ...definition,
       attributes: mergeAttributes(definition.attributes, changes),
-      modifiedMs: Date.now(),
+      modifiedMs: call.member.broker.clock.dateMs(),
     };
   });
 }

@@ -1,6 +1,7 @@
 /** The actions that create, list and delete topics, and that read and change their attributes and tags. */
 import { hash, randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import type { DescribedTopic } from '@synod/client/topic-messages.ts';
 import { keyOfTopic } from '@synod/coordination/auth/guarded-names.ts';
 import { catchUp } from '../broker/service-calls.ts';
 import { refuseUnenforced } from '../model/access-policy.ts';
@@ -24,14 +25,17 @@ export async function createTopic(call: TopicCall): Promise<object> {
   const name = checkTopicName(input.text('Name') ?? '');
   const given = input.textPairs('Attributes');
   given.push(['DataProtectionPolicy', input.text('DataProtectionPolicy') ?? '']);
+  if (isFifoName(name) && !given.some(([key]) => key === 'FifoTopic')) given.push(['FifoTopic', 'false']);
   const tags = withTags({}, input);
   // Many publishers make sure of their topic at every start.
   demandTopic(call, name, 'read or write');
   await topics.change(name, (topic) => {
-    const initial = isFifoName(name) ? { ContentBasedDeduplication: 'false' } : {};
+    const initial = isFifoName(name) ? { FifoTopic: 'true', ContentBasedDeduplication: 'false' } : {};
     const attributes = changedAttributes(call, name, topic?.attributes ?? initial, given);
     if (topic === undefined) {
-      demandTopic(call, name, 'readwrite');
+      // Publishers and subscribers of the SDK may start in any order. They choose no settings.
+      const isPlain = isDeepStrictEqual({ ...attributes, ...tags }, initial);
+      if (!(isPlain && input.has('SynodForUse'))) demandTopic(call, name, 'readwrite');
       const group = groupsAskedFor(tags, true)?.[0] ?? usualGroup(name, member.settings.groups);
       return { format: 1, id: randomUUID(), group, attributes, tags, subscriptions: [] };
     }
@@ -147,7 +151,7 @@ export function pageOfNamed<Item>(
   return { items: rest.slice(0, PAGE_ITEMS), NextToken: last && `after.${nameOf(last)}` };
 }
 
-function descriptionOf({ member }: TopicCall, { name, group, subscriptions }: DefinedTopic): object {
+function descriptionOf({ member }: TopicCall, { name, group, subscriptions }: DefinedTopic): DescribedTopic {
   return {
     Name: name,
     Group: group,
