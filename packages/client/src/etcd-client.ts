@@ -51,6 +51,8 @@ export interface EtcdCallOptions {
   readonly needsLeader?: boolean;
   /** The member answers by itself, with or without a leader. Without one, root can still sign in for such a call. */
   readonly isLocal?: boolean;
+  /** Nobody waits for the answer, so simulated time does not go on for it. */
+  readonly isBackground?: boolean | undefined;
   /** Cancels the call. A write may have taken effect all the same. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -84,6 +86,8 @@ type Outcome =
 const WITHOUT_ANSWER: ReadonlySet<StatusCode> = new Set([STATUS.cancelled, STATUS.deadlineExceeded]);
 /** The member refused before doing anything, so even a write may go to another one. */
 const NO_LEADER_TEXT = 'etcdserver: no leader';
+/** The same for a queue's group. */
+const NO_GROUP_LEADER_TEXT = /^ServiceUnavailable: .*\(noLeader\)/;
 const NO_USERS_TEXT = 'etcdserver: authentication is not enabled';
 const LOCAL_SIGN_IN: readonly FieldPair[] = [
   ['hasleader', 'true'],
@@ -133,7 +137,8 @@ export class EtcdClient {
     request: PartialMessage<Request> = {} as PartialMessage<Request>,
     options: EtcdCallOptions = {},
   ): Promise<Response> {
-    return this.clock.awaited(this.answerTo(rpc, request, options));
+    const answer = this.answerTo(rpc, request, options);
+    return options.isBackground === true ? answer : this.clock.awaited(answer);
   }
 
   private async answerTo<Request, Response>(
@@ -175,7 +180,7 @@ export class EtcdClient {
       }
       const { status, isUnsent } = outcome;
       if (this.signIn.hasEnded(token, status.text)) continue;
-      const isUndone = isUnsent || status.text === NO_LEADER_TEXT;
+      const isUndone = isUnsent || status.text === NO_LEADER_TEXT || NO_GROUP_LEADER_TEXT.test(status.text);
       wasSent ||= !isUndone;
       const mayRetry =
         status.code === STATUS.unavailable &&

@@ -34,7 +34,8 @@ export function withoutKeyPrefix<Answer>(prefix: string, answer: Answer): Answer
 }
 
 function mapKeys<Part>(part: Part, field: string, change: (copy: Keyed, field: string) => void): Part {
-  if (part === undefined) return part;
+  // In a request, `prev_kv` is a flag.
+  if (typeof part !== 'object') return part;
   if (Array.isArray(part)) return part.map((element) => mapKeys(element, field, change)) as Part;
   const copy: Record<string, unknown> & Partial<Keyed> = { ...(part as object) };
   for (const name in copy) if (TO_KEYS.has(name)) copy[name] = mapKeys(copy[name], name, change);

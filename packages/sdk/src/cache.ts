@@ -2,7 +2,7 @@
  * An in-memory copy of some keys that stays up to date. Reads need no request. If the cache was disconnected for so long that the
  * missed changes are compacted away, it reads all keys again and reports the differences.
  */
-import { CompactedError, mayPass, SynodError } from './errors.ts';
+import { ClosedError, CompactedError, mayPass, SynodError } from './errors.ts';
 import type { Keys } from './key-selection.ts';
 import { pages } from './keys.ts';
 import { notify } from './listeners.ts';
@@ -12,32 +12,40 @@ import { type Change, Watch } from './watch.ts';
 
 /** Delay between attempts while no member answers. */
 const RETRY_MS = 500;
+/** Delay between attempts while the cluster refuses. */
+const REFUSED_RETRY_MS = 1_000;
 
 /** A copy of some keys in memory, made by `synod.cache()`. Reading it needs no request. */
 export class Cache implements AsyncDisposable {
   /** The revision of the copy's state. The cluster's revision may be higher if only other keys have changed. */
   revision = 0;
-  /** Why the cache is no longer updated. Undefined while it is. */
+  /** Why the cache is not updated, such as a lost right. It goes on by itself when the cause is gone, and this is undefined again. */
   failure: SynodError | undefined = undefined;
   private readonly requests: Requests;
   private readonly keys: Keys;
   private readonly entries = new Map<string, StoredValue>();
   private readonly listeners = new Set<(changes: readonly Change[]) => void>();
-  private watch: Watch | undefined = undefined;
-  private isClosed = false;
-  private forgetSignals = (): void => undefined;
+  private readonly closing = new AbortController();
 
   private constructor(requests: Requests, keys: Keys) {
     this.requests = requests;
     this.keys = keys;
   }
 
-  /** @internal Resolves when the copy is complete. @throws SynodError */
-  static async open(requests: Requests, keys: Keys, { signal }: Cancellable): Promise<Cache> {
+  /** @internal Resolves when the copy is complete. `onFailure` hears when it ceases to follow. @throws SynodError */
+  static async open(
+    requests: Requests,
+    keys: Keys,
+    { signal }: Cancellable,
+    onFailure = warnOfFailure,
+  ): Promise<Cache> {
     const cache = new Cache(requests, keys);
     await cache.readAll({ signal });
-    cache.forgetSignals = atAbort([signal, requests.closed], () => cache.close());
-    cache.follow();
+    atAbort([signal, requests.closed, cache.closing.signal], () => {
+      if (requests.closed.aborted) cache.failure = new ClosedError();
+      cache.close();
+    });
+    cache.follow(onFailure);
     return cache;
   }
 
@@ -74,9 +82,7 @@ export class Cache implements AsyncDisposable {
   }
 
   close(): void {
-    this.isClosed = true;
-    this.forgetSignals();
-    this.watch?.close();
+    this.closing.abort();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -84,21 +90,34 @@ export class Cache implements AsyncDisposable {
     return Promise.resolve();
   }
 
-  private async follow(): Promise<void> {
-    while (!this.isClosed)
+  private async follow(onFailure: (error: SynodError) => void): Promise<void> {
+    const { signal } = this.closing;
+    let mustRead = false;
+    while (!signal.aborted)
       try {
-        this.watch = new Watch(this.requests, this.keys, { from: this.revision + 1, previous: true });
-        for await (const changes of this.watch.batches()) this.apply(changes);
+        if (mustRead) await this.refresh({ signal });
+        mustRead = false;
+        const watch = new Watch(this.requests, this.keys, {
+          from: this.revision + 1,
+          previous: true,
+          signal,
+        });
+        await watch.begun.catch((error: unknown) => {
+          watch.close();
+          throw error;
+        });
+        if (!signal.aborted) this.failure = undefined;
+        for await (const changes of watch.batches()) this.apply(changes);
       } catch (error) {
-        if (this.isClosed) return;
+        if (signal.aborted) return;
         if (!(error instanceof SynodError)) throw error;
-        if (error instanceof CompactedError)
-          await this.refresh().catch(() => this.requests.clock.pause(RETRY_MS));
-        else if (mayPass(error)) await this.requests.clock.pause(RETRY_MS);
-        else {
-          this.failure = error;
-          return;
-        }
+        const isFirst = !mustRead;
+        mustRead ||= !mayPass(error);
+        if (error instanceof CompactedError && isFirst) continue;
+        const isRefused = !mayPass(error) && !(error instanceof CompactedError);
+        if (isRefused && this.failure === undefined) onFailure(error);
+        if (isRefused) this.failure = error;
+        await this.requests.clock.pause(isRefused ? REFUSED_RETRY_MS : RETRY_MS, signal);
       }
   }
 
@@ -143,4 +162,10 @@ export class Cache implements AsyncDisposable {
     if (changes.length === 0) return;
     notify(this.listeners, changes);
   }
+}
+
+function warnOfFailure({ message }: SynodError): void {
+  process.emitWarning(
+    `A cache, a configuration or a service's list is out of date, and keeps trying: ${message}`,
+  );
 }

@@ -31,8 +31,7 @@ const CONDITIONS_MAX = 100;
 
 /** Live settings, made by `synod.configuration()`. `value` always has the type of the validator. */
 export class Configuration<Schema extends StandardSchemaV1> implements AsyncDisposable {
-  /** Why the cluster's current settings are invalid. Undefined while `value` is up to date. */
-  problem: InvalidError | undefined = undefined;
+  private invalid: InvalidError | undefined = undefined;
   private current: StandardSchemaV1.InferOutput<Schema> | undefined = undefined;
   private readonly requests: Requests;
   private readonly prefix: string;
@@ -77,6 +76,11 @@ export class Configuration<Schema extends StandardSchemaV1> implements AsyncDisp
       throw error;
     }
     return configuration;
+  }
+
+  /** Why `value` is out of date: the cluster's settings are invalid, or cannot be followed. Undefined again when the cause is gone. */
+  get problem(): SynodError | undefined {
+    return this.cache.failure ?? this.invalid;
   }
 
   /** The last settings that passed the validator. */
@@ -218,11 +222,11 @@ export class Configuration<Schema extends StandardSchemaV1> implements AsyncDisp
   private async look(): Promise<void> {
     try {
       this.current = await this.checked(this.settings());
-      this.problem = undefined;
+      this.invalid = undefined;
       notify(this.listeners, this.value);
     } catch (error) {
       if (!(error instanceof InvalidError)) throw error;
-      this.problem = error;
+      this.invalid = error;
     }
   }
 }

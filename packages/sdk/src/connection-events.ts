@@ -55,7 +55,7 @@ export function keepTesting({ client, clock, closed }: Requests): void {
   const timer = clock.setInterval(async () => {
     if (isTesting) return;
     isTesting = true;
-    await client.call(RPC.status).catch(() => client.probe(TEST_EVERY_MS));
+    await client.call(RPC.status, {}, { isBackground: true }).catch(() => client.probe(TEST_EVERY_MS));
     isTesting = false;
   }, TEST_EVERY_MS);
   timer.unref();

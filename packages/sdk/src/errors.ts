@@ -1,4 +1,5 @@
 /** The SDK's errors. Each has a class, a code and a remedy, which is also the end of its message. */
+import type { QueueJob } from './queue-job.ts';
 
 /** The reason for an error, for code that reacts to it. */
 export type SynodErrorCode =
@@ -22,6 +23,8 @@ export type SynodErrorCode =
   | 'CLOSED'
   | 'LOCK_NOT_ACQUIRED'
   | 'LEASE_LOST'
+  /** A job of a queue has failed for good, or has expired. */
+  | 'JOB_FAILED'
   /** Any other failure of the server. */
   | 'SERVER';
 
@@ -180,5 +183,29 @@ export class LeaseLostError extends SynodError {
       'Stop the work that the lease protected, then start again with a new lease.',
       options,
     );
+  }
+}
+
+/** Throw it in a handler to make the message a dead letter at once, whatever attempts are left. */
+export class DoNotRetryError extends Error {
+  override readonly name = 'DoNotRetryError';
+}
+
+/** `queue.result()` rejects with it if the job has failed for good, or has expired. */
+export class JobFailedError extends SynodError {
+  override readonly name = 'JobFailedError';
+  readonly job: QueueJob;
+
+  /** @internal */
+  constructor(job: QueueJob) {
+    const [cause] = job.errors.at(-1)?.error.split('\n') ?? [
+      'no worker has told an error, so its processes died or hung',
+    ];
+    const [what, remedy] =
+      job.state === 'expired'
+        ? ["was older than its queue's retention", 'Start more workers, or raise `retentionSeconds`.']
+        : [`has failed in attempt ${job.attempts}: ${cause}`, '`queue.retry(id)` runs it again.'];
+    super('JOB_FAILED', `The job ${job.id} ${what}`, remedy);
+    this.job = job;
   }
 }

@@ -10,8 +10,10 @@ export {
   AccessDeniedError,
   ClosedError,
   CompactedError,
+  DoNotRetryError,
   ExhaustedError,
   InvalidError,
+  JobFailedError,
   LeaseLostError,
   LockNotAcquiredError,
   OutcomeUnknownError,
@@ -36,10 +38,12 @@ export {
 } from './operations.ts';
 export type { PeekedMessage, Queue, QueueCounts, SendOptions } from './queue.ts';
 export type { QueueOptions } from './queue-calls.ts';
-export type { QueueMessage, ReceiveOptions } from './queue-message.ts';
+export type { JobError, JobState, QueueJob } from './queue-job.ts';
+export type { FailOptions, QueueMessage, ReceiveOptions } from './queue-message.ts';
 export type { QueueHandler, QueueWorker, WorkOptions } from './queue-worker.ts';
 export type { CallEvent, Cancellable } from './requests.ts';
-export type { Job, Run, RunRecord, Schedule, ScheduleClock, ScheduleOptions } from './schedule.ts';
+export type { Job, Run, Schedule, ScheduleClock, ScheduleOptions } from './schedule.ts';
+export type { RunRecord, RunsOptions } from './schedule-runs.ts';
 export type { Instance, Registration, RegistrationOptions, Service } from './services.ts';
 export type { CloseOptions } from './shutdown.ts';
 export type { StoredValue } from './stored-value.ts';

@@ -1,4 +1,5 @@
 /** Selects the keys of a call: those with a prefix, a span, or all keys. */
+import { escapedName } from '@synod/client/key-names.ts';
 import { checkOptions } from './argument-checks.ts';
 import { InvalidError } from './errors.ts';
 import { type Data, isData, toWire } from './text.ts';
@@ -57,8 +58,7 @@ export function behind(prefix: string): string {
 type Purpose = 'barriers' | 'elections' | 'locks' | 'schedules' | 'services';
 
 /**
- * The prefix of the keys of one lock, election or the like: `locks/NAME/`. Separates them from the application's own keys. A `/`
- * in the name is escaped, so that the keys of one lock never lie below another lock's prefix.
+ * The prefix of the keys of one lock, election or the like: `locks/NAME/`. Separates them from the application's own keys.
  * @throws InvalidError
  */
 export function ownPrefix(purpose: Purpose, name: string): string {
@@ -67,7 +67,7 @@ export function ownPrefix(purpose: Purpose, name: string): string {
       name === '' ? 'The name is empty' : `The name is of type ${typeof name}`,
       'Give a text that is the same in every process.',
     );
-  return `${purpose}/${name.replaceAll('%', '%25').replaceAll('/', '%2F')}/`;
+  return `${purpose}/${escapedName(name)}/`;
 }
 
 /** @throws InvalidError */

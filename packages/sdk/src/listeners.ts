@@ -12,3 +12,18 @@ export function notify<Facts>(listeners: Iterable<(facts: Facts) => void>, facts
       });
     }
 }
+
+/** Emits process warnings about something that is tried again and again, but not the same one twice in a row. */
+export class Warnings {
+  private last = '';
+
+  tell(text: string): void {
+    if (text !== this.last) process.emitWarning(text);
+    this.last = text;
+  }
+
+  /** The trouble is over. */
+  forget(): void {
+    this.last = '';
+  }
+}

@@ -1,4 +1,4 @@
-/** What has happened to a job, and the errors that belong to jobs. */
+/** What has happened to a job. */
 import type { AnsweredJob, AnsweredStory, JobState } from '@synod/client/queue-messages.ts';
 import { InvalidError } from './errors.ts';
 import type { QueueOptions } from './queue-calls.ts';
@@ -29,30 +29,6 @@ export interface QueueJob<Payload = unknown> {
   readonly progress: unknown;
   /** What its handler has returned. */
   readonly result: unknown;
-}
-
-/** Throw it in a handler to make the message a dead letter at once, whatever attempts are left. */
-export class DoNotRetryError extends Error {
-  override readonly name = 'DoNotRetryError';
-}
-
-/** `queue.result()` rejects with it if the job has failed for good, or has expired. */
-export class JobFailedError extends Error {
-  override readonly name = 'JobFailedError';
-  readonly job: QueueJob;
-
-  /** @internal */
-  constructor(job: QueueJob) {
-    const [cause] = job.errors.at(-1)?.error.split('\n') ?? [
-      'no worker has told an error, so its processes died or hung',
-    ];
-    super(
-      job.state === 'expired'
-        ? `The job ${job.id} was older than its queue's retention. Start more workers, or raise \`retentionSeconds\`.`
-        : `The job ${job.id} has failed in attempt ${job.attempts}: ${cause}. \`queue.retry(id)\` runs it again.`,
-    );
-    this.job = job;
-  }
 }
 
 export function jobOf<Payload>(job: AnsweredJob, { format }: QueueOptions): QueueJob<Payload> {

@@ -1,17 +1,9 @@
 /** A durable work queue. Clients of Amazon SQS see the same queue under the same name. */
 import { type AnsweredJob, type AnsweredMessage, hasEnded, sendInput } from '@synod/client/queue-messages.ts';
 import { checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
-import { InvalidError, mayPass, OutcomeUnknownError } from './errors.ts';
+import { InvalidError, JobFailedError, mayPass, OutcomeUnknownError } from './errors.ts';
 import { isRefusal, QueueCalls, type QueueOptions } from './queue-calls.ts';
-import {
-  checkJobId,
-  errorsOf,
-  type JobError,
-  JobFailedError,
-  jobOf,
-  type QueueJob,
-  storyIn,
-} from './queue-job.ts';
+import { checkJobId, errorsOf, type JobError, jobOf, type QueueJob, storyIn } from './queue-job.ts';
 import {
   type QueueMessage,
   type ReceiveOptions,

@@ -4,7 +4,7 @@
  */
 import { type TracingChannel, tracingChannel } from 'node:diagnostics_channel';
 import { CallFailure } from '@synod/client/call-failure.ts';
-import { EtcdClient } from '@synod/client/etcd-client.ts';
+import { type EtcdCallOptions, EtcdClient } from '@synod/client/etcd-client.ts';
 import type { PartialMessage } from '@synod/client/protobuf/message-type.ts';
 import type { Rpc } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
@@ -105,13 +105,13 @@ export class Requests {
   call<Request, Response>(
     rpc: Rpc<Request, Response>,
     request: PartialMessage<Request>,
-    { signal }: Cancellable = {},
+    { signal, isBackground }: Cancellable & Pick<EtcdCallOptions, 'isBackground'> = {},
     waitMs?: number,
   ): Promise<Response> {
     const send = async (): Promise<Response> => {
       signal?.throwIfAborted();
       if (this.closed.aborted) throw new ClosedError();
-      const answer = orAborted(this.client.call(rpc, request, { signal, waitMs }), signal);
+      const answer = orAborted(this.client.call(rpc, request, { signal, waitMs, isBackground }), signal);
       if (!waitMs) this.callsUnderWay.add(answer);
       try {
         return await answer;

@@ -3,23 +3,41 @@
  * wins a transaction that advances the schedule's position, and runs the job. So no run happens twice, and a run that no process
  * could start in time is recorded as missed.
  *
- * Keys: `schedules/NAME/decided` holds the last due time that was decided, `schedules/NAME/runs/TIME` the outcome of each run.
- * `schedules/NAME/running/TIME` exists while the run's process is alive. `schedules/NAME/pattern` holds the pattern and time zone of
- * the latest start, and `schedules/NAME/since` when they last changed.
+ * A run that was asked for, or that may have to be repeated, is *owed*. Every process watches for owed runs that nobody carries
+ * out, and one of them wins the next attempt. `schedule-keys.ts` of the client has the keys.
  */
 
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
+import type { OwedRun, SchedulePart, StoredRun } from '@synod/client/schedule-keys.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { Cron } from 'croner';
-import { checkChoice, checkMilliseconds, checkOptions, type OptionNames } from './argument-checks.ts';
-import { ClosedError, InvalidError, mayPass, OutcomeUnknownError, SynodError } from './errors.ts';
+import {
+  checkChoice,
+  checkMilliseconds,
+  checkOptions,
+  checkWhole,
+  graceOf,
+  type OptionNames,
+} from './argument-checks.ts';
+import { Cache } from './cache.ts';
+import { asHarmless, ClosedError, InvalidError, mayPass, OutcomeUnknownError, SynodError } from './errors.ts';
 import { ownPrefix } from './key-selection.ts';
-import { list, pages, put, remove } from './keys.ts';
+import { put } from './keys.ts';
 import type { Lease, LeaseKeeper } from './lease.ts';
-import { notify } from './listeners.ts';
+import { notify, Warnings } from './listeners.ts';
 import { op } from './operations.ts';
 import { atAbort, type Cancellable, type Requests } from './requests.ts';
+import {
+  askForRun,
+  forgetOldRuns,
+  RUNS_KEPT,
+  type RunRecord,
+  type RunsOptions,
+  runsOf,
+  timeOf,
+} from './schedule-runs.ts';
+import { type CloseOptions, Holding } from './shutdown.ts';
 import type { StoredValue } from './stored-value.ts';
 import { type Condition, type Operations, transact, when } from './transaction.ts';
 
@@ -28,9 +46,13 @@ export interface Run {
   readonly due: Date;
   /** Fires when the schedule is stopped, and before the cluster can consider this process dead. */
   readonly signal: AbortSignal;
+  /** From 1. Higher if the run is repeated after an interruption. */
+  readonly attempt: number;
+  /** Condition for `if` of a transaction: its writes take effect only while no other process can repeat the run. */
+  readonly held: Condition;
 }
 
-/** The work. The run counts as done when the returned promise resolves. */
+/** The work. The run counts as done when the returned promise resolves, unless it was stopped before. */
 export type Job = (run: Run) => unknown;
 
 /** How `synod.schedule()` runs a job. */
@@ -48,6 +70,10 @@ export interface ScheduleOptions extends Cancellable {
   readonly graceMs?: number;
   /** `skip`: a run that is due while an earlier one is still running is recorded as missed. Default: `allow`. */
   readonly overlap?: 'allow' | 'skip';
+  /** `repeat`: a run that was stopped, or whose process died, is begun again by any process. Default: `skip`. */
+  readonly interrupted?: 'repeat' | 'skip';
+  /** How often `repeat` begins one run at most, so that a job which kills its process does not do so for ever. 10 by default. */
+  readonly attempts?: number;
   /** Called when a run fails. Default: emits a process warning. */
   readonly onError?: (error: unknown, run: Run) => void;
   /** Replaces the system clock in tests. */
@@ -61,25 +87,25 @@ export interface ScheduleClock {
   wait(milliseconds: number, signal: AbortSignal): Promise<void>;
 }
 
-/** What became of one due time, as all processes of the fleet see it. */
-export interface RunRecord {
+/** The right of one process to carry out one attempt. */
+interface Attempt {
+  readonly id: string;
   readonly due: Date;
-  /** `interrupted`: its process died or lost the cluster. The job is not run again for this due time. */
-  readonly state: 'running' | 'done' | 'failed' | 'missed' | 'interrupted';
-  readonly host: string | undefined;
-  readonly startedAt: Date | undefined;
-  readonly endedAt: Date | undefined;
-  /** Why the run failed or was missed. */
-  readonly reason: string | undefined;
+  readonly number: number;
+  readonly holding: Holding;
+  /** The value at `owed/TIME` meanwhile. Undefined: no attempt may follow. */
+  readonly owed: string | undefined;
 }
 
-interface StoredRun {
-  readonly id: string;
-  readonly state: 'running' | 'done' | 'failed' | 'missed';
-  readonly host?: string;
-  readonly startedAt?: string;
-  readonly endedAt?: string;
-  readonly reason?: string;
+/** A transaction that decides a due time or an attempt. */
+interface Claim {
+  readonly if: readonly Condition[];
+  readonly do: Operations;
+}
+
+interface DateAtRevision {
+  readonly date: string;
+  readonly revision: number;
 }
 
 interface ScheduleParts {
@@ -95,12 +121,14 @@ const OPTIONS: OptionNames<ScheduleOptions> = {
   missed: true,
   graceMs: true,
   overlap: true,
+  interrupted: true,
+  attempts: true,
   onError: true,
   clock: true,
   signal: true,
 };
 const GRACE_MS = 60_000;
-const RUNS_KEPT = 100;
+const ATTEMPTS = 10;
 const RETRY_MS = 1_000;
 /** Check the clock at least this often, because it may be set. */
 const SLEEP_MS_MAX = 60_000;
@@ -118,9 +146,16 @@ export class Schedule implements AsyncDisposable {
   private readonly job: Job;
   private readonly options: ScheduleOptions;
   private readonly clock: ScheduleClock;
+  /** Fires when no more runs may begin. */
   private readonly stopping = new AbortController();
-  private readonly running = new Set<Promise<void>>();
-  private loop: Promise<void> = Promise.resolve();
+  /** Fires the signals of the runs. */
+  private readonly cancelling = new AbortController();
+  /** By due time. */
+  private readonly running = new Map<number, Promise<void>>();
+  private readonly warnings = new Warnings();
+  private loops: Promise<unknown> = Promise.resolve();
+  /** Makes the schedule look for owed runs again. */
+  private wake = (): void => undefined;
 
   private constructor(
     parts: ScheduleParts,
@@ -135,10 +170,12 @@ export class Schedule implements AsyncDisposable {
     this.options = options;
     this.clock = options.clock ?? datesOf(parts.requests.clock);
     parts.names.add(name);
-    atAbort([options.signal, parts.requests.closed, this.stopping.signal], () => {
+    atAbort([options.signal, parts.requests.stopping, this.stopping.signal], () => {
       parts.names.delete(name);
       this.stopping.abort(options.signal?.reason);
+      this.wake();
     });
+    atAbort([options.signal, parts.requests.closed, this.cancelling.signal], () => this.cancelling.abort());
   }
 
   /** @internal @throws InvalidError if the pattern or the time zone is invalid */
@@ -152,6 +189,13 @@ export class Schedule implements AsyncDisposable {
     checkOptions('schedule()', options, OPTIONS);
     checkChoice('missed', options.missed, ['latest', 'all', 'skip']);
     checkChoice('overlap', options.overlap, ['allow', 'skip']);
+    checkChoice('interrupted', options.interrupted, ['repeat', 'skip']);
+    checkWhole('attempts', options.attempts, 1, 1_000_000);
+    if (options.attempts !== undefined && options.interrupted !== 'repeat')
+      throw new InvalidError(
+        "`attempts` is given without `interrupted: 'repeat'`",
+        'Only interrupted runs are repeated. To retry a job that fails, let it send a message to a queue.',
+      );
     checkMilliseconds('graceMs', options.graceMs);
     const name = options.name ?? job.name;
     if (name === '')
@@ -168,82 +212,156 @@ export class Schedule implements AsyncDisposable {
     const schedule = new Schedule(parts, { name, cron: cronOf(name, { pattern, timeZone }), job }, options);
     try {
       // Fails now if the user may not write there or no member answers. Later, runs would just never start.
-      const since = await schedule.since(`${pattern} ${timeZone}`);
-      await schedule.decided();
-      schedule.loop = schedule.decideAll(since);
+      await schedule.begin(`${pattern} ${timeZone}`);
     } catch (error) {
       await schedule.stop();
-      throw parts.requests.closed.aborted ? new ClosedError() : error;
+      throw parts.requests.stopping.aborted ? new ClosedError() : asHarmless(error);
     }
     return schedule;
   }
 
   /** The outcomes of the fleet's latest runs, newest first. */
-  async runs({ limit = RUNS_KEPT, signal }: Cancellable & { limit?: number } = {}): Promise<RunRecord[]> {
-    const alive = new Set<string>();
-    let revision = 0;
-    for await (const page of pages(this.requests, { prefix: this.key('running/') }, { signal })) {
-      revision = page.revision;
-      for (const { key } of page.entries) alive.add(lastPart(key));
-    }
-    const found: RunRecord[] = [];
-    // At a later revision, a run that has just begun would seem interrupted.
-    const newestFirst = { limit, signal, revision, order: 'descending' } as const;
-    for await (const entry of list(this.requests, { prefix: this.key('runs/') }, newestFirst))
-      found.push(recordOf(entry, alive));
-    return found;
+  runs(options: RunsOptions = {}): Promise<RunRecord[]> {
+    return runsOf(this.requests, this.name, options);
+  }
+
+  /** Asks for one more run, which any process of the fleet carries out. @returns its due time, by which `runs()` knows it */
+  runNow(options: Cancellable = {}): Promise<Date> {
+    return askForRun(this.requests, this.name, options, this.clock.nowMs());
   }
 
   /**
-   * Starts no more runs in this process, fires the signals of its current runs and waits until they end. A job may call it, but
-   * must not wait for it.
+   * Starts no more runs in this process, and waits until its current runs end. Their signals fire after `graceMs`, by default at
+   * once. A job may call it, but must not wait for it.
    */
-  async stop(): Promise<void> {
+  stop(options?: CloseOptions): Promise<void>;
+  stop(): Promise<void>;
+  async stop(options?: CloseOptions): Promise<void> {
+    const { clock } = this.requests;
+    const graceMs = graceOf('stop()', options);
+    const cancel = (): void =>
+      this.cancelling.abort(new DOMException('The schedule was stopped', 'AbortError'));
     this.stopping.abort();
-    await this.loop;
-    await Promise.all(this.running);
+    const timer = graceMs ? clock.setTimeout(cancel, graceMs) : void cancel();
+    const ended = this.loops.then(() => Promise.all(this.running.values()));
+    await (graceMs ? clock.awaited(ended) : ended);
+    clock.clear(timer);
+    cancel();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
   }
 
-  private key(rest: string): string {
-    return ownPrefix('schedules', this.name) + rest;
+  private key(part: SchedulePart, due?: Date): string {
+    return ownPrefix('schedules', this.name) + part + (due?.toISOString() ?? '');
   }
 
-  private async decideAll(since: string): Promise<void> {
+  private async begin(pattern: string): Promise<void> {
+    const since = await this.since(pattern);
+    await this.decided();
+    // From `owed/` up to all of `running/`, without the many keys of `runs/`.
+    const keys = { from: this.key('owed/'), to: this.key('runs/') };
+    const fleet = await Cache.open(this.requests, keys, this.stopping, (error) => this.cannotGoOn(error));
+    const told = new Set([pattern]);
+    const look = (): void => {
+      this.tellRivals(fleet, { pattern, startedAt: since.revision, told });
+      this.wake();
+    };
+    fleet.onChange(look);
+    look();
+    this.loops = Promise.all([
+      this.repeat(() => this.decideNext(since.date)),
+      this.repeat(() => this.serveOwed(fleet)),
+    ]);
+  }
+
+  /** A process with the earlier pattern sees the new one at `pattern`, and answers at `rival`. So both are told. */
+  private tellRivals(
+    fleet: Cache,
+    {
+      pattern,
+      startedAt,
+      told,
+    }: { readonly pattern: string; readonly startedAt: number; readonly told: Set<string> },
+  ): void {
+    for (const part of ['pattern', 'rival'] as const) {
+      const other = fleet.get(this.key(part));
+      if (other === undefined || other.revision <= startedAt || told.has(other.value)) continue;
+      told.add(other.value);
+      if (part === 'pattern') put(this.requests, this.key('rival'), pattern, {}).catch(() => undefined);
+      process.emitWarning(
+        `The schedule '${this.name}' has the pattern '${pattern}' here, and '${other.value}' in another process. ` +
+          'That is fine while a deployment changes the pattern. Two different jobs take runs from each other: ' +
+          'give each its own `name`, or each application its own `prefix`.',
+      );
+    }
+  }
+
+  /** Takes the step until it returns false or the schedule stops. */
+  private async repeat(step: () => Promise<boolean>): Promise<void> {
     const { signal } = this.stopping;
-    let reported = '';
     while (!signal.aborted)
       try {
-        const decided = await this.decided();
-        const due = this.cron.nextRun(new Date(Math.max(Date.parse(decided), Date.parse(since))));
-        // A pattern with a year may have no further due times.
-        if (due === null) return;
-        while (!signal.aborted && this.clock.nowMs() < due.getTime())
-          await this.clock.wait(Math.min(SLEEP_MS_MAX, due.getTime() - this.clock.nowMs()), signal);
-        if (!signal.aborted) await this.decide(decided, due);
-        reported = '';
+        if (!(await step())) return;
       } catch (error) {
         if (signal.aborted || error instanceof ClosedError) return;
         if (!(error instanceof SynodError)) throw error;
-        if (!mayPass(error) && error.message !== reported) {
-          reported = error.message;
-          process.emitWarning(`The schedule '${this.name}' cannot go on: ${reported}`);
-        }
+        if (!mayPass(error)) this.cannotGoOn(error);
         await this.clock.wait(RETRY_MS, signal);
       }
   }
 
+  private cannotGoOn({ message }: SynodError): void {
+    this.warnings.tell(`The schedule '${this.name}' cannot go on: ${message}`);
+  }
+
+  /** @returns false if there is no further due time, as with a pattern that has a year */
+  private async decideNext(since: string): Promise<boolean> {
+    const { signal } = this.stopping;
+    const decided = await this.decided();
+    const due = this.cron.nextRun(new Date(Math.max(Date.parse(decided), Date.parse(since))));
+    if (due === null) return false;
+    while (!signal.aborted && this.clock.nowMs() < due.getTime())
+      await this.clock.wait(Math.min(SLEEP_MS_MAX, due.getTime() - this.clock.nowMs()), signal);
+    if (!signal.aborted) await this.decide(decided, due);
+    this.warnings.forget();
+    return true;
+  }
+
+  /** Tries to begin the oldest owed run that nobody carries out, or waits for a change. */
+  private async serveOwed(fleet: Cache): Promise<true> {
+    const isAlone = this.options.overlap === 'skip';
+    const isBusy = isAlone && [...fleet].some(({ key }) => key.startsWith(this.key('running/')));
+    const [next] = [...fleet]
+      .filter(({ key }) => !isBusy && key.startsWith(this.key('owed/')))
+      .flatMap((entry) => owedRunOf(entry))
+      .filter(({ due }) => !fleet.has(this.key('running/', due)) && !this.running.has(due.getTime()))
+      .sort((one, other) => one.due.getTime() - other.due.getTime());
+    if (next === undefined) {
+      await new Promise<void>((resolve) => {
+        this.wake = resolve;
+      });
+      return true;
+    }
+    const { due, revision, attempts } = next;
+    const conditions = [
+      when(this.key('owed/', due)).revision(revision),
+      when(this.key('running/', due)).isMissing(),
+    ];
+    await this.tryToRun(due, attempts + 1, { if: conditions, do: [] });
+    await fleet.refresh(this.stopping);
+    return true;
+  }
+
   /** The last due time that was decided. A new schedule starts at the current time, so it has missed nothing. */
-  private decided(): Promise<string> {
+  private async decided(): Promise<string> {
     const key = this.key('decided');
-    return this.dateAt(key, [when(key).exists()], []);
+    return (await this.dateAt(key, [when(key).exists()], [])).date;
   }
 
   /** When the fleet got this pattern. Its earlier times were never due, so they were not missed. */
-  private since(pattern: string): Promise<string> {
+  private since(pattern: string): Promise<DateAtRevision> {
     const [key, patternKey] = [this.key('since'), this.key('pattern')];
     return this.dateAt(
       key,
@@ -253,8 +371,12 @@ export class Schedule implements AsyncDisposable {
   }
 
   /** Reads the date at a key if the conditions hold. Otherwise writes the current one there, together with `more`. */
-  private async dateAt(key: string, conditions: readonly Condition[], more: Operations): Promise<string> {
-    const now = new Date(this.clock.nowMs()).toISOString();
+  private async dateAt(
+    key: string,
+    conditions: readonly Condition[],
+    more: Operations,
+  ): Promise<DateAtRevision> {
+    const { now } = this;
     const transaction = { if: conditions, do: [op.get(key)], else: [op.put(key, now), ...more] };
     const answer = await this.requests.untilKnownInTime(() =>
       transact(this.requests, transaction, this.stopping),
@@ -265,7 +387,7 @@ export class Schedule implements AsyncDisposable {
         `The key ${key} holds no date`,
         'Delete it. The schedule then continues from the current time.',
       );
-    return date;
+    return { date, revision: answer.revision };
   }
 
   /** Tries to claim this due time. Does nothing if another process was first. */
@@ -276,27 +398,55 @@ export class Schedule implements AsyncDisposable {
     const isLate = now - due.getTime() > graceMs;
     const following = this.cron.nextRun(due);
     const isLatest = following === null || following.getTime() > now;
-    if (isLate && (missed === 'skip' || (missed === 'latest' && !isLatest))) {
-      await this.claim(decided, due, { reason: 'no process ran at that time' });
-      return;
-    }
+    const advance = {
+      if: [when(this.key('decided')).value(decided)],
+      do: [op.put(this.key('decided'), due.toISOString())],
+    };
+    const miss = (reason: string) => this.claim(due, { id: randomUUID(), state: 'missed', reason }, advance);
+    if (isLate && (missed === 'skip' || (missed === 'latest' && !isLatest)))
+      await miss('no process ran at that time');
+    else if (await this.tryToRun(due, 1, advance)) {
+      if (isLate) await this.running.get(due.getTime());
+    } else if (overlap === 'skip' && (await miss('the run before it still went on')))
+      await forgetOldRuns(this.requests, this.name);
+  }
+
+  /** Begins the attempt if this process wins the claim. @returns whether it did */
+  private async tryToRun(due: Date, number: number, claim: Claim): Promise<boolean> {
+    const { overlap, interrupted, attempts = ATTEMPTS } = this.options;
     const lease = await this.leases.grant({ signal: this.stopping.signal });
-    let outcome: Awaited<ReturnType<Schedule['claim']>> | undefined;
+    // Already now, so that close() waits for the claim.
+    const holding = new Holding(this.requests, lease, 'work', this.cancelling.signal);
+    const id = randomUUID();
+    const mayRepeat = interrupted === 'repeat' && number < attempts;
+    const owed = mayRepeat ? JSON.stringify({ id, attempts: number } satisfies OwedRun) : undefined;
+    const record = { id, state: 'running', attempt: number, host: hostname(), startedAt: this.now } as const;
+    const whole = {
+      if: [...claim.if, ...(overlap === 'skip' ? [when({ prefix: this.key('running/') }).isMissing()] : [])],
+      do: [
+        ...claim.do,
+        op.put(this.key('running/', due), id, { lease }),
+        owed === undefined ? op.delete(this.key('owed/', due)) : op.put(this.key('owed/', due), owed),
+      ],
+    };
+    let isWon = false;
     try {
-      outcome = await this.claim(decided, due, { lease, isAlone: overlap === 'skip' });
+      isWon = await this.claim(due, record, whole, lease);
     } finally {
-      if (outcome?.isWon !== true) await lease.release();
+      if (!isWon) await lease.release();
     }
-    if (outcome.isWon) {
-      // After a long pause of this process the fleet takes the run for interrupted, and may have begun the next one.
-      if (!lease.isAlive) return;
-      const run = this.carryOut(due, outcome.id, lease).finally(() => this.running.delete(run));
-      this.running.add(run);
-      if (isLate) await run;
-    } else if (outcome.isBusy) {
-      await this.claim(decided, due, { reason: 'the run before it still went on' });
-      await this.forgetOldRuns();
-    }
+    // After a long pause of this process the fleet takes the run for interrupted, and may have begun the next one.
+    if (!isWon || !lease.isAlive) return isWon;
+    const run = this.carryOut({ id, due, number, holding, owed }).finally(() => {
+      this.running.delete(due.getTime());
+      this.wake();
+    });
+    this.running.set(due.getTime(), run);
+    return true;
+  }
+
+  private get now(): string {
+    return new Date(this.clock.nowMs()).toISOString();
   }
 
   /** After a long absence, records only as many missed runs as are kept. */
@@ -306,89 +456,100 @@ export class Schedule implements AsyncDisposable {
   }
 
   /**
-   * With a lease, claims the run for this process. Without one, records it as missed. If the outcome is unknown, sends the same
-   * transaction again until it is answered: it can take effect only once, and the record shows which process won.
+   * Writes the record with the claim. If the outcome is unknown, sends the same transaction again until it is answered: it can take
+   * effect only once, and the record shows which process won. @returns whether this one did
    */
-  private async claim(
-    decided: string,
-    due: Date,
-    { lease, isAlone = false, reason }: { lease?: Lease; isAlone?: boolean; reason?: string },
-  ): Promise<{ readonly id: string; readonly isWon: boolean; readonly isBusy: boolean }> {
-    const id = randomUUID();
-    const time = due.toISOString();
-    const startedAt = new Date(this.clock.nowMs()).toISOString();
-    const record: StoredRun =
-      lease === undefined
-        ? { id, state: 'missed', ...(reason === undefined ? {} : { reason }) }
-        : { id, state: 'running', host: hostname(), startedAt };
-    const conditions = [when(this.key('decided')).value(decided)];
-    if (isAlone) conditions.push(when({ prefix: this.key('running/') }).isMissing());
-    const claimed = [
-      op.put(this.key('decided'), time),
-      op.put(this.key(`runs/${time}`), JSON.stringify(record)),
-    ];
-    if (lease !== undefined) claimed.push(op.put(this.key(`running/${time}`), id, { lease }));
+  private async claim(due: Date, record: StoredRun, claim: Claim, lease?: Lease): Promise<boolean> {
+    const key = this.key('runs/', due);
+    const transaction = {
+      if: claim.if,
+      do: [...claim.do, op.put(key, JSON.stringify(record))],
+      else: [op.get(key)],
+    };
     for (let isUnclear = false; ; )
       try {
-        const { succeeded, results } = await transact(this.requests, {
-          if: conditions,
-          do: claimed,
-          else: [op.get(this.key('decided')), op.get(this.key(`runs/${time}`))],
-        });
-        if (succeeded) return { id, isWon: true, isBusy: false };
-        const [position, run] = results;
-        const isWon = run?.json<StoredRun>().id === id;
-        return { id, isWon, isBusy: !isWon && position?.value === decided };
+        const answer = await transact(this.requests, transaction);
+        return answer.succeeded || answer.results[0]?.json<StoredRun>().id === record.id;
       } catch (error) {
         isUnclear ||= error instanceof OutcomeUnknownError;
         // Without a lease nothing runs here, so it does not matter which process won.
         if (!isUnclear || !mayPass(error) || lease?.isAlive !== true) throw error;
-        if (!(error instanceof OutcomeUnknownError)) await this.requests.clock.pause(RETRY_MS);
+        if (!(error instanceof OutcomeUnknownError)) await this.requests.clock.pause(RETRY_MS, lease.signal);
       }
   }
 
   /** Never rejects. */
-  private async carryOut(due: Date, id: string, lease: Lease): Promise<void> {
-    const startedAt = new Date(this.clock.nowMs()).toISOString();
-    const stop = new AbortController();
-    const forget = atAbort([this.stopping.signal, lease.signal], () => stop.abort(lease.signal.reason));
-    const run: Run = { due, signal: stop.signal };
-    let end: Pick<StoredRun, 'state' | 'reason'> = { state: 'done' };
+  private async carryOut(attempt: Attempt): Promise<void> {
+    const { id, number, holding } = attempt;
+    const startedAt = this.now;
+    const end = await this.outcomeOf(attempt);
+    await this.record(attempt, {
+      id,
+      attempt: number,
+      host: hostname(),
+      startedAt,
+      endedAt: this.now,
+      ...end,
+    });
+    await holding.lease.release();
+  }
+
+  private async outcomeOf({
+    id,
+    due,
+    number,
+    holding,
+  }: Attempt): Promise<Pick<StoredRun, 'state' | 'reason'>> {
+    let hasSignal = false;
+    const run: Run = {
+      due,
+      get signal() {
+        hasSignal = true;
+        return holding.signal;
+      },
+      attempt: number,
+      held: when(this.key('running/', due)).value(id),
+    };
+    // A job that returns after its signal may have left work undone. One that never took the signal has gone on to its end,
+    // unless another signal has told it: that of the schedule's options, or of a lock at close().
+    const wasStopped = (): boolean =>
+      holding.signal.aborted && (hasSignal || this.options.signal?.aborted === true || this.leases.isClosed);
+    const stopped = () => ({ state: 'interrupted', reason: messageOf(holding.signal.reason) }) as const;
     try {
-      await this.job(run);
+      await holding.run(() => this.job(run));
+      return wasStopped() ? stopped() : { state: 'done' };
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
-      end = { state: 'failed', reason };
+      const isStopped = wasStopped();
+      if (
+        isStopped &&
+        (error === holding.signal.reason || (error as Error | undefined)?.name === 'AbortError')
+      )
+        return stopped();
+      const reason = messageOf(error);
       const { onError } = this.options;
       if (onError) notify([() => onError(error, run)], undefined);
       else process.emitWarning(`The run of '${this.name}' due at ${due.toISOString()} failed: ${reason}`);
+      return { state: isStopped ? 'interrupted' : 'failed', reason };
     }
-    forget();
-    const endedAt = new Date(this.clock.nowMs()).toISOString();
-    await this.record(due, { id, host: hostname(), startedAt, endedAt, ...end }, lease);
-    await lease.release();
   }
 
-  /** Tries until the lease ends. After that the run counts as interrupted, and does not run again. */
-  private async record(due: Date, record: StoredRun, lease: Lease): Promise<void> {
+  /** Tries until the lease ends. After that the run counts as interrupted. Never replaces the record of a later attempt. */
+  private async record({ due, owed, holding: { lease } }: Attempt, record: StoredRun): Promise<void> {
+    const owedKey = this.key('owed/', due);
+    const settles = owed !== undefined && record.state !== 'interrupted';
+    const transaction = {
+      if: owed === undefined ? [] : [when(owedKey).value(owed)],
+      do: [op.put(this.key('runs/', due), JSON.stringify(record)), ...(settles ? [op.delete(owedKey)] : [])],
+    };
     for (;;)
       try {
-        await put(this.requests, this.key(`runs/${due.toISOString()}`), JSON.stringify(record), {});
-        await this.forgetOldRuns();
+        await transact(this.requests, transaction);
+        await forgetOldRuns(this.requests, this.name);
         return;
       } catch (error) {
         if (!mayPass(error) || !lease.isAlive) return;
-        await this.requests.clock.pause(RETRY_MS);
+        await this.requests.clock.pause(RETRY_MS, lease.signal);
       }
-  }
-
-  /** Decides from one read, because other processes delete old runs at the same time. */
-  private async forgetOldRuns(): Promise<void> {
-    const prefix = this.key('runs/');
-    const newestFirst = { limit: RUNS_KEPT + 1, keysOnly: true, order: 'descending' } as const;
-    const keys: string[] = [];
-    for await (const { key } of list(this.requests, { prefix }, newestFirst)) keys.push(key);
-    if (keys.length > RUNS_KEPT) await remove(this.requests, { from: prefix, to: keys[RUNS_KEPT - 1]! }, {});
   }
 }
 
@@ -411,19 +572,19 @@ function cronOf(
   }
 }
 
-function recordOf(entry: StoredValue, alive: ReadonlySet<string>): RunRecord {
-  const time = lastPart(entry.key);
-  const { state, host, startedAt, endedAt, reason } = entry.json<StoredRun>();
-  return {
-    due: new Date(time),
-    state: state === 'running' && !alive.has(time) ? 'interrupted' : state,
-    host,
-    startedAt: startedAt === undefined ? undefined : new Date(startedAt),
-    endedAt: endedAt === undefined ? undefined : new Date(endedAt),
-    reason,
-  };
+/** Empty if the entry is not an owed run. */
+function owedRunOf(entry: StoredValue): { due: Date; revision: number; attempts: number }[] {
+  try {
+    const due = new Date(timeOf(entry));
+    const { attempts } = entry.json<OwedRun>();
+    return due.toISOString() === timeOf(entry) && attempts >= 0
+      ? [{ due, revision: entry.revision, attempts }]
+      : [];
+  } catch {
+    return [];
+  }
 }
 
-function lastPart(key: string): string {
-  return key.slice(key.lastIndexOf('/') + 1);
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

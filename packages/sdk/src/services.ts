@@ -1,17 +1,21 @@
 /**
  * Service discovery. Records have the layout of etcd's naming package (`services/NAME/ADDRESS` with a JSON value), so gRPC
- * resolvers for etcd find the services as `etcd:///services/NAME`.
+ * resolvers for etcd find the services as `etcd:///services/NAME`. All applications share these keys, so a prefix goes into the
+ * name. Members copy the records into Consul's catalogue, and a list has the catalogue's other instances too.
  */
 
 import { randomInt } from 'node:crypto';
+import { readServiceRecord } from '@synod/client/service-records.ts';
 import { checkMilliseconds, checkOptions, type OptionNames } from './argument-checks.ts';
 import { Cache } from './cache.ts';
-import { ClosedError, InvalidError, mayPass, SynodError } from './errors.ts';
+import { CatalogueList } from './catalogue-list.ts';
+import { asHarmless, ClosedError, InvalidError, mayPass, SynodError } from './errors.ts';
 import { ownPrefix } from './key-selection.ts';
 import { put } from './keys.ts';
 import type { Lease, LeaseKeeper, LeaseOptions } from './lease.ts';
+import { notify, Warnings } from './listeners.ts';
 import { atAbort, type Cancellable, firstOf, orAborted, type Requests } from './requests.ts';
-import type { StoredValue } from './stored-value.ts';
+import { Watch } from './watch.ts';
 
 /** How clients reach one instance of a service. */
 export interface Instance {
@@ -43,6 +47,8 @@ const RETRY_MS = 1_000;
 
 /** A registration that lasts until it is closed. If its lease is lost, for instance after a long pause, it registers again. */
 export class Registration implements AsyncDisposable {
+  /** Why the last attempt to list the instance failed. It tries again by itself. */
+  problem: SynodError | undefined = undefined;
   private readonly requests: Requests;
   private readonly leases: LeaseKeeper;
   private readonly options: RegistrationOptions;
@@ -58,12 +64,12 @@ export class Registration implements AsyncDisposable {
     record: Registration['record'],
     options: RegistrationOptions,
   ) {
-    this.requests = parts.requests;
+    this.requests = parts.requests.withoutPrefix();
     this.leases = parts.leases;
     this.record = record;
     this.options = options;
     this.everyMs = options.check === undefined ? RETRY_MS : (options.checkEveryMs ?? CHECK_EVERY_MS);
-    atAbort([options.signal, parts.requests.closed, this.closing.signal], () =>
+    atAbort([options.signal, parts.requests.stopping, this.closing.signal], () =>
       this.closing.abort(options.signal?.aborted ? options.signal.reason : new ClosedError()),
     );
   }
@@ -89,14 +95,14 @@ export class Registration implements AsyncDisposable {
     const value = JSON.stringify({ Op: 0, Addr: address, Metadata: metadata });
     const registration = new Registration(
       parts,
-      { key: ownPrefix('services', service) + address, value },
+      { key: keysOf(parts.requests, service) + address, value },
       options,
     );
     try {
       await registration.update();
     } catch (error) {
       await registration.close();
-      throw error;
+      throw asHarmless(error);
     }
     registration.loop = registration.keepUpdated();
     return registration;
@@ -118,18 +124,19 @@ export class Registration implements AsyncDisposable {
 
   private async keepUpdated(): Promise<void> {
     const { signal } = this.closing;
-    let reported = '';
+    const warnings = new Warnings();
     for (;;) {
       await this.requests.clock.pause(this.everyMs, signal);
       if (signal.aborted) break;
       try {
         await this.update();
+        this.problem = undefined;
+        warnings.forget();
       } catch (error) {
         if (signal.aborted || error instanceof ClosedError) break;
         if (!(error instanceof SynodError)) throw error;
-        if (mayPass(error) || error.message === reported) continue;
-        reported = error.message;
-        process.emitWarning(`${this.record.key} cannot be registered: ${reported}`);
+        this.problem = error;
+        if (!mayPass(error)) warnings.tell(`${this.record.key} cannot be registered: ${error.message}`);
       }
     }
     await this.lease?.release();
@@ -144,12 +151,23 @@ export class Registration implements AsyncDisposable {
     if (!isHealthy) return await this.lease?.release();
     const lease = await this.leases.grant({ ...this.options, signal });
     try {
-      await put(this.requests, this.record.key, this.record.value, { lease, signal });
+      const { revision } = await put(this.requests, this.record.key, this.record.value, { lease, signal });
+      // A user may have the right to write the key, and not to read it.
+      this.releaseIfDeleted(lease, revision).catch(() => undefined);
     } catch (error) {
       await lease.abandon();
       throw error;
     }
     this.lease = lease;
+  }
+
+  /** Another process with the same address may have taken the key with it. The next update then registers again. */
+  private async releaseIfDeleted(lease: Lease, revision: number): Promise<void> {
+    for await (const { kind } of new Watch(this.requests, this.record.key, {
+      from: revision + 1,
+      signal: lease.signal,
+    }))
+      if (kind === 'delete') await lease.release();
   }
 
   private async isHealthy(): Promise<boolean> {
@@ -169,27 +187,46 @@ export class Registration implements AsyncDisposable {
   }
 }
 
-/** The instances of a service, kept up to date. */
+/** The instances of a service, kept up to date: those of `register()`, and the healthy ones that Consul's clients have registered. */
 export class Service implements AsyncDisposable {
   private readonly cache: Cache;
+  private readonly catalogue: CatalogueList;
+  private readonly listeners = new Set<(instances: readonly Instance[]) => void>();
   /** Undefined after a change. `pick` may be called for every request, and reading the records takes time. */
   private known: readonly Instance[] | undefined = undefined;
   private next = randomInt(2 ** 31);
 
-  private constructor(cache: Cache) {
+  private constructor(cache: Cache, catalogue: CatalogueList) {
     this.cache = cache;
-    cache.onChange(() => {
+    this.catalogue = catalogue;
+    catalogue.onChange = () => {
       this.known = undefined;
-    });
+      if (this.listeners.size > 0) notify(this.listeners, this.instances);
+    };
+    cache.onChange(catalogue.onChange);
   }
 
   /** @internal */
   static async open(requests: Requests, service: string, options: Cancellable): Promise<Service> {
-    return new Service(await Cache.open(requests, { prefix: ownPrefix('services', service) }, options));
+    const cache = await Cache.open(requests.withoutPrefix(), { prefix: keysOf(requests, service) }, options);
+    try {
+      return new Service(cache, await CatalogueList.open(requests, requests.plainName(service), options));
+    } catch (error) {
+      cache.close();
+      throw error;
+    }
+  }
+
+  /** Why the list is not updated, such as a lost right. It goes on by itself when the cause is gone, and this is undefined again. */
+  get problem(): SynodError | undefined {
+    return this.cache.failure ?? this.catalogue.failure;
   }
 
   get instances(): readonly Instance[] {
-    this.known ??= [...this.cache].map(instanceOf).filter((instance) => instance !== undefined);
+    if (this.known !== undefined) return this.known;
+    const own = [...this.cache].flatMap(({ value }) => readServiceRecord(value) ?? []);
+    const addresses = new Set(own.map(({ address }) => address));
+    this.known = [...own, ...this.catalogue.instances.filter(({ address }) => !addresses.has(address))];
     return this.known;
   }
 
@@ -201,11 +238,14 @@ export class Service implements AsyncDisposable {
 
   /** Calls the listener with the new list after each change. @returns a function that removes the listener */
   onChange(listener: (instances: readonly Instance[]) => void): () => void {
-    return this.cache.onChange(() => listener(this.instances));
+    const own = (instances: readonly Instance[]): void => listener(instances);
+    this.listeners.add(own);
+    return () => this.listeners.delete(own);
   }
 
   close(): void {
     this.cache.close();
+    this.catalogue.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -214,15 +254,9 @@ export class Service implements AsyncDisposable {
   }
 }
 
-/** Undefined if the value is not an instance's record. */
-function instanceOf(entry: StoredValue): Instance | undefined {
-  try {
-    const { Addr, Metadata } = entry.json<{ Addr?: unknown; Metadata?: unknown }>();
-    if (typeof Addr !== 'string') return undefined;
-    return Metadata === null || Metadata === undefined
-      ? { address: Addr }
-      : { address: Addr, metadata: Metadata };
-  } catch {
-    return undefined;
-  }
+/** @throws InvalidError */
+function keysOf(requests: Requests, service: string): string {
+  // With a prefix, an empty or missing name would pass.
+  ownPrefix('services', service);
+  return ownPrefix('services', requests.plainName(service));
 }

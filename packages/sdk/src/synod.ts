@@ -16,6 +16,7 @@ import { Queue } from './queue.ts';
 import type { QueueOptions } from './queue-calls.ts';
 import type { Cancellable, Requests } from './requests.ts';
 import type { Job, Schedule, ScheduleOptions } from './schedule.ts';
+import { askForRun, type RunRecord, type RunsOptions, runsOf } from './schedule-runs.ts';
 import type { Instance, Registration, RegistrationOptions, Service } from './services.ts';
 import { type CloseOptions, Shutdown } from './shutdown.ts';
 import type { StoredValue } from './stored-value.ts';
@@ -152,6 +153,16 @@ export class Synod implements AsyncDisposable {
     const { Schedule: Opened } = await import('./schedule.ts');
     const parts = { requests: this.requests, leases: this.leases, names: this.schedules };
     return await Opened.open(parts, pattern, job, options);
+  }
+
+  /** Asks for one more run of a schedule, which need not run in this process. @returns its due time, by which `runs()` knows it */
+  runNow(schedule: string, options: Cancellable = {}): Promise<Date> {
+    return askForRun(this.requests, schedule, options);
+  }
+
+  /** The outcomes of a schedule's latest runs, newest first. */
+  runs(schedule: string, options: RunsOptions = {}): Promise<RunRecord[]> {
+    return runsOf(this.requests, schedule, options);
   }
 
   /** Settings below a prefix, checked by a validator (Zod, Valibot, ArkType, …) and kept up to date. */

@@ -138,10 +138,13 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
   return {
     served: async () => [
       'health judge',
+      'services healthy',
       ...(await known('imports unknown')).map((action) => `imports ${action}`),
       ...(await known('unknown call')).filter(
         (service) =>
-          !['files', 'access-keys', 'queues', 'backup', 'health', 'recover', 'imports'].includes(service),
+          !['files', 'access-keys', 'queues', 'backup', 'health', 'recover', 'imports', 'services'].includes(
+            service,
+          ),
       ),
       ...(await known('files unknown')).map((action) => `files ${action}`),
       ...(await known('backup unknown')).map((action) => `backup ${action}`),
@@ -172,6 +175,7 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
           revision: 0,
           keys: [{ name: bucket, value: '', createRevision: 1, modRevision: 1 }],
         },
+        'services healthy': { name: 'web' },
         'access-keys add': { user: 'root' },
         'access-keys delete': { id },
         'files setBucket': { quotaBytes: 1_000 },

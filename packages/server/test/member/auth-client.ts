@@ -101,3 +101,27 @@ export async function tokenOf(member: TestMember, name: string, password: string
   if (text !== 'OK') throw new Error(text);
   return String(answer['token']);
 }
+
+/** Makes calls that must succeed, as root with the password `r` once authentication is enabled. */
+export async function callAsRoot(
+  member: TestMember,
+  ...calls: readonly (readonly [string, TableMessage])[]
+): Promise<void> {
+  const client = new AuthClient(member, await tokenOf(member, 'root', 'r').catch(() => undefined));
+  const refusal = (await client.texts(...calls)).find((text) => text !== 'OK');
+  client.close();
+  if (refusal !== undefined) throw new Error(refusal);
+}
+
+/** Enables authentication, with root and the user `u`, whose password is `u` and whose role `shop` has no permission yet. */
+export function enableUsers(member: TestMember): Promise<void> {
+  return callAsRoot(
+    member,
+    ['Auth/UserAdd', { name: 'root', password: 'r' }],
+    ['Auth/UserGrantRole', { user: 'root', role: 'root' }],
+    ['Auth/UserAdd', { name: 'u', password: 'u' }],
+    ['Auth/RoleAdd', { name: 'shop' }],
+    ['Auth/UserGrantRole', { user: 'u', role: 'shop' }],
+    ['Auth/AuthEnable', {}],
+  );
+}

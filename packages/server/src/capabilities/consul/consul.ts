@@ -5,6 +5,7 @@ import { aclRoutes } from './acl/acl-routes.ts';
 import type { ConsulMember } from './calls/consul-member.ts';
 import { Agent } from './catalogue/agent.ts';
 import { nodeAddress, nodeIdOf } from './catalogue/agent-node.ts';
+import { SdkInstances } from './catalogue/sdk-instances.ts';
 import { OutputPace } from './checks/check-output.ts';
 import { TargetRules } from './checks/target-rules.ts';
 import { ConsulDns, type DnsConfig } from './dns/consul-dns.ts';
@@ -46,10 +47,12 @@ export class Consul implements RunningCapability {
   private readonly kv: Kv | undefined;
   private contact: LeaderContact | undefined;
   private agent: Agent | undefined;
+  private readonly sdkInstances: SdkInstances;
 
   constructor(host: Host, settings: ConsulSettings) {
     this.host = host;
     this.settings = settings;
+    this.sdkInstances = new SdkInstances(host);
     // Already here, so that it hears of the lock-delays in what the member applies again.
     this.kv = settings.http && openKv(host, new KvNames(settings.http.kvPrefix), settings.http.valueBytesMax);
   }
@@ -62,10 +65,12 @@ export class Consul implements RunningCapability {
 
   serve(): void {
     this.agent?.start();
+    this.sdkInstances.start();
   }
 
   stop(): void {
     this.agent?.stop();
+    this.sdkInstances.stop();
     this.kv?.stop();
     this.contact?.stop();
   }

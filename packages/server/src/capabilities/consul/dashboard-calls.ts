@@ -1,5 +1,7 @@
 /** Services and their health: those of the catalogue, and those that the SDK registers as keys. */
 
+import { unescapedName } from '@synod/client/key-names.ts';
+import { addressOfInstance, isCopyOfKey, SERVICE_KEYS } from '@synod/client/service-records.ts';
 import { byBytes, catalogueModule, type KeyRecord } from '@synod/coordination';
 import type { Catalogue } from '@synod/coordination/catalogue/catalogue.ts';
 import type { CatalogueService } from '@synod/coordination/catalogue/catalogue-records.ts';
@@ -45,6 +47,7 @@ function byHealth(a: { readonly health: ShownHealth }, b: { readonly health: Sho
 async function ofCatalogue(call: PageCall): Promise<NamedInstance[]> {
   const all = await call.read(catalogueModule, (catalogue) => catalogue.services());
   return call.scan(catalogueModule, all, (catalogue, { facts }) =>
+    !isCopyOfKey(facts) &&
     call.visitor.maySee({ kind: 'service', name: facts.name }, { kind: 'node', name: facts.node })
       ? [checkedInstance(catalogue, facts)]
       : [],
@@ -61,12 +64,11 @@ function checkedInstance(
     output: facts.status === 'passing' ? '' : shortened(facts.output),
   }));
   const host = address || (catalogue.node(node)?.facts.address ?? '');
-  const withPort = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
   const health = WORST_FIRST.find((worst) => checks.some(({ status }) => status === worst)) ?? 'passing';
   return {
     service: name,
     id: id === name ? '' : id,
-    address: port === 0 ? host : withPort,
+    address: addressOfInstance(host, port),
     node,
     tags,
     health,
@@ -76,7 +78,7 @@ function checkedInstance(
 
 async function ofKeys(call: PageCall): Promise<NamedInstance[]> {
   const keys = await call.read(keyspaceModule, (keyspace) =>
-    call.visitor.readableParts(spanOfPrefix('services/')).flatMap((part) => [...keyspace.keysOf(part)]),
+    call.visitor.readableParts(spanOfPrefix(SERVICE_KEYS)).flatMap((part) => [...keyspace.keysOf(part)]),
   );
   return call.scan(keyspaceModule, keys, (keyspace, key) => registeredInstance(keyspace.recordOf(key)));
 }
@@ -85,6 +87,6 @@ async function ofKeys(call: PageCall): Promise<NamedInstance[]> {
 function registeredInstance(record: KeyRecord | undefined): NamedInstance[] {
   if (record === undefined || !previewOf(record.value).includes('"Addr":')) return [];
   const [, name = '', ...address] = Buffer.from(record.key, 'latin1').toString().split('/');
-  const service = name.replaceAll('%2F', '/').replaceAll('%25', '%');
+  const service = unescapedName(name);
   return [{ service, id: '', address: address.join('/'), node: '', tags: [], health: 'passing', checks: [] }];
 }

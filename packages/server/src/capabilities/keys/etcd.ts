@@ -29,6 +29,7 @@ export class Etcd implements RunningCapability {
   private readonly metrics: EtcdMetrics;
   /** Undefined until `listen`. */
   private clients: ClientListener | undefined;
+  private readonly stopping = new AbortController();
 
   constructor(host: Host) {
     const { config } = host;
@@ -54,6 +55,14 @@ export class Etcd implements RunningCapability {
       observer: this.metrics,
       ownCalls: host.calls,
     };
+    // Here, because every member has the catalogue, also one that does not serve Consul's clients.
+    host.calls.serve('services', async (call) =>
+      (await import('./services/healthy-instances.ts')).healthyInstances(
+        host.service,
+        call,
+        this.stopping.signal,
+      ),
+    );
     this.calls = etcdCalls(host.service, options, host);
     callMetrics.serves([...this.calls.methods.keys()].filter((path) => path !== OWN_CALL.path));
     this.startGate = new StartGate(host.service, config);
@@ -127,10 +136,12 @@ export class Etcd implements RunningCapability {
   }
 
   async shutDown(): Promise<void> {
+    this.stopping.abort();
     await this.clients?.shutDown();
   }
 
   stop(): void {
+    this.stopping.abort();
     this.startGate.stop();
     this.calls.stop();
   }
