@@ -49,5 +49,13 @@ export type { CloseOptions } from './shutdown.ts';
 export type { StoredValue } from './stored-value.ts';
 export type { Synod } from './synod.ts';
 export type { Data } from './text.ts';
+export type {
+  PublishOptions,
+  SubscribeOptions,
+  Topic,
+  TopicFilter,
+  TopicOptions,
+  TopicSubscription,
+} from './topic.ts';
 export { type Condition, type Transaction, type TransactionResult, when } from './transaction.ts';
 export type { Change, Watch, WatchOptions } from './watch.ts';

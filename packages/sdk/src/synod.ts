@@ -21,6 +21,7 @@ import type { Instance, Registration, RegistrationOptions, Service } from './ser
 import { type CloseOptions, Shutdown } from './shutdown.ts';
 import type { StoredValue } from './stored-value.ts';
 import type { Data } from './text.ts';
+import { Topic, type TopicOptions } from './topic.ts';
 import { type Operations, type Transaction, type TransactionResult, transact } from './transaction.ts';
 import { type Change, Watch, type WatchOptions } from './watch.ts';
 
@@ -195,6 +196,11 @@ export class Synod implements AsyncDisposable {
   /** A durable work queue, which is created at its first use. A name that ends with `.fifo` keeps each group in order. Not on etcd. */
   queue<Payload = unknown>(name: string, options: QueueOptions = {}): Queue<Payload> {
     return new Queue(this.requests, name, options);
+  }
+
+  /** A topic, which delivers each message to all its queues. It is created at its first use. Not on etcd. */
+  topic<Payload = unknown>(name: string, options: TopicOptions = {}): Topic<Payload> {
+    return new Topic(this.requests, name, options);
   }
 
   /**

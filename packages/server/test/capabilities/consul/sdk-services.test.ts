@@ -93,7 +93,7 @@ test('the right to keys neither registers a service of the catalogue nor reads o
   const root = await sdkAt(context, member, { user: { name: 'root', password: 'r' } });
   const shop = await sdkAt(context, member, { user: { name: 'u', password: 'u' }, prefix: 'shop/' });
   const catalogue = async (name: string) =>
- (await consul.send(`/v1/catalog/service/${name}`, { token: await tokenOf(member, 'root', 'r') })).text;
+    (await consul.send(`/v1/catalog/service/${name}`, { token: await tokenOf(member, 'root', 'r') })).text;
   await shop.register('api', { address: '192.0.2.1:80' });
   // Once this later one is copied, the first would be, too.
   await root.register('later', { address: '192.0.2.9:80' });
