@@ -5,7 +5,7 @@ export const SERVICE_KEYS = 'services/';
 /** Begins the names of the catalogue's nodes whose services are copies of keys. */
 export const SDK_NODES = 'synod-sdk-';
 
-export interface ServiceRecord {
+export interface ListedInstance {
   readonly address: string;
   readonly metadata?: unknown;
 }
@@ -20,13 +20,13 @@ export interface HealthyQuestion {
 /** The catalogue's instances that the caller may read, without the copies of keys. */
 export interface HealthyAnswer {
   readonly version: string;
-  readonly instances: readonly ServiceRecord[];
+  readonly instances: readonly ListedInstance[];
 }
 
 export const HEALTHY_WAIT_MS = 20_000;
 
 /** Reads a value in the layout of etcd's naming package. Undefined if it is none. */
-export function readServiceRecord(value: string): ServiceRecord | undefined {
+export function readServiceRecord(value: string): ListedInstance | undefined {
   try {
     const { Addr, Metadata = null } = JSON.parse(value);
     if (typeof Addr !== 'string') return undefined;

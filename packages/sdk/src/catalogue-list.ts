@@ -5,7 +5,7 @@ import {
   HEALTHY_WAIT_MS,
   type HealthyAnswer,
   type HealthyQuestion,
-  type ServiceRecord,
+  type ListedInstance,
 } from '@synod/client/service-records.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { mayPass, SynodError } from './errors.ts';
@@ -16,7 +16,7 @@ const RETRY_MS = 1_000;
 const UNSERVED_RETRY_MS = 60_000;
 
 export class CatalogueList {
-  instances: readonly ServiceRecord[] = [];
+  instances: readonly ListedInstance[] = [];
   /** Why the list is not updated, unless it is only that no member answers. */
   failure: SynodError | undefined = undefined;
   onChange = (): void => undefined;

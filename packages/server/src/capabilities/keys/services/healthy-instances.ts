@@ -6,7 +6,7 @@ import {
   type HealthyAnswer,
   type HealthyQuestion,
   isCopyOfKey,
-  type ServiceRecord,
+  type ListedInstance,
 } from '@synod/client/service-records.ts';
 import {
   type Caller,
@@ -63,7 +63,7 @@ export async function healthyInstances(
 }
 
 /** As in DNS: no check is critical, and the caller may read the service and the node. */
-function instancesIn(catalogue: Catalogue, name: string, caller: Caller | undefined): ServiceRecord[] {
+function instancesIn(catalogue: Catalogue, name: string, caller: Caller | undefined): ListedInstance[] {
   const refusal = catalogue.rights.refusalOfNames(caller, [{ kind: 'service', name }], 'read');
   if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
   if (refusal !== undefined) return [];
