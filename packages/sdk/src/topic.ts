@@ -8,10 +8,10 @@ import {
   topicInput,
 } from '@synod/client/topic-messages.ts';
 import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
-import { InvalidError, mayPass, OutcomeUnknownError, wasSent } from './errors.ts';
+import { InvalidError, mayPass, OutcomeUnknownError } from './errors.ts';
 import type { Queue } from './queue.ts';
 import { isRefusal, QueueCalls } from './queue-calls.ts';
-import type { Cancellable, Requests } from './requests.ts';
+import { type Cancellable, type Requests, wasSent } from './requests.ts';
 
 /** What `synod.topic()` takes. */
 export interface TopicOptions {
