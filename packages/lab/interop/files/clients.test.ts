@@ -1,4 +1,4 @@
-/** Unchanged clients of S3 and WebDAV against three members: litmus, two AWS SDKs, two mounts and restic. */
+/** Unchanged clients of S3 and WebDAV against three members: litmus, two AWS SDKs, Django, Chromium, two mounts and restic. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { open } from 'node:fs/promises';
@@ -9,6 +9,7 @@ import { EXCLUSIVE_LOCK } from '../../../server/test/capabilities/files/door-cli
 import { untilOutcome } from '../../../server/test/capabilities/files/served-doors.ts';
 import { pythonPackages } from '../../harness/paths.ts';
 import { isOnce, target } from '../../harness/target.ts';
+import { uploadInBrowser } from './browser.ts';
 import { canMount, davfs2, s3fs, writeAndRead } from './mounts.ts';
 import { type DoorCluster, startDoorCluster } from './served-cluster.ts';
 
@@ -43,6 +44,14 @@ describe('clients of S3 and WebDAV', { skip: target.name === 'etcd' }, () => {
       PYTHONPATH: pythonPackages('files'),
     });
   });
+
+  test('boto3 and django-storages need only an endpoint for links, forms, public files and events', async () => {
+    await doors.run(['python3', join(import.meta.dirname, 'web_application.py')], {
+      PYTHONPATH: pythonPackages('files'),
+    });
+  });
+
+  test('Chromium uploads from a form, and shows a public image', () => uploadInBrowser(doors));
 
   const skip = !canMount && 'mounting needs root and FUSE';
   test('davfs2 reads what s3fs wrote', { skip: skip || isOnce }, () =>

@@ -30,14 +30,15 @@ export async function startDoorCluster(memberCount = 3): Promise<DoorCluster> {
   const directory = mkdtempSync(join(tmpdir(), 'synod-doors-'));
   const passphraseFile = join(directory, 'passphrase');
   writeFileSync(passphraseFile, randomBytes(32).toString('hex'), { mode: 0o600 });
-  const clients = (await freePorts(2 * memberCount)).map((port) => new DoorClient(port));
-  const [s3, dav] = [clients.slice(0, memberCount), clients.slice(memberCount)];
+  const clients = (await freePorts(3 * memberCount)).map((port) => new DoorClient(port));
+  const [s3, dav, sqs] = [clients.splice(0, memberCount), clients.splice(0, memberCount), clients];
   const cluster = await Cluster.start({
     memberCount,
     extraFlags: [`--access-key-file=${passphraseFile}`],
     flagsOf: (place) => [
       `--listen-s3-urls=http://${s3[place]!.host}`,
       `--listen-webdav-urls=http://${dav[place]!.host}`,
+      `--listen-sqs-urls=http://${sqs[place]!.host}`,
     ],
   });
   const destroy = async (): Promise<void> => {
@@ -52,6 +53,8 @@ export async function startDoorCluster(memberCount = 3): Promise<DoorCluster> {
       PATH: process.env['PATH'],
       HOME: directory,
       AWS_ENDPOINT_URL: `http://${s3[0]!.host}`,
+      AWS_ENDPOINT_URL_SQS: `http://${sqs[0]!.host}`,
+      AWS_ENDPOINT_URL_SNS: `http://${sqs[0]!.host}`,
       AWS_ACCESS_KEY_ID: key.id,
       AWS_SECRET_ACCESS_KEY: key.secret,
       AWS_DEFAULT_REGION: 'us-east-1',

@@ -17,6 +17,7 @@ const RCLONE = 'github.com/rclone/rclone@v1.76.0';
 export const SUITES: SuiteFolder = {
   suites: {
     clients: { name: 'doors-clients', isSample: true, install: installClients },
+    events: { name: 'file-events', isSample: true },
     faults: { name: 'file-faults', isSample: true },
     rclone: { name: 'doors-rclone', isLong: true, install: buildRcloneTests },
   },
@@ -28,7 +29,13 @@ function installClients(): void {
     [existsSync('/usr/sbin/mount.davfs'), 'davfs2'],
   ]);
   installNpmClients('@aws-sdk/client-s3', '@aws-sdk/lib-storage', '@aws-sdk/s3-request-presigner');
-  installWithPip(pythonPackages('files'), ['awscrt==0.38.3', 'boto3==1.45.8']);
+  installWithPip(pythonPackages('files'), [
+    'django-storages==1.14.6',
+    'awscrt==0.38.3',
+    'boto3==1.45.8',
+    'django==5.2.20',
+    'requests==2.34.2',
+  ]);
 }
 
 /** rclone's suites for its S3 and WebDAV backends, as the programs `s3.test` and `webdav.test`. */

@@ -54,11 +54,7 @@ export class SignatureCheck {
     const refusal = refusalOfTime(signature, nowMs) ?? this.refusalOfScope(request, signature);
     if (refusal !== undefined) return refusal;
     const key = this.signingKeyOf(accessKey, signature.scope);
-    if (key === undefined)
-      return {
-        code: 'sealed',
-        message: `This member cannot decrypt the access key ${accessKey.id}. Give all members the same --access-key-file.`,
-      };
+    if (key === undefined) return sealedRefusal(accessKey.id);
     if (isSignedWith(key, request, signature)) return accessKey;
     return {
       code: 'mismatch',
@@ -94,6 +90,13 @@ export class SignatureCheck {
     this.derived.set(accessKey, { scope, key });
     return key;
   }
+}
+
+export function sealedRefusal(keyId: string): SignatureRefusal {
+  return {
+    code: 'sealed',
+    message: `This member cannot decrypt the access key ${keyId}. Give all members the same --access-key-file.`,
+  };
 }
 
 function refusalOfTime(

@@ -5,6 +5,8 @@ import type { BackendReplacement, StateModule } from '@synod/coordination';
 export interface BackupShare {
   /** The names of its groups that it can give now. */
   groups(): readonly string[];
+  /** Stops what it hands to other capabilities, until `capture`. No share is prepared before all are quiet. */
+  quiet?(): Promise<void>;
   /** Catches up with its groups. Resolves to the names of those in which no quorum answers. */
   prepare(): Promise<readonly string[]>;
   /** Why this moment does not suit. It is asked again until there is no reason. */

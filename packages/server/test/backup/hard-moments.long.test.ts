@@ -20,7 +20,7 @@ import { persistently, until } from '@synod/network/test/until.ts';
 import type { BegunBackup } from '../../src/backup/repository/backup-feed.ts';
 import { BackupRepository } from '../../src/backup/repository/repository.ts';
 import { DirectoryTarget } from '../../src/backup/targets/directory-target.ts';
-import { BlobHolds } from '../../src/capabilities/files/backup/blob-holds.ts';
+import { BackupHolds } from '../../src/capabilities/files/core/backup-holds.ts';
 import { QueueBackup } from '../../src/capabilities/queues/queue-backup.ts';
 import type { HostedGroups } from '../../src/groups/hosted-groups.ts';
 import type { Host } from '../../src/host/host.ts';
@@ -160,7 +160,7 @@ test('members that lack something', async (t) => {
     const call = (action: string, input: object) =>
       hosts.get('m1')!.calls.call({ service: 'backup', action, input, caller: undefined });
     const { session } = (await call('begin', {})) as BegunBackup;
-    const asked = t.mock.getter(BlobHolds.prototype, 'isHeld');
+    const asked = t.mock.getter(BackupHolds.prototype, 'isHeld');
     await s3At(first).ok('DELETE /gone/a');
     assert.equal((await synod(first, 'files empty-trash gone')).code, 0);
     const blobCount = () => cluster.members.flatMap(blobsAt).length;

@@ -5,7 +5,7 @@ import { blobName, blobNamed } from '@synod/coordination/files/blobs/blob-format
 import { blobPath } from '@synod/coordination/files/blobs/blob-shelf.ts';
 import type { BlobFacts, BlobId } from '@synod/coordination/files/model/blob-upkeep.ts';
 import type { WrittenBody } from '@synod/coordination/files/model/file-values.ts';
-import { REVISED_IN } from '@synod/coordination/files/model/limits.ts';
+import { WEB_SINCE } from '@synod/coordination/files/model/limits.ts';
 import {
   type FilesCommand,
   type FilesResult,
@@ -13,6 +13,7 @@ import {
 } from '@synod/coordination/files/state/files-state.ts';
 import { UNMETERED } from '@synod/coordination/state/apply-meter.ts';
 import { require } from '../model/rule-broken.ts';
+import { EventChecker } from './event-checker.ts';
 import { type KnownChange, ReferenceNames } from './reference-names.ts';
 import { auditRows } from './row-audit.ts';
 import type { SimulatedBlobDisk } from './simulated-blob-disk.ts';
@@ -21,8 +22,9 @@ const AUDIT_INTERVAL_ENTRIES = 16;
 
 export class FileChecker {
   /** The state at the end of the committed log. */
-  readonly head = new FilesState(new MemoryBackend((job) => job()), { current: REVISED_IN });
+  readonly head = new FilesState(new MemoryBackend((job) => job()), { current: WEB_SINCE });
   readonly names = new ReferenceNames();
+  readonly events = new EventChecker();
   /** By the tokens that their keepers have drawn. */
   readonly disks = new Map<string, SimulatedBlobDisk>();
   /** The highest revision that a client has seen. */
@@ -37,7 +39,8 @@ export class FileChecker {
       command,
     );
     if (result.kind === 'filesRefused') return result;
-    this.names.apply(index, change);
+    this.events.expect(this.names.apply(index, change));
+    if (change.kind === 'setEventRules') this.events.watched.add(change.input.bucket);
     if (change.kind === 'put') this.checkBody(change.input.body);
     for (const blob of before) this.checkStep(change, blob);
     if (change.kind === 'move' || index % AUDIT_INTERVAL_ENTRIES === 0) auditRows(tables);

@@ -7,6 +7,7 @@ import type { FilePlace, ListedName } from '@synod/coordination/files/model/file
 import { require } from '../model/rule-broken.ts';
 import type { SeededRandom } from '../random/seeded-random.ts';
 import { drawChange, drawListing, drawPlace, SIMULATED_BUCKETS } from './drawn-changes.ts';
+import { SIMULATED_RULES } from './event-checker.ts';
 import type { FileChecker } from './file-checker.ts';
 import { describeEntry } from './reference-names.ts';
 
@@ -34,7 +35,13 @@ export class FileClient {
       this.page,
       this.meddle,
     ];
-    for (const bucket of SIMULATED_BUCKETS) await keeper.change('createBucket', bucket).catch(ignoreRefusal);
+    for (const bucket of SIMULATED_BUCKETS) {
+      await keeper.change('createBucket', bucket).catch(ignoreRefusal);
+      if (!this.checker.events.watched.has(bucket.bucket))
+        await keeper
+          .change('setEventRules', { bucket: bucket.bucket, rules: SIMULATED_RULES })
+          .catch(ignoreRefusal);
+    }
     while (!isOver()) {
       await random.pick(acts).call(this).catch(ignoreRefusal);
       await keeper.life.ports.sleep(random.skewed(1, 400));

@@ -2,11 +2,13 @@
 
 import type { CoordinationMember } from '@synod/coordination';
 import type { BlobKeeper } from '@synod/coordination/files/blobs/blob-keeper.ts';
+import type { EventCourier } from '@synod/coordination/files/event-courier.ts';
 import type { FilesState } from '@synod/coordination/files/state/files-state.ts';
 import type { Mutant } from '../members/mutant.ts';
 
 export interface FileMutant extends Mutant {
   readonly state?: (state: FilesState) => void;
+  readonly courier?: (courier: EventCourier) => void;
   readonly keeper?: (keeper: BlobKeeper, member: CoordinationMember) => void;
 }
 
@@ -154,6 +156,30 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
     of: 'F15',
     what: 'a folder may be moved below itself',
     state: ({ moves }) => plant(moves, 'checkApart', () => () => {}),
+  },
+  {
+    name: 'unanswered-events-count-as-brought',
+    of: 'F18',
+    what: 'events are done although their target has not answered',
+    courier: ({ ports }) =>
+      plant(ports, 'deliver', (deliver) => (target, batch) => deliver(target, batch).then(() => undefined)),
+  },
+  {
+    name: 'new-leader-renames-events',
+    of: 'F18',
+    what: 'a leader brings the open batch of another under its own name',
+    courier: ({ ports }) =>
+      plant(
+        ports,
+        'deliver',
+        (deliver) => (target, batch) => deliver(target, { ...batch, source: ports.source }),
+      ),
+  },
+  {
+    name: 'folders-without-events',
+    of: 'F18',
+    what: 'a folder that is renamed or removed as one name makes no events',
+    state: ({ store }) => plant(store.events, 'watches', () => () => false),
   },
   {
     name: 'zones-not-told',

@@ -86,6 +86,7 @@ export class FileWorld implements KeeperSurroundings {
     await this.advance(WINDING_DOWN_MS);
     await this.demand(() => this.unrest());
     await this.demand(() => this.blobInOneZone(), 'W7');
+    await this.demand(() => checker.events.missing(), 'F18');
     let isRead = false;
     const { keeper } = this.keepers.find(({ disk }) => disk !== undefined)!;
     this.watch(

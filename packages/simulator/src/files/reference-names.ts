@@ -9,6 +9,11 @@ export type KnownChange = {
   [Kind in keyof StoreChanges]: { kind: Kind; input: ChangeInput<Kind> };
 }[keyof StoreChanges];
 
+export interface NameChange extends FilePlace {
+  /** Undefined: the file was removed. */
+  readonly etag: string | undefined;
+}
+
 type Names = Map<string, string>;
 
 const pathOf = ({ bucket, key }: FilePlace): string => `${bucket}/${key}`;
@@ -21,23 +26,42 @@ export class ReferenceNames {
   /** The ETags of all puts that took effect. */
   readonly written = new Set<string>();
 
-  /** Follows a change that the store has accepted. */
-  apply(revision: number, { kind, input }: KnownChange): void {
+  /** Follows a change that the store has accepted. @returns the files that it has written and removed */
+  apply(revision: number, { kind, input }: KnownChange): NameChange[] {
     const names = new Map(this.at(revision));
+    const changes: NameChange[] = [];
+    const write = (place: FilePlace, etag: string): void => {
+      names.set(pathOf(place), etag);
+      changes.push({ ...place, etag });
+    };
+    const remove = ({ bucket, key }: FilePlace, isFolder: boolean): Names => {
+      const taken = take(names, { bucket, key }, isFolder);
+      for (const rest of taken.keys()) changes.push({ bucket, key: key + rest, etag: undefined });
+      return taken;
+    };
     if (kind === 'put') {
-      names.set(pathOf(input), input.etag);
+      write(input, input.etag);
       this.written.add(input.etag);
-    } else if (kind === 'remove') for (const { key } of input.files) names.delete(`${input.bucket}/${key}`);
-    else if (kind === 'removeFolder') take(names, input, true);
+    } else if (kind === 'remove')
+      for (const { key } of input.files) {
+        const { bucket } = input;
+        // With versions, a key that is not there gets a delete marker too.
+        if (names.delete(`${bucket}/${key}`) || bucket === 'versioned')
+          changes.push({ bucket, key, etag: undefined });
+      }
+    else if (kind === 'removeFolder') remove(input, true);
     else if (kind === 'move' || kind === 'copy') {
       const { from, to, at, isFolder = false } = input as CopyFiles;
-      const source =
-        kind === 'move' ? names : new Map(this.at(at && 'revision' in at ? at.revision : revision));
-      const content = take(source, from, isFolder);
-      take(names, to, isFolder);
-      for (const [rest, etag] of content) if (to.key + rest !== '') names.set(pathOf(to) + rest, etag);
-    } else return;
+      const content =
+        kind === 'move'
+          ? remove(from, isFolder)
+          : take(new Map(this.at(at && 'revision' in at ? at.revision : revision)), from, isFolder);
+      if (isFolder) remove(to, true);
+      for (const [rest, etag] of content)
+        if (to.key + rest !== '') write({ bucket: to.bucket, key: to.key + rest }, etag);
+    } else return [];
     this.revisions.push({ revision, names });
+    return changes;
   }
 
   at(revision: number): ReadonlyMap<string, string> {

@@ -3,6 +3,7 @@ import { crc32c } from '@synod/consensus';
 import type { CoordinationMember } from '@synod/coordination';
 import { BlobKeeper } from '@synod/coordination/files/blobs/blob-keeper.ts';
 import type { BlobAnswer, BlobRequest, KeeperPorts } from '@synod/coordination/files/blobs/keeper-ports.ts';
+import { EventCourier } from '@synod/coordination/files/event-courier.ts';
 import { FileService } from '@synod/coordination/files/file-service.ts';
 import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.ts';
 import { FileRefusal, ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
@@ -102,7 +103,36 @@ export class SimulatedKeeper {
     around.mutant?.keeper?.(keeper, life);
     this.opened = keeper;
     const client = () => new FileClient(keeper, around.checker, around.random).run(() => around.isCalm);
-    await Promise.all([keeper.run(), client(), client()]);
+    await Promise.all([keeper.run(), client(), client(), this.bringEvents(life, ports)]);
+  }
+
+  /** A call to a target may fail before or after its effect, or take effect much later. */
+  private async bringEvents(life: CoordinationMember, { state, sleep }: KeeperPorts): Promise<void> {
+    const { around, member } = this;
+    const { random, checker, world } = around;
+    const courier = new EventCourier({
+      state,
+      sleep,
+      source: `${member.id} ${world.queue.nowMs}`,
+      isLeader: () => life.knownLeader === member.id,
+      deliver: async (target, batch) => {
+        await sleep(this.drawDelayMs());
+        if (around.isCalm || random.chance(0.8)) {
+          checker.events.deliver(target, batch);
+          return await sleep(this.drawDelayMs()).then(() => undefined);
+        }
+        if (random.chance(0.5))
+          world.queue.after(random.below(3000), () => checker.events.deliver(target, batch));
+        return { isMissing: false, reason: 'no answer' };
+      },
+      dropped: () => {},
+      timeOfDayMs: () => 0,
+    });
+    around.mutant?.courier?.(courier);
+    for (;;) {
+      around.watch(courier.round());
+      await sleep(TUNING.roundMs);
+    }
   }
 
   private ports(life: CoordinationMember, disk: SimulatedBlobDisk): KeeperPorts {

@@ -23,7 +23,11 @@ export const filesWorld: WorldKind = {
     return {
       world: files.world,
       run: () => files.run(),
-      tally: () => ({ operations: files.checker.names.written.size, ...files.struck }),
+      tally: () => ({
+        operations: files.checker.names.written.size,
+        events: files.checker.events.arrived,
+        ...files.struck,
+      }),
     };
   },
 };

@@ -3,14 +3,16 @@ import { testWorld } from '../world-tests.ts';
 
 testWorld({
   name: 'files',
-  rules: 'F1 to F15 and W7',
-  cases: [],
+  rules: 'F1 to F15, F18 and W7',
+  cases: ['events'],
   shortSeeds: [1],
   longSeeds: 6,
   knownSeeds: {
     'copy-counts-for-any-plan': 5,
     'blob-jobs-side-by-side': 2,
-    'floor-never-rises': 2,
+    'bad-copy-deleted': 2,
+    'page-skips-keys': 2,
+    'new-leader-renames-events': 2,
     'block-checksums-ignored': 2,
     'zones-not-told': 6,
   },

@@ -1,4 +1,5 @@
 /** What the blob keepers of the members ask of the replicated state, and tell it. */
+import type { EventBacklog, EventBatch } from './bucket-events.ts';
 import type { FileChanges } from './file-changes.ts';
 import type { FileQuestions } from './file-questions.ts';
 
@@ -81,6 +82,12 @@ export interface UpkeepChanges {
   dropCopies(change: BlobsAtDisk): void;
   /** Ends a batch of what has expired. */
   sweep(change: object): void;
+  /** Removes the target's batch if it ends with the sequence `done`, and gives the one that is due. A new one gets this `source`. */
+  takeEvents(change: {
+    readonly target: string;
+    readonly source: string;
+    readonly done: number;
+  }): EventBatch | undefined;
 }
 
 export interface BlobBatch {
@@ -110,6 +117,7 @@ export interface UpkeepQuestions {
   /** The blobs that have lost a holder since this was last asked at this member. Undefined: any may have. */
   released(question: object): BlobId[] | undefined;
   isSweepDue(question: object): boolean;
+  eventBacklogs(question: object): EventBacklog[];
   /** About how much room `emptyTrash` with this `untilMs` would give. It ends after a page, or at `bytesMax`. */
   trashWeight(question: {
     readonly bucket: string;

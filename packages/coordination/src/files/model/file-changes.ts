@@ -1,4 +1,5 @@
 /** The changes that users of the file store ask for. Each is one log entry, and takes effect wholly or not at all (F11). */
+import type { EventRule } from './bucket-events.ts';
 import type {
   AttributePatch,
   BucketSnapshot,
@@ -104,10 +105,16 @@ export interface LockPlace extends FilePlace {
 export interface FileChanges {
   createBucket(change: BucketSettings): void;
   configureBucket(change: BucketSettings): void;
+  /** Replaces the bucket's rules. Events that wait are still delivered. */
+  setEventRules(
+    change: Pick<BucketSettings, 'bucket' | 'patch'> & { readonly rules: readonly EventRule[] },
+  ): void;
   /** Also ends its uploads, and gives up its trash. */
   deleteBucket(change: { readonly bucket: string }): void;
 
   put(change: PutFile): FileWritten & { readonly file: StoredFile };
+  /** As `put`, with the event of an upload from a form. */
+  post(change: PutFile): FileWritten & { readonly file: StoredFile };
   /** Makes no new version, and keeps ETag and time. With `asMount`, a folder without a marker gets one. */
   patch(
     change: FileTarget &

@@ -28,6 +28,8 @@ const EXPLANATIONS = {
   quotaExceeded: "the bucket's quota is used up; delete files or raise the quota",
   noSpace:
     'too few disks have room above --min-free-bytes and --files-reserve-bytes, or --quota-backend-bytes is reached; delete files and empty the trash, or add space',
+  eventsWaiting:
+    "too many events wait for this target; see `synod health`, or take it out of the bucket's notification",
   unavailable:
     'too few members can be reached, or the alarm CORRUPT names this one; try again, or at another member',
   outcomeUnknown: 'the cluster did not answer in time, and the change may have taken effect',

@@ -8,6 +8,9 @@ export const DAY_MS = 24 * 60 * MINUTE_MS;
 /** The cluster version from which the rules that ask `isRevised` hold. */
 export const REVISED_IN = 4;
 
+/** The cluster version from which buckets have events and public files. */
+export const WEB_SINCE = 5;
+
 export const KEY_BYTES_MAX = 1024;
 /** Characters of all names and values of a file or bucket. */
 export const ATTRIBUTES_LENGTH_MAX = 64 * 1024;
@@ -36,6 +39,11 @@ export const PAGE_ATTRIBUTES_LENGTH_MAX = 2 * MIB;
 export const QUESTION_ROWS_MAX = 2000;
 /** Rows or blobs that one command of upkeep changes. */
 export const BATCH_MAX = 256;
+
+export const EVENT_RULES_MAX = 100;
+/** While this many events wait for a target, changes that its rules cover are refused. */
+export const WAITING_EVENTS_MAX = 100_000;
+export const BATCH_EVENTS_MAX = 100;
 
 export const COPIES = 3;
 export const RECEIPTS = 2;

@@ -13,7 +13,7 @@ import type { ChangeInput, StoreChanges } from '../model/blob-upkeep.ts';
 import type { FileRemoval, FileTarget } from '../model/file-changes.ts';
 import type { PastMoment, WrittenBlob, WrittenBody } from '../model/file-values.ts';
 import { ATTRIBUTES, namedValues } from './file-attributes.ts';
-import { BLOB_ID, OWN_BYTES } from './file-tables.ts';
+import { BLOB_ID, EVENT_RULES, OWN_BYTES } from './file-tables.ts';
 
 const MOMENT_KIND = oneOf('revision', 'timeMs', 'snapshot');
 const MOMENT: FieldCodec<PastMoment> = {
@@ -48,6 +48,7 @@ const PLACE = { bucket: TEXT, key: TEXT };
 const CONDITION = { ifMatch: ANY_TEXTS, ifNoneMatch: ANY_TEXTS, ifRevision: optional(COUNT) };
 const MANNER = { asMount: optional(FLAG), lockTokens: ANY_TEXTS, user: ANY_TEXT };
 const EDIT = { ...PLACE, ...CONDITION, ...MANNER };
+const PUT = { ...EDIT, body: BODY, etag: TEXT, attributes: ATTRIBUTES, keepsAttributes: ANY_TEXT };
 const TARGET = fieldsOf<FileTarget>({ ...PLACE, ...CONDITION });
 const MOVE = { ...MANNER, from: TARGET, to: TARGET, isFolder: optional(FLAG) };
 const REMOVAL = fieldsOf<FileRemoval>({ key: TEXT, versionId: ANY_TEXT, ...CONDITION });
@@ -75,7 +76,7 @@ const FORMATS: {
   createBucket: [160, SETTINGS],
   configureBucket: [161, SETTINGS],
   deleteBucket: [162, { bucket: TEXT }],
-  put: [163, { ...EDIT, body: BODY, etag: TEXT, attributes: ATTRIBUTES, keepsAttributes: ANY_TEXT }],
+  put: [163, PUT],
   patch: [164, { ...EDIT, versionId: ANY_TEXT, patch: PATCH }],
   remove: [165, { ...MANNER, bucket: TEXT, files: listOf(REMOVAL) }],
   removeFolder: [166, { ...PLACE, ...MANNER }],
@@ -106,6 +107,9 @@ const FORMATS: {
   dropCopies: [185, COPIES],
   sweep: [186, {}],
   purge: [187, PLACE],
+  setEventRules: [188, { bucket: TEXT, patch: optional(PATCH), rules: EVENT_RULES }],
+  takeEvents: [189, { target: TEXT, source: TEXT, done: COUNT }],
+  post: [190, PUT],
 };
 
 export interface ChangeCodec {

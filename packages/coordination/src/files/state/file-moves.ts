@@ -1,6 +1,7 @@
 /**
  * Moves, copies and removals of files and whole folders. Without versioning, moving a folder within its bucket or
- * removing it changes one name. Otherwise each file is written or removed, still in one revision (F11).
+ * removing it changes one name. Otherwise each file is written or removed, still in one revision (F11). Either way
+ * each file has its events.
  */
 import type { ChangeInput } from '../model/blob-upkeep.ts';
 import type { CopyFiles, FileWritten, MoveFiles } from '../model/file-changes.ts';
@@ -85,7 +86,7 @@ export class FileMoves {
   *copy(stamp: ChangeStamp, change: CopyFiles): RowSteps<FileWritten> {
     const from = this.subject(stamp, change.from, change.isFolder);
     const to = this.subject(stamp, change.to, change.isFolder);
-    if (this.undelete(from, to, change)) return { file: undefined, hasReplaced: false };
+    if (yield* this.undelete(from, to, change)) return { file: undefined, hasReplaced: false };
     const content = yield* this.copiedContent(from, change);
     if (change.at === undefined && (from.isFolder || change.asMount))
       this.checkApart(from, this.namesOf(to, change));
@@ -100,7 +101,7 @@ export class FileMoves {
   }
 
   /** Gives a removed folder of any size a free name in its bucket again. @returns false if the copy is no such case */
-  private undelete(from: Subject, to: Subject, change: CopyFiles): boolean {
+  private *undelete(from: Subject, to: Subject, change: CopyFiles): RowSteps<boolean> {
     const { tree, buckets } = this.store;
     const { bucket } = from.edit;
     const at = buckets.revisionAt(bucket, change.at);
@@ -115,8 +116,10 @@ export class FileMoves {
     const { bytes, longest } = tree.sums(row);
     if (to.key.length + longest > KEY_BYTES_MAX) throw new FileRefusal('keyTooLong');
     buckets.checkQuota(bucket, bytes);
+    this.checkAnnounceable(to, tree.sums(row).files);
     tree.takeFromTrash(row.folder);
     tree.set(to.edit, folderPath(to.key), row, 'hidden');
+    yield* this.announce(to, 'created');
     return true;
   }
 
@@ -156,14 +159,28 @@ export class FileMoves {
     return replaced;
   }
 
-  private checkRemovable({ edit: { bucket }, key, isFolder }: Subject): void {
+  private checkRemovable(subject: Subject): void {
+    if (!subject.isFolder) return;
     const { tree } = this.store;
-    if (
-      isFolder &&
-      bucket.versioning !== 'off' &&
-      tree.sums(tree.folder(bucket, key)).files > FOLDER_FILES_MAX
-    )
-      throw tooManyFiles();
+    const { bucket } = subject.edit;
+    const { files } = tree.sums(tree.folder(bucket, subject.key));
+    if (bucket.versioning !== 'off' && files > FOLDER_FILES_MAX) throw tooManyFiles();
+    this.checkAnnounceable(subject, files);
+  }
+
+  private checkAnnounceable({ edit, key }: Subject, files: number): void {
+    if (files > FOLDER_FILES_MAX && this.store.events.watches(edit, key)) throw tooManyFiles();
+  }
+
+  /** Makes the events of a folder that comes or goes as one name. */
+  private *announce({ edit, key: prefix }: Subject, what: 'created' | 'removed'): RowSteps {
+    const { tree, events } = this.store;
+    if (!events.watches(edit, prefix)) return;
+    for (const { key, row } of tree.walk(edit.bucket, { prefix, from: prefix })) {
+      if (what === 'removed') events.removed(edit, key);
+      else events.created(edit, key, { size: row?.file?.size, etag: row?.file?.etag, versionId: undefined });
+      yield;
+    }
   }
 
   private checkRoom(to: Subject, content: Content, replaced: readonly Subject[]): void {
@@ -231,8 +248,11 @@ export class FileMoves {
     const { tree } = this.store;
     const row = tree.folder(from.edit.bucket, from.key);
     if (to.key.length + tree.sums(row).longest > KEY_BYTES_MAX) throw new FileRefusal('keyTooLong');
+    for (const subject of [from, to]) this.checkAnnounceable(subject, tree.sums(row).files);
     yield* this.clear(to, replaced);
     tree.set(to.edit, folderPath(to.key), row, 'hidden');
+    yield* this.announce(to, 'created');
+    yield* this.announce(from, 'removed');
     tree.set(from.edit, folderPath(from.key), undefined, 'hidden');
   }
 
@@ -264,11 +284,14 @@ export class FileMoves {
     }
   }
 
-  private *remove({ edit, key: prefix, isFolder }: Subject): RowSteps {
+  private *remove(subject: Subject): RowSteps {
+    const { edit, key: prefix, isFolder } = subject;
     const { tree, versions } = this.store;
     if (!isFolder) versions.remove(edit, prefix);
-    else if (edit.bucket.versioning === 'off') tree.set(edit, folderPath(prefix), undefined, 'trashed');
-    else
+    else if (edit.bucket.versioning === 'off') {
+      yield* this.announce(subject, 'removed');
+      tree.set(edit, folderPath(prefix), undefined, 'trashed');
+    } else
       for (const { key } of tree.walk(edit.bucket, { prefix, from: prefix })) {
         versions.remove(edit, key);
         yield;

@@ -5,6 +5,7 @@ import { FileRefusal } from '../model/file-refusal.ts';
 import { fileKey } from './file-edits.ts';
 import type { RowSteps } from './file-parts.ts';
 import { type BucketEdit, endOf, type NameRow, type TrashRow } from './file-tables.ts';
+import { versionIdOf } from './file-versions.ts';
 import { filePath, type NamePath } from './name-tree.ts';
 import { endedKey, numberKey } from './row-keys.ts';
 import type { FileStoreParts } from './store-parts.ts';
@@ -29,16 +30,21 @@ export class FilePurge {
   }
 
   *run(name: string): RowSteps<ChangeOutput<'purge'>> {
-    const { tables, tree, versions, locks } = this.store;
+    const { tables, tree, versions, locks, events } = this.store;
     const { edit } = this;
     const { bucket } = edit;
     const key = fileKey(name);
     locks.check(edit, key, 'name', {});
     for (const [, { file }] of tables.versions.scan(numberKey(bucket.id) + endedKey(key))) {
       this.release(versions.take(bucket, key, file));
+      events.removed(edit, key, versionIdOf(file));
       yield;
     }
-    if (tree.file(bucket, key) !== undefined) tree.set(edit, filePath(key), undefined, 'hidden');
+    const current = tree.file(bucket, key);
+    if (current !== undefined) {
+      tree.set(edit, filePath(key), undefined, 'hidden');
+      events.removed(edit, key, versionIdOf(current));
+    }
     for (const [, row] of tables.trash.scan(numberKey(bucket.id))) {
       if (row.ownedFolder !== 0) this.owners.set(row.ownedFolder, row);
       yield;

@@ -13,6 +13,7 @@ import {
   TEXT,
 } from '../../state/field-codec.ts';
 import type { BlobFacts, BlobId, BlobJoin, BlobPlacement, DiskFacts } from '../model/blob-upkeep.ts';
+import { type BucketEvent, EVENT_NAMES, type EventRule } from '../model/bucket-events.ts';
 import type {
   BucketFacts,
   BucketSnapshot,
@@ -80,6 +81,13 @@ export interface VersionRow {
 export interface DiskRow extends DiskFacts {
   readonly token: string;
   readonly run: string;
+}
+
+export interface EventStreamRow {
+  readonly waiting: number;
+  /** The source of the current batch, and the sequence of its last event. 0: there is no batch. */
+  readonly source: string;
+  readonly batchEnd: number;
 }
 
 export type BlobRow = Omit<BlobFacts, keyof BlobId>;
@@ -169,6 +177,21 @@ const PLACEMENT = fieldsOf<BlobPlacement>({
 });
 const UPLOAD = fieldsOf<OpenUpload>({ key: TEXT, uploadId: TEXT, createdMs: COUNT, attributes: ATTRIBUTES });
 const UPLOADED = fieldsOf<UploadedPart>({ ...PART, number: COUNT, etag: TEXT, modifiedMs: COUNT });
+const EVENT_NAME = oneOf(...EVENT_NAMES);
+export const EVENT_RULES = listOf(
+  fieldsOf<EventRule>({ id: TEXT, target: TEXT, names: listOf(EVENT_NAME), prefix: TEXT, suffix: TEXT }),
+);
+const EVENT = fieldsOf<BucketEvent>({
+  sequence: COUNT,
+  name: EVENT_NAME,
+  rule: TEXT,
+  timeMs: COUNT,
+  bucket: TEXT,
+  key: TEXT,
+  size: optional(COUNT),
+  etag: optional(TEXT),
+  versionId: optional(TEXT),
+});
 
 /** The comment of each table names the pieces of its keys. */
 const TABLES = {
@@ -230,6 +253,12 @@ const TABLES = {
   recentMoves: [91, TEXT],
   /** Folder that lies in the trash as it was removed → its key in `trash`. */
   wholeFolders: [92, LATIN1],
+  /** Name of the bucket. */
+  eventRules: [93, EVENT_RULES],
+  /** Target for which events wait. */
+  eventStreams: [94, fieldsOf<EventStreamRow>({ waiting: COUNT, source: TEXT, batchEnd: COUNT })],
+  /** Ended target, sequence. */
+  events: [95, EVENT],
 } as const;
 
 export const FILE_TABLE_NUMBERS: readonly number[] = Object.values(TABLES).map(([number]) => number);

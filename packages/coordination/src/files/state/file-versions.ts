@@ -11,6 +11,7 @@ import {
   type StoredFile,
 } from '../model/file-values.ts';
 import type { FileBuckets } from './file-buckets.ts';
+import type { FileEvents } from './file-events.ts';
 import type { FileParts } from './file-parts.ts';
 import {
   type BucketEdit,
@@ -57,6 +58,7 @@ interface VersionNeeds {
   readonly tree: NameTree;
   readonly parts: FileParts;
   readonly buckets: FileBuckets;
+  readonly events: FileEvents;
   readonly isRevised: () => boolean;
 }
 
@@ -91,6 +93,7 @@ export class FileVersions {
     this.supersede(edit, key, fate);
     const file = this.newVersion(edit, content);
     this.store.tree.set(edit, filePath(key), { folder: 0, file }, fate);
+    this.store.events.created(edit, key, { size: file.size, etag: file.etag, versionId: versionIdOf(file) });
     return file;
   }
 
@@ -109,13 +112,17 @@ export class FileVersions {
   }
 
   remove(edit: BucketEdit, key: ByteText, fate: NameFate = 'trashed'): FileRemoved {
-    const { tree } = this.store;
+    const { tree, events } = this.store;
     const outcome = tree.file(edit.bucket, key) === undefined ? 'absent' : 'removed';
     this.supersede(edit, key, 'trashed');
     if (outcome === 'removed') tree.set(edit, filePath(key), undefined, fate);
-    if (edit.bucket.versioning === 'off') return { outcome, isDeleteMarker: false, versionId: undefined };
+    if (edit.bucket.versioning === 'off') {
+      if (outcome === 'removed') events.removed(edit, key);
+      return { outcome, isDeleteMarker: false, versionId: undefined };
+    }
     const file = this.newVersion(edit, EMPTY_CONTENT);
     this.keep(edit.bucket, key, { isDeleteMarker: true, file });
+    events.removed(edit, key, versionIdOf(file), true);
     return { outcome, isDeleteMarker: true, versionId: versionIdOf(file) };
   }
 
@@ -133,6 +140,7 @@ export class FileVersions {
     const latest = tree.file(bucket, key) === undefined ? this.find(bucket, key) : undefined;
     if (latest?.isDeleteMarker === false)
       tree.set(edit, filePath(key), { folder: 0, file: this.take(bucket, key, latest.file) }, 'hidden');
+    this.store.events.removed(edit, key, versionId);
     return { outcome: 'removed', isDeleteMarker: version.isDeleteMarker, versionId };
   }
 

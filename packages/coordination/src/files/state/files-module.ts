@@ -6,7 +6,7 @@ import type { StateModule } from '../../state/state-module.ts';
 import { versionsModule } from '../../versions/versions-module.ts';
 import type { ChangeInput, StoreChanges } from '../model/blob-upkeep.ts';
 import { FileRefusal } from '../model/file-refusal.ts';
-import { REVISED_IN } from '../model/limits.ts';
+import { REVISED_IN, WEB_SINCE } from '../model/limits.ts';
 import { CHANGE_CODECS } from './change-codecs.ts';
 import { FILE_TABLE_NUMBERS } from './file-tables.ts';
 import { type FilesCommand, type FilesResult, FilesState } from './files-state.ts';
@@ -18,6 +18,7 @@ const BY_TAG = new Map(CHANGE_CODECS.map((codec) => [codec.tag, codec]));
 const GROWING: ReadonlySet<keyof StoreChanges> = new Set([
   'createBucket',
   'put',
+  'post',
   'patch',
   'move',
   'copy',
@@ -31,7 +32,7 @@ const ROWS_OVERHEAD_BYTES = 512;
 export const filesModule: StateModule<FilesCommand, FilesResult, FilesState> = {
   name: 'files',
   since: 3,
-  newerCommands: { purge: 4 },
+  newerCommands: { purge: 4, setEventRules: WEB_SINCE, takeEvents: WEB_SINCE, post: WEB_SINCE },
   revisedIn: REVISED_IN,
   tables: FILE_TABLE_NUMBERS.map((number) => ({ number, inNewCluster: 'kept' })),
   tags: [...BY_TAG.keys()],

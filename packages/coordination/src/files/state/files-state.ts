@@ -98,6 +98,7 @@ export class FilesState implements ModuleState<FilesCommand, FilesResult> {
   ): Generator<void, FilesResult> {
     meter.spend(KEYS_A_STEP);
     try {
+      this.store.events.begin(kind, input);
       let output: unknown = this.changers[kind](input, { revision: index, nowMs });
       if (isSteps(output)) {
         let step = output.next();
@@ -123,11 +124,19 @@ export class FilesState implements ModuleState<FilesCommand, FilesResult> {
 
   private makeChangers(): Changers {
     const { store, moves, uploads, sweep } = this;
-    const { buckets, locks, disks, ledger } = store;
+    const { buckets, locks, disks, ledger, events } = store;
     return {
       createBucket: (input, stamp) => buckets.create(stamp, input),
       configureBucket: (input) => buckets.configure(input),
-      deleteBucket: ({ bucket }) => buckets.delete(buckets.named(bucket)),
+      setEventRules(input) {
+        buckets.configure(input);
+        events.setRules(input.bucket, input.rules);
+      },
+      deleteBucket({ bucket }) {
+        buckets.delete(buckets.named(bucket));
+        events.setRules(bucket, []);
+      },
+      post: (input, stamp) => putFile(store, buckets.edit(stamp, input), input),
       put: (input, stamp) => putFile(store, buckets.edit(stamp, input), input),
       patch: (input, stamp) => patchFile(store, buckets.edit(stamp, input), input),
       remove: (input, stamp) => removeFiles(store, buckets.edit(stamp, input), input),
@@ -156,6 +165,7 @@ export class FilesState implements ModuleState<FilesCommand, FilesResult> {
         this.forBlobs(blobs, (blob) => ledger.lose(blob, disk, revision)),
       dropCopies: ({ disk, blobs }) => this.forBlobs(blobs, (blob) => ledger.drop(blob, disk)),
       sweep: (_, stamp) => sweep.sweep(stamp),
+      takeEvents: (input) => events.take(input),
     };
   }
 
@@ -190,6 +200,7 @@ export class FilesState implements ModuleState<FilesCommand, FilesResult> {
       held: (input) => ledger.held(input),
       released: () => ledger.takeReleased(),
       isSweepDue: (_, nowMs) => sweep.isDue(nowMs),
+      eventBacklogs: () => store.events.backlogs(),
       trashWeight: (input) => weighTrash(store, input),
       unreadable: (input) => listings.unreadable(input),
     };

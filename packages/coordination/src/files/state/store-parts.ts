@@ -3,6 +3,7 @@ import type { Backend } from '../../backend/backend.ts';
 import { BlobLedger } from './blob-ledger.ts';
 import { DiskRoster } from './disk-roster.ts';
 import { FileBuckets } from './file-buckets.ts';
+import { FileEvents } from './file-events.ts';
 import { FileLocks } from './file-locks.ts';
 import { FileParts } from './file-parts.ts';
 import { type FileTables, openFileTables } from './file-tables.ts';
@@ -18,6 +19,7 @@ export interface FileStoreParts {
   readonly buckets: FileBuckets;
   readonly versions: FileVersions;
   readonly locks: FileLocks;
+  readonly events: FileEvents;
   /** Whether the cluster version has reached REVISED_IN. */
   readonly isRevised: () => boolean;
 }
@@ -29,6 +31,8 @@ export function openStoreParts(backend: Backend, isRevised: () => boolean): File
   const parts = new FileParts(tables, ledger);
   const tree = new NameTree(tables, parts);
   const buckets = new FileBuckets(tables, tree, isRevised);
-  const versions = new FileVersions({ tables, tree, parts, buckets, isRevised });
-  return { tables, disks, ledger, parts, tree, buckets, versions, locks: new FileLocks(tables), isRevised };
+  const events = new FileEvents(tables);
+  const versions = new FileVersions({ tables, tree, parts, buckets, events, isRevised });
+  const locks = new FileLocks(tables);
+  return { tables, disks, ledger, parts, tree, buckets, versions, locks, events, isRevised };
 }

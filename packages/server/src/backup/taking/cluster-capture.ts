@@ -61,6 +61,7 @@ export class ClusterCapture implements BackupUnderWay {
     const catchingUp = catchUpWith(service);
     if (!this.takesStored) await this.untilOpen(shares, catchingUp);
     const closed = this.missingGroups(shares);
+    await Promise.all(shares.map(([, share]) => share.quiet?.()));
     const [hasQuorum, ...lagging] = await Promise.all([
       catchingUp,
       ...shares.map(([, share]) => share.prepare()),

@@ -4,9 +4,10 @@ import { once } from 'node:events';
 import type { MemberFacts } from '@synod/coordination';
 import { haveLastCopy, isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts';
 import { FileService } from '@synod/coordination/files/file-service.ts';
-import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+import { FileRefusal, ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
@@ -14,11 +15,14 @@ import type { GroupState } from '../../groups/groups-api.ts';
 import { failure, type HealthFinding } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { type OwnCall, OwnCallError, StaleCaller } from '../../host/own-calls.ts';
-import { BlobHolds } from './backup/blob-holds.ts';
+import { unreadiness } from '../../host/readiness.ts';
+import type { S3MemberCalls } from './api/door-api.ts';
 import { BLOBS, GROUP } from './backup/blob-record.ts';
 import { FileBackup } from './backup/file-backup.ts';
+import { BackupHolds } from './core/backup-holds.ts';
 import { BlobStreams } from './core/blob-streams.ts';
 import type { FileThreadCalls, KeeperReport, MemberThreadCalls } from './core/core-calls.ts';
+import { EventDelivery } from './core/event-delivery.ts';
 import { addStoreMetrics } from './core/store-metrics.ts';
 import type { ThreadCalls } from './core/thread-calls.ts';
 import { type DoorCalls, doorCalls } from './doors/door-calls.ts';
@@ -30,7 +34,8 @@ export class FileStoreServer implements RunningCapability {
   private readonly threadSettings: FileThreadSettings;
   private readonly served: { readonly member: MemberThreadCalls; readonly doors: DoorCalls };
   private readonly streams: BlobStreams;
-  private readonly holds: BlobHolds;
+  private readonly holds: BackupHolds;
+  private readonly events: EventDelivery;
   /** From `listen` on. One that has failed is replaced. */
   private thread: FileThread | undefined;
   private replacing: Promise<void> | undefined;
@@ -51,11 +56,18 @@ export class FileStoreServer implements RunningCapability {
       passphrases: accessKeyPassphrases,
     };
     this.threadSettings = { config, floorBytes: host.config.diskFloorBytes };
-    this.holds = new BlobHolds(host);
+    this.holds = new BackupHolds(host, 'hold-blobs');
     this.streams = new BlobStreams(host.streams, async (request) =>
       this.calls.remote.serve(this.calls.move(request)),
     );
-    this.served = { member: this.memberCalls(), doors: doorCalls(host, config) };
+    const member = this.memberCalls();
+    this.events = new EventDelivery({
+      host,
+      state: member,
+      isLeader: member.isLeader,
+      region: settings.region,
+    });
+    this.served = { member, doors: doorCalls(host, config, this.s3Calls(member)) };
     host.calls.serve('files', (call) => this.administer(call));
     addStoreMetrics(host.metrics, host.service.memberId, () => this.report);
   }
@@ -76,18 +88,22 @@ export class FileStoreServer implements RunningCapability {
 
   serve(): void {
     void this.keepGroupOpen();
+    this.events.start();
   }
 
   async health(without: readonly string[]): Promise<HealthFinding[]> {
     // The thread would not answer. With a quorum this is brief, and without one the group has a finding.
     if (this.report === undefined)
       return [failure('The file store has not opened yet.', 'If that lasts, read the log of the member.')];
-    return await this.calls.remote.findings(without);
+    return [...(await this.calls.remote.findings(without)), ...(await this.events.findings())];
   }
 
   backup(underWay: BackupUnderWay): BackupShare {
     const { host, holds, streams } = this;
-    return new FileBackup({ host, holds, streams, group: () => this.group }, underWay);
+    return new FileBackup(
+      { host, holds, eventHolds: this.events.holds, streams, group: () => this.group },
+      underWay,
+    );
   }
 
   async shutDown(): Promise<void> {
@@ -96,6 +112,7 @@ export class FileStoreServer implements RunningCapability {
 
   async stop(): Promise<void> {
     this.isStopped = true;
+    this.events.stop();
     await this.thread?.end();
   }
 
@@ -114,6 +131,7 @@ export class FileStoreServer implements RunningCapability {
       if (group === undefined || group.closing.aborted || this.isStopped) continue;
       this.group = group;
       this.state = new FileService(group.service, Date.now);
+      group.machine.state(filesModule).store.events.onEvent = this.events.wake;
       group.closing.addEventListener('abort', () => {
         this.group = undefined;
         this.state = undefined;
@@ -176,9 +194,9 @@ export class FileStoreServer implements RunningCapability {
     const { host, streams } = this;
     const state = (): FileService => this.openState();
     return {
-      ask: (kind, question) => state().ask(kind, question),
-      peek: (kind, question) => state().peek(kind, question),
-      change: (kind, change) => state().change(kind, change),
+      ask: async (kind, question) => state().ask(kind, question),
+      peek: async (kind, question) => state().peek(kind, question),
+      change: async (kind, change) => state().change(kind, change),
       call: async (member, request) => this.calls.move(await streams.call(member, request)),
       members: (isLinearizable) => this.members(isLinearizable),
       reaches: (member) => host.reaches(member),
@@ -190,6 +208,25 @@ export class FileStoreServer implements RunningCapability {
       report: (report) => {
         this.report = report;
       },
+    };
+  }
+
+  private s3Calls({ ask, peek }: MemberThreadCalls): S3MemberCalls {
+    const { host, events } = this;
+    const storeTrouble = (): Promise<string | undefined> =>
+      ask('layout', {}).then(
+        () => (this.report === undefined ? 'the file store has not opened yet' : undefined),
+        () => 'the file store is down at this member, or has no quorum',
+      );
+    return {
+      clusterVersion: () =>
+        Math.min(
+          host.clusterVersion(),
+          this.group?.machine.state(versionsModule).current ?? Number.POSITIVE_INFINITY,
+        ),
+      eventTargetRefusal: (target, user) => events.targetRefusal(target, user),
+      unreadiness: async () => (await unreadiness(host)) ?? (await storeTrouble()),
+      hasBucket: async (bucket) => (await peek('bucket', { bucket }).catch(ignoreRefusal)) !== undefined,
     };
   }
 

@@ -49,7 +49,7 @@ test('a request counts only as it was signed', async () => {
     [line, '400 AuthorizationHeaderMalformed', { authorization: 'AWS4-HMAC-SHA256 x' }],
     [line, '400 InvalidRequest', { authorization: 'AWS id:signature' }],
     [line, DENIED],
-    ['POST /team', '501 NotImplemented', { 'content-type': 'multipart/form-data; boundary=x' }],
+    ['POST /team', '400 MalformedPOSTRequest', { 'content-type': 'multipart/form-data; boundary=x' }],
   ]);
 });
 

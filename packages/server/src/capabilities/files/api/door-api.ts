@@ -9,6 +9,17 @@ export type RemoteCalls<Calls> = {
     : never;
 };
 
+/** What the door of S3 asks the member's thread. */
+export interface S3MemberCalls {
+  clusterVersion(): number;
+  /** Why the user may not send events to this queue or topic. Undefined: the user may. */
+  eventTargetRefusal(target: string, user: string): Promise<string | undefined>;
+  /** Why a load balancer should send no requests here. */
+  unreadiness(): Promise<string | undefined>;
+  /** As far as this member knows. Needs no quorum. */
+  hasBucket(bucket: string): Promise<boolean>;
+}
+
 /** What the worker thread gives to the doors. `Calls` are the doors' own functions in the member's thread. */
 export interface DoorHost<Calls> {
   /** Until the store is open, its requests wait a few seconds and are then refused as `unavailable`. */

@@ -12,15 +12,16 @@ import { catchUpWith, isStopped, storeObstacle, storePart } from '../../../backu
 import type { BackupShare, BackupUnderWay, CapturedPart, PartRun } from '../../../contract/backup.ts';
 import type { GroupState, StoredState } from '../../../groups/groups-api.ts';
 import type { Host } from '../../../host/host.ts';
+import type { BackupHolds } from '../core/backup-holds.ts';
 import type { BlobStreams } from '../core/blob-streams.ts';
-import type { BlobHolds } from './blob-holds.ts';
 import { BlobList } from './blob-list.ts';
 import { BLOB_FORMAT, BLOBS, encodeBlobHead, GROUP } from './blob-record.ts';
 
 export interface FileBackupParts {
   readonly host: Host;
   readonly group: () => GroupState | undefined;
-  readonly holds: BlobHolds;
+  readonly holds: BackupHolds;
+  readonly eventHolds: BackupHolds;
   readonly streams: BlobStreams;
 }
 
@@ -32,6 +33,7 @@ const SMALL_BYTES = 16 * 1024;
 export class FileBackup implements BackupShare {
   private readonly parts: FileBackupParts;
   private readonly underWay: BackupUnderWay;
+  private readonly captured = new AbortController();
   private stored: StoredState | undefined;
   private directory = '';
   /** The members with disks. The one that had the last block comes first. */
@@ -44,6 +46,13 @@ export class FileBackup implements BackupShare {
 
   groups(): string[] {
     return this.group === undefined ? [] : [GROUP];
+  }
+
+  async quiet(): Promise<void> {
+    const { ended } = this.underWay;
+    ended.throwIfAborted();
+    ended.addEventListener('abort', () => this.captured.abort());
+    await this.parts.eventHolds.holdUntil(this.captured.signal);
   }
 
   async prepare(): Promise<string[]> {
@@ -61,6 +70,7 @@ export class FileBackup implements BackupShare {
   }
 
   capture(): CapturedPart[] {
+    this.captured.abort();
     if (this.group === undefined) return [];
     const { service, machine } = this.group;
     const { ended } = this.underWay;

@@ -1,15 +1,16 @@
-/** What the doors call in the member's thread: accounts and metrics. */
+/** What the doors call in the member's thread: accounts, metrics, and what S3 asks. */
 import type { Host } from '../../../host/host.ts';
 import { AccountLookup, type AccountSource } from '../access/account-lookup.ts';
+import type { S3MemberCalls } from '../api/door-api.ts';
 import type { DoorConfig } from './door-config.ts';
 import { type DoorCounts, describeDoors } from './door-metrics.ts';
 
-export interface DoorCalls {
+export interface DoorCalls extends S3MemberCalls {
   readonly account: AccountSource;
   readonly counted: (counts: DoorCounts) => void;
 }
 
-export function doorCalls(host: Host, config: DoorConfig): DoorCalls {
+export function doorCalls(host: Host, config: DoorConfig, s3: S3MemberCalls): DoorCalls {
   const lookup = new AccountLookup(host, config.passphrases);
-  return { account: (claim) => lookup.find(claim), counted: describeDoors(host.metrics) };
+  return { ...s3, account: (claim) => lookup.find(claim), counted: describeDoors(host.metrics) };
 }

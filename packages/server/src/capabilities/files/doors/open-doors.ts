@@ -36,7 +36,7 @@ class ListeningDoors implements OpenDoors {
     const onHiddenName = (): number => this.counts.hiddenNames++;
     this.host = host;
     this.doors = {
-      s3: [new S3Door({ files, admission, sweeps, settings: config }), config.s3Urls],
+      s3: [new S3Door({ files, admission, sweeps, member: host.member, settings: config }), config.s3Urls],
       webdav: [new WebdavDoor({ files, admission, onHiddenName }), config.webdavUrls],
     };
     this.listeners = new Listeners({

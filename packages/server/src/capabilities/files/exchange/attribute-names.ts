@@ -22,6 +22,13 @@ export const ATTRIBUTE = {
   /** Of a bucket, each in S3's XML. */
   cors: 'cors',
   lifecycle: 'lifecycle',
+  notification: 'notification',
+  publicAccessBlock: 'public-access-block',
+  ownershipControls: 'ownership',
+  /** Of a bucket, in JSON. */
+  policy: 'policy',
+  /** The ACL public-read, as the `BUCKET/KEY` that it was given to. It does not count under another name. */
+  publicAs: 'public-as',
 } as const;
 
 /** The attributes whose names have the prefix, without it. */

@@ -26,6 +26,15 @@ export async function receiveXml(
   body: AsyncIterable<Uint8Array>,
   bytesMax = XML_BYTES_MAX,
 ): Promise<XmlElement | undefined> {
+  const text = await receiveText(body, bytesMax);
+  return text === undefined ? undefined : parseXml(text);
+}
+
+/** A document in UTF-8, or in UTF-16 with a byte order mark. Undefined if the body is empty. */
+export async function receiveText(
+  body: AsyncIterable<Uint8Array>,
+  bytesMax: number,
+): Promise<string | undefined> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   try {
@@ -41,7 +50,7 @@ export async function receiveXml(
   } finally {
     arrivingBytes -= bytes;
   }
-  return bytes === 0 ? undefined : parseXml(decode(Buffer.concat(chunks)));
+  return bytes === 0 ? undefined : decode(Buffer.concat(chunks));
 }
 
 export function parseXml(text: string): XmlElement {
@@ -105,6 +114,6 @@ function decode(bytes: Buffer): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    return refuseXml(`it is not in ${encoding}`);
+    throw new DoorRefusal('malformedXml', `The document of the request is not in ${encoding}.`);
   }
 }

@@ -4,14 +4,18 @@ import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { ATTRIBUTE } from '../exchange/attribute-names.ts';
 import { requirePresent } from '../exchange/bucket-view.ts';
 import type { Door, DoorExchange } from '../exchange/door-exchange.ts';
+import { DoorRefusal } from '../exchange/door-refusal.ts';
 import { parseXml } from '../exchange/xml-reader.ts';
 import { toXml, XML_DECLARATION, XML_HEADERS } from '../exchange/xml-writer.ts';
+import { postObject } from './operations/form-uploads.ts';
+import { answerProbe } from './operations/health-probes.ts';
 import { operationOf } from './operations/operation-list.ts';
+import { answerPublicly } from './operations/public-reads.ts';
 import type { S3Parts } from './operations/s3-call.ts';
 import { corsHeaders, readCorsRules } from './rules/cors-rules.ts';
 import { errorElements } from './wire/error-elements.ts';
 import { refuseUnsupportedHeaders } from './wire/object-headers.ts';
-import { notImplemented, S3Error, s3ErrorOf } from './wire/s3-error.ts';
+import { S3Error, s3ErrorOf } from './wire/s3-error.ts';
 import { S3Request } from './wire/s3-request.ts';
 import { S3Signers } from './wire/s3-signer.ts';
 
@@ -38,9 +42,22 @@ export class S3Door implements Door {
     const request = new S3Request(exchange, this.parts.settings.domains);
     this.requests.set(exchange, request);
     if (request.method === 'OPTIONS') return await this.answerPreflight(request);
+    if (await answerProbe(this.parts, request)) return;
     const isPageInvited = await this.invitePage(request, request.method, []);
-    // The signature of a form is in its body. Its sender must not be told that it has none.
-    if (isForm(request)) throw notImplemented('uploads from HTML forms. Use a presigned PUT');
+    if (request.isForm)
+      return await postObject(this.parts, request, (fields) =>
+        this.signers.findOfForm(request, fields, isPageInvited),
+      );
+    try {
+      await this.answerSigned(request, isPageInvited);
+    } catch (error) {
+      const isDenied = error instanceof DoorRefusal && error.code === 'denied';
+      if (!isDenied || !(await answerPublicly(this.parts, request))) throw error;
+    }
+  }
+
+  private async answerSigned(request: S3Request, isPageInvited: boolean): Promise<void> {
+    const { exchange } = request;
     const signer = await this.signers.find(request, isPageInvited);
     const operation = operationOf(request);
     exchange.operation = operation.name;
@@ -101,10 +118,4 @@ export class S3Door implements Door {
     if (allowed !== undefined) request.exchange.response.setHeaders(allowed);
     return allowed !== undefined;
   }
-}
-
-function isForm({ method, place, headers }: S3Request): boolean {
-  return (
-    method === 'POST' && place.key === '' && /^multipart\/form-data/i.test(headers.get('content-type') ?? '')
-  );
 }

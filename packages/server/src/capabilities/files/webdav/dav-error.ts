@@ -44,6 +44,7 @@ const STATUSES: Readonly<Record<FileRefusalCode | DoorRefusalCode, number>> = {
   outcomeUnknown: 503,
   unreadable: 503,
   foreignDisk: 503,
+  eventsWaiting: 503,
   denied: 403,
   malformedXml: 400,
   xmlTooLarge: 413,

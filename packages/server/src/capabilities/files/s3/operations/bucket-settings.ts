@@ -6,7 +6,7 @@ import { readLifecycleRules } from '../rules/lifecycle-rules.ts';
 import { notImplemented, S3Error, type S3ErrorCode } from '../wire/s3-error.ts';
 import { bodyOf, documentOf, type S3Call, type S3Handler } from './s3-call.ts';
 
-type SettingName = 'cors' | 'lifecycle' | 'tags';
+type SettingName = 'cors' | 'lifecycle' | 'tags' | 'policy' | 'publicAccessBlock' | 'ownershipControls';
 
 const STATUSES = { off: undefined, enabled: 'Enabled', suspended: 'Suspended' } as const;
 
@@ -70,12 +70,12 @@ export function saveSetting(
   return files.change('configureBucket', { bucket: place.bucket, patch: { [ATTRIBUTE[name]]: text } });
 }
 
-async function sendSetting(
+export async function sendSetting(
   { files, place, exchange }: S3Call,
   name: SettingName,
   missing: S3ErrorCode,
 ): Promise<void> {
   const text = (await files.ask('bucket', place)).attributes[ATTRIBUTE[name]];
-  if (text === undefined) throw new S3Error(missing, `The bucket has no ${name} rules.`);
+  if (text === undefined) throw new S3Error(missing, `The bucket does not have the setting ${name}.`);
   exchange.send(200, XML_HEADERS, XML_DECLARATION + text);
 }

@@ -5,6 +5,7 @@ import { ATTRIBUTE } from '../../exchange/attribute-names.ts';
 import { receiveXml } from '../../exchange/xml-reader.ts';
 import { BUCKET_TAGS_MAX } from '../wire/limits.ts';
 import { encodeTags, tagsIn } from '../wire/object-headers.ts';
+import { accessOfNewBucket } from './access-settings.ts';
 import { bodyOf, isoTime, OWNER, type S3Call } from './s3-call.ts';
 
 export async function listBuckets({ files, request, visitor, settings }: S3Call): Promise<void> {
@@ -41,7 +42,10 @@ export async function createBucket(call: S3Call): Promise<void> {
   await visitor.require('writeAll', place);
   await files.change('createBucket', {
     bucket: place.bucket,
-    patch: tags && { [ATTRIBUTE.tags]: encodeTags(tagsIn(tags), BUCKET_TAGS_MAX) },
+    patch: {
+      [ATTRIBUTE.tags]: tags && encodeTags(tagsIn(tags), BUCKET_TAGS_MAX),
+      ...(await accessOfNewBucket(call)),
+    },
   });
   exchange.send(200, { location: `/${place.bucket}` });
 }

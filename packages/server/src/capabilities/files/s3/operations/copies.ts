@@ -12,6 +12,7 @@ import { algorithmNamed, checksumAttributes, checksumField, storedChecksum } fro
 import { headerAttributes, storageClassAttributes, tagAttributes } from '../wire/object-headers.ts';
 import { S3Error } from '../wire/s3-error.ts';
 import { placeOfPath, type S3Request } from '../wire/s3-request.ts';
+import { aclAttributes } from './access-settings.ts';
 import { findObject, lastModified, type S3Call, versionHeader } from './s3-call.ts';
 
 export interface CopySource {
@@ -41,6 +42,7 @@ export function copyObject(call: S3Call): Promise<void> {
       );
     const attributes = {
       ...attributesOfCopy(request, source.file),
+      ...(await aclAttributes(call)),
       ...(await newChecksum(call, source.file)),
     };
     const to = await conditionalTarget(call, place, '');
@@ -144,6 +146,7 @@ function attributesOfCopy(request: S3Request, source: StoredFile): FileAttribute
   const hasNewTags = replaces(request, 'tagging');
   const isDropped = (name: string): boolean =>
     name === ATTRIBUTE.storageClass ||
+    name === ATTRIBUTE.publicAs ||
     (hasNewHeaders && name.startsWith(HEADER_PREFIX)) ||
     (hasNewTags && name === ATTRIBUTE.tags);
   return {

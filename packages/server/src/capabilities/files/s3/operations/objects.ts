@@ -1,6 +1,6 @@
 /** Writes and reads single objects. */
 import type { OutgoingHttpHeaders } from 'node:http';
-import type { FilePart, StoredFile } from '@synod/coordination/files/model/file-values.ts';
+import type { BucketFacts, FilePart, StoredFile } from '@synod/coordination/files/model/file-values.ts';
 import { PAGE_ENTRIES_MAX } from '@synod/coordination/files/model/limits.ts';
 import { attributesUnder, HEADER_PREFIX } from '../../exchange/attribute-names.ts';
 import { type FileRange, sendFile } from '../../exchange/file-download.ts';
@@ -24,13 +24,18 @@ import {
 } from '../wire/object-headers.ts';
 import { S3Error } from '../wire/s3-error.ts';
 import { countOf, headerValueOf, type S3Request } from '../wire/s3-request.ts';
+import { aclAttributes } from './access-settings.ts';
 import { dataOf, findObject, type S3Call, versionHeader, writeCondition } from './s3-call.ts';
 
 export async function putObject(call: S3Call): Promise<void> {
   const { files, request, exchange } = call;
   const data = dataOf(call, announcedAlgorithm(request));
   const { sums, announcedSize } = data;
-  const attributes = { ...headerAttributes(request), ...tagAttributes(request) };
+  const attributes = {
+    ...headerAttributes(request),
+    ...tagAttributes(request),
+    ...(await aclAttributes(call)),
+  };
   const target = { ...call.place, ...writeCondition(request) };
   if (request.headers.has('expect') || announcedSize === undefined || announcedSize > UNASKED_BODY_BYTES_MAX)
     await files.ask('mayPut', { ...target, size: announcedSize ?? 0 });
@@ -47,8 +52,14 @@ export async function putObject(call: S3Call): Promise<void> {
 
 /** For GET and HEAD. */
 export async function getObject(call: S3Call): Promise<void> {
+  await sendObject(call, await findObject(call));
+}
+
+export async function sendObject(
+  call: S3Call,
+  { file, bucket }: { file: StoredFile; bucket: BucketFacts },
+): Promise<void> {
   const { request } = call;
-  const { file, bucket } = await findObject(call);
   const part = requestedPart(request, file);
   const headers: OutgoingHttpHeaders = {
     'content-type': 'binary/octet-stream',

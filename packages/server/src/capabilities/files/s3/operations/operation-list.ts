@@ -2,12 +2,14 @@
 import type { FileRight } from '../../access/file-rights.ts';
 import { notImplemented, S3Error } from '../wire/s3-error.ts';
 import type { S3Request } from '../wire/s3-request.ts';
+import * as access from './access-settings.ts';
 import * as settings from './bucket-settings.ts';
 import * as buckets from './buckets.ts';
 import * as copies from './copies.ts';
 import * as deletions from './deletions.ts';
-import { FIXED_SETTINGS, getAcl, putAcl } from './fixed-settings.ts';
+import { deleteNeverSet, FIXED_CHANGES, FIXED_SETTINGS, NEVER_SET } from './fixed-settings.ts';
 import * as listings from './listings.ts';
+import * as notifications from './notifications.ts';
 import * as objects from './objects.ts';
 import type { S3Call, S3Handler } from './s3-call.ts';
 import * as tagging from './tagging.ts';
@@ -33,7 +35,7 @@ const ROWS_WITH_PAST: readonly Row[] = [
   ['HEAD object', 'HeadObject', 'read', objects.getObject],
   ['GET object attributes', 'GetObjectAttributes', 'read', objects.getAttributes],
   ['GET object tagging', 'GetObjectTagging', 'read', tagging.getObjectTags],
-  ['GET object acl', 'GetObjectAcl', 'read', getAcl],
+  ['GET object acl', 'GetObjectAcl', 'read', access.getAcl],
 ];
 
 const ROWS: readonly Row[] = [
@@ -55,15 +57,32 @@ const ROWS: readonly Row[] = [
   ['GET bucket tagging', 'GetBucketTagging', 'readAll', tagging.getBucketTags],
   ['PUT bucket tagging', 'PutBucketTagging', 'writeAll', tagging.putBucketTags],
   ['DELETE bucket tagging', 'DeleteBucketTagging', 'writeAll', settings.deleteSetting('tags')],
-  ['GET bucket acl', 'GetBucketAcl', 'see', getAcl],
-  ['PUT bucket acl', 'PutBucketAcl', 'writeAll', putAcl],
+  ['GET bucket acl', 'GetBucketAcl', 'see', access.getAcl],
+  ['PUT bucket acl', 'PutBucketAcl', 'writeAll', access.putAcl],
+  ['GET bucket policy', 'GetBucketPolicy', 'see', access.getPolicy],
+  ['PUT bucket policy', 'PutBucketPolicy', 'writeAll', access.putPolicy],
+  ['DELETE bucket policy', 'DeleteBucketPolicy', 'writeAll', settings.deleteSetting('policy')],
+  ['GET bucket policyStatus', 'GetBucketPolicyStatus', 'see', access.getPolicyStatus],
+  ['GET bucket publicAccessBlock', 'GetPublicAccessBlock', 'see', access.getBlock],
+  ['PUT bucket publicAccessBlock', 'PutPublicAccessBlock', 'writeAll', access.putBlock],
+  ['DELETE bucket publicAccessBlock', 'DeletePublicAccessBlock', 'writeAll', access.deleteBlock],
+  ['GET bucket ownershipControls', 'GetBucketOwnershipControls', 'see', access.getOwnership],
+  ['PUT bucket ownershipControls', 'PutBucketOwnershipControls', 'writeAll', access.putOwnership],
+  ['DELETE bucket ownershipControls', 'DeleteBucketOwnershipControls', 'writeAll', access.deleteOwnership],
+  ['GET bucket notification', 'GetBucketNotificationConfiguration', 'see', notifications.getNotification],
+  [
+    'PUT bucket notification',
+    'PutBucketNotificationConfiguration',
+    'writeAll',
+    notifications.putNotification,
+  ],
   ['PUT object', 'PutObject', 'write', objects.putObject],
   ['PUT object copy', 'CopyObject', 'write', copies.copyObject],
   ['PUT object renameObject', 'RenameObject', 'write', copies.renameObject],
   ['DELETE object', 'DeleteObject', 'write', deletions.deleteObject],
   ['PUT object tagging', 'PutObjectTagging', 'write', tagging.putObjectTags],
   ['DELETE object tagging', 'DeleteObjectTagging', 'write', tagging.deleteObjectTags],
-  ['PUT object acl', 'PutObjectAcl', 'write', putAcl],
+  ['PUT object acl', 'PutObjectAcl', 'write', access.putAcl],
   ['POST object uploads', 'CreateMultipartUpload', 'write', uploads.createUpload],
   ['PUT object uploadId', 'UploadPart', 'write', uploads.uploadPart],
   ['PUT object uploadId copy', 'UploadPartCopy', 'write', uploads.copyPart],
@@ -72,6 +91,12 @@ const ROWS: readonly Row[] = [
   ['DELETE object uploadId', 'AbortMultipartUpload', 'write', uploads.abortUpload],
   ...Object.entries(FIXED_SETTINGS).map(
     ([selector, run]): Row => [`GET bucket ${selector}`, 'GetFixedSetting', 'see', run],
+  ),
+  ...Object.entries(FIXED_CHANGES).map(
+    ([selector, run]): Row => [`PUT bucket ${selector}`, 'PutFixedSetting', 'writeAll', run],
+  ),
+  ...NEVER_SET.map(
+    (selector): Row => [`DELETE bucket ${selector}`, 'DeleteFixedSetting', 'writeAll', deleteNeverSet],
   ),
 ];
 
@@ -101,19 +126,30 @@ const SELECTORS = new Set([
   ],
 ]);
 
-export function operationOf({ method, place, query, headers }: S3Request): S3Operation {
-  const isRead = method === 'GET' || method === 'HEAD';
-  // An unknown `DELETE /bucket?setting` must not delete the bucket, nor an unknown `PUT /key?setting` replace the object.
-  const selects = (name: string): boolean =>
-    SELECTORS.has(name) || (!isRead && query.get(name) === '' && !/^(x-|versionId$)/i.test(name));
-  const selectors = [...query.keys()].filter(selects);
-  if (!isRead && query.has('partNumber') && !query.has('uploadId'))
+export function operationOf(request: S3Request): S3Operation {
+  const { method, query } = request;
+  if (method !== 'GET' && method !== 'HEAD' && query.has('partNumber') && !query.has('uploadId'))
     throw new S3Error('InvalidArgument', 'A partNumber needs an uploadId.');
-  const container = place.bucket === '' ? 'service' : 'bucket';
-  const copy = method === 'PUT' && headers.has('x-amz-copy-source') ? ['copy'] : [];
-  const route = [method, place.key === '' ? container : 'object', ...selectors, ...copy].join(' ');
-  const operation = OPERATIONS.get(route);
+  const operation = findOperation(request);
   if (operation !== undefined) return operation;
+  const selectors = selectorsOf(request);
   if (selectors.length > 0) throw notImplemented(`${method} with ?${selectors.join('&')}`);
   throw new S3Error('MethodNotAllowed', `S3 has no ${method} for this path.`);
+}
+
+export function findOperation(request: S3Request): S3Operation | undefined {
+  const { method, place, headers } = request;
+  const container = place.bucket === '' ? 'service' : 'bucket';
+  const copy = method === 'PUT' && headers.has('x-amz-copy-source') ? ['copy'] : [];
+  return OPERATIONS.get(
+    [method, place.key === '' ? container : 'object', ...selectorsOf(request), ...copy].join(' '),
+  );
+}
+
+function selectorsOf({ method, query }: S3Request): string[] {
+  const isRead = method === 'GET' || method === 'HEAD';
+  // An unknown `DELETE /bucket?setting` must not delete the bucket, nor an unknown `PUT /key?setting` replace the object.
+  return [...query.keys()].filter(
+    (name) => SELECTORS.has(name) || (!isRead && query.get(name) === '' && !/^(x-|versionId$)/i.test(name)),
+  );
 }

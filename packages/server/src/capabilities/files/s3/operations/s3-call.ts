@@ -1,4 +1,5 @@
 /** What an operation gets, and the steps that many operations share. */
+import { setTimeout as delay } from 'node:timers/promises';
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
 import type { FileCondition } from '@synod/coordination/files/model/file-changes.ts';
 import type { FileLookup } from '@synod/coordination/files/model/file-questions.ts';
@@ -8,7 +9,9 @@ import {
   NULL_VERSION,
   type StoredFile,
 } from '@synod/coordination/files/model/file-values.ts';
+import { WEB_SINCE } from '@synod/coordination/files/model/limits.ts';
 import type { DoorAdmission } from '../../access/admission.ts';
+import type { RemoteCalls, S3MemberCalls } from '../../api/door-api.ts';
 import type { ViewedPlace } from '../../exchange/bucket-view.ts';
 import type { DoorExchange } from '../../exchange/door-exchange.ts';
 import { etagsOf } from '../../exchange/preconditions.ts';
@@ -25,6 +28,7 @@ export interface S3Parts {
   readonly files: FileAccess;
   readonly admission: DoorAdmission;
   readonly sweeps: LifecycleSweeps;
+  readonly member: RemoteCalls<S3MemberCalls>;
   readonly settings: {
     readonly region: string;
     readonly domains: readonly string[];
@@ -40,8 +44,21 @@ export interface S3Call extends S3Parts, S3Signer {
 
 export type S3Handler = (call: S3Call) => Promise<void>;
 
+/** A new cluster raises its version a moment after its start. */
+const VERSION_WAIT_MS = 5000;
+
 /** The cluster is one account, which owns all buckets and objects. */
 export const OWNER = { ID: 'synod', DisplayName: 'synod' } as const;
+
+/** Members of an earlier release would store the setting and not follow it. */
+export async function requireWebVersion({ member }: S3Parts, what: string): Promise<void> {
+  for (const endMs = performance.now() + VERSION_WAIT_MS; performance.now() < endMs; await delay(100))
+    if ((await member.clusterVersion()) >= WEB_SINCE) return;
+  throw new S3Error(
+    'InvalidRequest',
+    `A member runs an earlier release that has no ${what}. Upgrade all members first.`,
+  );
+}
 
 export function bodyOf(call: S3Call): CheckedBody {
   return new CheckedBody(call.request, call, announcedAlgorithm(call.request));

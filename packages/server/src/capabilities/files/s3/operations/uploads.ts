@@ -28,6 +28,7 @@ import {
 import { headerAttributes, storageClassOf, tagAttributes } from '../wire/object-headers.ts';
 import { S3Error } from '../wire/s3-error.ts';
 import { countOf, type S3Request } from '../wire/s3-request.ts';
+import { aclAttributes } from './access-settings.ts';
 import { findCopySource } from './copies.ts';
 import {
   dataOf,
@@ -45,11 +46,13 @@ interface ListedPart {
   readonly element: XmlElement;
 }
 
-export async function createUpload({ files, request, place }: S3Call): Promise<void> {
+export async function createUpload(call: S3Call): Promise<void> {
+  const { files, request, place } = call;
   const checksum = plannedChecksum(request);
   const attributes = {
     ...headerAttributes(request),
     ...tagAttributes(request),
+    ...(await aclAttributes(call)),
     ...checksumAttributes(checksum),
   };
   const { uploadId } = await files.change('beginUpload', { ...place, attributes });
@@ -100,7 +103,7 @@ export async function copyPart(call: S3Call): Promise<void> {
 }
 
 export async function completeUpload(call: S3Call): Promise<void> {
-  const { files, request, place, exchange } = call;
+  const { files, request, place } = call;
   // A checksum in the headers is that of the object, not of this body.
   const listed = readParts(
     await documentOf(new CheckedBody(request, call, undefined), 'CompleteMultipartUpload'),
@@ -118,13 +121,8 @@ export async function completeUpload(call: S3Call): Promise<void> {
     patch,
   });
   const checksum = storedChecksum(file.attributes);
-  const scheme =
-    'encrypted' in exchange.request.socket || request.headers.get('x-forwarded-proto') === 'https'
-      ? 'https'
-      : 'http';
-  const location = `${scheme}://${request.headers.get('host')}${exchange.sentPath}`;
   const result = {
-    Location: location,
+    Location: request.urlOf(place.key),
     Bucket: place.bucket,
     Key: legalInXml(place.key),
     ETag: quotedEtag(file),

@@ -48,11 +48,11 @@ export class CheckedBody {
     requireBodySize(this.announcedSize ?? 0);
   }
 
-  /** Throws instead of ending if the bytes are not those that the client meant. */
-  async *bytes(): AsyncGenerator<Uint8Array> {
-    for await (const bytes of this.sums.through(
-      STREAMED.test(this.signer.payload) ? this.streamed() : this.plain(),
-    )) {
+  /** Throws instead of ending if the bytes are not those that the client meant. A form gives its file as the source. */
+  async *bytes(
+    source: AsyncIterable<Uint8Array> = STREAMED.test(this.signer.payload) ? this.streamed() : this.plain(),
+  ): AsyncGenerator<Uint8Array> {
+    for await (const bytes of this.sums.through(source)) {
       requireBodySize(this.sums.size);
       if (this.sums.size > (this.announcedSize ?? BODY_BYTES_MAX)) break;
       yield bytes;

@@ -15,3 +15,10 @@ export const TAG_VALUE_LENGTH_MAX = 256;
 /** A line between the chunks of a body, and the number of trailers. A body with more is malformed. */
 export const CHUNK_LINE_BYTES_MAX = 1_024;
 export const TRAILER_LINES_MAX = 16;
+
+/** A bucket's policy: `MaxMessageLengthExceeded` */
+export const POLICY_BYTES_MAX = 20 * 1024;
+/** The fields of a form before its file: `MaxPostPreDataLengthExceededError` */
+export const FORM_FIELDS_BYTES_MAX = 20 * 1024;
+/** All of a form that is not its file. Parts after the file are ignored. */
+export const FORM_REST_BYTES_MAX = 1024 * 1024;

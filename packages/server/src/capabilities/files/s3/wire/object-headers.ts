@@ -36,7 +36,7 @@ const STORAGE_CLASSES = [
   'INTELLIGENT_TIERING',
   'GLACIER_IR',
 ];
-const PRIVATE_ACLS = ['private', 'bucket-owner-full-control', 'bucket-owner-read'];
+const CANNED_ACLS = ['private', 'public-read', 'bucket-owner-full-control', 'bucket-owner-read'];
 const UNSUPPORTED_HEADER =
   /^x-amz-((copy-source-)?server-side-encryption|object-lock-|write-offset-bytes|if-match-)/;
 
@@ -111,7 +111,7 @@ export function storedTags(attributes: FileAttributes): URLSearchParams {
   return new URLSearchParams(attributes[ATTRIBUTE.tags]);
 }
 
-/** A client that asks for encryption, retention or public access must not believe that it has them. */
+/** A client that asks for encryption, retention or other ACLs must not believe that it has them. */
 export function refuseUnsupportedHeaders({ headers }: S3Request): void {
   for (const [name, value] of headers) {
     if (value === '') continue;
@@ -120,7 +120,7 @@ export function refuseUnsupportedHeaders({ headers }: S3Request): void {
       (name === 'x-amz-bucket-object-lock-enabled' && value.toLowerCase() === 'true')
     )
       throw notImplemented(`the header ${name}`);
-    if (name.startsWith('x-amz-grant-') || (name === 'x-amz-acl' && !PRIVATE_ACLS.includes(value)))
+    if (name.startsWith('x-amz-grant-') || (name === 'x-amz-acl' && !CANNED_ACLS.includes(value)))
       throw aclsNotSupported();
   }
 }
@@ -128,6 +128,6 @@ export function refuseUnsupportedHeaders({ headers }: S3Request): void {
 export function aclsNotSupported(): S3Error {
   return new S3Error(
     'AccessControlListNotSupported',
-    'Buckets have no ACLs. Grant rights with `synod role grant-permission`, or share a presigned link.',
+    'The only ACLs are private and public-read. Grant other rights with `synod role grant-permission`, or share a presigned link.',
   );
 }

@@ -20,6 +20,8 @@ export class S3Request {
   readonly bucketName: string;
   /** The key is empty in a request for a bucket, and both are in one for the service. */
   readonly place: ViewedPlace;
+  /** The bucket is in the name of the host, and not in the path. */
+  readonly isBucketInHost: boolean;
   readonly query: URLSearchParams;
   /** With the `x-amz-` parameters, which is how a presigned link carries headers. */
   readonly headers = new Map<string, string>();
@@ -33,6 +35,7 @@ export class S3Request {
     this.exchange = exchange;
     this.method = exchange.method;
     this.bucketName = named.bucket;
+    this.isBucketInHost = bucket !== undefined;
     this.place = viewedPlace(named);
     this.query = new URLSearchParams(target.query);
     for (const name in headers) this.headers.set(name, String(headers[name]));
@@ -52,10 +55,32 @@ export class S3Request {
     return countOf(name, this.parameter(name) || undefined);
   }
 
+  /** Whether it claims to be. */
+  get isSigned(): boolean {
+    return (
+      this.headers.has('authorization') ||
+      this.query.has('X-Amz-Algorithm') ||
+      this.query.has('AWSAccessKeyId')
+    );
+  }
+
+  get isForm(): boolean {
+    const type = this.headers.get('content-type') ?? '';
+    return this.method === 'POST' && this.place.key === '' && /^multipart\/form-data/i.test(type);
+  }
+
   get versionId(): string | undefined {
     const id = this.parameter('versionId');
     if (id === '') throw new S3Error('InvalidArgument', 'The versionId must not be empty.');
     return id;
+  }
+
+  /** The address of an object in the request's bucket, as the client reaches it. */
+  urlOf(key: string): string {
+    const isSecure =
+      'encrypted' in this.exchange.request.socket || this.headers.get('x-forwarded-proto') === 'https';
+    const bucket = this.isBucketInHost ? '' : `/${this.bucketName}`;
+    return `${isSecure ? 'https' : 'http'}://${this.headers.get('host')}${bucket}/${encodeKey(key)}`;
   }
 
   sendXml(root: string, content: XmlContent, headers: OutgoingHttpHeaders = {}): void {
@@ -90,7 +115,7 @@ export function headerValueOf(text: string): string {
   if (/[^\t -~\x80-\uffff]/.test(text))
     throw new S3Error(
       'InvalidArgument',
-      'A parameter that stands for a header must have no control characters.',
+      'A parameter or field that stands for a header must have no control characters.',
     );
   return Buffer.from(text).toString('latin1');
 }

@@ -1,14 +1,21 @@
 /** Finds out who has signed a request, with S3's rules and errors. */
-import { hash } from 'node:crypto';
+import { hash, timingSafeEqual } from 'node:crypto';
 import type { AccessKey } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { present } from '@synod/coordination/state/present.ts';
-import { SignatureCheck, type SignatureRefusal } from '../../../../access-keys/signature-check.ts';
-import { readSignature, type SignedRequest } from '../../../../access-keys/signature-v4.ts';
+import { openSecret } from '../../../../access-keys/secret-seal.ts';
+import {
+  SignatureCheck,
+  type SignatureRefusal,
+  sealedRefusal,
+} from '../../../../access-keys/signature-check.ts';
+import { hmac, readSignature, type SignedRequest, signingKey } from '../../../../access-keys/signature-v4.ts';
 import { requestTarget } from '../../../../host/http/request-target.ts';
 import type { DoorAdmission, DoorVisitor } from '../../access/admission.ts';
+import { DoorRefusal } from '../../exchange/door-refusal.ts';
 import { ChunkSignatures } from './chunk-signatures.ts';
 import { S3Error, type S3ErrorCode } from './s3-error.ts';
 import { encodeKey, type S3Request } from './s3-request.ts';
+import { adoptLinkHeaders, signedTextsV2, signV2 } from './signature-v2.ts';
 
 export interface S3Signer {
   readonly visitor: DoorVisitor;
@@ -19,6 +26,7 @@ export interface S3Signer {
 }
 
 export const UNSIGNED_PAYLOAD = 'UNSIGNED-PAYLOAD';
+export const PLAIN_BODY = { payload: UNSIGNED_PAYLOAD, chunkSignatures: undefined } as const;
 const PAYLOAD_HEADER = 'x-amz-content-sha256';
 const EMPTY_PAYLOAD = hash('sha256', '');
 
@@ -43,6 +51,7 @@ export class S3Signers {
   async find(request: S3Request, isPageInvited: boolean): Promise<S3Signer> {
     const message = request.exchange.request;
     const isLink = !request.headers.has('authorization');
+    if (isLink && request.query.has('AWSAccessKeyId')) return await this.findOfLinkV2(request, isPageInvited);
     const announced = request.headers.get(PAYLOAD_HEADER);
     const payload = announced ?? (isLink ? UNSIGNED_PAYLOAD : EMPTY_PAYLOAD);
     const signed = {
@@ -60,12 +69,7 @@ export class S3Signers {
     if (visitor?.user === '')
       return { visitor, payload: announced ?? UNSIGNED_PAYLOAD, chunkSignatures: undefined };
     if (signature === undefined) throw errorOfUnsigned(request);
-    if (visitor?.accessKey === undefined)
-      throw new S3Error(
-        'InvalidAccessKeyId',
-        `The access key ${signature.keyId} does not exist. See \`synod access-key list\`.`,
-        { AWSAccessKeyId: signature.keyId },
-      );
+    if (visitor?.accessKey === undefined) throw unknownKey(signature.keyId);
 
     const check = this.checkOf(visitor.accessKey);
     const refusal = refusalOf(check, signed);
@@ -92,6 +96,75 @@ export class S3Signers {
     return { visitor, payload, chunkSignatures: new ChunkSignatures(key, signature) };
   }
 
+  /** @param fields of a form, by their names in lower case */
+  async findOfForm(
+    request: S3Request,
+    fields: ReadonlyMap<string, string>,
+    isPageInvited: boolean,
+  ): Promise<S3Signer> {
+    const policy = fields.get('policy') ?? '';
+    const [, keyId, scope] =
+      /^([^/]+)\/(\d{8}\/[^/]*\/s3\/aws4_request)$/.exec(fields.get('x-amz-credential') ?? '') ?? [];
+    const signature = fields.get(scope === undefined ? 'signature' : 'x-amz-signature');
+    const id = signature && policy && (keyId ?? fields.get('awsaccesskeyid'));
+    if (!id) {
+      const visitor = await this.admission.admit(request.exchange.request, { kind: 'none' }, isPageInvited);
+      if (visitor !== undefined) return { visitor, ...PLAIN_BODY };
+      throw new S3Error(
+        'AccessDenied',
+        'A form needs the field policy, with x-amz-credential and x-amz-signature, or with AWSAccessKeyId and signature. They stand before the file.',
+      );
+    }
+    return await this.findBySecret(request, { id, signature, isPageInvited }, (secret) => [
+      scope === undefined
+        ? signV2(secret, Buffer.from(policy))
+        : hmac(signingKey(secret, scope), policy).toString('hex'),
+    ]);
+  }
+
+  private async findOfLinkV2(request: S3Request, isPageInvited: boolean): Promise<S3Signer> {
+    const [id = '', signature = '', expires = ''] = ['AWSAccessKeyId', 'Signature', 'Expires'].map((name) =>
+      request.parameter(name),
+    );
+    adoptLinkHeaders(request);
+    const signer = await this.findBySecret(request, { id, signature, isPageInvited }, (secret) => {
+      // The holder of a link could change the prefix of a listing, or turn it into a request for a setting.
+      if (request.place.key === '') throw onlyVersion4('a link to a bucket');
+      if (!/^\d{1,12}$/.test(expires) || signature === '')
+        throw new S3Error(
+          'AccessDenied',
+          'The link needs AWSAccessKeyId, Signature, and Expires in seconds since 1970.',
+        );
+      return signedTextsV2(request).map((text) => signV2(secret, text));
+    });
+    if (signer.visitor.user === '' || Date.now() <= Number(expires) * 1000) return signer;
+    throw new S3Error(
+      'AccessDenied',
+      `The link expired at ${new Date(Number(expires) * 1000).toISOString()}. Sign it again.`,
+    );
+  }
+
+  /** @param rightOnes the signatures that the holder of a secret may have made */
+  private async findBySecret(
+    { exchange }: S3Request,
+    { id, signature, isPageInvited }: { id: string; signature: string; isPageInvited: boolean },
+    rightOnes: (secret: string) => string[],
+  ): Promise<S3Signer> {
+    const visitor = await this.admission.admit(exchange.request, { kind: 'accessKey', id }, isPageInvited);
+    if (visitor?.user === '') return { visitor, ...PLAIN_BODY };
+    if (visitor?.accessKey === undefined) throw unknownKey(id);
+    const secret = openSecret(this.passphrases, visitor.accessKey);
+    if (secret === undefined) throw new S3Error(CODES.sealed, sealedRefusal(id).message);
+    const digest = (text: string): Buffer => hash('sha256', text, 'buffer');
+    if (rightOnes(secret).some((right) => timingSafeEqual(digest(right), digest(signature))))
+      return { visitor, ...PLAIN_BODY };
+    throw new S3Error(
+      'SignatureDoesNotMatch',
+      'The signature does not match the request. Check the secret, and that the request has the path, type and fields that were signed.',
+      { AWSAccessKeyId: id },
+    );
+  }
+
   private checkOf(key: AccessKey): SignatureCheck {
     const check =
       this.checks.get(key) ??
@@ -114,13 +187,24 @@ function refusalOf(check: SignatureCheck, signed: SignedRequest): SignatureRefus
   return 'code' in outcome ? outcome : undefined;
 }
 
-function errorOfUnsigned({ headers, query }: S3Request): S3Error {
+function unknownKey(id: string): S3Error {
+  return new S3Error(
+    'InvalidAccessKeyId',
+    `The access key ${id} does not exist. See \`synod access-key list\`.`,
+    { AWSAccessKeyId: id },
+  );
+}
+
+function onlyVersion4(what: string): S3Error {
+  return new S3Error(
+    'InvalidRequest',
+    `Signature Version 2 is not supported for ${what}. Use AWS4-HMAC-SHA256; in boto3, Config(signature_version='s3v4').`,
+  );
+}
+
+function errorOfUnsigned({ headers, query }: S3Request): Error {
   const authorization = headers.get('authorization');
-  if (authorization?.startsWith('AWS ') || query.has('AWSAccessKeyId'))
-    return new S3Error(
-      'InvalidRequest',
-      "Signature Version 2 is not supported. Use AWS4-HMAC-SHA256; in boto3, Config(signature_version='s3v4').",
-    );
+  if (authorization?.startsWith('AWS ')) return onlyVersion4('the header Authorization');
   if (authorization !== undefined)
     return new S3Error(
       'AuthorizationHeaderMalformed',
@@ -131,8 +215,8 @@ function errorOfUnsigned({ headers, query }: S3Request): S3Error {
       'AuthorizationQueryParametersError',
       'The link is incomplete, or valid for more than seven days.',
     );
-  return new S3Error(
-    'AccessDenied',
-    'The request must be signed. `synod access-key add USER` makes the credentials for it.',
+  return new DoorRefusal(
+    'denied',
+    'The request must be signed, unless it reads what is public. `synod access-key add USER` makes the credentials for it.',
   );
 }

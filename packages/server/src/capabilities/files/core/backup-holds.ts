@@ -1,29 +1,35 @@
-/** Keeps all members from deleting blobs while a backup reads them (B3). A hold ends by itself if its member does. */
+/** Keeps all members from a kind of work during a backup: from deleting blobs (B3), or from taking events (F18). A hold ends by itself if its member does. */
 import { randomUUID } from 'node:crypto';
 import { membersOf } from '../../../host/health.ts';
 import type { Host } from '../../../host/host.ts';
 
-const QUESTION = 'hold-blobs';
 const QUESTION_MS = 5_000;
 const HOLD_MS = 60_000;
 
-interface BlobHold {
+interface BackupHold {
   readonly id: string;
   /** 0 ends it. */
   readonly forMs: number;
 }
 
-export class BlobHolds {
+export class BackupHolds {
+  private readonly question: string;
   private readonly host: Host;
   /** By id: when it ends. */
   private readonly endsMs = new Map<string, number>();
 
-  constructor(host: Host) {
+  /** @param settled resolves when the work that had begun has ended */
+  constructor(
+    host: Host,
+    question: 'hold-blobs' | 'hold-events',
+    settled = async (): Promise<unknown> => undefined,
+  ) {
     this.host = host;
-    host.members.serve(
-      QUESTION,
-      ({ id, forMs }: BlobHold) => void this.endsMs.set(id, performance.now() + forMs),
-    );
+    this.question = question;
+    host.members.serve(question, async ({ id, forMs }: BackupHold) => {
+      this.endsMs.set(id, performance.now() + forMs);
+      await settled();
+    });
   }
 
   get isHeld(): boolean {
@@ -39,7 +45,7 @@ export class BlobHolds {
     const tell = async (forMs: number): Promise<unknown> => {
       const reached = (await membersOf(service)).filter((member) => reaches(member.id));
       return Promise.allSettled(
-        reached.map((member) => members.ask(member.id, QUESTION, { id, forMs }, QUESTION_MS)),
+        reached.map((member) => members.ask(member.id, this.question, { id, forMs }, QUESTION_MS)),
       );
     };
     const timer = setInterval(tell, HOLD_MS / 6, HOLD_MS).unref();
