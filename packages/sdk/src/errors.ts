@@ -1,5 +1,4 @@
 /** The SDK's errors. Each has a class, a code and a remedy, which is also the end of its message. */
-import { CallFailure } from '@synod/client/call-failure.ts';
 import type { QueueJob } from './queue-job.ts';
 
 /** The reason for an error, for code that reacts to it. */
@@ -74,11 +73,6 @@ const PASSING: ReadonlySet<SynodErrorCode> = new Set(['UNREACHABLE', 'TIMEOUT', 
 /** Whether the cluster did not answer, so that the same call may succeed later. */
 export function mayPass(error: unknown): boolean {
   return error instanceof SynodError && PASSING.has(error.code);
-}
-
-/** Whether any attempt of the call that failed with this error may have reached a member. If not, it has had no effect. */
-export function wasSent(error: unknown): boolean {
-  return error instanceof SynodError && error.cause instanceof CallFailure && !error.cause.isUnsent;
 }
 
 /** For a write that does no harm if it has taken effect: the caller can simply try again. */

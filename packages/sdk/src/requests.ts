@@ -23,8 +23,6 @@ import {
   UnreachableError,
 } from './errors.ts';
 
-export { wasSent } from './errors.ts';
-
 export interface Cancellable {
   /** Cancels the call, which then rejects with the signal's reason. A cancelled write may still take effect. */
   readonly signal?: AbortSignal | undefined;
@@ -145,6 +143,11 @@ export async function untilKnown<Result>(
     } catch (error) {
       if (!(error instanceof OutcomeUnknownError) || !mayRepeat()) throw error;
     }
+}
+
+/** Whether any attempt of the call that failed with this error may have reached a member. If not, it has had no effect. */
+export function wasSent(error: unknown): boolean {
+  return error instanceof SynodError && error.cause instanceof CallFailure && !error.cause.isUnsent;
 }
 
 /** Rejects with the signal's reason as soon as it fires, even while the wire client looks for a member. */
