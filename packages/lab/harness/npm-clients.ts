@@ -12,6 +12,7 @@ const VERSIONS = {
   '@aws-sdk/lib-storage': '3.1193.0',
   '@aws-sdk/s3-request-presigner': '3.1184.0',
   '@aws-sdk/client-sqs': '3.1193.0',
+  '@aws-sdk/client-sns': '3.1183.0',
   'sqs-consumer': '15.0.3',
   'sqs-producer': '8.0.4',
   // A release that still speaks the XML form of SQS.

@@ -13,10 +13,20 @@ export const SUITES: SuiteFolder = {
       isSample: true,
       install() {
         installNpmClients('@aws-sdk/client-sqs', 'aws-sdk', 'sqs-consumer', 'sqs-producer', 'etcd3');
-        installWithPip(pythonPackages('queues'), ['celery[sqs]==5.7.0', 'kombu==5.7.0', 'boto3==1.45.8']);
+        installPythonClients();
+      },
+    },
+    topics: {
+      install() {
+        installNpmClients('@aws-sdk/client-sns', '@aws-sdk/client-sqs', 'aws-sdk');
+        installPythonClients();
       },
     },
     failover: { isSample: true },
     java: { isLong: true, install: () => installJavaLibrary('awsSdk') },
   },
 };
+
+function installPythonClients(): void {
+  installWithPip(pythonPackages('queues'), ['celery[sqs]==5.7.0', 'kombu==5.7.0', 'boto3==1.45.8']);
+}

@@ -1,11 +1,16 @@
 /** Senders, workers and couriers of queues. Each asks random members, loses some answers, and repeats its calls as SDKs do. */
 import { latin1Encode } from '@synod/consensus';
+import type { StateModule } from '@synod/coordination';
 import type { QueueCommand, QueueResult, Receipt } from '@synod/coordination/queues/queue-commands.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
+import type { Publish, PublishResult } from '@synod/coordination/topics/topic-commands.ts';
+import { topicsModule } from '@synod/coordination/topics/topics-module.ts';
 import type { QueuePromises } from '../checkers/queue-promises.ts';
 import type { SimulatedMember } from '../members/simulated-member.ts';
 import type { SeededRandom } from '../random/seeded-random.ts';
 import type { EventQueue } from '../world/event-queue.ts';
+
+type AnyModule = StateModule<QueueCommand | Publish, QueueResult | PublishResult>;
 
 export const QUEUE = { standard: 1, ordered: 2, dead: 3 } as const;
 /** A world has one group. Letters to this one come back to it through the couriers. */
@@ -34,20 +39,18 @@ export class QueueClients {
   }
 
   start(): void {
-    for (const queue of Object.values(QUEUE)) {
-      const settings = {
-        version: 1,
-        isOrdered: queue === QUEUE.ordered,
-        retentionMs: RETENTION_MS,
-        delayMs: 0,
-      };
-      this.insist({ module: 'queues', kind: 'configure', queue, settings }, () => {
-        if (queue === QUEUE.dead) this.every(300, () => this.carryLetters());
+    for (const queue of Object.values(QUEUE))
+      this.configure(queue, queue === QUEUE.ordered, () => {
+        if (queue === QUEUE.dead) this.every(300, () => this.carryLetters(OTHER_GROUP, 100));
         else this.every(900, () => this.send(queue));
         this.every(400, () => this.receive(queue));
       });
-    }
     this.every(4_000, () => this.tickAsFormerLeader());
+  }
+
+  configure(queue: number, isOrdered: boolean, done: () => void): void {
+    const settings = { version: 1, isOrdered, retentionMs: RETENTION_MS, delayMs: 0 };
+    this.insist({ module: 'queues', kind: 'configure', queue, settings }, done);
   }
 
   /** A deposed leader still measures time from the last tick that it saw. Faults alone rarely get such a tick into the log. */
@@ -123,22 +126,22 @@ export class QueueClients {
   }
 
   /** Reads any member's outbox, however far it lags. */
-  private carryLetters(): void {
+  carryLetters(group: number, bytesMax: number): void {
     const letters =
-      this.member().life?.machine.state(queuesModule).store.outbox.lettersTo(OTHER_GROUP, 100) ?? [];
+      this.member().life?.machine.state(queuesModule).store.outbox.lettersTo(group, bytesMax) ?? [];
     if (letters.length === 0) return;
-    this.insist({ module: 'queues', kind: 'adopt', fromGroup: OTHER_GROUP, letters }, () =>
+    this.insist({ module: 'queues', kind: 'adopt', fromGroup: group, letters }, () =>
       this.insist({
         module: 'queues',
         kind: 'handedOver',
-        toGroup: OTHER_GROUP,
+        toGroup: group,
         through: letters.at(-1)!.sequence,
       }),
     );
   }
 
   /** Repeats a command until one answer arrives. */
-  private insist(command: QueueCommand, done?: (result: QueueResult) => void): void {
+  insist(command: QueueCommand | Publish, done?: (result: QueueResult | PublishResult) => void): void {
     const { events, random } = this.parts;
     let isAnswered = false;
     const attempt = (patienceMs: number): void => {
@@ -163,10 +166,14 @@ export class QueueClients {
     attempt(PATIENCE_MS);
   }
 
-  private submit(command: QueueCommand, done?: (result: QueueResult) => void): void {
+  private submit(
+    command: QueueCommand | Publish,
+    done?: (result: QueueResult | PublishResult) => void,
+  ): void {
     const { events } = this.parts;
     if (this.phase === 'resting') return;
-    this.member().life?.service.submitTo(queuesModule, command, {
+    const module = command.module === 'queues' ? queuesModule : topicsModule;
+    this.member().life?.service.submitTo(module as unknown as AnyModule, command, {
       complete(result) {
         if (result.kind !== 'failure' && result.kind !== 'serviceFailure')
           events.after(1, () => done?.(result));
@@ -174,7 +181,7 @@ export class QueueClients {
     });
   }
 
-  private every(pauseMsMax: number, job: () => void): void {
+  every(pauseMsMax: number, job: () => void): void {
     this.parts.events.after(1 + this.parts.random.below(pauseMsMax), () => {
       if (this.phase !== 'resting') job();
       this.every(pauseMsMax, job);

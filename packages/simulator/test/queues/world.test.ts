@@ -1,10 +1,19 @@
-/** Queues under faults, and their planted bugs (docs/internals/spec/queues.md). */
+/** Queues and topics under faults, and their planted bugs (docs/internals/spec/queues.md). */
 import { testWorld } from '../world-tests.ts';
 
 testWorld({
   name: 'queues',
-  rules: 'U1 to U6',
-  cases: ['deadLetters', 'givenBack', 'redelivered', 'repeatedTakes', 'resent'],
+  rules: 'U1 to U6 and T1 to T4',
+  cases: [
+    'deadLetters',
+    'givenBack',
+    'redelivered',
+    'repeatedTakes',
+    'resent',
+    'copies',
+    'republished',
+    'repeatedEvents',
+  ],
   shortSeeds: [1, 2],
   longSeeds: 12,
   knownSeeds: { 'outbox-forgets-a-message': 2, 'give-back-deletes': 5, 'receive-attempts-forgotten': 2 },

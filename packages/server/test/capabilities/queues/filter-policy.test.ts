@@ -1,0 +1,89 @@
+/** The filter language of topics, and which policies of queues and topics are accepted. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { refuseUnenforced } from '../../../src/capabilities/queues/model/access-policy.ts';
+import { compileFilter } from '../../../src/capabilities/queues/topics/filter-policy.ts';
+
+const filterOf = (policy: unknown) => compileFilter(JSON.stringify(policy), 'MessageBody')!;
+
+test('each condition takes the values that it should', () => {
+  const cases: [condition: unknown, matching: unknown[], others: unknown[]][] = [
+    ['a', ['a', ['b', 'a']], ['A', [], undefined]],
+    [5, [5], ['5']],
+    [null, [null], [undefined, false]],
+    [{ prefix: 'ab' }, ['abc'], ['cab', 1]],
+    [{ suffix: '.png' }, ['a.png'], ['a.png.txt']],
+    [{ 'equals-ignore-case': 'Ab' }, ['aB'], ['abc']],
+    [{ wildcard: 'a*b*b' }, ['abb', 'a-b-b'], ['ab', 'abbc']],
+    [{ wildcard: 'a\\*' }, ['a*'], ['ab']],
+    [{ cidr: '10.0.0.0/24' }, ['10.0.0.255'], ['10.0.1.0', 'x', '::1']],
+    [{ cidr: 'fd00::/8' }, ['fd12::1'], ['fe80::1']],
+    [{ numeric: ['>', 0, '<=', 5] }, [0.1, 5], [0, 5.1, '1']],
+    [{ numeric: ['=', 301.5] }, [3.015e2], [301]],
+    [{ exists: true }, ['', null], [undefined, { a: 1 }]],
+    [{ exists: false }, [undefined], ['a']],
+    [{ 'anything-but': ['a', 0] }, ['b', 1, ['a', 'b']], ['a', 0, ['a'], undefined]],
+    [{ 'anything-but': { prefix: 'a' } }, ['ba'], ['ab']],
+  ];
+  for (const [condition, matching, others] of cases) {
+    const passes = (k: unknown) => filterOf({ k: [condition] })(JSON.parse(JSON.stringify({ k })));
+    assert.deepEqual([...matching, ...others].filter(passes), matching, JSON.stringify(condition));
+  }
+});
+
+test('keys are joined by and, $or by or, and nested keys match in one item of a list', () => {
+  const either = filterOf({ a: [1], $or: [{ b: [1] }, { c: { d: [1] } }] });
+  const bodies = [{ a: 1, b: 1 }, { a: 1, c: { d: 1 } }, { a: 1 }, { b: 1 }, 'text'];
+  assert.deepEqual(bodies.map(either), [true, true, false, false, false]);
+  const item = filterOf({ items: { a: [1], b: [1] } });
+  assert.deepEqual([{ items: [{}, { a: 1, b: 1 }] }, { items: [{ a: 1 }, { b: 1 }] }].map(item), [
+    true,
+    false,
+  ]);
+  assert.ok(filterOf({ a: { b: [{ exists: false }] }, constructor: [{ exists: false }] })({}));
+  assert.ok(filterOf({ 'a.b': [1] })({ a: { b: 1 } }));
+});
+
+test('a wrong filter is refused with its cause', () => {
+  const many = (length: number) => Array.from({ length }, (_, at) => at);
+  const cases: [unknown, RegExp][] = [
+    [[], /JSON object/],
+    [{ a: 'x' }, /object or an array/],
+    [{ a: [] }, /Empty arrays/],
+    [{ a: [{ like: 'x' }] }, /Unrecognized match type like/],
+    [{ a: [{ prefix: 1 }] }, /must be a string/],
+    [{ a: [{ numeric: ['<', 5, '>', 0] }] }, /bottom/],
+    [{ a: [{ cidr: '10.0.0.0/33' }] }, /block of addresses/],
+    [{ $or: [{ a: [1] }] }, /two objects/],
+    [Object.fromEntries(many(6).map((key) => [key, [1]])), /5 keys/],
+    [{ a: many(10), b: many(16) }, /too complex/],
+  ];
+  for (const [policy, message] of cases) assert.throws(() => filterOf(policy), message);
+  assert.throws(() => compileFilter('{"a":{"b":[1]}}', 'MessageAttributes'), /nested/);
+});
+
+test('a policy is accepted only if it asks for what is already so, or was stored before', () => {
+  const account = '000000000000';
+  const textOf = (statement: object) =>
+    JSON.stringify({ Statement: { Effect: 'Allow', Action: 'sqs:SendMessage', ...statement } });
+  const from = (arn: string) => ({ ArnEquals: { 'aws:SourceArn': arn } });
+  for (const statement of [
+    { Principal: { Service: 'sns.amazonaws.com' }, Condition: from('arn:aws:sns:eu-west-1:123456789012:t') },
+    { Principal: '*', Condition: from('arn:aws:s3:::photos') },
+    { Principal: { AWS: '*' }, Condition: { StringEquals: { 'AWS:SourceOwner': account } } },
+    { Principal: { AWS: `arn:aws:iam::${account}:root` } },
+  ])
+    refuseUnenforced({ next: textOf(statement), account, key: 'k' });
+  for (const statement of [
+    { Principal: '*' },
+    { Principal: { AWS: '111122223333' } },
+    { Principal: { Service: 'events.amazonaws.com' } },
+    { Effect: 'Deny', Principal: { AWS: account } },
+    { NotPrincipal: { AWS: account } },
+    { Principal: { AWS: account }, Condition: { IpAddress: { 'aws:SourceIp': '10.0.0.0/8' } } },
+  ]) {
+    const next = textOf(statement);
+    assert.throws(() => refuseUnenforced({ next, account, key: 'k' }), /would not enforce/, next);
+    refuseUnenforced({ next, present: next, account, key: 'k' });
+  }
+});
