@@ -55,6 +55,8 @@ export class TopicRegistry {
   constructor(broker: QueueBroker, directory: TopicDirectory) {
     this.broker = broker;
     this.directory = directory;
+    directory.listeners.add(() => queueMicrotask(() => this.openGroups()));
+    this.openGroups();
   }
 
   /** As far as this member knows, by name. */
@@ -116,6 +118,14 @@ export class TopicRegistry {
     if (outcome === 'overLimit')
       throw new SqsError('TopicLimitExceeded', `A cluster has at most ${TOPICS_MAX} topics. Delete some.`);
     return outcome === 'done';
+  }
+
+  /** A new group has a leader only when most members have opened it. The upkeep of queues tries again, and logs what fails. */
+  private openGroups(): void {
+    const numbers = new Set(
+      Array.from(this.directory.byName.values(), (listing) => this.parse(listing).group),
+    );
+    for (const number of numbers) this.broker.open(number).catch(() => undefined);
   }
 
   private parse(listing: TopicListing): DefinedTopic {
