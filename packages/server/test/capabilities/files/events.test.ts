@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
+import { FileBackup } from '../../../src/capabilities/files/backup/file-backup.ts';
 import type { Host } from '../../../src/host/host.ts';
+import { backUp, restoredCluster, temporaryDirectory } from '../../backup/test-backups.ts';
 import { run } from '../../cli/client/recorded-terminal.ts';
 import { TestCluster, type TestMember } from '../../member/test-cluster.ts';
-import type { TestQueue } from '../queues/queue-client.ts';
+import { TestQueue } from '../queues/queue-client.ts';
 import { ANY_PORT, clientAt, queueMember } from '../queues/queue-member.ts';
 import { DoorClient } from './door-client.ts';
 import { addUserWithKey, SETTINGS, synod, untilOutcome } from './served-doors.ts';
@@ -116,4 +118,27 @@ test('F18 no batch is taken while a backup holds the events', async (context) =>
   assert.deepEqual(await queue.receive({ WaitTimeSeconds: 1 }), []);
   await hold(0);
   await recordsUntil(queue, 'held');
+});
+
+test('F18 a cluster that is restored from a backup amid writes has one event for each file', async (context) => {
+  const options = { size: 1, files: SETTINGS, sqs: ANY_PORT };
+  const member = (await TestCluster.started(context, options)).members[0]!;
+  const [s3, queue] = [doorAt(member), await clientAt(member).queue()];
+  await watch(s3, ruleFor(queue.name));
+  await s3.ok('PUT /team/a');
+  const quiet = context.mock.method(FileBackup.prototype, 'quiet');
+  const target = temporaryDirectory(context);
+  const backup = backUp(member, target);
+  for (let number = 0; number < 100; number++) await s3.ok(`PUT /team/a${number}`);
+  const { id } = await backup;
+  assert.ok(quiet.mock.callCount() > 0, 'the backup holds the events');
+
+  const restored = (await restoredCluster(context, { target, id }, options)).members[0]!;
+  await untilOutcome(doorAt(restored), 'GET /_health', '200');
+  await doorAt(restored).ok('PUT /team/end');
+  const records = await recordsUntil(new TestQueue(clientAt(restored), queue.name), 'end');
+  assert.deepEqual(
+    records.map((record) => record.s3.object.key).sort(),
+    (await doorAt(restored).ok('GET /team')).all('Key'),
+  );
 });
