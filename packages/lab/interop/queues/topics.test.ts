@@ -149,7 +149,9 @@ describe('topics', { skip: target.name === 'etcd' }, () => {
     await publishing;
     for (const queue of names.map((name) => synod.queue(name))) {
       await until(async () => (await queue.counts()).ready >= sent.length, { withinMs: 60_000 });
-      assert.deepEqual(await Array.fromAsync(queue.peek(), ({ id }) => id), sent);
+      const held: string[] = [];
+      for await (const { id } of queue.peek()) held.push(id);
+      assert.deepEqual(held, sent);
     }
   });
 });

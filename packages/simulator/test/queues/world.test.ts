@@ -16,5 +16,10 @@ testWorld({
   ],
   shortSeeds: [1, 2],
   longSeeds: 12,
-  knownSeeds: { 'outbox-forgets-a-message': 2, 'give-back-deletes': 5, 'receive-attempts-forgotten': 2 },
+  knownSeeds: {
+    'outbox-forgets-a-message': 2,
+    'give-back-deletes': 9,
+    'repeated-publish-counts': 2,
+    'receive-attempts-forgotten': 2,
+  },
 });
