@@ -22,6 +22,7 @@ import type {
   CoordinationService,
   ServiceFailure,
 } from '@synod/coordination/service/service-api.ts';
+import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
 
 /** Covers an election, and the moment in which a new or upgraded cluster agrees on its version. */
 export const PATIENCE_MS = 5_000;
@@ -33,18 +34,27 @@ const DAMAGED_RETRY_MS = 250;
 const COMMAND_IS_EARLY: ReadonlySet<unknown> = new Set(['noLeader', 'clusterVersionTooLow']);
 const READ_IS_EARLY: ReadonlySet<unknown> = new Set(['noLeader', 'leaderChanged']);
 
+/** The service of a simulated member brings the timers of its simulation. */
+export function clockOf(service: object): TimerClock {
+  return (service as { readonly timers?: TimerClock }).timers ?? SYSTEM_CLOCK;
+}
+
 export function submit<Command extends StateCommand, Result extends StateResult>(
   service: Pick<CoordinationService, 'submitTo'>,
   module: StateModule<Command, Result, ModuleState<Command, Result>>,
   command: Command,
   caller: Caller | undefined,
 ): Promise<Result | Failure | ServiceFailure> {
-  return submitWith((completion) => service.submitTo(module, command, completion, caller));
+  return patiently(
+    (completion) => service.submitTo(module, command, completion, caller),
+    COMMAND_IS_EARLY,
+    clockOf(service),
+  );
 }
 
 /** As `submit`, for a command that has a method of its own in the service. */
 export function submitWith<Result>(attempt: (completion: Completion<Result>) => void): Promise<Result> {
-  return patiently(attempt, COMMAND_IS_EARLY);
+  return patiently(attempt, COMMAND_IS_EARLY, SYSTEM_CLOCK);
 }
 
 /**
@@ -73,6 +83,7 @@ export function read<
     patiently<ServiceFailure | undefined>(
       (completion) => service.ask(module, isLinearizable, guarded, completion),
       READ_IS_EARLY,
+      clockOf(service),
     ).then((failure) => failure && resolve(failure), reject);
   });
 }
@@ -113,13 +124,14 @@ export function isServiceFailure(result: unknown): result is ServiceFailure {
 function patiently<Result>(
   attempt: (completion: Completion<Result>) => void,
   isEarly: ReadonlySet<unknown>,
+  clock: TimerClock,
 ): Promise<Result> {
   return new Promise((resolve) => {
-    const endMs = performance.now() + PATIENCE_MS;
+    const endMs = clock.nowMs() + PATIENCE_MS;
     const completion = {
       complete(result: Result): void {
-        if (isEarly.has(failureCodeOf(result)) && performance.now() < endMs)
-          setTimeout(attempt, RETRY_MS, completion).unref();
+        if (isEarly.has(failureCodeOf(result)) && clock.nowMs() < endMs)
+          clock.setTimeout(() => attempt(completion), RETRY_MS).unref();
         else resolve(result);
       },
     };

@@ -7,6 +7,7 @@ import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { ETCD_DEFAULTS } from '../capabilities/keys/calls/limits.ts';
 import { etcdCalls } from '../capabilities/keys/etcd-calls.ts';
 import { StartGate } from '../capabilities/keys/start-gate.ts';
+import type { OwnCalls } from '../host/own-calls.ts';
 import { PasswordHasher } from '../passwords/password-hasher.ts';
 import { SimpleTokenKind } from '../tokens/simple-token-kind.ts';
 
@@ -22,6 +23,7 @@ export interface ClientPortParts {
   readonly service: CoordinationService;
   readonly simpleTokens: SimpleTokens;
   readonly clock: TimerClock;
+  readonly ownCalls: OwnCalls;
   readonly electionTimeoutMs: number;
   readonly randomBytes: () => Uint8Array;
 }

@@ -31,6 +31,7 @@ import { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
 import type { Network } from '@synod/simulator/world/network.ts';
 import { SimulatedDisk } from '@synod/simulator/world/simulated-disk.ts';
 import { type ClientPort, openClientPort } from './client-port.ts';
+import { SimulatedQueues } from './simulated-queues.ts';
 import type { SimulatedTime } from './simulated-time.ts';
 
 export type SimulatedProtocol = 'raft' | 'paxos';
@@ -68,6 +69,7 @@ const CLUSTER_ID = clusterId('00000000000051c1');
 interface Life {
   readonly member: CoordinationMember;
   readonly port: ClientPort;
+  readonly queues: SimulatedQueues;
 }
 
 export class MemoryMember {
@@ -106,6 +108,11 @@ export class MemoryMember {
 
   get member(): CoordinationMember | undefined {
     return this.life?.member;
+  }
+
+  /** A watch or a worker waits here. */
+  get isWatched(): boolean {
+    return this.life !== undefined && this.life.member.hub.streamCount + this.life.queues.underWay > 0;
   }
 
   start(): void {
@@ -156,6 +163,7 @@ export class MemoryMember {
     this.isRunning = false;
     this.isServing = false;
     this.life?.port.destroy();
+    this.life?.queues.stop();
     this.life = undefined;
     this.disk.endProcess();
     this.backend.crash();
@@ -228,20 +236,23 @@ export class MemoryMember {
       membersChanged: () => {},
       observe: () => {},
     });
+    const queues = new SimulatedQueues(member, time, (text) => this.around.note(`${this.name}: ${text}`));
     const port = openClientPort({
+      ownCalls: queues.calls,
       service: member.service,
       simpleTokens: member.simpleTokens,
       clock: time.memberClock,
       electionTimeoutMs: ELECTION_TIMEOUT_MS,
       randomBytes: () => Uint8Array.from({ length: 8 }, () => this.random.below(256)),
     });
-    this.life = { member, port };
+    this.life = { member, port, queues };
     parts.outputs.connect(member);
     member.begin();
     const { name, peerUrls, clientUrls } = factsOf(this);
     member.publish({ name, peerUrls, clientUrls }, () => {
       this.isServing = true;
       port.serve();
+      queues.serve();
       this.around.time.reached();
       this.tellServing();
     });

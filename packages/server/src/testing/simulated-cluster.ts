@@ -33,6 +33,8 @@ export interface SimulatedClientOptions {
   readonly endpoints?: string | readonly string[];
   /** As for `connect()`, but in simulated time. */
   readonly timeoutMs?: number;
+  /** As for `connect()`. */
+  readonly prefix?: string | undefined;
 }
 
 /** A link between two members, or between a client and a member. */
@@ -53,6 +55,7 @@ export async function simulateCluster(options: SimulationOptions = {}): Promise<
   await Promise.all([
     import('@synod/sdk/barrier.ts'),
     import('@synod/sdk/configuration.ts'),
+    import('@synod/sdk/queue-worker.ts'),
     import('@synod/sdk/schedule.ts'),
     import('@synod/sdk/services.ts'),
   ]);
@@ -78,9 +81,7 @@ export class SimulatedCluster implements AsyncDisposable {
     check({ members, seed, date });
     checkChoice('protocol', protocol, ['raft', 'paxos']);
     this.seed = seed;
-    this.time = new SimulatedTime(date.getTime(), () =>
-      this.nodes.some(({ member }) => member !== undefined && member.hub.streamCount > 0),
-    );
+    this.time = new SimulatedTime(date.getTime(), () => this.nodes.some(({ isWatched }) => isWatched));
     const { queue } = this.time;
     this.network = new Network(queue, seed, new Trace(() => queue.nowMs, undefined));
     const around = {
@@ -130,7 +131,7 @@ export class SimulatedCluster implements AsyncDisposable {
   /** Connects a client. Give its `synod` to the code under test. @throws SynodError as `connect()` does */
   async connect(options: SimulatedClientOptions = {}): Promise<Synod> {
     this.checkOpen();
-    const { name = `client${this.clients.size + 1}`, endpoints = this.members, timeoutMs } = options;
+    const { name = `client${this.clients.size + 1}`, endpoints = this.members, timeoutMs, prefix } = options;
     const nodes = [endpoints].flat().map((endpoint) => this.member(endpoint));
     if (this.clients.has(name) || this.members.includes(name))
       throw new InvalidError(`The name '${name}' is taken`, 'Give each client a name of its own.');
@@ -140,7 +141,7 @@ export class SimulatedCluster implements AsyncDisposable {
     try {
       const synod = await connectTo(
         nodes.map((node) => this.endpointOf(node, links.get(node)!)),
-        { clock: this.time.clientClock, ...(timeoutMs === undefined ? {} : { timeoutMs }) },
+        { clock: this.time.clientClock, prefix, ...(timeoutMs === undefined ? {} : { timeoutMs }) },
       );
       this.clients.set(name, synod);
       return synod;

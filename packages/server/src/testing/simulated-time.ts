@@ -37,7 +37,7 @@ export class SimulatedTime {
   readonly clientClock: TimerClock = this.clockFor('client');
   readonly memberClock: TimerClock = this.clockFor('member');
   private readonly startMs: number;
-  /** Whether a watch is open, which may have to hear of what happened. */
+  /** Whether a watch or a worker waits, which may have to hear of what happened. */
   private readonly isWatched: () => boolean;
   /** Calls and passes that have not ended. */
   private waiting = 0;
@@ -52,6 +52,8 @@ export class SimulatedTime {
   private isRunning = false;
   /** The last event has reached the test's code. */
   private hasReached = false;
+  /** Members run code that waits for promises, so every event may have reactions. */
+  private followsPromises = false;
   private eventsThisTurn = 0;
   /** Runs while time stands still and a watch waits. */
   private standstill: NodeJS.Timeout | undefined = undefined;
@@ -76,6 +78,12 @@ export class SimulatedTime {
   /** Called by an event that reaches the test's code, or a stream of Node, which does part of its work later. */
   reached(): void {
     this.hasReached = true;
+  }
+
+  /** From now on, promises settle after each event. That takes longer, so only clusters that use queues do it. */
+  followPromises(): void {
+    this.followsPromises = true;
+    this.reached();
   }
 
   private reach(delayMs: number, job: () => void): void {
@@ -136,8 +144,10 @@ export class SimulatedTime {
   private readonly run = (): void => {
     let isOver = false;
     try {
-      while (this.mustGoOn && !this.hasReached && this.eventsThisTurn++ < EVENTS_A_TURN)
+      while (this.mustGoOn && !this.hasReached && this.eventsThisTurn++ < EVENTS_A_TURN) {
         this.queue.runNext(this.queue.nowMs + STEP_MS);
+        this.hasReached ||= this.followsPromises;
+      }
       isOver = !this.mustGoOn && !this.hasReached;
     } finally {
       // An error thrown by the test's code is uncaught, as it is without a simulation, and time goes on.
@@ -157,7 +167,7 @@ export class SimulatedTime {
     const warn = (): void => {
       this.mayWarn = false;
       process.emitWarning(
-        'Simulated time stands still while a lock, an election or a watch waits. If your test waits for it, call pass() of the cluster.',
+        'Simulated time stands still while a lock, an election, a watch or a worker waits. If your test waits for it, call pass() of the cluster.',
       );
     };
     this.standstill = setTimeout(warn, STANDSTILL_MS).unref();

@@ -108,9 +108,10 @@ function newDefinition(call: ActionCall, { name, attributes, tags }: WantedQueue
   // Beside its dead-letter queue, a message moves in one entry. But no queue joins the keys without asking.
   const beside = deadLetterTarget(call, name, attributes)?.definition.groups.find((group) => group !== 0);
   const nowMs = member.broker.clock.dateMs();
+  const groups = groupsAskedFor(tags, isFifoName(name)) ?? [beside ?? emptiestGroup(member)];
   return {
     format: 1,
-    groups: groupsAskedFor(tags, isFifoName(name)) ?? [beside ?? emptiestGroup(member)],
+    groups: member.settings.groups === 0 ? [0] : groups,
     deduplicatesByGroup: attributes.DeduplicationScope === 'messageGroup',
     createdMs: nowMs,
     modifiedMs: nowMs,

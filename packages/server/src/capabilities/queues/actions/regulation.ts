@@ -32,8 +32,6 @@ export async function moveQueueToKeys(call: ActionCall): Promise<undefined> {
   broker.demandJobs();
   await broker.change(name, ({ definition }) => {
     const { groups, tags } = definition;
-    return groups.includes(0)
-      ? definition
-      : { ...definition, groups: [0, ...groups], tags: besideKeys(tags) };
+    return { ...definition, groups: [...new Set([0, ...groups])], tags: besideKeys(tags) };
   });
 }

@@ -14,8 +14,9 @@ import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { QUEUE_GROUP_MODULES } from '@synod/coordination/topics/topics-module.ts';
-import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
+import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { Host } from '../../../host/host.ts';
+import { clockOf } from '../../../host/service-calls.ts';
 import { decodeContent } from '../model/message-content.ts';
 import {
   type DefinedQueue,
@@ -36,7 +37,7 @@ export class QueueBroker {
   readonly service: CoordinationService;
   readonly directory: QueueDirectory;
   /** For all dates and timers of queues, which also run in simulated time. */
-  readonly clock: TimerClock = SYSTEM_CLOCK;
+  readonly clock: TimerClock;
   /** By number: the groups that are open at this member. */
   readonly groups = new Map<number, QueueGroup>();
   /** Called inside the apply after each command of a group, with the queues that it touched. They may only take note. */
@@ -49,6 +50,7 @@ export class QueueBroker {
   constructor(host: Host, directory: QueueDirectory) {
     this.host = host;
     this.service = host.service;
+    this.clock = clockOf(host.service);
     this.directory = directory;
   }
 

@@ -6,7 +6,7 @@ export interface SqsSettings {
   /** Region and account only appear in URLs and ARNs. Requests may name any. */
   readonly region: string;
   readonly account: string;
-  /** New queues are spread over this many groups. */
+  /** New queues are spread over this many groups. 0: the member is simulated, and has only group 0. */
   readonly groups: number;
   /** Whether other machines are served while the cluster has no access keys and no authentication. */
   readonly allowsUnsigned: boolean;
