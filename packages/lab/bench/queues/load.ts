@@ -116,7 +116,7 @@ export async function runLoops(
 
 /** Runs rounds on the loads in turn. @returns a line for each kind of call and load, with the medians */
 export async function alternate(
-  loads: Record<string, QueueLoad>,
+  loads: Record<string, Pick<QueueLoad, 'round'>>,
   { count, rounds, warmUps }: Record<'count' | 'rounds' | 'warmUps', number>,
 ): Promise<string[]> {
   const measured: [string, Rate][] = [];

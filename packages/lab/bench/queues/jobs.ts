@@ -1,0 +1,118 @@
+/** Jobs a second from one Node process: Synod's SDK beside BullMQ on a Redis that syncs every write before it answers. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { connect as connectTcp } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { freePorts } from '@synod/network/test/free-ports.ts';
+import { until } from '@synod/network/test/until.ts';
+import { connect } from '@synod/sdk';
+import { Cluster } from '../../harness/cluster.ts';
+import { fail, installWithNpm, isOnPath } from '../../harness/install.ts';
+import { ROOT } from '../../harness/paths.ts';
+import { cpuSeconds } from '../../harness/server-usage.ts';
+import { alternate, type Rate } from './load.ts';
+
+const BULLMQ = '5';
+const AT_ONCE = 32;
+const DATA = { text: 'x'.repeat(245) };
+
+interface JobSystem extends AsyncDisposable {
+  readonly processIds: readonly number[];
+  send(id: string | undefined): Promise<unknown>;
+  /** @returns how to stop, which waits until the last job is acknowledged */
+  work(handler: () => unknown): Promise<() => Promise<void>>;
+}
+
+export async function measureJobs(three: Cluster, size: Record<'count' | 'rounds', number>): Promise<string[]> {
+  await using bull = await openBullMq();
+  const one = await Cluster.start({ size: 1 });
+  try {
+    await using onThree = await openSynod(three);
+    await using onOne = await openSynod(one);
+    const systems = Object.entries({ 'Synod, 3 members': onThree, 'Synod, 1 member': onOne, BullMQ: bull });
+    const loads = systems.map(([name, system]) => [name, { round: (count: number) => round(system, count) }]);
+    return await alternate(Object.fromEntries(loads), { ...size, warmUps: 1 });
+  } finally {
+    await one.destroy();
+  }
+}
+
+async function round(system: JobSystem, count: number): Promise<Record<string, Rate>> {
+  const timed = async (work: () => Promise<unknown>): Promise<Rate> => {
+    const processes = [process.pid, ...system.processIds];
+    const [startedMs, cpuBefore] = [performance.now(), cpuSeconds(processes)];
+    await work();
+    return {
+      perSecond: (1000 * count) / (performance.now() - startedMs),
+      cpuMicroseconds: (1e6 * (cpuSeconds(processes) - cpuBefore)) / count,
+    };
+  };
+  const send = (idOf: () => string | undefined): Promise<unknown> => {
+    let left = count;
+    const loop = async (): Promise<void> => {
+      while (left-- > 0) await system.send(idOf());
+    };
+    return Promise.all(Array.from({ length: AT_ONCE }, loop));
+  };
+  const work = async (): Promise<void> => {
+    let left = count;
+    const all = Promise.withResolvers<void>();
+    const stop = await system.work(() => (--left === 0 ? all.resolve() : 'done'));
+    await all.promise.then(stop);
+  };
+  return {
+    sent: await timed(() => send(() => undefined)),
+    worked: await timed(work),
+    'sent with ids': await timed(() => send(() => crypto.randomUUID())),
+    'worked, with results kept': await timed(work),
+  };
+}
+
+async function openSynod(cluster: Cluster): Promise<JobSystem> {
+  const synod = await connect({ endpoints: cluster.members.map(({ clientUrl }) => clientUrl), timeoutMs: 30_000 });
+  const queue = synod.queue('jobs');
+  return {
+    processIds: cluster.members.map(({ processId }) => processId),
+    send: (id) => queue.send(DATA, id === undefined ? {} : { id }),
+    async work(handler) {
+      const worker = await queue.work(handler, { concurrency: AT_ONCE });
+      return () => worker.stop();
+    },
+    [Symbol.asyncDispose]: () => synod.close(),
+  };
+}
+
+async function openBullMq(): Promise<JobSystem> {
+  if (!isOnPath('redis-server')) fail('This part needs redis-server on the PATH.');
+  const cache = join(ROOT, 'node_modules', '.cache', 'bullmq');
+  installWithNpm(cache, { bullmq: BULLMQ });
+  const { Queue, Worker } = createRequire(join(cache, 'package.json'))('bullmq');
+  const [port = 0] = await freePorts(1);
+  const directory = mkdtempSync(join(tmpdir(), 'synod-redis-'));
+  const settings = { port, bind: '127.0.0.1', dir: directory, save: '', appendonly: 'yes', appendfsync: 'always' };
+  const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)]);
+  const redis = spawn('redis-server', flags, { stdio: 'ignore' });
+  await until(() => {
+    const socket = connectTcp(port, '127.0.0.1');
+    return once(socket, 'connect').then(() => socket.destroy(), () => false);
+  });
+  const connection = { host: '127.0.0.1', port };
+  const queue = new Queue('jobs', { connection });
+  return {
+    processIds: [redis.pid!],
+    send: (jobId) => queue.add('job', DATA, { jobId, removeOnComplete: jobId === undefined }),
+    async work(handler) {
+      const worker = new Worker('jobs', async () => handler(), { connection, concurrency: AT_ONCE });
+      return () => worker.close();
+    },
+    async [Symbol.asyncDispose]() {
+      await queue.close();
+      redis.kill('SIGKILL');
+      await once(redis, 'exit');
+      rmSync(directory, { recursive: true });
+    },
+  };
+}
