@@ -47,6 +47,8 @@ const FOUNDING_MS = 10_000;
 interface CallOptions extends Cancellable {
   readonly invocation?: string;
   readonly waitMs?: number;
+  /** No caller waits for it, so simulated time does not go on for it. */
+  readonly isBackground?: boolean;
 }
 
 export class QueueCalls {
@@ -113,7 +115,7 @@ export class QueueCalls {
   async callOnce<Output>(
     action: string,
     input: object,
-    { signal, waitMs, invocation = crypto.randomUUID() }: CallOptions = {},
+    { signal, waitMs, isBackground = false, invocation = crypto.randomUUID() }: CallOptions = {},
   ): Promise<Output> {
     const request = {
       service: 'queues',
@@ -122,7 +124,9 @@ export class QueueCalls {
       invocation,
     };
     try {
-      return JSON.parse((await this.requests.call(OWN_CALL, request, { signal }, waitMs)).output);
+      return JSON.parse(
+        (await this.requests.call(OWN_CALL, request, { signal, isBackground }, waitMs)).output,
+      );
     } catch (cause) {
       if (!isRefusal(cause, 'InvalidAction')) throw cause;
       throw new InvalidError(`The member does not know ${action}`, 'Upgrade all members.', {

@@ -206,6 +206,7 @@ export class QueueMessage<Payload> {
 export async function receiveMessages<Payload>(
   calls: QueueCalls,
   options: ReceiveOptions,
+  isBackground = false,
 ): Promise<QueueMessage<Payload>[]> {
   checkOptions('receive()', options, OPTIONS);
   const { count, waitSeconds, visibilitySeconds, signal } = options;
@@ -226,6 +227,7 @@ export async function receiveMessages<Payload>(
       signal,
       invocation,
       waitMs,
+      isBackground,
     });
     return Messages.map((message) => new QueueMessage(calls, message));
   } catch (error) {

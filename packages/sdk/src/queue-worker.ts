@@ -139,12 +139,12 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     try {
       if (calls.requests.clock.nowMs() - this.settings.readAtMs > SETTINGS_AGE_MS_MAX)
         this.settings = await settingsOf(calls, { signal });
-      return await receiveMessages(calls, {
-        count,
-        waitSeconds: WAIT_SECONDS_MAX,
-        visibilitySeconds: this.settings.visibilitySeconds,
-        signal,
-      });
+      const { visibilitySeconds } = this.settings;
+      return await receiveMessages(
+        calls,
+        { count, waitSeconds: WAIT_SECONDS_MAX, visibilitySeconds, signal },
+        true,
+      );
     } catch (error) {
       if (!signal.aborted) this.report(error, undefined);
       await calls.requests.clock.pause(RECEIVE_RETRY_MS, signal);

@@ -26,7 +26,10 @@ interface JobSystem extends AsyncDisposable {
   work(handler: () => unknown): Promise<() => Promise<void>>;
 }
 
-export async function measureJobs(three: Cluster, size: Record<'count' | 'rounds', number>): Promise<string[]> {
+export async function measureJobs(
+  three: Cluster,
+  size: Record<'count' | 'rounds', number>,
+): Promise<string[]> {
   await using bull = await openBullMq();
   const one = await Cluster.start({ size: 1 });
   try {
@@ -72,7 +75,10 @@ async function round(system: JobSystem, count: number): Promise<Record<string, R
 }
 
 async function openSynod(cluster: Cluster): Promise<JobSystem> {
-  const synod = await connect({ endpoints: cluster.members.map(({ clientUrl }) => clientUrl), timeoutMs: 30_000 });
+  const synod = await connect({
+    endpoints: cluster.members.map(({ clientUrl }) => clientUrl),
+    timeoutMs: 30_000,
+  });
   const queue = synod.queue('jobs');
   return {
     processIds: cluster.members.map(({ processId }) => processId),
@@ -92,12 +98,22 @@ async function openBullMq(): Promise<JobSystem> {
   const { Queue, Worker } = createRequire(join(cache, 'package.json'))('bullmq');
   const [port = 0] = await freePorts(1);
   const directory = mkdtempSync(join(tmpdir(), 'synod-redis-'));
-  const settings = { port, bind: '127.0.0.1', dir: directory, save: '', appendonly: 'yes', appendfsync: 'always' };
+  const settings = {
+    port,
+    bind: '127.0.0.1',
+    dir: directory,
+    save: '',
+    appendonly: 'yes',
+    appendfsync: 'always',
+  };
   const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)]);
   const redis = spawn('redis-server', flags, { stdio: 'ignore' });
   await until(() => {
     const socket = connectTcp(port, '127.0.0.1');
-    return once(socket, 'connect').then(() => socket.destroy(), () => false);
+    return once(socket, 'connect').then(
+      () => socket.destroy(),
+      () => false,
+    );
   });
   const connection = { host: '127.0.0.1', port };
   const queue = new Queue('jobs', { connection });

@@ -188,7 +188,7 @@ export class SimulatedTime {
     };
     return {
       nowMs: () => this.queue.nowMs,
-      dateMs: () => this.dateMs,
+      dateMs: () => Math.floor(this.dateMs),
       setTimeout: (job, delayMs) => setTimer(job, delayMs, false),
       setInterval: (job, everyMs) => setTimer(job, everyMs, true),
       clear: (timer) => {

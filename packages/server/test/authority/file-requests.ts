@@ -16,7 +16,19 @@ const SETTINGS: Readonly<Record<string, (word: string) => string>> = {
   lifecycle: (word) =>
     `<LifecycleConfiguration><Rule><ID>${word}</ID><Filter/><Status>Enabled</Status><Expiration><Days>9</Days></Expiration></Rule></LifecycleConfiguration>`,
 };
+/** Those that a DELETE removes. */
+const GUARDS: Readonly<Record<string, string>> = {
+  policy: '{"Statement":[]}',
+  publicAccessBlock: '<PublicAccessBlockConfiguration/>',
+  ownershipControls:
+    '<OwnershipControls><Rule><ObjectOwnership>ObjectWriter</ObjectOwnership></Rule></OwnershipControls>',
+};
 const BODIES: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(Object.entries(GUARDS).map(([name, body]) => [`PUT bucket ${name}`, body])),
+  'PUT bucket accelerate': '<AccelerateConfiguration/>',
+  'PUT bucket logging': '<BucketLoggingStatus/>',
+  'PUT bucket requestPayment': '<RequestPaymentConfiguration/>',
+  'PUT bucket notification': '<NotificationConfiguration/>',
   'PUT bucket versioning': '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>',
   'POST bucket delete': '<Delete><Object><Key>file</Key></Object></Delete>',
   'POST object uploadId': `<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>${ETAG}</ETag></Part></CompleteMultipartUpload>`,
@@ -78,6 +90,8 @@ export async function s3Surface(member: GuardedMember): Promise<Surface> {
       bucket = /^(PUT|DELETE) bucket$/.test(call) ? member.newName() : await seedBucket(member, [SECRET]);
       if (call === 'DELETE bucket') await asRoot(`PUT /${bucket}`);
       if (method === 'OPTIONS') await asRoot(`PUT /${bucket}?cors`, SETTINGS['cors']!(SECRET));
+      if (method === 'DELETE' && selector in GUARDS)
+        await asRoot(`PUT /${bucket}?${selector}`, GUARDS[selector]);
       if (selector in SETTINGS)
         await asRoot(`PUT ${pathOf(subject)}?${selector}`, SETTINGS[selector]!(SECRET));
       if (selector !== 'uploadId') return;

@@ -3,11 +3,20 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { DoNotRetryError, InvalidError, JobFailedError, op, type Queue, type QueueJob, UnreachableError } from '@synod/sdk';
+import {
+  DoNotRetryError,
+  InvalidError,
+  JobFailedError,
+  op,
+  type Queue,
+  type QueueJob,
+  UnreachableError,
+} from '@synod/sdk';
 import { simulateCluster } from '../../src/testing/simulated-cluster.ts';
 
 const QUIET = { onError() {} };
-const firstLines = ({ errors }: QueueJob) => errors.map(({ attempt, error }) => `${attempt} ${error.split('\n')[0]}`);
+const firstLines = ({ errors }: QueueJob) =>
+  errors.map(({ attempt, error }) => `${attempt} ${error.split('\n')[0]}`);
 
 async function failedOf(queue: Queue<unknown>): Promise<QueueJob[]> {
   const jobs: QueueJob[] = [];
