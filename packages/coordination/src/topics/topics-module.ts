@@ -111,7 +111,7 @@ export class Topics implements ModuleState<Publish, PublishResult> {
     return { kind: 'published', messages };
   }
 
-  /** Leaves out the events that came before (T3). */
+  /** Leaves out the events that came before (TP3). */
   private fresh({ stream, messages }: Publish): readonly PublishedMessage[] {
     if (stream === '') return messages;
     let last = this.lastOf(stream) ?? -1;

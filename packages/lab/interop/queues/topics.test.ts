@@ -122,7 +122,7 @@ describe('topics', { skip: target.name === 'etcd' }, () => {
     await promisify(execFile)('python3', words, { cwd: import.meta.dirname, env });
   });
 
-  test('T1 T2 T4 while each member is killed in turn, every queue gets each message once and in order', async () => {
+  test('TP1 TP2 TP4 while each member is killed in turn, every queue gets each message once and in order', async () => {
     const { cluster } = members;
     const endpoints = cluster.members.map(({ clientUrl }) => clientUrl);
     await using synod = await connect({ endpoints, timeoutMs: 60_000 });

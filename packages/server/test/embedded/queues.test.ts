@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { until } from '@synod/network/test/until.ts';
-import { InvalidError, LeaseLostError, op, type QueueOptions } from '@synod/sdk';
+import { InvalidError, JobFailedError, LeaseLostError, op, type QueueOptions } from '@synod/sdk';
 import { openMember } from '../../src/embedded/open-member.ts';
 
 const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-queues-'));
@@ -153,6 +153,29 @@ test('only the latest receiver commits, and only in a queue with the keys', asyn
   const apart = synod.queue('apart');
   await apart.send(1);
   await assert.rejects((await apart.receive())[0]!.commit(pay), /withKeys/);
+});
+
+test('a worker with the keys may come after the sender, and order and ids hold', async () => {
+  const sender = synod.queue<number>('late.fifo');
+  for (const number of [1, 2, 3]) await sender.send(number, { id: `${number}` });
+  const queue = synod.queue<number>('late.fifo', { withKeys: true, attempts: 1 });
+  const done: number[] = [];
+  let isDown = true;
+  await using _worker = await queue.work(
+    async (message) => {
+      assert.ok(!isDown || message.data !== 5);
+      assert.ok((await message.commit({ do: [op.put(`late/${message.data}`, '')] })).succeeded);
+      done.push(message.data);
+    },
+    { concurrency: 4, onError: () => {} },
+  );
+  for (const number of [1, 4, 5]) await sender.send(number, { id: `${number}` });
+  await assert.rejects(sender.result('5'), JobFailedError);
+  isDown = false;
+  await until(() => sender.retry('5'));
+  await sender.result('5');
+  await until(() => done.length === 5);
+  assert.deepEqual(done, [1, 2, 3, 4, 5]);
 });
 
 test('a deleted queue is created again at its next use', async () => {

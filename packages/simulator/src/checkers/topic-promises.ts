@@ -1,5 +1,5 @@
 /**
- * The promises of topics, T1 to T4 in docs/internals/spec/topics.md. Nobody receives from the subscribed queues, so at the
+ * The promises of topics, TP1 to TP4 in docs/internals/spec/topics.md. Nobody receives from the subscribed queues, so at the
  * end they show all that ever arrived. It compares that with what the publishers asked for and were told.
  */
 import { DEDUPLICATION_WINDOW_MS } from '@synod/coordination/queues/limits.ts';
@@ -63,9 +63,9 @@ export class TopicPromises {
       for (const { name, kind, queues, isAcknowledged, isExempt } of this.known.values()) {
         const count = names.filter((one) => one === name).length;
         const isDue = queues.includes(queue) && (isAcknowledged || arrived.has(name));
-        require(count > 0 === isDue, 'T1', () =>
+        require(count > 0 === isDue, 'TP1', () =>
           `${name} is ${count} times in queue ${queue}, and was for ${queues}`);
-        require(count <= 1 || isExempt, kind === 'event' ? 'T3' : 'T2', () =>
+        require(count <= 1 || isExempt, kind === 'event' ? 'TP3' : 'TP2', () =>
           `${name} is ${count} times in queue ${queue}`);
       }
       for (const kind of ['ordered', 'event'] as const) this.judgeOrder(queue, names, kind);
@@ -76,6 +76,6 @@ export class TopicPromises {
     const found = [...new Set(names)].filter((name) => this.known.get(name)?.kind === kind);
     const due = [...this.known.keys()].filter((name) => found.includes(name));
     const at = found.findIndex((name, place) => name !== due[place]);
-    require(at < 0, 'T4', () => `${found[at]} overtook ${due[at]} in queue ${queue}`);
+    require(at < 0, 'TP4', () => `${found[at]} overtook ${due[at]} in queue ${queue}`);
   }
 }

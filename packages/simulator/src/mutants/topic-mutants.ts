@@ -13,7 +13,7 @@ export interface TopicMutant extends QueueMutant {
 export const TOPIC_MUTANTS: readonly TopicMutant[] = [
   {
     name: 'one-letter-for-a-group',
-    of: 'T1',
+    of: 'TP1',
     what: 'of two queues in another group, only the first gets a message',
     misreadPublish: (command) => ({
       ...command,
@@ -28,7 +28,7 @@ export const TOPIC_MUTANTS: readonly TopicMutant[] = [
   },
   {
     name: 'old-event-hides-new-ones',
-    of: 'T1',
+    of: 'TP1',
     what: 'all events of a call are judged by the sequence of the first',
     misreadPublish: (command) => ({
       ...command,
@@ -37,13 +37,13 @@ export const TOPIC_MUTANTS: readonly TopicMutant[] = [
   },
   {
     name: 'repeated-publish-counts',
-    of: 'T2',
+    of: 'TP2',
     what: 'the invocation id of a publish is ignored',
     misreadPublish: (command) => ({ ...command, invocation: '' }),
   },
   {
     name: 'last-event-counts-again',
-    of: 'T3',
+    of: 'TP3',
     what: 'the last event of a source arrives again when it is brought again',
     inTopics(topics) {
       const lastOf = topics.lastOf.bind(topics);
@@ -52,7 +52,7 @@ export const TOPIC_MUTANTS: readonly TopicMutant[] = [
   },
   {
     name: 'letters-adopted-backwards',
-    of: 'T4',
+    of: 'TP4',
     what: 'the letters of one hand-over arrive in reverse',
     inState({ store: { outbox } }) {
       const adopt = outbox.adopt.bind(outbox);

@@ -73,7 +73,7 @@ function heldBySubscribers(world: World): Map<number, string[]> {
     };
     return new Map(SUBSCRIBERS.map(({ queue }) => [queue, namesIn(queue)]));
   }
-  require(false, 'T1', () => 'letters stay in the outbox');
+  require(false, 'TP1', () => 'letters stay in the outbox');
 }
 
 function watchedTopics(promises: TopicPromises, mutant: TopicMutant | undefined): StateModule {

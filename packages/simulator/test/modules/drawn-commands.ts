@@ -1,5 +1,6 @@
 /** Random commands of every state module, over few names, so that they meet. A new command needs a line here. */
 import { latin1Encode } from '@synod/consensus';
+import { EVENT_NAMES } from '@synod/coordination/files/model/bucket-events.ts';
 import { EMPTY_BODY } from '@synod/coordination/files/model/file-values.ts';
 import { FILE_BYTES_MAX } from '@synod/coordination/files/model/limits.ts';
 import { OPEN_ACL } from '@synod/coordination/tree/znode.ts';
@@ -420,6 +421,26 @@ const queues = {
   handedOver: (d) => ({ toGroup: 1, through: d.below(5) }),
 };
 
+const topicDirectory = {
+  defineTopic: (d) => ({
+    name: d.name(),
+    edition: d.of('1', '2'),
+    replaces: d.of('', '1', '2'),
+    definition: d.maybe('{}', 0.7),
+  }),
+};
+const publication = (d) => ({
+  id: d.id(),
+  sequence: d.recent(),
+  deduplication: once(d),
+  strand: d.below(4),
+  priority: d.of(0, 5),
+  forms: d.some(() => ({ content: d.bytes(), numberAt: d.of(0, 16), to: d.some(() => address(d)) }), 2),
+});
+const topics = {
+  publish: (d) => ({ invocation: once(d), stream: d.of('', 'a'), messages: d.some(() => publication(d)) }),
+};
+
 const disk = (d) => d.recall('floor', { life: 1, number: 0 });
 const body = (d) => {
   if (d.flag()) return { ...EMPTY_BODY, size: 3, inline: latin1Encode('abc') };
@@ -476,6 +497,12 @@ const files = {
     parts: d.some((_, at) => ({ number: at + 1, etag: 'e' }), 2),
   }),
   abortUpload: upload,
+  post: (d) => files.put(d),
+  setEventRules: (d) => ({
+    bucket: drawPlace(d).bucket,
+    rules: d.flag() ? [] : [{ id: 'r', target: d.name(), names: [...EVENT_NAMES], prefix: '', suffix: '' }],
+  }),
+  takeEvents: (d) => ({ target: d.name(), source: d.of('one', 'one', 'two'), done: d.below(d.index) }),
   ...{ lock, refreshLock: heldLock, unlock: heldLock, createSnapshot: bucket, deleteSnapshot: bucket },
   emptyTrash: (d) => ({ ...bucket(d), untilMs: d.nowMs - d.below(9e4) }),
   purge: (d) => drawPlace(d),
@@ -511,7 +538,7 @@ const versions = { raise: (d) => ({ version: d.whole(1, d.latestVersion) }) };
 /** By module and kind: the fields of a command. */
 export const DRAWN_COMMANDS = {
   ...{ keyspace, leases, members, alarms, auth, versions, sessions, batches, tree, catalogue },
-  ...{ groups, accessKeys, queueDirectory, queues, files, imports },
+  ...{ groups, accessKeys, queueDirectory, queues, files, imports, topicDirectory, topics },
 };
 
 /** Draws a command of a module, of this kind or any. */
@@ -545,6 +572,8 @@ export const MIXES = {
   accessKeys: mix('accessKeys auth.addUser auth.deleteUser'),
   queueDirectory: mix('queueDirectory'),
   queues: mix('queues queues.send queues.sendJob queues.take queues.tick'),
+  topicDirectory: mix('topicDirectory'),
+  topics: mix('topics topics queues queues.configure queues.take'),
   files: mix('files files files files files.put files.putPart files.copy files.createBucket files.boot'),
 };
 

@@ -3,7 +3,7 @@ import { testWorld } from '../world-tests.ts';
 
 testWorld({
   name: 'queues',
-  rules: 'U1 to U6 and T1 to T4',
+  rules: 'U1 to U6 and TP1 to TP4',
   cases: [
     'deadLetters',
     'givenBack',

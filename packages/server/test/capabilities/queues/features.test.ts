@@ -256,6 +256,23 @@ test('the command line and the metrics', async () => {
   assert.match((await synod('queue purge cli')).stderr, /does not exist/);
 });
 
+test('jobs on the command line', async () => {
+  const said = async (line: string): Promise<string> => (await synod(`queue ${line}`)).stdout;
+  await said('create work');
+  assert.deepEqual([await said('send work 1 --id a'), await said('send work 2 --id a')], ['a\n', 'a\n']);
+  const [message] = await keys.queue('work').receive();
+  await message!.fail('no \u001b[2Jpaper\nin tray 2', { final: true });
+  await said('limit work 100 --per 1m');
+  await said('pause work');
+  assert.match(await said('list work'), /\nwork +0 .* 1 failed, paused, at most 100 in 60s\n/);
+  assert.match(await said('failed work'), /\na +1 +no {2}\[2Jpaper\n$/);
+  assert.match(await said('job work a'), /^State: failed\n[\s\S]*Body: 1\n.*\n.*paper\n {2}in tray 2\n$/);
+  assert.equal(await said('retry work --failed'), 'Jobs retried: 1\n');
+  assert.match((await synod('queue retry work a')).stderr, /no job a that has failed/);
+  assert.equal(await said('remove work a'), 'Jobs removed: 1\n');
+  assert.match((await synod('queue remove work')).stderr, /either an id or --failed/);
+});
+
 test('without access keys, other machines and web pages are refused', async () => {
   for (const headers of [
     { origin: 'https://page.test' },

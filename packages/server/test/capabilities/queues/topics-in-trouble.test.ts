@@ -11,7 +11,7 @@ import { invocation, TestQueue } from './queue-client.ts';
 import { ANY_PORT, clientAt, queueMember } from './queue-member.ts';
 import { TestTopic } from './topic-client.ts';
 
-test('T1 a topic holds the messages of a full group, through a backup too, and refuses when its own is full', async (context) => {
+test('TP1 a topic holds the messages of a full group, through a backup too, and refuses when its own is full', async (context) => {
   const { client, member } = await queueMember(context, { storeBytesMax: 1_000_000 });
   const topic = await TestTopic.created(client);
   const [near, far] = [

@@ -24,7 +24,7 @@ async function arrived(queue: TestQueue): Promise<Message[]> {
 
 const bodiesIn = async (queue: TestQueue) => (await arrived(queue)).map(({ Body }) => Body);
 
-test('T1 T2 a message reaches the queues of all groups once, also if its call is repeated', async () => {
+test('TP1 TP2 a message reaches the queues of all groups once, also if its call is repeated', async () => {
   const topic = await TestTopic.created(client);
   const queues = await Promise.all([
     inGroup(0),
@@ -66,7 +66,7 @@ test('the envelope has the fields of Amazon SNS, and the text for queues', async
   assert.equal(message!.MessageAttributes, undefined);
 });
 
-test('T4 a FIFO topic keeps the order, numbers its messages, and drops duplicates for five minutes', async () => {
+test('TP4 a FIFO topic keeps the order, numbers its messages, and drops duplicates for five minutes', async () => {
   const topic = await TestTopic.created(client, FIFO);
   const [near, far] = [await inGroup(1, { FifoQueue: true }), await inGroup(2, { FifoQueue: true })];
   await Promise.all([topic.subscribe(near), topic.subscribe(far, {})]);
@@ -202,7 +202,7 @@ test('bad input, and what is not offered, is refused with its cause', async () =
   await topic.publish('"'.repeat(256 * 1024));
 });
 
-test('T3 an event arrives once in each queue, however late it is brought again', async () => {
+test('TP3 an event arrives once in each queue, however late it is brought again', async () => {
   const topic = await TestTopic.created(client);
   const [direct, subscribed] = [await inGroup(2, { FifoQueue: true }), await inGroup(2)];
   await topic.subscribe(subscribed);

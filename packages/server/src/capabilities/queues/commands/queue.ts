@@ -97,32 +97,11 @@ export const queueList = clientCommand({
       QueueNamePrefix,
     });
     const rows = output.Queues.map((queue) => {
-      const {
-        Name,
-        Ready,
-        InFlight,
-        Delayed,
-        OldestAgeMs,
-        Groups,
-        DeadLetterQueue = '',
-        Failed = '',
-      } = queue;
+      const { Name, Ready, InFlight, Delayed, OldestAgeMs, Groups, DeadLetterQueue = '' } = queue;
       const oldest = `${Math.round(OldestAgeMs / 1000)}s`;
-      return [Name, Ready, InFlight, Delayed, oldest, Groups, DeadLetterQueue, Failed, limitOf(queue)].map(
-        String,
-      );
+      return [Name, Ready, InFlight, Delayed, oldest, Groups, DeadLetterQueue, notesOf(queue)].map(String);
     });
-    const titles = [
-      'Name',
-      'Ready',
-      'In flight',
-      'Delayed',
-      'Oldest',
-      'Groups',
-      'Dead letters',
-      'Failed',
-      'Limit',
-    ];
+    const titles = ['Name', 'Ready', 'In flight', 'Delayed', 'Oldest', 'Groups', 'Dead letters', 'Notes'];
     return report(context, output, columns(context, titles, rows));
   },
 });
@@ -176,9 +155,9 @@ function removal(verb: 'purge' | 'delete', action: string): ClientCommand {
   });
 }
 
-function limitOf({ IsPaused, RateLimit }: DescribedQueue): string {
-  if (IsPaused) return 'paused';
-  return RateLimit === undefined ? '' : `${RateLimit.Count} in ${RateLimit.PeriodMs / 1000}s`;
+function notesOf({ Failed, IsPaused, RateLimit }: DescribedQueue): string {
+  const limit = RateLimit && `at most ${RateLimit.Count} in ${RateLimit.PeriodMs / 1000}s`;
+  return [Failed > 0 && `${Failed} failed`, IsPaused && 'paused', limit].filter(Boolean).join(', ');
 }
 
 function attributesOf({ words, flags }: CommandContext<typeof DEAD_LETTER_FLAGS>): Record<string, string> {

@@ -54,7 +54,7 @@ export async function publishBatch(call: TopicCall): Promise<object> {
   );
 }
 
-/** The ids of the messages follow from the invocation, so every attempt at any member has the same (T2). */
+/** The ids of the messages follow from the invocation, so every attempt at any member has the same (TP2). */
 async function publishDrafts(
   call: TopicCall,
   topic: DefinedTopic,
