@@ -84,10 +84,10 @@ groups:
           summary: "{{ $labels.instance }} has given up the trash of files early, to make room."
           description: Its log names the bucket. Shorten that bucket's trash, or add space.
       - alert: SynodBucketEventsWait
-        expr: max by (job, target) (synod_files_events_oldest_seconds{job=~".*synod.*"}) > 300
+        expr: max by (job) (synod_files_events_oldest_seconds{job=~".*synod.*"}) > 300
         labels: { severity: warning }
         annotations:
-          summary: "Events of buckets do not reach {{ $labels.target }}."
+          summary: "Events of buckets do not reach their queue or topic."
           description: Create the queue or topic again, or make room in it. Run `synod health`.
       - alert: SynodLeaderChangesOften
         expr: increase(etcd_server_leader_changes_seen_total{job=~".*synod.*"}[1h]) > 3

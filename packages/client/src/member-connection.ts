@@ -52,6 +52,8 @@ export class MemberConnection {
   readonly clock: TimerClock;
   private readonly options: MemberConnectionOptions;
   private current: GrpcClient | undefined = undefined;
+  /** What `onChange` last heard to be connected. */
+  private told: Endpoint | undefined = undefined;
   /** Shared by all callers that wait for a connection. */
   private opening: Promise<GrpcClient> | undefined = undefined;
   /** The index of the endpoint in use, or to try first. */
@@ -135,13 +137,17 @@ export class MemberConnection {
   }
 
   private use(channel: GrpcClient | undefined, at = this.at): void {
-    const { onChange, endpoints } = this.options;
-    const lost = this.current && endpoints[this.at];
     this.current = channel;
     this.at = at;
+    this.tell(channel && this.options.endpoints[at]);
+  }
+
+  private tell(connected: Endpoint | undefined): void {
+    const lost = this.told;
+    this.told = connected;
     if (this.closed.aborted) return;
-    if (lost !== undefined) onChange?.('lost', lost);
-    if (channel !== undefined) onChange?.('connected', endpoints[at]!);
+    if (lost !== undefined) this.options.onChange?.('lost', lost);
+    if (connected !== undefined) this.options.onChange?.('connected', connected);
   }
 
   /** Tries the endpoints repeatedly until the deadline. */
@@ -199,7 +205,8 @@ export class MemberConnection {
       onReady: () => answer('ready'),
       onEnd: (end) => {
         answer(end);
-        if (this.current?.http2 === http2) this.use(undefined);
+        // It stays current, so that a call which it has failed can still leave its member.
+        if (this.current?.http2 === http2) this.tell(undefined);
       },
     });
     const client = new GrpcClient(http2, {

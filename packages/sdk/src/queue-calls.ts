@@ -3,7 +3,7 @@ import { CallFailure } from '@synod/client/call-failure.ts';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { type DescribedQueue, defaultDeadLetterQueue, redrivePolicy } from '@synod/client/queue-messages.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { checkChoice, checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
+import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
 import { InvalidError } from './errors.ts';
 import { type Cancellable, orAborted, type Requests } from './requests.ts';
 
@@ -204,6 +204,12 @@ export class QueueCalls {
       throw error;
     }
   }
+}
+
+export function messageBody(data: unknown, { format }: Pick<QueueOptions, 'format'>): string {
+  if (format === 'text') return data as string;
+  // These are the only characters that JSON leaves as they are and a message may not have.
+  return toJson('The message', data).replaceAll('\ufffe', '\\ufffe').replaceAll('\uffff', '\\uffff');
 }
 
 /** Whether the member answered with the error of this name. */

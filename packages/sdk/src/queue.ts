@@ -1,8 +1,8 @@
 /** A durable work queue. Clients of Amazon SQS see the same queue under the same name. */
 import { type AnsweredJob, type AnsweredMessage, hasEnded, sendInput } from '@synod/client/queue-messages.ts';
-import { checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
+import { checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
 import { InvalidError, JobFailedError, mayPass, OutcomeUnknownError } from './errors.ts';
-import { isRefusal, QueueCalls, type QueueOptions } from './queue-calls.ts';
+import { isRefusal, messageBody, QueueCalls, type QueueOptions } from './queue-calls.ts';
 import { checkJobId, errorsOf, type JobError, jobOf, type QueueJob, storyIn } from './queue-job.ts';
 import {
   type QueueMessage,
@@ -85,7 +85,7 @@ export class Queue<Payload> {
     const { delayMs = 0 } = options;
     if (!Number.isFinite(delayMs) || delayMs < 0)
       throw new InvalidError(`\`delayMs\` is ${delayMs}`, 'Give a number of milliseconds, 0 or more.');
-    const input = sendInput(this.name, this.bodyOf(data), options);
+    const input = sendInput(this.name, messageBody(data, this.calls.options), options);
     const { id, keepSeconds } = options;
     checkWhole('keepSeconds', keepSeconds, 0, KEEP_SECONDS_MAX);
     if (id === undefined && keepSeconds !== undefined)
@@ -255,12 +255,6 @@ export class Queue<Payload> {
       total += page.Count;
     } while (page.NextToken !== undefined);
     return total;
-  }
-
-  private bodyOf(data: Payload): string {
-    if (this.calls.options.format === 'text') return data as string;
-    // These are the only characters that JSON leaves as they are and a message may not have.
-    return toJson('The message', data).replaceAll('\ufffe', '\\ufffe').replaceAll('\uffff', '\\uffff');
   }
 
   private async write<Output>(action: string, input: object, { signal }: Cancellable): Promise<Output> {

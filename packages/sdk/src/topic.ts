@@ -10,7 +10,7 @@ import {
 import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
 import { InvalidError, mayPass, OutcomeUnknownError } from './errors.ts';
 import type { Queue } from './queue.ts';
-import { isRefusal, QueueCalls } from './queue-calls.ts';
+import { isRefusal, messageBody, QueueCalls } from './queue-calls.ts';
 import { type Cancellable, type Requests, wasSent } from './requests.ts';
 
 /** What `synod.topic()` takes. */
@@ -89,11 +89,7 @@ export class Topic<Payload> {
   async publish(data: Payload, options: PublishOptions = {}): Promise<string> {
     checkOptions('publish()', options, PUBLISH_OPTIONS);
     checkWhole('priority', options.priority, 0, 9);
-    // JSON leaves these two characters as they are, and a message may not have them.
-    const escaped = (json: string): string =>
-      json.replace(/[\ufffe\uffff]/g, (sign) => `\\u${sign.charCodeAt(0).toString(16)}`);
-    const body = this.options.format === 'text' ? (data as string) : escaped(toJson('The message', data));
-    const input = publishInput(this.name, body, options);
+    const input = publishInput(this.name, messageBody(data, this.options), options);
     return (await this.use<{ MessageId: string }>('Publish', input, options)).MessageId;
   }
 

@@ -2,7 +2,6 @@
 import type { CoordinationMember } from '@synod/coordination';
 import type { SqsSettings } from '../capabilities/queues/model/settings.ts';
 import { QueueServer } from '../capabilities/queues/queue-server.ts';
-import type { Host } from '../host/host.ts';
 import { OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
 import { MetricFamilies } from '../metrics/families.ts';
@@ -35,12 +34,12 @@ export class SimulatedQueues {
       serving: this.serving.promise,
       clusterVersion: () => machine.clusterVersion,
       calls: this.calls,
-      groups: { list: () => [], faultOf: () => undefined },
+      groups: { list: () => [], faultOf: () => undefined, openState: async () => undefined },
       config: { accessKeyPassphrases: [] },
       metrics: new MetricFamilies(),
       log: { debug: ignore, info: ignore, warn: tell, error: tell },
     };
-    this.server = new QueueServer(host as unknown as Host, SETTINGS);
+    this.server = new QueueServer(host, SETTINGS);
     this.calls.serve('queues', (call) => {
       time.followPromises();
       this.underWay++;

@@ -9,7 +9,7 @@ import { etcdSurface, plainSurface } from './etcd-requests.ts';
 import { ownCallSurface, s3Surface, webdavSurface } from './file-requests.ts';
 import { GuardedMember } from './guarded-member.ts';
 import { peerSurface } from './peer-requests.ts';
-import { queueSurface } from './queue-requests.ts';
+import { queueSurface, topicSurface } from './queue-requests.ts';
 import { wordSurface, zookeeperSurface } from './zookeeper-requests.ts';
 
 const member = new GuardedMember();
@@ -32,6 +32,7 @@ checkTable('Peers', member, peerSurface);
 checkTable('S3', member, s3Surface);
 checkTable('WebDAV', member, webdavSurface);
 checkTable("Synod's own calls", member, ownCallSurface);
-// These two come last, because the metrics show the names of their queues to everyone.
+// These come last, because the metrics show the names of their queues to everyone.
 checkTable('Dashboard', member, dashboardSurface);
 checkTable('Queues', member, queueSurface);
+checkTable('Topics', member, topicSurface);

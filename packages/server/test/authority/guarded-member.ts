@@ -31,6 +31,7 @@ export const PASSWORD = 'right';
 export const APP_PREFIXES = [
   'app',
   '//queue/app',
+  '//topic/app',
   '//files/app',
   '//service/app',
   '//event/app',

@@ -1,6 +1,8 @@
 /** The table's requests for queues, over SQS and through Synod's own call. */
 import { until } from '@synod/network/test/until.ts';
 import { ACTIONS } from '../../src/capabilities/queues/actions/action-list.ts';
+import { EVENT_ACTIONS } from '../../src/capabilities/queues/topics/events.ts';
+import { TOPIC_ACTIONS } from '../../src/capabilities/queues/topics/topic-actions.ts';
 import { signed } from '../capabilities/queues/signing.ts';
 import type { Surface } from './authority-table.ts';
 import { type GuardedMember, SECRET } from './guarded-member.ts';
@@ -115,5 +117,51 @@ function inputFor(name: string, arn: string): object {
     TagKeys: ['old'],
     AWSAccountIds: ['000000000000'],
     Actions: ['*'],
+  };
+}
+
+/** A topic with one subscribed queue of the same name. */
+export function topicSurface(member: GuardedMember): Surface {
+  let input: object;
+  const ask = <Output>(action: string, more = {}) =>
+    member.own<Output>(`queues ${action}`, { ...input, ...more });
+  return {
+    served: () => [...TOPIC_ACTIONS.keys(), ...EVENT_ACTIONS.keys()],
+    forms: (call) => (EVENT_ACTIONS.has(call) ? ['SQS', 'own call'] : ['own call']),
+    state: () =>
+      Promise.allSettled([
+        ...['ListTopics', 'GetTopicAttributes', 'ListTagsForResource', 'DescribeTopic'].map((action) =>
+          ask(action),
+        ),
+        ask<{ Messages: [] }>('PeekMessages').then(({ Messages }) => Messages.length),
+      ]),
+    async prepare(call) {
+      const name = await seedQueue(member);
+      const [Endpoint, TopicArn] = ['sqs', 'sns'].map(
+        (kind) => `arn:aws:${kind}:us-east-1:000000000000:${name}`,
+      );
+      input = { Name: name, QueueUrl: name, TopicArn, ResourceArn: TopicArn, Endpoint, Protocol: 'sqs' };
+      await ask('CreateTopic', { Tags: [{ Key: 'old', Value: 'tag' }] });
+      const subscription = call === 'Subscribe' ? {} : await ask<object>('Subscribe');
+      const isOfTopic = call === 'SetTopicAttributes';
+      input = {
+        ...input,
+        ...subscription,
+        Name: `${name}-new`,
+        Message: 'new',
+        Entries: [{ Id: 'a', Message: 'new' }],
+        AttributeName: isOfTopic ? 'DisplayName' : 'RawMessageDelivery',
+        AttributeValue: 'true',
+        Tags: [{ Key: 'new', Value: 'tag' }],
+        TagKeys: ['old'],
+        ...(EVENT_ACTIONS.has(call) && {
+          TargetArn: Endpoint,
+          Source: name,
+          Events: [{ Sequence: 1, Body: 'new' }],
+        }),
+      };
+    },
+    send: (call, sender, form) =>
+      form === 'SQS' ? sendSqs(member, sender, call, input) : member.ownCall(sender, `queues ${call}`, input),
   };
 }

@@ -15,7 +15,7 @@ import { unreadiness } from '../../host/readiness.ts';
 import { Counts, Distributions, doubling } from '../../metrics/distribution.ts';
 import type { ActionCall, QueueMember } from './actions/action-call.ts';
 import { ACTIONS } from './actions/action-list.ts';
-import { QueueBroker } from './broker/broker.ts';
+import { type BrokerHost, QueueBroker } from './broker/broker.ts';
 import { Receivers } from './broker/receivers.ts';
 import { catchUp, inTime, unavailable } from './broker/service-calls.ts';
 import { QueueUpkeep } from './broker/upkeep.ts';
@@ -46,8 +46,14 @@ const CALL_STATUS: Partial<Record<SqsErrorName, StatusCode>> = {
   ServiceUnavailable: STATUS.unavailable,
 };
 
+/** What a simulated member has too. */
+type QueueServerHost = BrokerHost &
+  Pick<Host, 'serving' | 'calls' | 'log' | 'metrics'> & {
+    readonly config: Pick<Host['config'], 'accessKeyPassphrases'>;
+  };
+
 export class QueueServer implements SqsFrontParts {
-  private readonly host: Host;
+  private readonly host: QueueServerHost;
   private readonly settings: SqsSettings;
   private readonly starting: Promise<ServedQueues>;
   private readonly seconds = new Distributions(doubling(0.001, 16), (action) => ({ action }));
@@ -57,7 +63,7 @@ export class QueueServer implements SqsFrontParts {
   private upkeep: QueueUpkeep | undefined;
   private isStopping = false;
 
-  constructor(host: Host, settings: SqsSettings) {
+  constructor(host: QueueServerHost, settings: SqsSettings) {
     this.host = host;
     this.settings = settings;
     this.starting = host.serving.then(() => this.start());
@@ -83,12 +89,12 @@ export class QueueServer implements SqsFrontParts {
     return this.started?.member.broker;
   }
 
-  async listen(): Promise<void> {
-    const { listeners, config } = this.host;
+  async listen(host: Host): Promise<void> {
+    const { listeners, config } = host;
     const front = new SqsFront(this, config.webAccess);
     await listeners.http('sqs', this.settings.listenUrls, (request, response) => {
       const { method = '', url = '' } = request;
-      if (HEALTH_REQUEST.test(`${method} ${url}`)) void this.tellHealth(response);
+      if (HEALTH_REQUEST.test(`${method} ${url}`)) void this.tellHealth(host, response);
       else void front.handle(request, response);
     });
   }
@@ -99,8 +105,8 @@ export class QueueServer implements SqsFrontParts {
     return this.started ?? inTime(catchUp(this.host.service).then(() => this.starting));
   }
 
-  async run(name: string, call: ActionCall): Promise<object | undefined> {
-    const ofTopics = TOPIC_ACTIONS.get(name) ?? EVENT_ACTIONS.get(name);
+  /** @param ofTopics given only for events, which the HTTP port must not reach */
+  async run(name: string, call: ActionCall, ofTopics = TOPIC_ACTIONS.get(name)): Promise<object | undefined> {
     const action = ofTopics
       ? () => ofTopics({ ...call, ...present(this.topicParts, 'a member that serves has its topics') })
       : ACTIONS.get(name);
@@ -138,7 +144,7 @@ export class QueueServer implements SqsFrontParts {
         mayBeRepeated: true,
         client,
       };
-      return (await this.run(action, call)) ?? {};
+      return (await this.run(action, call, EVENT_ACTIONS.get(action))) ?? {};
     });
   }
 
@@ -149,9 +155,9 @@ export class QueueServer implements SqsFrontParts {
     this.started?.member.receivers.stop();
   }
 
-  private async tellHealth(response: ServerResponse): Promise<void> {
+  private async tellHealth(host: Host, response: ServerResponse): Promise<void> {
     const serves = this.started !== undefined && !this.isStopping;
-    const trouble = serves ? await unreadiness(this.host) : 'this member starts or stops';
+    const trouble = serves ? await unreadiness(host) : 'this member starts or stops';
     sendText(response, trouble === undefined ? 200 : 503, `${trouble ?? 'ok'}\n`);
   }
 

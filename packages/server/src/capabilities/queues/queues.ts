@@ -26,7 +26,7 @@ export class QueuesOnDemand implements RunningCapability {
   }
 
   async listen(): Promise<void> {
-    if (this.settings.listenUrls.length > 0) await (await this.load()).listen();
+    if (this.settings.listenUrls.length > 0) await (await this.load()).listen(this.host);
   }
 
   serve(): void {

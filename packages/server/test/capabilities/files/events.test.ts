@@ -76,10 +76,10 @@ test('every door and rule makes events, and health tells of a target that is gon
     ],
   );
 
-  await until(async () => !/^synod_files_events_waiting/m.test(await metrics()));
+  await until(async () => /^synod_files_events_waiting 0$/m.test(await metrics()));
   await queue.call('DeleteQueue');
   await s3.ok('PUT /team/in/late');
-  await until(async () => /^synod_files_events_waiting\{target=.*\} 1$/m.test(await metrics()));
+  await until(async () => /^synod_files_events_waiting 1$/m.test(await metrics()));
   await until(async () =>
     /Events of buckets wait.*not exist/.test((await run(['health', `--endpoints=${endpoint}`])).stdout),
   );

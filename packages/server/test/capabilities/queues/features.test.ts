@@ -260,6 +260,7 @@ test('jobs on the command line', async () => {
   const said = async (line: string): Promise<string> => (await synod(`queue ${line}`)).stdout;
   await said('create work');
   assert.deepEqual([await said('send work 1 --id a'), await said('send work 2 --id a')], ['a\n', 'a\n']);
+  await using keys = await connect(endpoint);
   const [message] = await keys.queue('work').receive();
   await message!.fail('no \u001b[2Jpaper\nin tray 2', { final: true });
   await said('limit work 100 --per 1m');

@@ -128,17 +128,12 @@ export class EventDelivery {
 
   private addMetrics(): void {
     const { metrics } = this.parts.host;
-    const byTarget = (read: (backlog: EventBacklog) => number) => () =>
-      this.backlogs.map((backlog) => [{ target: backlog.target }, read(backlog)] as const);
-    metrics.gauges(
-      'synod_files_events_waiting',
-      'Events of buckets that wait for a queue or topic.',
-      byTarget(({ waiting }) => waiting),
+    // Without the targets, because anybody may read metrics.
+    metrics.gauge('synod_files_events_waiting', 'Events of buckets that wait for a queue or topic.', () =>
+      this.backlogs.reduce((sum, { waiting }) => sum + waiting, 0),
     );
-    metrics.gauges(
-      'synod_files_events_oldest_seconds',
-      'The age of the oldest of those events.',
-      byTarget(({ oldestMs }) => Math.max(0, Date.now() - oldestMs) / 1000),
+    metrics.gauge('synod_files_events_oldest_seconds', 'The age of the oldest of those events.', () =>
+      this.backlogs.reduce((most, { oldestMs }) => Math.max(most, (Date.now() - oldestMs) / 1000), 0),
     );
     metrics.counter(
       'synod_files_events_delivered_total',

@@ -33,6 +33,10 @@ import { catchUp, inTime, submit, unavailable } from './service-calls.ts';
 /** A quarter of what group 0 keeps in memory, because there may be many groups. A member that lags further gets a snapshot. */
 const TRIMMING = { logBytesMax: 16 * 1024 * 1024 };
 
+export type BrokerHost = Pick<Host, 'service' | 'follow' | 'clusterVersion'> & {
+  readonly groups: Pick<Host['groups'], 'list' | 'faultOf' | 'openState'>;
+};
+
 export class QueueBroker {
   readonly service: CoordinationService;
   readonly directory: QueueDirectory;
@@ -42,12 +46,12 @@ export class QueueBroker {
   readonly groups = new Map<number, QueueGroup>();
   /** Called inside the apply after each command of a group, with the queues that it touched. They may only take note. */
   readonly listeners: ((group: QueueGroup, queues: ReadonlySet<number>) => void)[] = [];
-  private readonly host: Host;
+  private readonly host: BrokerHost;
   private readonly opening = new Map<number, Promise<QueueGroup>>();
   private readonly routes = new LetterRoutes((number) => this.group(number));
   private readonly parsed = new WeakMap<QueueListing, DefinedQueue>();
 
-  constructor(host: Host, directory: QueueDirectory) {
+  constructor(host: BrokerHost, directory: QueueDirectory) {
     this.host = host;
     this.service = host.service;
     this.clock = clockOf(host.service);
