@@ -31,7 +31,7 @@ export async function measureJobs(
   size: Record<'count' | 'rounds', number>,
 ): Promise<string[]> {
   await using bull = await openBullMq();
-  const one = await Cluster.start({ size: 1 });
+  const one = await Cluster.start({ memberCount: 1 });
   try {
     await using onThree = await openSynod(three);
     await using onOne = await openSynod(one);
