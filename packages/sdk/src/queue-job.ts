@@ -1,4 +1,5 @@
 /** What has happened to a job. */
+import { inspect } from 'node:util';
 import type { AnsweredJob, AnsweredStory, JobState } from '@synod/client/queue-messages.ts';
 import { InvalidError } from './errors.ts';
 import type { QueueOptions } from './queue-calls.ts';
@@ -51,6 +52,18 @@ export function storyIn(json: string | undefined): AnsweredStory {
 
 export function errorsOf({ Failures }: AnsweredStory): JobError[] {
   return Failures.map(({ Attempt, AtMs, Error: error }) => ({ attempt: Attempt, at: new Date(AtMs), error }));
+}
+
+/** Leaves out the other fields of an error, because those of HTTP clients hold the request with its credentials. */
+export function textOfError(error: unknown, causesLeft = 3): string {
+  if (typeof error === 'string') return error;
+  const { stack, message, cause } = Object(error) as Partial<Error>;
+  if (typeof stack !== 'string') return inspect(error, { depth: 0 });
+  // Some libraries change the message after the stack was taken.
+  const own = stack.includes(String(message)) ? stack : `${String(error)}\n${stack}`;
+  return cause === undefined || causesLeft === 0
+    ? own
+    : `${own}\nCaused by ${textOfError(cause, causesLeft - 1)}`;
 }
 
 export function checkJobId(id: unknown): void {

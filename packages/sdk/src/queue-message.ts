@@ -1,11 +1,10 @@
 /** Messages that were received, and the ways to end the work on one. */
-import { inspect } from 'node:util';
 import { ALL_ATTRIBUTES, type AnsweredMessage } from '@synod/client/queue-messages.ts';
 import { checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
 import { ExhaustedError, InvalidError, LeaseLostError } from './errors.ts';
 import { op } from './operations.ts';
 import { isRefusal, type QueueCalls, VISIBILITY_SECONDS_MAX } from './queue-calls.ts';
-import { errorsOf, type JobError, storyIn } from './queue-job.ts';
+import { errorsOf, type JobError, storyIn, textOfError } from './queue-job.ts';
 import type { Cancellable } from './requests.ts';
 import { type Operations, type Transaction, type TransactionResult, transact } from './transaction.ts';
 
@@ -122,7 +121,7 @@ export class QueueMessage<Payload> {
     checkOptions('fail()', options, { backoffSeconds: true, final: true });
     const { backoffSeconds = 0, final = false } = options;
     checkWhole('backoffSeconds', backoffSeconds, 0, BACKOFF_SECONDS_MAX);
-    const text = (typeof error === 'string' ? error : inspect(error)).slice(0, ERROR_LENGTH_MAX);
+    const text = textOfError(error).slice(0, ERROR_LENGTH_MAX);
     const input = { Error: text, BackoffMs: backoffSeconds * 1000, IsFinal: String(final) };
     const tell = async (): Promise<void> => {
       if (final && (await this.#calls.describe({}))?.DeadLetterQueue === undefined)
@@ -133,7 +132,7 @@ export class QueueMessage<Payload> {
         return this.call('FailMessage', { ...input, Error: '' });
       });
     };
-    await this.settle(this.orRetry(tell(), backoffSeconds));
+    await this.settle(this.orRetry(tell(), final ? VISIBILITY_SECONDS_MAX : backoffSeconds));
   }
 
   /** Shows how far the work is, as JSON of up to 4 KiB. Rejects with LeaseLostError if the timeout has ended. */

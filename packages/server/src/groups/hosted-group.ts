@@ -44,7 +44,7 @@ export function driverOf(replica: Replica, hear: GroupLogOptions['hear']): Group
 }
 
 /** After this many election timeouts without a leader in group 0, a member gives up the lead of other groups. */
-const CUT_OFF_ELECTIONS = 10;
+const GIVE_UP_LEAD_ELECTIONS = 10;
 /** Members that open a group together do so within moments. */
 const FIRST_PAUSE_MS = 10;
 const LAST_PAUSE_MS = 1_000;
@@ -155,7 +155,7 @@ export class HostedGroup {
     this.atTick?.();
     const { cluster } = this.around;
     this.cutOffTicks = cluster.service.hasLeader ? 0 : this.cutOffTicks + 1;
-    if (this.cutOffTicks > CUT_OFF_ELECTIONS * replica.electionTimeoutTicks) {
+    if (this.cutOffTicks > GIVE_UP_LEAD_ELECTIONS * replica.electionTimeoutTicks) {
       // This member would not learn of changes to the list of members, such as its own removal.
       this.cutOffTicks = 0;
       const successor = cluster.voterReports.successor(replica.status());

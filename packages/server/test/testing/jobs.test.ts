@@ -61,7 +61,8 @@ test('a failed job keeps its errors, and runs again when it is retried', async (
   const earlier: number[] = [];
   await queue.work((message) => {
     earlier.push(message.errors.length);
-    if (isDown) throw new Error(`no server at attempt ${message.attempt}`, { cause: 'ECONNREFUSED' });
+    const error = new Error(`no server at attempt ${message.attempt}`, { cause: 'ECONNREFUSED' });
+    if (isDown) throw Object.assign(error, { authorization: 'secret' });
     return 'sent';
   }, QUIET);
   await queue.send('hello', { id: 'welcome' });
@@ -74,6 +75,7 @@ test('a failed job keeps its errors, and runs again when it is retried', async (
     ['welcome', 'failed', 'hello', ['1 Error: no server at attempt 1', '2 Error: no server at attempt 2']],
   );
   assert.match(dead.errors[0]!.error, /jobs\.test\.ts[\s\S]*ECONNREFUSED/);
+  assert.doesNotMatch(dead.errors[0]!.error, /secret/);
   isDown = false;
   assert.equal(await queue.retry('welcome'), true);
   assert.deepEqual([await queue.result('welcome'), earlier], ['sent', [0, 1, 2]]);
@@ -252,4 +254,17 @@ test('mistakes with jobs are refused', async (context) => {
     () => queue.job(undefined as never),
   ])
     await assert.rejects(call, InvalidError);
+});
+
+test('a topic reaches its queues in simulated time', async (context) => {
+  const { cluster, synod } = await application(context);
+  const topic = synod.topic('orders');
+  await topic.subscribe('mail');
+  await topic.subscribe('review', { filter: { total: [{ numeric: ['>', 100] }] } });
+  const seen: string[] = [];
+  for (const name of ['mail', 'review'])
+    await synod.queue(name).work(({ body }) => seen.push(`${name} ${body}`));
+  for (const total of [5, 500]) await topic.publish({ total });
+  await cluster.pass(1_000);
+  assert.deepEqual(seen.sort(), ['mail {"total":500}', 'mail {"total":5}', 'review {"total":500}']);
 });
