@@ -1,8 +1,11 @@
 /** Upgrades a cluster of each earlier release one member at a time, under load and without loss. */
+import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SHIPPED_MODULES } from '@synod/coordination';
+import { until } from '@synod/network/test/until.ts';
+import { connect } from '@synod/sdk';
 import { Cluster } from '../../harness/cluster.ts';
 import { EARLIER_RELEASES, earlierRelease } from '../../harness/earlier-release.ts';
 import { MemberProcess } from '../../harness/member-process.ts';
@@ -39,3 +42,32 @@ for (const [version, commit] of Object.entries(EARLIER_RELEASES))
     await cluster.leader();
     await expectNothingLost(cluster.members, writer, 2);
   });
+
+test('a worker of this release serves a cluster of version 4, and its messages outlast the upgrade', {
+  skip: target.name === 'etcd' && 'it is about releases of Synod',
+}, async (context) => {
+  const release = earlierRelease(EARLIER_RELEASES[4]);
+  context.after(() => rmSync(release.directory, { recursive: true, force: true }));
+  const cluster = await Cluster.start({ target: release.target, memberCount: 1 });
+  context.after(() => cluster.destroy());
+  const old = cluster.members[0]!;
+  await using synod = await connect({ endpoints: old.clientUrl, timeoutMs: 30_000 });
+  const queue = synod.queue<string>('mail', { attempts: 2 });
+  await assert.rejects(queue.send('job', { id: 'a' }), /Upgrade all members/);
+  await queue.send('later', { delayMs: 86_400_000 });
+  const id = await queue.send('fails');
+  let isDown = true;
+  await queue.work(() => assert.ok(!isDown), { backoffSeconds: () => 0, onError() {} });
+  await until(async () => (await synod.queue('mail-dead').counts()).ready === 1);
+
+  await old.stop();
+  cluster.members[0] = new MemberProcess({ ...old.options, target });
+  await cluster.members[0].start();
+  await cluster.untilVersion(SHIPPED_MODULES.version);
+  const { state, data, attempts } = (await queue.job(id))!;
+  assert.deepEqual([state, data, attempts], ['failed', 'fails', 2]);
+  isDown = false;
+  assert.equal(await queue.retryFailed(), 1);
+  await until(async () => (await queue.job(id)) === undefined);
+  assert.deepEqual(await queue.counts(), { ready: 0, inFlight: 0, delayed: 1 });
+});

@@ -356,6 +356,13 @@ test('an access key has the rights of its user, and ends with that user', async 
     'SendMessageBatch',
     'SendJob',
   ]);
+  await synod('--user root:pw role grant-permission write write //queue/early');
+  await using sender = await connect({ endpoints: endpoint, user: { name: 'write', password: 'pw' } });
+  await assert.rejects(
+    sender.queue('early', { visibilitySeconds: 5 }).send(1),
+    /readwrite for the key \/\/queue\/early/,
+  );
+  await sender.queue('early').send(1);
   assert.deepEqual(await call('read', 'ListQueues', {}), {
     QueueUrls: [`http://127.0.0.1/000000000000/${queue.name}`],
   });
