@@ -11,6 +11,7 @@ import type { FlagReader, FlagTable } from '../flags/flag-table.ts';
 import type { HealthFinding } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import type { BackupShare, BackupUnderWay, RestoredPart, RestoreSite } from './backup.ts';
+import type { StartSimulated } from './simulation.ts';
 
 /** Every member and many commands load this object, so its file imports little. The rest loads on demand. */
 export interface Capability<Settings = unknown> {
@@ -32,6 +33,8 @@ export interface Capability<Settings = unknown> {
   readonly dev: DevSupport;
   /** Loaded when a browser first asks, also at a member where the capability is off. */
   dashboard?(host: Host, settings: Settings | undefined): Promise<DashboardPart>;
+  /** Loads what it runs in the members of `synod/testing`. Undefined: it is not there. */
+  readonly simulated?: () => Promise<StartSimulated>;
   /**
    * Recognizes the data directory of another server with this protocol: a member would start empty beside that data, as if
    * everything were lost. Returns what the user should do; undefined if the directory holds no such data.

@@ -30,8 +30,9 @@ import {
 import { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
 import type { Network } from '@synod/simulator/world/network.ts';
 import { SimulatedDisk } from '@synod/simulator/world/simulated-disk.ts';
+import type { StartSimulated } from '../contract/simulation.ts';
 import { type ClientPort, openClientPort } from './client-port.ts';
-import { SimulatedQueues } from './simulated-queues.ts';
+import { SimulatedCapabilities } from './simulated-capabilities.ts';
 import type { SimulatedTime } from './simulated-time.ts';
 
 export type SimulatedProtocol = 'raft' | 'paxos';
@@ -44,6 +45,7 @@ export interface MemberSurroundings {
   readonly network: Network;
   /** All members, in the order of their places in the network. */
   readonly members: readonly MemoryMember[];
+  readonly capabilities: readonly StartSimulated[];
   /** Adds a line to the history. */
   readonly note: (text: string) => void;
   /** Nothing is wrong and nothing is being elected. */
@@ -69,7 +71,7 @@ const CLUSTER_ID = clusterId('00000000000051c1');
 interface Life {
   readonly member: CoordinationMember;
   readonly port: ClientPort;
-  readonly queues: SimulatedQueues;
+  readonly capabilities: SimulatedCapabilities;
 }
 
 export class MemoryMember {
@@ -112,7 +114,7 @@ export class MemoryMember {
 
   /** A watch or a worker waits here. */
   get isWatched(): boolean {
-    return this.life !== undefined && this.life.member.hub.streamCount + this.life.queues.underWay > 0;
+    return this.life !== undefined && this.life.member.hub.streamCount + this.life.capabilities.underWay > 0;
   }
 
   start(): void {
@@ -163,7 +165,7 @@ export class MemoryMember {
     this.isRunning = false;
     this.isServing = false;
     this.life?.port.destroy();
-    this.life?.queues.stop();
+    this.life?.capabilities.stop();
     this.life = undefined;
     this.disk.endProcess();
     this.backend.crash();
@@ -236,23 +238,24 @@ export class MemoryMember {
       membersChanged: () => {},
       observe: () => {},
     });
-    const queues = new SimulatedQueues(member, time, (text) => this.around.note(`${this.name}: ${text}`));
+    const note = (text: string): void => this.around.note(`${this.name}: ${text}`);
+    const capabilities = new SimulatedCapabilities(member, { ...this.around, note });
     const port = openClientPort({
-      ownCalls: queues.calls,
+      ownCalls: capabilities,
       service: member.service,
       simpleTokens: member.simpleTokens,
       clock: time.memberClock,
       electionTimeoutMs: ELECTION_TIMEOUT_MS,
       randomBytes: () => Uint8Array.from({ length: 8 }, () => this.random.below(256)),
     });
-    this.life = { member, port, queues };
+    this.life = { member, port, capabilities };
     parts.outputs.connect(member);
     member.begin();
     const { name, peerUrls, clientUrls } = factsOf(this);
     member.publish({ name, peerUrls, clientUrls }, () => {
       this.isServing = true;
       port.serve();
-      queues.serve();
+      capabilities.begin();
       this.around.time.reached();
       this.tellServing();
     });

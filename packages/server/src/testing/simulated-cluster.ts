@@ -11,6 +11,8 @@ import { InvalidError } from '@synod/sdk/errors.ts';
 import { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
 import { Network } from '@synod/simulator/world/network.ts';
 import { Trace } from '@synod/simulator/world/trace.ts';
+import { CAPABILITIES } from '../capabilities/list.ts';
+import type { StartSimulated } from '../contract/simulation.ts';
 import { ELECTION_TIMEOUT_MS, MemoryMember } from './memory-member.ts';
 import { ClientLink, connectOver } from './simulated-socket.ts';
 import { SimulatedTime } from './simulated-time.ts';
@@ -50,7 +52,8 @@ const RECOVERY_MS = 5 * ELECTION_TIMEOUT_MS;
 
 /** Resolves when the cluster has a leader and all members serve clients. @throws InvalidError if an option is not valid */
 export async function simulateCluster(options: SimulationOptions = {}): Promise<SimulatedCluster> {
-  const cluster = new SimulatedCluster(options);
+  const capabilities = await Promise.all(CAPABILITIES.flatMap(({ simulated }) => simulated?.() ?? []));
+  const cluster = new SimulatedCluster(options, capabilities);
   // The SDK loads these when they are first used, which takes real time: the order of events could differ from run to run.
   await Promise.all([
     import('@synod/sdk/barrier.ts'),
@@ -77,7 +80,10 @@ export class SimulatedCluster implements AsyncDisposable {
   private isClosed = false;
 
   /** @internal Use `simulateCluster()`. */
-  constructor({ members = 3, seed = 1, protocol = 'raft', date = START_DATE }: SimulationOptions) {
+  constructor(
+    { members = 3, seed = 1, protocol = 'raft', date = START_DATE }: SimulationOptions,
+    capabilities: readonly StartSimulated[],
+  ) {
     check({ members, seed, date });
     checkChoice('protocol', protocol, ['raft', 'paxos']);
     this.seed = seed;
@@ -90,6 +96,7 @@ export class SimulatedCluster implements AsyncDisposable {
       time: this.time,
       network: this.network,
       members: this.nodes,
+      capabilities,
       note: (text: string) => this.note(text),
       isCalm: () => this.isCalm,
     };

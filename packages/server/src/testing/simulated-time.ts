@@ -80,7 +80,7 @@ export class SimulatedTime {
     this.hasReached = true;
   }
 
-  /** From now on, promises settle after each event. That takes longer, so only clusters that use queues do it. */
+  /** From now on, promises settle after each event. That takes longer, so only clusters whose capabilities are called do it. */
   followPromises(): void {
     this.followsPromises = true;
     this.reached();

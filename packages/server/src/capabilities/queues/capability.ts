@@ -56,6 +56,7 @@ export const queues: Capability<SqsSettings> = {
     ],
   },
   dashboard: async (host) => (await import('./dashboard-calls.ts')).dashboardPart(host),
+  simulated: async () => (await import('./simulated.ts')).startSimulated,
   async restore(parts, site) {
     const { QUEUE_GROUP_MODULES } = await import('@synod/coordination/topics/topics-module.ts');
     for (const part of parts) await site.restoreStore(part, QUEUE_GROUP_MODULES);

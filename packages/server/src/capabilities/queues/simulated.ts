@@ -1,0 +1,25 @@
+/** Queues and topics in a member of `synod/testing`: the production code, with all of them in group 0. */
+import type { StartSimulated } from '../../contract/simulation.ts';
+import { MetricFamilies } from '../../metrics/families.ts';
+import type { SqsSettings } from './model/settings.ts';
+import { QueueServer } from './queue-server.ts';
+
+const SETTINGS: SqsSettings = {
+  listenUrls: [],
+  region: 'us-east-1',
+  account: '000000000000',
+  groups: 0,
+  allowsUnsigned: false,
+  hasCooldowns: false,
+  publishesNames: false,
+};
+
+export const startSimulated: StartSimulated = (host) => {
+  const groups = { list: () => [], faultOf: () => undefined, openState: async () => undefined };
+  const server = new QueueServer(
+    { ...host, groups, config: { accessKeyPassphrases: [] }, metrics: new MetricFamilies() },
+    SETTINGS,
+  );
+  host.calls.serve('queues', (call) => server.answer(call));
+  return { stop: () => server.shutDown() };
+};
