@@ -2,12 +2,13 @@
  * `npm run build`: builds the package `synod` in dist/ as JavaScript with types and source maps. Node does not run TypeScript
  * under node_modules, and a member starts faster from a few large files than from hundreds of small ones.
  */
-import { chmodSync, readFileSync, rmSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { buildDashboard } from '../packages/dashboard/build.ts';
-import { declareTypes, sourceOf } from './declarations.ts';
+import { declarePackageTypes, sourceOf } from './declarations.ts';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const out = join(root, 'dist');
@@ -20,6 +21,9 @@ export const LIBRARIES: Readonly<Record<string, string>> = {
   testing: 'packages/server/src/testing/simulated-cluster.ts',
 };
 
+/** These start threads or load files of other packages at run time, so they cannot be part of an application's bundle. */
+const NEVER_BUNDLED = ['embedded', 'testing'];
+
 /** Classes that all entry points share, so that `instanceof` works. */
 const ERRORS = 'packages/sdk/src/errors.ts';
 
@@ -27,8 +31,8 @@ const START = 'packages/server/src/cli/start.ts';
 
 /** Name in dist/ → source. */
 const ENTRIES = {
-  errors: ERRORS,
-  ...Object.fromEntries(Object.entries(LIBRARIES).filter(([name]) => name !== 'index')),
+  consensus: LIBRARIES['consensus']!,
+  ...Object.fromEntries(NEVER_BUNDLED.map((name) => [`${name}-code`, LIBRARIES[name]!])),
   synod: 'packages/server/src/synod.js',
   'backup-worker': 'packages/server/src/backup/taking/backup-worker.ts',
   'file-worker': 'packages/server/src/capabilities/files/file-worker.ts',
@@ -104,13 +108,47 @@ const OPTIONS: BuildOptions = {
   logLevel: 'warning',
 };
 
+/**
+ * The client library is one file beside its errors. If it shared code with the rest, it would load thirty small files, which takes Node
+ * longer than running them.
+ */
+export async function bundleClient(outdir: string): Promise<void> {
+  const entryPoints = { index: LIBRARIES['index']! };
+  await build({ ...OPTIONS, outdir, entryPoints, plugins: [lazyBuiltins, workspace] });
+  const stdin = { contents: await sharedErrors(), resolveDir: root, sourcefile: 'shared-errors.js' };
+  await build({ ...OPTIONS, outdir, stdin, entryNames: 'errors' });
+}
+
+/**
+ * A process may have several copies of the errors: in `synod`, in `synod-client` and in a bundle. All copies with the same source
+ * export the classes of the one that was loaded first.
+ */
+async function sharedErrors(): Promise<string> {
+  const path = join(root, ERRORS);
+  const names = Object.keys(await import(pathToFileURL(path).href));
+  const hash = createHash('sha256').update(readFileSync(path)).digest('hex').slice(0, 16);
+  return `import * as own from './${ERRORS}';
+    export const { ${names.join(', ')} } = (globalThis[Symbol.for('synod.errors.${hash}')] ??= own);`;
+}
+
+/** Writes an entry point that first checks whether it is in a bundle. The check is a module, because imports run before statements. */
+function refuseBundling(name: string): void {
+  const check = `${name}-not-bundled.js`;
+  const message =
+    `synod/${name} cannot be part of a bundle, because it loads other files at run time. ` +
+    'Leave the package out (esbuild: --external:synod), and install it where the bundle runs.';
+  writeFileSync(
+    join(out, check),
+    `if (!import.meta.url?.includes('/${check}')) throw new Error('${message}');\n`,
+  );
+  writeFileSync(join(out, `${name}.js`), `import './${check}';\nexport * from './${name}-code.js';\n`);
+}
+
 async function bundle(): Promise<void> {
   await build({ ...OPTIONS, entryPoints: ENTRIES, splitting: true, plugins: [workspace] });
-  // The client library is one file of its own. If it shared code with the rest, it would load thirty small files, which takes Node
-  // longer than running them.
-  const entryPoints = { index: LIBRARIES['index']! };
-  await build({ ...OPTIONS, entryPoints, plugins: [lazyBuiltins, workspace] });
-  // So is a member, except for the parts that it may not need.
+  for (const name of NEVER_BUNDLED) refuseBundling(name);
+  await bundleClient(out);
+  // A member is one file too, except for the parts that it may not need.
   const member = { entryPoints: { start: START }, chunkNames: 'start-[hash]', splitting: true };
   await build({ ...OPTIONS, ...member, plugins: [lazyBuiltins, withoutCommands, workspace] });
   chmodSync(join(out, 'synod.js'), 0o755);
@@ -120,5 +158,5 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   rmSync(out, { recursive: true, force: true });
   await bundle();
   await buildDashboard(join(out, 'dashboard'));
-  declareTypes(LIBRARIES, out);
+  declarePackageTypes(LIBRARIES, out);
 }

@@ -6,6 +6,9 @@ import { fileURLToPath } from 'node:url';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 
+/** What the types need of the language, also in a project with an older `target`. */
+const LIBS = ['es2022.error', 'esnext.disposable'].map((lib) => `/// <reference lib="${lib}" />\n`).join('');
+
 /** `@synod/client/watcher.ts` → the file in packages/. */
 export function sourceOf(specifier: string): string {
   const [, name, file = 'index.ts'] = /^@synod\/([^/]+)(?:\/(.+))?$/.exec(specifier)!;
@@ -13,7 +16,7 @@ export function sourceOf(specifier: string): string {
 }
 
 /**
- * Writes a `.d.ts` for each library into `directory`, and those of the files that it needs into `directory/types`.
+ * Writes a `.d.ts` and a `.d.cts` for each library into `directory`, and those of the files that it needs into `directory/types`.
  * @param libraries entry point → source
  */
 export function declareTypes(libraries: Readonly<Record<string, string>>, directory: string): void {
@@ -26,7 +29,23 @@ export function declareTypes(libraries: Readonly<Record<string, string>>, direct
     if (!needed.has(join(types, path))) rmSync(join(types, path));
   for (const [name, path] of Object.entries(libraries)) {
     const target = relative(directory, declarationOf(types, join(root, path))).replace(/\.d\.ts$/, '.js');
-    writeFileSync(join(directory, `${name}.d.ts`), `export * from './${target}';\n`);
+    for (const extension of ['d.ts', 'd.cts'])
+      writeFileSync(join(directory, `${name}.${extension}`), `${LIBS}export * from './${target}';\n`);
+  }
+}
+
+/** Writes the types as `declareTypes` does, in the form that every kind of project can use. */
+export function declarePackageTypes(libraries: Readonly<Record<string, string>>, directory: string): void {
+  declareTypes(libraries, directory);
+  const types = join(directory, 'types');
+  // Both kinds of module may import the types of CommonJS, so one set serves both.
+  writeFileSync(join(types, 'package.json'), '{ "type": "commonjs" }\n');
+  // With a private member or a unique symbol, a type of `synod` would not fit the same type of `synod-client`.
+  for (const name of globSync('**/*.d.ts', { cwd: types })) {
+    const text = readFileSync(join(types, name), 'utf8')
+      .replace(/^ +(#private;|private (?!constructor).*;)\n/gm, '')
+      .replace(/declare const (\w+): unique symbol/g, "declare const $1: 'synod.$1'");
+    writeFileSync(join(types, name), text);
   }
 }
 

@@ -10,6 +10,9 @@ import { freeBasePort } from '../packages/server/test/cli/synod-process.ts';
 
 export const root = join(import.meta.dirname, '..');
 
+/** A command of the repository's own packages. */
+export const bin = (name: string): string => join(root, 'node_modules', '.bin', name);
+
 /** A directory that is removed at the end of the test. */
 export function emptyDirectory(context: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'synod-package-'));
@@ -29,10 +32,10 @@ export function run(directory: string, command: string, ...args: readonly string
   return stdout;
 }
 
-/** Packs the repository as it is. Returns the path of the tarball. */
-export function tarball(context: TestContext): string {
+/** Packs the repository as it is. Returns the path of the tarball. `command` is the one of npm that packs. */
+export function tarball(context: TestContext, command: readonly string[] = ['pack']): string {
   const directory = emptyDirectory(context);
-  run(root, 'npm', 'pack', '--loglevel=error', '--pack-destination', directory);
+  run(root, 'npm', ...command, '--loglevel=error', '--pack-destination', directory);
   return join(directory, readdirSync(directory)[0]!);
 }
 
@@ -41,8 +44,12 @@ export function application(context: TestContext, ...packages: readonly string[]
   const directory = emptyDirectory(context);
   const settings = { name: 'application', type: 'module', allowScripts: { node: true } };
   writeFileSync(join(directory, 'package.json'), JSON.stringify(settings));
-  run(directory, 'npm', 'install', '--no-fund', '--no-audit', '--loglevel=error', ...packages);
+  install(directory, ...packages);
   return directory;
+}
+
+export function install(directory: string, ...packages: readonly string[]): void {
+  run(directory, 'npm', 'install', '--no-fund', '--no-audit', '--loglevel=error', ...packages);
 }
 
 /**

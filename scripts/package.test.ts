@@ -9,9 +9,8 @@ import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
 import { freeBasePort } from '../packages/server/test/cli/synod-process.ts';
-import { application, cluster, emptyDirectory, root, run, tarball } from './installed-package.ts';
-
-const bin = (name: string): string => join(root, 'node_modules', '.bin', name);
+import { application, bin, cluster, emptyDirectory, root, run, tarball } from './installed-package.ts';
+import { tryProjectKinds } from './project-kinds.ts';
 
 /** Creates a git repository of the current files, including uncommitted changes. */
 function repository(context: TestContext): string {
@@ -94,6 +93,7 @@ test('installed from the tarball, the package starts a cluster, compiles in stri
   const synod = join(directory, 'node_modules', '.bin', 'synod');
   assert.equal(run(directory, synod, '--endpoints', endpoint, 'get', 'greeting'), 'greeting\nhello again\n');
   await tryScheduledBackup(context, directory);
+  await tryProjectKinds(context, directory, endpoint);
 });
 
 /** The member loads a module of Node on demand for it, and starts a thread from another file. */

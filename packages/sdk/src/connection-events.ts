@@ -49,7 +49,10 @@ export async function firstAnswer(requests: Requests, { waitMs, tell, signal }: 
   }
 }
 
-/** Without this, only a call notices that a member is silent, or that one is back. */
+/**
+ * Without this, only a call notices that a member is silent, or that one is back.
+ * @internal
+ */
 export function keepTesting({ client, clock, closed }: Requests): void {
   let isTesting = false;
   const timer = clock.setInterval(async () => {

@@ -38,6 +38,7 @@ export class Holding implements Stoppable {
   private readonly ended = Promise.withResolvers<void>();
   private askedAtMs = Number.POSITIVE_INFINITY;
 
+  /** @internal */
   constructor({ running, clock }: Requests, lease: Lease, kind: Holding['kind'], signal?: AbortSignal) {
     this.lease = lease;
     this.signal = this.controller.signal;

@@ -1,6 +1,5 @@
 /** Locks a member's directories for this process, or explains why that fails. */
-import { createRequire } from 'node:module';
-import type { DiskError } from '@synod/consensus';
+import { describeDiskError } from '@synod/consensus/journal/journal-error.ts';
 import { releaseReserveIfFull } from '../disk/reserve-file.ts';
 import { directoryConcerns } from '../storage/directory-concerns.ts';
 import { toDiskError } from '../storage/disk-error.ts';
@@ -46,7 +45,7 @@ export function takeDirectories({ dataDirectory, journalDirectory }: JournalPlac
   } catch (error) {
     release();
     if (error instanceof StartFailure) throw error;
-    throw new StartFailure(describe(toDiskError(dataDirectory, error as NodeJS.ErrnoException)));
+    throw new StartFailure(describeDiskError(toDiskError(dataDirectory, error as NodeJS.ErrnoException)));
   }
 }
 
@@ -70,14 +69,8 @@ function describeDirectoryError(error: DataDirectoryError, { name, flag }: Direc
     case 'noPlace':
       return `${name} ${error.directory} cannot be made (${error.detail}). Give another place with ${flag}.`;
     case 'disk':
-      return describe(error.error);
+      return describeDiskError(error.error);
   }
-}
-
-/** Loads the consensus package only for a failure: `synod dev` needs nothing else of it. */
-function describe(error: DiskError): string {
-  const consensus = createRequire(import.meta.url)('@synod/consensus') as typeof import('@synod/consensus');
-  return consensus.describeDiskError(error);
 }
 
 function describeWeakness(weakness: string, directory: string, { name }: DirectoryWords): string {

@@ -1,0 +1,154 @@
+/** Tests of the packages in other kinds of project: CommonJS, older TypeScript, a bundle, and an application that only connects. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { buildSync, type Format } from 'esbuild';
+import { application, bin, emptyDirectory, install, root, run, tarball } from './installed-package.ts';
+
+const client = (name: string): string => `import { connect, InvalidError } from '${name}';
+void connect(process.argv[2]!).then(async (synod) => {
+  await synod.put('greeting', 'hello');
+  const refusal = await synod.put('', 'no key').catch((error: unknown) => error);
+  console.log((await synod.get('greeting'))?.value, refusal instanceof InvalidError);
+  await synod.close();
+});
+`;
+
+const EMBEDDED = `import { openMember } from 'synod/embedded';
+void openMember({ dataDirectory: 'member-' + process.pid }).then(async (member) => {
+  await member.synod.put('inside', 'yes');
+  console.log((await member.synod.get('inside'))?.value);
+  await member.close();
+});
+`;
+
+const CONSENSUS = `import { replicate } from 'synod/consensus';
+let sum = 0;
+void replicate(
+  { apply: (add: number) => (sum += add), read: () => sum, save: () => sum, load: (saved: number) => void (sum = saved) },
+  { dataDirectory: 'sums-' + process.pid, name: 'a', peers: { a: 'http://127.0.0.1:0' } },
+).then(async (sums) => {
+  console.log((await sums.submit(2)).toFixed());
+  await sums.close();
+});
+`;
+
+/** The application's code has the small client, and its test has the whole package. Errors pass in both directions. */
+const TESTING = `import { simulateCluster } from 'synod/testing';
+import { DoNotRetryError, JobFailedError, op, type Synod, SynodError, when } from 'synod-client';
+async function order(synod: Synod): Promise<void> {
+  const { succeeded } = await synod.transaction({ if: [when('order').revision(0)], do: [op.put('order', 'new')] });
+  const queue = synod.queue<string>('orders');
+  await queue.work(() => Promise.reject(new DoNotRetryError('no such article')));
+  const error = await queue.result(await queue.send('tea', { id: 'first' })).catch((error: unknown) => error);
+  console.log(succeeded, error instanceof SynodError, error instanceof JobFailedError && error.job.attempts);
+}
+void simulateCluster({ members: 3, seed: 7 }).then(async (cluster) => {
+  await order(await cluster.connect());
+  await cluster.close();
+});
+// @ts-expect-error The types are not \`any\`.
+export const wrong: Synod = {};
+`;
+
+/** File → its source and its output. */
+const PROGRAMS = {
+  client: [client('synod'), 'hello true\n'],
+  small: [client('synod-client'), 'hello true\n'],
+  embedded: [EMBEDDED, 'yes\n'],
+  consensus: [CONSENSUS, '2\n'],
+  testing: [TESTING, 'true true 1\n'],
+} as const;
+
+type Program = keyof typeof PROGRAMS;
+
+const NAMES = Object.keys(PROGRAMS) as Program[];
+
+interface Project {
+  readonly directory: string;
+  readonly endpoint: string;
+}
+
+/** @param parent an application that has `synod`, which the project below it finds there */
+export async function tryProjectKinds(context: TestContext, parent: string, endpoint: string): Promise<void> {
+  const small = tarball(context, ['run', 'pack:client', '--']);
+  const directory = join(parent, 'project');
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }');
+  install(directory, small, 'typescript@5.9.3');
+  for (const name of NAMES) writeFileSync(join(directory, `${name}.ts`), PROGRAMS[name][0]);
+  const project = { directory, endpoint };
+
+  await context.test('a project in CommonJS', () => tryCommonJs(project));
+  for (const format of ['esm', 'cjs'] as const)
+    await context.test(`a bundle as ${format}`, (inner) => tryBundles(inner, project, format));
+
+  await context.test('an application that installs only the client', (inner) => {
+    const alone = application(inner, small);
+    const installed = readdirSync(join(alone, 'node_modules')).filter((name) => !name.startsWith('.'));
+    assert.deepEqual(installed, ['@standard-schema', 'croner', 'synod-client']);
+    writeFileSync(join(alone, 'small.ts'), PROGRAMS.small[0]);
+    compile(alone, bin('tsc'), { module: 'nodenext' });
+    assertRuns({ ...project, directory: alone }, 'small', 'out/small.js');
+  });
+
+  await context.test('no built file loads a package of the workspace', () => {
+    for (const path of globSync('node_modules/synod/dist/*.js', { cwd: parent }))
+      assert.ok(!readFileSync(join(parent, path), 'utf8').includes('"@synod/'), path);
+  });
+}
+
+function assertRuns({ directory, endpoint }: Project, name: Program, file: string): void {
+  assert.equal(run(directory, process.execPath, file, endpoint), PROGRAMS[name][1], file);
+}
+
+function compile(directory: string, compiler: string, options: object): void {
+  const compilerOptions = {
+    strict: true,
+    skipLibCheck: false,
+    target: 'es2020',
+    outDir: 'out',
+    types: ['node'],
+    typeRoots: [join(root, 'node_modules', '@types')],
+    ...options,
+  };
+  rmSync(join(directory, 'out'), { recursive: true, force: true });
+  writeFileSync(join(directory, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['*.ts'] }));
+  run(directory, compiler, '-p', directory);
+}
+
+/** With `module: commonjs`, TypeScript 5 resolves as `node10`, which knows no `exports`. TypeScript 7 resolves as `bundler`. */
+function tryCommonJs(project: Project): void {
+  const { directory } = project;
+  for (const compiler of [bin('tsc'), join(directory, 'node_modules', '.bin', 'tsc')]) {
+    for (const module of ['nodenext', 'node16', 'commonjs']) compile(directory, compiler, { module });
+    assert.match(readFileSync(join(directory, 'out', 'client.js'), 'utf8'), /require\("synod"\)/);
+    for (const name of NAMES) assertRuns(project, name, `out/${name}.js`);
+  }
+}
+
+function tryBundles(context: TestContext, project: Project, format: Format): void {
+  const bundle = (name: Program, directory: string, external: string[] = []): string => {
+    const outfile = join(directory, `${name}.${format === 'esm' ? 'mjs' : 'cjs'}`);
+    const entryPoints = [join(project.directory, `${name}.ts`)];
+    buildSync({ entryPoints, outfile, format, external, bundle: true, platform: 'node', logLevel: 'error' });
+    return outfile;
+  };
+  const elsewhere = emptyDirectory(context);
+  for (const name of ['client', 'small', 'consensus'] as const)
+    assertRuns(project, name, bundle(name, elsewhere));
+  for (const name of ['embedded', 'testing'] as const) {
+    const { status, stderr } = spawnSync(process.execPath, [bundle(name, elsewhere)], {
+      cwd: elsewhere,
+      encoding: 'utf8',
+    });
+    assert.equal(status, 1);
+    assert.match(
+      stderr,
+      new RegExp(`^Error: synod/${name} cannot be part of a bundle.*--external:synod`, 'm'),
+    );
+    assertRuns(project, name, bundle(name, project.directory, ['synod']));
+  }
+}
