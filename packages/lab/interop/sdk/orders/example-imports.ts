@@ -1,0 +1,26 @@
+/** Lets examples/orders run where it lies: `synod` is this tree's source, and its other packages come from the cache. */
+import { registerHooks } from 'node:module';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { CACHE, ROOT } from '../../../harness/paths.ts';
+
+export const ORDERS_EXAMPLE = join(ROOT, 'examples/orders');
+export const ORDERS_PACKAGES = join(CACHE, 'orders');
+
+const SOURCES: Readonly<Record<string, string>> = {
+  synod: join(ROOT, 'packages/sdk/src/index.ts'),
+  'synod/testing': join(ROOT, 'packages/server/src/testing/simulated-cluster.ts'),
+};
+
+/** Applies to the modules that are imported afterwards. */
+export function resolveExampleImports(): void {
+  const example = pathToFileURL(`${ORDERS_EXAMPLE}/`).href;
+  const parentURL = pathToFileURL(join(ORDERS_PACKAGES, 'package.json')).href;
+  registerHooks({
+    resolve(name, context, next) {
+      if (!context.parentURL?.startsWith(example) || name.startsWith('.')) return next(name, context);
+      const source = SOURCES[name];
+      return next(source === undefined ? name : pathToFileURL(source).href, { ...context, parentURL });
+    },
+  });
+}
