@@ -5,6 +5,20 @@
 import type { ClusterGlance } from '../glance/glance.ts';
 import type { MemberLoad } from '../glance/member-load.ts';
 import type { ByteString } from '../text/byte-text.ts';
+import type {
+  FileName,
+  JobName,
+  PastFile,
+  ShownJob,
+  ShownMessage,
+  ShownPage,
+  ShownQueue,
+  ShownSchedule,
+  ShownSnapshot,
+  ShownTopic,
+  ShownTrash,
+  ShownTrouble,
+} from './application.ts';
 
 export const API_PATH = 'api/v1/';
 export const SAMPLE_INTERVAL_MS = 5_000;
@@ -34,11 +48,39 @@ export interface DashboardCalls {
   /** `digest`: USER:PASSWORD for the access lists, or empty. */
   znodes(request: { prefix: ByteString; from: ByteString; digest: string }): TreeLevel;
   znode(request: { path: ByteString; digest: string }): ShownZnode;
+  /** Those with dead letters first. */
   queues(request: { filter: string }): ShownRows<ShownQueue>;
   messages(request: { queue: string }): readonly ShownMessage[];
+  /** `from`: the `next` of the previous page, or empty. */
+  failedJobs(request: { queue: string; from: string }): ShownPage<ShownJob>;
+  job(request: JobName): { readonly job: ShownJob | undefined };
+  retryJob(request: JobName): Nothing;
+  removeJob(request: JobName): Nothing;
+  /** These two do one page a call. */
+  retryFailedJobs(request: { queue: string; from: string }): { readonly next: string | undefined };
+  removeFailedJobs(request: { queue: string; from: string }): { readonly next: string | undefined };
+  pauseQueue(request: { queue: string }): Nothing;
+  resumeQueue(request: { queue: string }): Nothing;
+  topics(request: { filter: string }): ShownRows<ShownTopic>;
+  queueTroubles(request: Nothing): ShownRows<ShownTrouble>;
+  schedules(request: { filter: ByteString }): ShownRows<ShownSchedule>;
+  runSchedule(request: { base: ByteString }): Nothing;
+  scheduleTroubles(request: Nothing): ShownRows<ShownTrouble>;
   fileStore(request: Nothing): ShownFileStore;
   /** `after`: the last key of the previous page, or empty. */
-  folder(request: { bucket: string; prefix: string; after: string }): ShownFolder;
+  folder(request: { bucket: string; prefix: string; after: string; snapshot: string }): ShownFolder;
+  /** The ticket is good for one GET of `api/v1/transfer?TICKET`. */
+  downloadTicket(request: PastFile): { readonly ticket: string };
+  /** The same for one POST of the bytes. With `ifExists: 'refuse'`, an existing file gives the status 409. */
+  uploadTicket(request: FileName & { ifExists: 'refuse' | 'replace' }): { readonly ticket: string };
+  removeFile(request: FileName): Nothing;
+  removeFolder(request: FileName): Nothing;
+  restoreFile(request: PastFile): Nothing;
+  restoreFolder(request: PastFile): Nothing;
+  trash(request: { bucket: string; from: string }): ShownPage<ShownTrash>;
+  snapshots(request: { bucket: string }): readonly ShownSnapshot[];
+  takeSnapshot(request: { bucket: string; snapshot: string }): Nothing;
+  deleteSnapshot(request: { bucket: string; snapshot: string }): Nothing;
   accounts(request: Nothing): ShownAccounts;
   backups(request: Nothing): readonly ShownBackup[];
   backupHistory(request: Nothing): ShownBackupHistory;
@@ -197,24 +239,6 @@ export interface ShownZnode {
   readonly childCount: number;
   readonly ephemeralOwner: string;
   readonly acl: readonly { readonly identity: ByteString; readonly permissions: readonly string[] }[];
-}
-
-/** As the action DescribeQueues gives it. */
-export interface ShownQueue {
-  readonly Name: string;
-  readonly Ready: number;
-  readonly InFlight: number;
-  readonly Delayed: number;
-  readonly OldestAgeMs: number;
-  readonly DeadLetterQueue: string | undefined;
-}
-
-export interface ShownMessage {
-  readonly id: string;
-  readonly status: 'delayed' | 'ready' | 'inFlight';
-  readonly sentUnixMs: number;
-  readonly receiveCount: number;
-  readonly body: string;
 }
 
 export interface ShownFileStore {

@@ -13,6 +13,8 @@ import { Locks } from '../views/locks.tsx';
 import { Overview } from '../views/overview.tsx';
 import { Postgres } from '../views/postgres.tsx';
 import { Queues } from '../views/queues.tsx';
+import { Schedules } from '../views/schedules.tsx';
+import { Topics } from '../views/topics.tsx';
 import { Watch } from '../views/watch.tsx';
 import { Znodes } from '../views/zookeeper.tsx';
 
@@ -34,6 +36,7 @@ export const VIEWS: readonly ListedView[] = [
   { section: 'Data', name: 'keys', title: 'Keys', icon: 'key', View: Keys },
   { section: 'Data', name: 'watch', title: 'Watch', icon: 'watch', View: Watch },
   { section: 'Data', name: 'queues', title: 'Queues', icon: 'queue', View: Queues },
+  { section: 'Data', name: 'topics', title: 'Topics', icon: 'topic', View: Topics },
   { section: 'Data', name: 'files', title: 'Files', icon: 'leaf', View: Files, isOptional: true },
   {
     section: 'Data',
@@ -47,6 +50,7 @@ export const VIEWS: readonly ListedView[] = [
   { section: 'Data', name: 'znodes', title: 'ZooKeeper', icon: 'tree', View: Znodes, isOptional: true },
   { section: 'Coordination', name: 'leases', title: 'Leases', icon: 'clock', View: Leases },
   { section: 'Coordination', name: 'locks', title: 'Locks and elections', icon: 'lock', View: Locks },
+  { section: 'Coordination', name: 'schedules', title: 'Schedules', icon: 'calendar', View: Schedules },
   { section: 'Coordination', name: 'services', title: 'Services', icon: 'services', View: Services },
   { section: 'Administration', name: 'users', title: 'Users and roles', icon: 'user', View: Accounts },
   { section: 'Administration', name: 'backups', title: 'Backups', icon: 'download', View: Backups },

@@ -25,12 +25,13 @@ export function problemOf(error: unknown): CallProblem {
 }
 
 export async function post(
-  name: DashboardCallName | 'watch',
-  body: string,
-  signal: AbortSignal,
+  name: DashboardCallName | 'watch' | `transfer?${string}`,
+  body: string | Blob,
+  signal: AbortSignal | null,
 ): Promise<Response> {
   const token = storedToken();
-  const headers = { 'content-type': 'application/json', 'synod-token': token };
+  const type = typeof body === 'string' ? 'application/json' : 'application/octet-stream';
+  const headers = { 'content-type': type, 'synod-token': token };
   const response = await fetch(API_PATH + name, { method: 'POST', headers, body, signal });
   if (response.ok) return response;
   // A late answer must not end a newer sign-in.
@@ -45,6 +46,11 @@ export async function call<Name extends DashboardCallName>(
   request: PageRequest<Name>,
 ): Promise<PageAnswer<Name>> {
   return (await post(name, JSON.stringify(request), AbortSignal.timeout(CALL_TIMEOUT_MS))).json();
+}
+
+/** The browser saves the answer as a file. */
+export function saveAnswer(path: string): void {
+  Object.assign(document.createElement('a'), { href: API_PATH + path, download: '' }).click();
 }
 
 export function setToken(token: string | undefined): void {

@@ -10,6 +10,8 @@ const PATHS = {
   tree: 'M2 2h5v3H2zM9 6.5h5v3H9zM9 11.5h5v3H9zM4.5 5v8H9M4.5 8H9',
   groups: 'M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3',
   queue: 'M2 4v8M5 4v8M8 4v8M10.5 8h4M12.5 6l2 2-2 2',
+  topic: 'M1.5 8h13M5 8l4-5h5.5M5 8l4 5h5.5',
+  calendar: 'M2.5 3.5h11v10h-11zM2.5 6.5h11M5.5 2v3M10.5 2v3',
   database: 'M13 4A5 2 0 1 1 3 4a5 2 0 0 1 10 0v8a5 2 0 0 1-10 0V4M3 8a5 2 0 0 0 10 0',
   user: 'M11 5a3 3 0 1 1-6 0 3 3 0 0 1 6 0M2.5 14a5.5 3.5 0 0 1 11 0',
   download: 'M8 2v8M5 7l3 3 3-3M2.5 11v3h11v-3',

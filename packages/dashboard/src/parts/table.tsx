@@ -7,7 +7,7 @@ export interface PageColumn<Row> {
   readonly title: string;
   readonly cell: (row: Row, at: number) => ComponentChildren;
   /** `wide` takes the space that the others leave. */
-  readonly kind?: 'number' | 'wide';
+  readonly kind?: 'number' | 'wide' | 'actions';
 }
 
 interface TableProps<Row> {
@@ -15,9 +15,11 @@ interface TableProps<Row> {
   readonly rows: readonly Row[];
   /** The widths do not depend on the content, so that tables below each other line up. */
   readonly isAligned?: boolean;
+  /** Keeps a row's open dialog with it when other rows come and go. */
+  readonly keyOf?: (row: Row) => string;
 }
 
-export function Table<Row>({ columns, rows, isAligned }: TableProps<Row>) {
+export function Table<Row>({ columns, rows, isAligned, keyOf }: TableProps<Row>) {
   return (
     <div class="table">
       <table class={isAligned ? 'aligned' : undefined}>
@@ -32,7 +34,7 @@ export function Table<Row>({ columns, rows, isAligned }: TableProps<Row>) {
         </thead>
         <tbody>
           {rows.map((row, at) => (
-            <tr>
+            <tr key={keyOf?.(row)}>
               {columns.map(({ title, kind, cell }) => {
                 const content = cell(row, at);
                 return (

@@ -3,6 +3,7 @@ import { useMemo, useState } from 'preact/hooks';
 import type { ShownAge, ShownChange } from '../api/calls.ts';
 import { linkTo, linkToKey } from '../page/address.ts';
 import { type ByteString, editable, escaped, escapedValue } from '../text/byte-text.ts';
+import { jsonPieces } from '../text/json-text.ts';
 import { bytesText, durationText, UNKNOWN } from '../text/quantities.ts';
 import { Badge } from './blocks.tsx';
 
@@ -17,7 +18,7 @@ export function Value({ bytes }: { readonly bytes: ByteString }) {
   if (bytes === '') return <p class="footnote">The value is empty.</p>;
   return (
     <>
-      <pre class="value">{text}</pre>
+      <TextBlock text={text} />
       {isCut && (
         <p class="footnote">
           <button type="button" class="link" onClick={() => setShowsAll(true)}>
@@ -28,6 +29,19 @@ export function Value({ bytes }: { readonly bytes: ByteString }) {
       {form === 'escaped' && <p class="footnote">This value is not plain text. \xNN stands for one byte.</p>}
     </>
   );
+}
+
+/** JSON is indented, and coloured unless it is long. */
+export function TextBlock({ text }: { readonly text: string }) {
+  const content = useMemo(() => {
+    const pieces = jsonPieces(text);
+    if (pieces === undefined) return text;
+    if (text.length > SHOWN_BYTES_MAX) return pieces.map((piece) => piece.text).join('');
+    return pieces.map((piece) =>
+      piece.kind ? <span class={`json-${piece.kind}`}>{piece.text}</span> : piece.text,
+    );
+  }, [text]);
+  return <pre class="value">{content}</pre>;
 }
 
 /** Does not end within a character or a line end, which would make text look binary. */

@@ -1,9 +1,9 @@
 /** The cluster's backups, and a download of the keys. */
-import { API_PATH, type ShownBackup, type ShownBackupHistory } from '../api/calls.ts';
+import type { ShownBackup, ShownBackupHistory } from '../api/calls.ts';
 import { highest } from '../glance/glance.ts';
 import { useAction, useAnswer } from '../page/live-answer.ts';
 import type { ViewProps } from '../page/live-overview.ts';
-import { call } from '../page/member-calls.ts';
+import { call, saveAnswer } from '../page/member-calls.ts';
 import { Badge, Card, Empty, Facts, Heading, Loaded, Problem } from '../parts/blocks.tsx';
 import { type PageColumn, Table } from '../parts/table.tsx';
 import { dateText } from '../parts/values.tsx';
@@ -147,5 +147,5 @@ function Downloads({ memberName }: { readonly memberName: string }) {
 
 async function download(): Promise<void> {
   const { ticket } = await call('backupTicket', {});
-  Object.assign(document.createElement('a'), { href: `${API_PATH}backup?${ticket}`, download: '' }).click();
+  saveAnswer(`backup?${ticket}`);
 }

@@ -39,7 +39,11 @@ function Lock({ name, kind, contenders }: ShownLock) {
               holds ? <Badge tone="good">{holding}</Badge> : <Badge tone="warn">waits</Badge>,
           },
           { title: 'Asked', cell: ({ age }) => agoText(age) },
-          { title: 'Who', cell: ({ label }) => <Preview bytes={label} /> },
+          {
+            title: 'Who',
+            cell: ({ label }) =>
+              label ? <Preview bytes={label} /> : <span class="muted">gave no value</span>,
+          },
           { title: 'Lease', cell: ({ lease }) => <LeaseLink id={lease} /> },
           { title: 'Key', kind: 'wide', cell: ({ key }) => <KeyLink name={key} /> },
         ]}

@@ -6,12 +6,15 @@ import { type GlanceMember, roleOf, siteOf } from '../glance/glance.ts';
 import { clusterFigures, EPOCH_TITLES, MEMBER_FIGURES } from '../glance/glance-figures.ts';
 import { BROKEN, leaderReasons, networkFigures } from '../glance/network-figures.ts';
 import type { HealthVerdict, MemberVerdict } from '../glance/verdict.ts';
+import { linkTo } from '../page/address.ts';
+import { useAnswer } from '../page/live-answer.ts';
 import type { ViewProps } from '../page/live-overview.ts';
 import { Badge, Card, Facts, Heading, Notice } from '../parts/blocks.tsx';
 import { Chart, Swatch } from '../parts/chart.tsx';
 import { type PageColumn, Table } from '../parts/table.tsx';
 import {
   bytesText,
+  counted,
   countText,
   decimalText,
   durationText,
@@ -28,6 +31,7 @@ const ROLE_TONES = {
   learner: 'plain',
   unreachable: 'bad',
 } as const;
+const TROUBLES_INTERVAL_MS = 15_000;
 const SPANS_MINUTES = [5, 15, 60];
 
 const CHARTS = [
@@ -52,6 +56,8 @@ export function Overview({ overview }: ViewProps) {
       {diagnose(overview).map((finding) => (
         <Notice {...finding} />
       ))}
+      <Troubles name="queueTroubles" view="queues" />
+      <Troubles name="scheduleTroubles" view="schedules" />
       <Facts form="tiles" of={clusterFigures(overview)} />
       <Card>
         <Table rows={members} columns={memberColumns(overview)} />
@@ -63,6 +69,33 @@ export function Overview({ overview }: ViewProps) {
       </Card>
       {overview.health && <Network health={overview.health} />}
       <Charts overview={overview} />
+    </>
+  );
+}
+
+/** What is wrong with applications. If the cluster cannot say, its own findings above tell why. */
+function Troubles({
+  name,
+  view,
+}: {
+  readonly name: 'queueTroubles' | 'scheduleTroubles';
+  readonly view: string;
+}) {
+  const { answer, problem } = useAnswer(name, {}, TROUBLES_INTERVAL_MS);
+  if (answer === undefined || problem) return null;
+  const more = answer.total - answer.rows.length;
+  return (
+    <>
+      {answer.rows.map(({ place, ...finding }) => (
+        <Notice {...finding}>
+          <a href={linkTo(view, place)}>Show</a>
+        </Notice>
+      ))}
+      {more > 0 && (
+        <Notice tone="warn" fact={`The ${view} have ${counted(more, 'more problem')}.`}>
+          <a href={linkTo(view)}>Show</a>
+        </Notice>
+      )}
     </>
   );
 }

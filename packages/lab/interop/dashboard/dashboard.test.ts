@@ -245,9 +245,9 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
 
   test('a queue shows its counts, and its messages without receiving them', async () => {
     await link('Queues').click();
-    await seeRow(/^mailmail-dead300/);
+    await seeRow(/^mail mail-dead3000/);
     await link('mail').click();
-    await seeRow(/^ready.*0\{"order":3,"text":"<b>Thanks/);
+    await seeRow(/^ready.*\{"order":3,"text":"<b>Thanks/);
     await link('Groups').click();
     await see(/^queues-\d/);
   });

@@ -4,10 +4,10 @@ import type { DashboardCallName } from '@synod/dashboard/api/calls.ts';
 import { escaped } from '@synod/dashboard/text/byte-text.ts';
 import type { DashboardPart } from '../contract/capability.ts';
 import type { Host } from '../host/host.ts';
-import type { DashboardAction, DashboardSettings } from '../host/member-config.ts';
+import type { DashboardSettings } from '../host/member-config.ts';
+import { editsOf, requireAllowed } from './calls/allowed-actions.ts';
 import { actionsOf } from './calls/own-action.ts';
 import type { PageCall, PageCallTable } from './calls/page-call.ts';
-import { PageRefusal } from './calls/page-refusal.ts';
 import type { RevisionClock } from './history/revision-clock.ts';
 import { listAccounts } from './views/accounts.ts';
 import type { BackupDownloads } from './views/backup-downloads.ts';
@@ -16,6 +16,7 @@ import { listKeys, readKey, readKeyHistory } from './views/keys.ts';
 import { listLeases } from './views/leases.ts';
 import { listLocks } from './views/locks.ts';
 import type { MemberReports } from './views/member-reports.ts';
+import { askForRun, ScheduleViews } from './views/schedules.ts';
 
 /** These show no stored data and work without a leader. All others first wait for a quorum, so they see the latest rights. */
 export const LEADERLESS_CALLS: ReadonlySet<string> = new Set<DashboardCallName>([
@@ -43,15 +44,9 @@ export function callTable(parts: DashboardParts): ReadonlyMap<string, (call: Pag
 function ownCalls({ host, settings, capabilities, clock, reports, backups }: DashboardParts): PageCallTable {
   const { config } = host;
   const { allowed } = settings;
-  const requireAllowed = (action: DashboardAction): void => {
-    if (!allowed.includes(action))
-      throw new PageRefusal(
-        403,
-        `This dashboard does not allow that. Start the member with --dashboard-allow=${action}.`,
-      );
-  };
+  const schedules = new ScheduleViews();
   const edit = (message: string, change: (call: PageCall) => Promise<void>) => async (call: PageCall) => {
-    requireAllowed('edit');
+    requireAllowed(host, 'edit');
     const user = call.visitor.caller?.name ?? '';
     await change(call);
     host.log.info(message, { user, key: escaped(call.fields.key()) });
@@ -73,12 +68,15 @@ function ownCalls({ host, settings, capabilities, clock, reports, backups }: Das
     deleteKey: edit('a key was deleted in the dashboard', deleteKey),
     leases: listLeases,
     locks: (call) => listLocks(call, clock),
+    schedules: (call) => schedules.list(call),
+    scheduleTroubles: (call) => schedules.troubles(call),
+    runSchedule: editsOf(host, 'base')('a run of a schedule was asked for', askForRun),
     accounts: listAccounts,
     backups: ({ visitor }) => backups.list(visitor),
     backupHistory: (call) => actionsOf(host.calls, 'backup')(call, 'history'),
-    backupTicket: ({ visitor }) => {
-      requireAllowed('backup');
-      return { ticket: backups.issueTicket(visitor) };
+    backupTicket: (call) => {
+      requireAllowed(host, 'backup');
+      return backups.issueTicket(call);
     },
   };
 }

@@ -9,6 +9,7 @@ import { CallFields } from './calls/call-fields.ts';
 import { JSON_BYTES_PER_BYTE, REQUEST_BYTES_MAX } from './calls/limits.ts';
 import { PageCall } from './calls/page-call.ts';
 import { PageRefusal, refusalFor, resultOf } from './calls/page-refusal.ts';
+import { PageTickets } from './calls/tickets.ts';
 import { PageFiles } from './http/page-files.ts';
 import { SignIns } from './http/sign-ins.ts';
 import { GUARD_HEADERS, requireJsonPost, requireKnownHost, requireOwnPage } from './http/site-guard.ts';
@@ -23,6 +24,7 @@ export class DashboardFront {
   private readonly hostNames: readonly string[];
   private readonly arriving = { bytes: 0 };
   private readonly files = new PageFiles();
+  private readonly tickets = new PageTickets();
 
   constructor(parts: Omit<DashboardParts, 'backups'>, isServing: () => boolean) {
     const { advertiseClientUrls, clientTls } = parts.host.config;
@@ -54,7 +56,7 @@ export class DashboardFront {
     if (!path.startsWith(`/${API_PATH}`)) return this.files.send(path, request, response);
     const name = path.slice(`/${API_PATH}`.length);
     requireOwnPage(request);
-    if (name === 'backup') return this.parts.backups.send(query, response);
+    if (name === 'backup' || name === 'transfer') return this.tickets.redeem(query, request, response);
     requireJsonPost(request);
     if (name === 'signIn') return sendJson(response, { token: await this.signIn(request) });
     if (name === 'signOut') {
@@ -91,7 +93,7 @@ export class DashboardFront {
       await resultOf<AuthKnown>((completion) => service.auth(completion));
       visitor = await this.signIns.visitorOf(request);
     }
-    return new PageCall(service, visitor, fields);
+    return new PageCall(service, visitor, fields, this.tickets);
   }
 }
 

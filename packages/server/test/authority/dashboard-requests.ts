@@ -3,6 +3,7 @@
 import { callNames } from '../dashboard/call-names.ts';
 import { namesInSource, type Surface, withoutRemark } from './authority-table.ts';
 import { putConsul } from './consul-requests.ts';
+import { seedWork } from './dashboard-work.ts';
 import { seedKeys } from './etcd-requests.ts';
 import { seedBucket } from './file-requests.ts';
 import { type GuardedMember, SECRET } from './guarded-member.ts';
@@ -15,25 +16,34 @@ export async function dashboardSurface(member: GuardedMember): Promise<Surface> 
   const plainQueue = await seedQueue(member);
   const path = await (await ZnodeClient.signedIn(member, member.root)).seed(`/${member.newName()}`);
   await putConsul(member, 'agent/service/register', { Name: `app${SECRET}` });
+  const work = await seedWork(member);
   const calls = await callNames(member.host);
   let [name, revision] = ['', 0];
   return {
     served: () => [...calls, ...namesInSource('dashboard/dashboard-front.ts', /name === '(\w+)'/g)],
-    state: () => member.host.service.revision,
-    async prepare() {
+    state: async () => [member.host.service.revision, await work.state()],
+    async prepare(call) {
       ({ name, revision } = await seedKeys(member));
+      await work.prepare(call);
     },
     async send(call, sender) {
-      if (call === 'backup') {
-        const ticket = /"ticket":"(.*?)"/.exec((await member.page(sender, 'backupTicket', {})).text)?.[1];
-        return await sender.tls.http(member.port('dashboard'), `GET /api/v1/backup?${ticket}`);
+      if (call === 'backup' || call === 'transfer') {
+        const issued = await member.page(
+          sender,
+          call === 'backup' ? 'backupTicket' : 'downloadTicket',
+          work.fields(),
+        );
+        const ticket = /"ticket":"(.*?)"/.exec(issued.text)?.[1];
+        return await sender.tls.http(member.port('dashboard'), `GET /api/v1/${call}?${ticket}`);
       }
+      if (work.calls.test(call)) return await member.page(sender, call, work.fields());
       const { user = '', password = '' } = sender;
       const body = {
         ...{ key: name, value: 'new', modRevision: revision, fromRevision: revision, revision: 0, before: 0 },
         ...{ name: user, password, path, queue: plainQueue, from: '', historyMs: 0, bucket, after: '' },
         prefix: { znodes: `${path}/`, folder: '' }[withoutRemark(call)] ?? name,
         filter: { queues: queue, services: `app${SECRET}` }[call] ?? name,
+        snapshot: '',
         digest: call.includes('digest') ? `${user}:${password}` : '',
       };
       return await member.page(

@@ -43,5 +43,12 @@ export const REPORT_BYTES_MAX = 4 * 1024 * 1024;
 /** Beyond this many moments, the times of old revisions become coarser. */
 export const MOMENTS_MAX = 2_048;
 
-/** A ticket for a backup expires. */
+/** The overview names so many troubles of queues, and as many of schedules. */
+export const TROUBLES_MAX = 5;
+/** The overview warns of a queue with ready messages whose oldest one is older. */
+export const OLD_MESSAGE_MS = 15 * 60_000;
+/** A schedule counts as run by no process when a due time has not been taken for so long. */
+export const UNATTENDED_MS = 60_000;
+
+/** A ticket for a download or an upload expires. */
 export const TICKET_LIFE_MS = 30_000;

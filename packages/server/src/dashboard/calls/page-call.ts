@@ -8,16 +8,19 @@ import { isServiceFailure, read } from '../../host/service-calls.ts';
 import type { CallFields } from './call-fields.ts';
 import { ITEMS_PER_TURN } from './limits.ts';
 import { refusalFor } from './page-refusal.ts';
+import type { PageTickets } from './tickets.ts';
 import type { Visitor } from './visitor.ts';
 
 export class PageCall {
   readonly service: CoordinationService;
   readonly visitor: Visitor;
   readonly fields: CallFields;
+  readonly tickets: PageTickets;
   /** The time spent in reads. The page repeats a costly call less often. */
   workMs = 0;
 
-  constructor(service: CoordinationService, visitor: Visitor, fields: CallFields) {
+  constructor(service: CoordinationService, visitor: Visitor, fields: CallFields, tickets: PageTickets) {
+    this.tickets = tickets;
     this.service = service;
     this.visitor = visitor;
     this.fields = fields;

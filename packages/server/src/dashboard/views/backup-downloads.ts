@@ -1,5 +1,4 @@
 /** Backups that a browser downloads: the same file as `synod snapshot save` writes, for root only. */
-import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -8,13 +7,13 @@ import type { ShownBackup } from '@synod/dashboard/api/calls.ts';
 import { BackupWriter } from '../../backup/backup-format.ts';
 import { restAfterPieceMs } from '../../backup/backup-pace.ts';
 import type { Host } from '../../host/host.ts';
-import { ROWS_MAX, TICKET_LIFE_MS } from '../calls/limits.ts';
-import { PageRefusal, refusalFor, resultOf } from '../calls/page-refusal.ts';
+import { ROWS_MAX } from '../calls/limits.ts';
+import type { PageCall } from '../calls/page-call.ts';
+import { refusalFor, resultOf } from '../calls/page-refusal.ts';
 import type { Visitor } from '../calls/visitor.ts';
 
 export class BackupDownloads {
   private readonly host: Host;
-  private readonly tickets = new Map<string, Visitor>();
   /** Newest first. */
   private recent: ShownBackup[] = [];
 
@@ -26,20 +25,13 @@ export class BackupDownloads {
     return visitor.isRoot ? this.recent : [];
   }
 
-  issueTicket(visitor: Visitor): string {
+  issueTicket({ visitor, tickets }: PageCall): { ticket: string } {
     if (!visitor.isRoot) throw refusalFor('permissionDenied');
-    if (this.tickets.size >= ROWS_MAX) throw refusalFor('tooManyRequests');
-    const ticket = randomUUID();
-    this.tickets.set(ticket, visitor);
-    setTimeout(() => this.tickets.delete(ticket), TICKET_LIFE_MS).unref();
-    return ticket;
+    return tickets.issue((response) => this.send(visitor, response));
   }
 
-  async send(ticket: string, response: ServerResponse): Promise<void> {
-    const visitor = this.tickets.get(ticket);
-    this.tickets.delete(ticket);
-    if (visitor?.isRoot !== true)
-      throw new PageRefusal(403, 'This download has expired. Start another one in the dashboard.');
+  private async send(visitor: Visitor, response: ServerResponse): Promise<void> {
+    if (!visitor.isRoot) throw refusalFor('permissionDenied');
     const user = visitor.caller?.name;
     const backup = await resultOf<StateBackup>((completion) => this.host.service.backup(completion));
     const { revision } = backup;

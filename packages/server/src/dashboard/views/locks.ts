@@ -13,10 +13,10 @@ import type { PageCall } from '../calls/page-call.ts';
 import { firstRows, previewOf } from '../calls/shown-values.ts';
 import type { RevisionClock } from '../history/revision-clock.ts';
 
-/** The SDK's readers and writers of one lock have a folder each. */
-const SHARED_LOCK = /^(locks\/[^/]+)\/(read|write)\/[^/]+$/;
+/** The SDK's readers and writers of one lock have a folder each. Its keys may begin with an application's prefix. */
+const SHARED_LOCK = /^(.*locks\/[^/]+)\/(read|write)\/[^/]+$/;
 /** Keys of the SDK that end with their lease, but are no locks. */
-const OTHER_RECIPES = /^(barriers|schedules)\//;
+const OTHER_RECIPES = /(^|[./:_-])(barriers|schedules)\//;
 
 export async function listLocks(call: PageCall, clock: RevisionClock): Promise<ShownRows<ShownLock>> {
   const filter = call.fields.bytes('filter');
@@ -80,8 +80,8 @@ function isReader(key: Key): boolean {
 
 /** The SDK has a folder for each kind. With other clients, only candidates have values. */
 function kindOf(name: string, firstValue: string): ShownLock['kind'] {
-  if (name.startsWith('locks/')) return 'lock';
-  return name.startsWith('elections/') || firstValue !== '' ? 'election' : 'lock';
+  if (/(^|[./:_-])locks\//.test(name)) return 'lock';
+  return /(^|[./:_-])elections\//.test(name) || firstValue !== '' ? 'election' : 'lock';
 }
 
 async function sessionLocks(

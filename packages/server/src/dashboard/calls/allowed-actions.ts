@@ -1,0 +1,29 @@
+/** What `--dashboard-allow` lets visitors do besides reading. */
+import type { Host } from '../../host/host.ts';
+import type { DashboardAction } from '../../host/member-config.ts';
+import type { PageCall } from './page-call.ts';
+import { PageRefusal } from './page-refusal.ts';
+
+export function requireAllowed(host: Host, action: DashboardAction): void {
+  if (!host.config.dashboard?.allowed.includes(action))
+    throw new PageRefusal(
+      403,
+      `This dashboard does not allow that. Start the member with --dashboard-allow=${action}.`,
+    );
+}
+
+/**
+ * Makes calls that change data. They need `edit`, and the member logs who made them.
+ * @param subject the request's fields that the log names
+ */
+export function editsOf(host: Host, ...subject: readonly string[]) {
+  return <Answer>(what: string, change: (call: PageCall) => Promise<Answer>) =>
+    async (call: PageCall): Promise<Answer> => {
+      requireAllowed(host, 'edit');
+      const user = call.visitor.caller?.name ?? '';
+      const named = Object.fromEntries(subject.map((name) => [name, call.fields.text(name)]));
+      const answer = await change(call);
+      host.log.info(`${what} in the dashboard`, { user, ...named });
+      return answer;
+    };
+}
