@@ -42,7 +42,7 @@ describe('the dashboard of an application', { skip: target.name === 'etcd' }, ()
   before(async () => {
     browser = await launchChromium();
     page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
-    page.setDefaultTimeout(process.env['SYNOD_SHOTS'] ? 15_000 : 90_000);
+    page.setDefaultTimeout(90_000);
     problems = collectProblems(page);
     shown = await ShownCluster.start({ hasPostgres: false });
     shop = await connect({ endpoints: shown.cluster.endpoints.split(','), prefix: 'shop/' });

@@ -4,5 +4,5 @@ import type { SuiteFolder } from '../suite-list.ts';
 
 export const SUITES: SuiteFolder = {
   install: () => installNpmClients('node-zookeeper-client'),
-  suites: { dashboard: { isSample: true }, application: {} },
+  suites: { dashboard: { isSample: true }, application: { name: 'dashboard-application' } },
 };

@@ -42,7 +42,7 @@ export async function seedWork(member: GuardedMember) {
         const { Messages } = await ask<{ Messages: { MessageId: string; ReceiptHandle: string }[] }>(
           'ReceiveMessage',
         );
-        await ask('FailMessage', { ReceiptHandle: Messages[0]!.ReceiptHandle, IsFinal: 'true' });
+        await ask('FailMessage', { ReceiptHandle: Messages[0]!.ReceiptHandle, IsFinal: 'true', Error: 'no' });
         await until(async () => (await ask<{ Jobs: [] }>('ListFailedJobs')).Jobs.length > 0);
         if (call === 'resumeQueue') await ask('RegulateQueue', { IsPaused: 'true' });
         fields = { ...fields, queue, id: Messages[0]!.MessageId };

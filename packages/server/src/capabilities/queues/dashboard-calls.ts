@@ -75,7 +75,7 @@ function queueEdits(host: Host, ask: OwnAction): PageCallTable {
   };
 }
 
-export function troublesOfQueue(queue: DescribedQueue): ShownTrouble[] {
+function troublesOfQueue(queue: DescribedQueue): ShownTrouble[] {
   const { Name, Failed, Ready, DeadLetters, IsPaused, OldestAgeMs } = queue;
   const trouble = (tone: ShownTrouble['tone'], fact: string, advice: string): ShownTrouble => ({
     tone,
