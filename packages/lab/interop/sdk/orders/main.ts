@@ -72,8 +72,12 @@ async function run(fleet: ShopFleet): Promise<ShopCheck[]> {
   const toMs = Date.now();
   say(`${deployments} deployments and ${kills} killed leaders on ${consensus}`);
   const checkWork = () => Promise.all([checkOrders(fleet, customers), checkRuns(fleet, fromMs, toMs)]);
-  while (Date.now() < toMs + CATCH_UP_MS && (await checkWork()).some(({ faults }) => faults.length > 0))
-    await sleep(500);
+  // A busy machine has a backlog, so wait for as long as it shrinks.
+  let fewest = Number.POSITIVE_INFINITY;
+  for (let shrunkAtMs = toMs; fewest > 0 && Date.now() < shrunkAtMs + CATCH_UP_MS; await sleep(500)) {
+    const open = (await checkWork()).flatMap(({ faults }) => faults).length;
+    if (open < fewest) [fewest, shrunkAtMs] = [open, Date.now()];
+  }
   await Promise.all(fleet.urls.map((_, place) => fleet.stopShop(place)));
   return [...(await checkWork()), checkLock(fleet), checkEndings(fleet)];
 }

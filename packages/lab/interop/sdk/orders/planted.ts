@@ -17,6 +17,10 @@ export const SHOP_BUGS = {
     find: "'invoices',",
     replacement: "'invoices-' + process.pid,",
   },
-  // The shop waits for its work however long that takes.
-  'grace-ignored': { file: 'orders/main.ts', find: 'GRACE_MS - RESERVE_MS', replacement: '60_000' },
+  // The shop spends its grace on waiting for a load balancer.
+  'grace-used-up': {
+    file: 'orders/main.ts',
+    find: 'server.close();',
+    replacement: 'await new Promise((resolve) => setTimeout(resolve, GRACE_MS)); $&',
+  },
 } as const;
