@@ -5,6 +5,7 @@
  */
 
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { hostname } from 'node:os';
 import { RPC } from '@synod/client/rpc.ts';
 import {
   enqueue,
@@ -29,7 +30,7 @@ import { type Condition, when } from './transaction.ts';
 export interface LockOptions extends LeaseOptions {
   /** Rejects with a LockNotAcquiredError after this time. 0: acquires the lock only if it is free. Default: no limit. */
   readonly waitMs?: number | undefined;
-  /** Value of the lock's key. Can tell operators who holds the lock and why. */
+  /** Value of the lock's key. Tells operators who holds the lock and why. Default: the host and the id of the process. */
   readonly value?: Data;
 }
 
@@ -200,7 +201,12 @@ export class Locks {
   private async inTurn(
     { name, queue, prefix = queue, wait, kind = 'lock' }: Place,
     lease: Lease,
-    { value = '', waitMs, end, signal }: LockOptions & { readonly end: AbortController },
+    {
+      value = kind === 'term' ? '' : `${hostname()}, process ${process.pid}`,
+      waitMs,
+      end,
+      signal,
+    }: LockOptions & { readonly end: AbortController },
   ): Promise<Lock> {
     const stop = end.signal;
     const forget = atAbort([lease.signal], () => end.abort());

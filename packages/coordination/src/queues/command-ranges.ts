@@ -5,14 +5,13 @@
 import { JOB_ID_LENGTH_MAX, PRIORITY_MAX, QUEUE_TIME_MS_MAX } from './limits.ts';
 import type { Letter, MessageStory, NewMessage, PartAddress, QueueCommand } from './queue-commands.ts';
 import { ROW_NUMBER_MAX } from './queue-rows.ts';
-import type { QueueClock } from './queue-store.ts';
 
 /** Of delays, timeouts, ages and counts of receives. As milliseconds, it is more than a century. */
-const AMOUNT_MAX = 2 ** 42;
+export const AMOUNT_MAX = 2 ** 42;
 /** What the first number of `rowKey` can hold. */
 const GROUP_MAX = 2 ** 32 - 2;
 
-export function isInRange(command: QueueCommand, clock: QueueClock): boolean {
+export function isInRange(command: QueueCommand, clock: { readonly nowMs: number }): boolean {
   switch (command.kind) {
     case 'tick':
       return clock.nowMs + command.elapsedMs <= QUEUE_TIME_MS_MAX;

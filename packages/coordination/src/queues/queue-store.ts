@@ -3,6 +3,7 @@
 import type { Backend } from '../backend/backend.ts';
 import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
+import { AMOUNT_MAX } from './command-ranges.ts';
 import {
   DEDUPLICATION_WINDOW_MS,
   DROPPED_KEPT,
@@ -148,7 +149,7 @@ export class QueueStore {
     }
     const { isOrdered, delayMs } = part.facts.settings;
     part.facts.sent++;
-    part.add({ ...letter, source: 0 }, this.clock.stamp, isOrdered ? 0 : delayMs);
+    part.add({ ...letter, source: 0 }, this.clock.stamp, isOrdered ? 0 : Math.min(delayMs, AMOUNT_MAX));
   }
 
   hasDropped(queue: number): boolean {

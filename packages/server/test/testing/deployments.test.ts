@@ -1,6 +1,7 @@
 /** What a deployment does to locks, terms and schedules, in simulated time: closing with and without a grace, and repeated runs. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { hostname } from 'node:os';
 import { type TestContext, test } from 'node:test';
 import { op, type Run, type Synod } from '@synod/sdk';
 import { type SimulatedCluster, simulateCluster } from '../../src/testing/simulated-cluster.ts';
@@ -80,7 +81,8 @@ for (const protocol of ['raft', 'paxos'] as const) {
     await cluster.pass(20_000);
     await Promise.all(fleet.map((one) => one.close({ graceMs: 5_000 })));
     const runs = (await (await cluster.connect()).runs('billing')).reverse();
-    assert.ok(repeats > 0 && runs.length >= 12, `${repeats} repeats, ${runs.length} runs`);
+    // At least 57 s have passed.
+    assert.ok(repeats > 0 && runs.length >= 11, `${repeats} repeats, ${runs.length} runs`);
     assert.deepEqual(
       completed.sort(),
       runs.map((_, at) => runs[0]!.due.getTime() + 5_000 * at),
@@ -246,4 +248,13 @@ test('an instance whose key is deleted registers again', async (context) => {
   await (await b.register('api', { address: '10.0.0.1:80' })).close();
   await cluster.pass(2_000);
   assert.deepEqual((await b.service('api')).instances, [{ address: '10.0.0.1:80' }]);
+});
+
+test('the key of a lock names the process that holds it, and that of a term does not', async (context) => {
+  const { a } = await twoProcesses(context);
+  await a.lock('deploy');
+  await a.lead('boss').next();
+  const values: string[] = [];
+  for await (const { value } of a.list({ prefix: '' })) values.push(value);
+  assert.deepEqual(values, ['', `${hostname()}, process ${process.pid}`]);
 });
