@@ -40,10 +40,10 @@ interface TakeResult {
 const takerModule: StateModule<TakeCommand, TakeResult> = {
   name: 'taker',
   tables: [],
-  tags: [220],
+  tags: [250],
   sharesEntries: true,
   write(writer, { number }) {
-    writer.u8(220);
+    writer.u8(250);
     writer.varint(number);
   },
   read: (reader) => ({ module: 'taker', kind: 'take', number: reader.varint() }),
