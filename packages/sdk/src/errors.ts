@@ -204,7 +204,10 @@ export class JobFailedError extends SynodError {
     const [what, remedy] =
       job.state === 'expired'
         ? ["was older than its queue's retention", 'Start more workers, or raise `retentionSeconds`.']
-        : [`has failed in attempt ${job.attempts}: ${cause}`, '`queue.retry(id)` runs it again.'];
+        : [
+            `has failed in attempt ${job.attempts}: ${cause}`,
+            '`queue.retry(id)` runs its dead letter again, and `queue.remove(id)` frees its id.',
+          ];
     super('JOB_FAILED', `The job ${job.id} ${what}`, remedy);
     this.job = job;
   }

@@ -178,6 +178,7 @@ export class QueueWorker<Payload> implements AsyncDisposable {
       const result = await orAborted(Promise.resolve(this.handler(message, signal)), abandoned);
       // A handler that returns after its signal may have left its work undone.
       signal.throwIfAborted();
+      if (message.isSettled) this.checkUnkept(message, result);
       return () => this.finish(message, result);
     } catch (error) {
       if (abandoned.aborted) return () => message.release();
@@ -201,6 +202,17 @@ export class QueueWorker<Payload> implements AsyncDisposable {
       this.report(error, message);
       await message.ack();
     }
+  }
+
+  /** A handler may end with `return message.commit(…)`, which means no result. */
+  private checkUnkept(message: QueueMessage<Payload>, result: unknown): void {
+    if (!message.isJob || result === undefined || 'succeeded' in Object(result)) return;
+    const remedy =
+      'After `commit()`, keep the result in a key of its transaction. In place of `ack()`, call `finish(result)`.';
+    this.report(
+      new InvalidError('The result was not kept, because the job had ended before its handler', remedy),
+      message,
+    );
   }
 
   private fail(message: QueueMessage<Payload>, error: unknown): Promise<void> {

@@ -268,3 +268,28 @@ test('a topic reaches its queues in simulated time', async (context) => {
   await cluster.pass(1_000);
   assert.deepEqual(seen.sort(), ['mail {"total":500}', 'mail {"total":5}', 'review {"total":500}']);
 });
+
+test('a dead letter holds its id beyond keepSeconds, until it is removed', async (context) => {
+  const { cluster, synod } = await application(context);
+  const queue = synod.queue('mail', { attempts: 1 });
+  await queue.send(1, { id: 'a', keepSeconds: 2 });
+  await (await queue.receive())[0]!.fail('no');
+  await cluster.pass(5_000);
+  await queue.send(2, { id: 'a' });
+  assert.equal((await queue.job('a'))?.data, 1);
+  await queue.remove('a');
+  await queue.send(3, { id: 'a' });
+  assert.equal((await queue.job('a'))?.data, 3);
+});
+
+test('a result that comes after a commit is not dropped in silence', async (context) => {
+  const { cluster, synod } = await application(context);
+  const queue = synod.queue('pay', { withKeys: true });
+  const told: unknown[] = [];
+  await queue.work((message) => message.commit({}).then((own) => (message.id === 'own' ? own : 'receipt')), {
+    onError: (_, message) => told.push(message?.id),
+  });
+  for (const id of ['own', 'late']) await queue.send(1, { id });
+  await cluster.pass(1_000);
+  assert.deepEqual(told, ['late']);
+});

@@ -2,11 +2,12 @@
 import { createHash, hash, randomUUID } from 'node:crypto';
 import { MESSAGE_ID_BYTES, type NewMessage } from '@synod/coordination/queues/queue-commands.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import type { QueueBroker } from '../broker/broker.ts';
 import { jobsWithId } from '../broker/job-search.ts';
 import type { QueueGroup } from '../broker/queue-group.ts';
 import { KEEP_SECONDS, KEEP_SECONDS_DEFAULT, MESSAGE_BYTES_MAX } from '../model/limits.ts';
 import { encodeContent, messageIdOf, sequenceNumberOf } from '../model/message-content.ts';
-import { type DefinedQueue, entrancesOf, inletsOf } from '../model/queue-definition.ts';
+import { type DefinedQueue, deadLetterName, entrancesOf, inletsOf } from '../model/queue-definition.ts';
 import { missing, orError, SqsError } from '../model/sqs-error.ts';
 import { type ActionCall, digestOf, invocationOf } from './action-call.ts';
 import { batchAction, type EntryAnswer, isValid, singleAction } from './batches.ts';
@@ -46,11 +47,7 @@ export const sendJob = singleAction('write', async (call, queue) => {
   if (outgoing.bytes > bytesMax) throw tooLarge(bytesMax);
   const messageId = Buffer.from(digestOf(queue.id, id), 'latin1');
   const answer = [{ MessageId: messageIdOf(messageId) }];
-  // An inlet forgets the id after `keepMs`, also if the job still waits in group 0.
-  if (inletsOf(queue.definition).length > 0) {
-    await broker.catchUpWith([queue]);
-    if (jobsWithId(broker, [{ queue, source: 0 }], id).length > 0) return answer;
-  }
+  if (await isElsewhere(broker, queue, id)) return answer;
   const group = await entranceOf(call, queue, messageId);
   await group.run(queue, {
     kind: 'sendJob',
@@ -63,6 +60,21 @@ export const sendJob = singleAction('write', async (call, queue) => {
   });
   return answer;
 });
+
+/** The part that takes a job forgets its id after `keepMs`, also if the job lives on as a dead letter, or beyond an inlet. */
+async function isElsewhere(broker: QueueBroker, queue: DefinedQueue, id: string): Promise<boolean> {
+  const dead = broker.named(deadLetterName(queue));
+  const places = [
+    ...(inletsOf(queue.definition).length > 0 ? [{ queue, source: 0 }] : []),
+    ...(dead === undefined ? [] : [{ queue: dead, source: queue.id }]),
+  ];
+  const isKnown = (): boolean =>
+    jobsWithId(broker, places, id).some(({ end, queue: at }) => end === undefined || at === queue);
+  // This member has long had a job that left so long ago. It may not have its removal yet.
+  if (!isKnown()) return false;
+  await broker.catchUpWith(places.map((place) => place.queue));
+  return isKnown();
+}
 
 async function sendValid(
   call: ActionCall,
