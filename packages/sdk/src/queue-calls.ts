@@ -149,6 +149,11 @@ export class QueueCalls {
       deadLetterQueue === undefined
         ? defaultDeadLetterQueue(this.name)
         : this.requests.plainName(deadLetterQueue);
+    if (!NAME.test(name))
+      throw new InvalidError(
+        `A dead-letter queue cannot have the name ${name}`,
+        'Give `deadLetterQueue` a name of up to 80 letters, digits, - and _.',
+      );
     await this.createQueue(name, { MessageRetentionPeriod: RETENTION_SECONDS_MAX });
     return name;
   }

@@ -199,7 +199,10 @@ export class QueueWorker<Payload> implements AsyncDisposable {
         !(error instanceof InvalidError || error instanceof ExhaustedError || error instanceof TooLargeError)
       )
         throw error;
-      this.report(error, message);
+      this.report(
+        new InvalidError('The job is done, but its result was not kept', error.message, { cause: error }),
+        message,
+      );
       await message.ack();
     }
   }

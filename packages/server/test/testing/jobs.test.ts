@@ -252,6 +252,7 @@ test('mistakes with jobs are refused', async (context) => {
     () => queue.send(1, { id: 'with space' }),
     () => queue.send(1, { keepSeconds: 5 }),
     () => queue.job(undefined as never),
+    () => synod.queue('a'.repeat(78), { attempts: 1 }).send(1),
   ])
     await assert.rejects(call, InvalidError);
 });
