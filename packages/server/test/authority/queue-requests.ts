@@ -142,6 +142,7 @@ export function topicSurface(member: GuardedMember): Surface {
       );
       input = { Name: name, QueueUrl: name, TopicArn, ResourceArn: TopicArn, Endpoint, Protocol: 'sqs' };
       await ask('CreateTopic', { Tags: [{ Key: 'old', Value: 'tag' }] });
+      if (call.endsWith('Topics')) await ask('CreateTopic', { Name: `${name}-${SECRET}` });
       const subscription = call === 'Subscribe' ? {} : await ask<object>('Subscribe');
       const isOfTopic = call === 'SetTopicAttributes';
       input = {
