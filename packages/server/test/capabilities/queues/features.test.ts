@@ -274,6 +274,18 @@ test('jobs on the command line', async () => {
   assert.match((await synod('queue remove work')).stderr, /either an id or --failed/);
 });
 
+test('a dead letter that is moved to another queue stays failed in its own, and runs in the other', async () => {
+  await using app = await connect(endpoint);
+  const [own, other] = [app.queue('own', { attempts: 1 }), app.queue('other', { withKeys: true })];
+  await other.work(() => 'mended');
+  await own.send(1, { id: 'a' });
+  await (await own.receive())[0]!.fail('no');
+  await synod('queue redrive own-dead --to other');
+  await until(async () => (await other.job('a'))?.result === 'mended');
+  await until(async () => (await own.job('a'))?.state === 'failed');
+  await assert.rejects(own.result('a'), { code: 'JOB_FAILED' });
+});
+
 test('without access keys, other machines and web pages are refused', async () => {
   for (const headers of [
     { origin: 'https://page.test' },

@@ -6,6 +6,7 @@ import {
   type FoundMessage,
   type JobPlace,
   jobsWithId,
+  latestJob,
   searchMessage,
 } from '../broker/job-search.ts';
 import { WAIT_SECONDS } from '../model/limits.ts';
@@ -19,16 +20,15 @@ export async function getJob(call: ActionCall): Promise<object> {
   const { broker, receivers } = call.member;
   const endMs = broker.clock.nowMs() + (call.input.whole('WaitTimeSeconds', WAIT_SECONDS) ?? 0) * 1000;
   const { id, places } = await readJobCall(call, 'read');
-  const look = call.input.has('WaitTimeSeconds')
-    ? () => jobsWithId(broker, places, id)
-    : () => find(call, places, id);
-  let [found] = await look();
+  let found = await latestJob(broker, places, id);
+  if (!call.input.has('WaitTimeSeconds'))
+    found ??= await searchMessage(broker, places, id, () => !call.client.isGone);
   while (
     found !== undefined &&
     !hasEnded(stateOf(found)) &&
     (await receivers.awaitJob(id, call.client, endMs))
   )
-    [found] = await look();
+    found = await latestJob(broker, places, id);
   return { Job: found && jobOutput(found) };
 }
 

@@ -55,6 +55,22 @@ export function jobsWithId(broker: QueueBroker, places: readonly JobPlace[], id:
   );
 }
 
+/** What became of the job with a sender's id. A dead letter that was moved to another queue stays failed for its own. */
+export async function latestJob(
+  broker: QueueBroker,
+  places: readonly JobPlace[],
+  id: string,
+): Promise<FoundJob | undefined> {
+  const [left] = jobsWithId(broker, places, id);
+  if (left?.end === undefined || left.end.outcome !== 'moved' || left.source === 0) return left;
+  if (left.group.state.store.outbox.targets.length > 0) return left;
+  // It has arrived. If that was in its own queue, this member's copy may not show it yet.
+  await broker.catchUpWith(places.map(({ queue }) => queue));
+  return jobsWithId(broker, places, id).find(
+    ({ group, end }) => group !== left.group || end?.stamp !== left.end.stamp,
+  );
+}
+
 /** Finds a message that no index has: one without a sender's id, or a dead letter by way of its dead-letter queue. */
 export async function searchMessage(
   broker: QueueBroker,
