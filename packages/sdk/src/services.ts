@@ -136,7 +136,9 @@ export class Registration implements AsyncDisposable {
         if (signal.aborted || error instanceof ClosedError) break;
         if (!(error instanceof SynodError)) throw error;
         this.problem = error;
-        if (!mayPass(error)) warnings.tell(`${this.record.key} cannot be registered: ${error.message}`);
+        // A lease is lost at once if an outage has delayed its grant.
+        if (!mayPass(error) && error.code !== 'LEASE_LOST')
+          warnings.tell(`${this.record.key} cannot be registered: ${error.message}`);
       }
     }
     await this.lease?.release();

@@ -250,6 +250,19 @@ test('an instance whose key is deleted registers again', async (context) => {
   assert.deepEqual((await b.service('api')).instances, [{ address: '10.0.0.1:80' }]);
 });
 
+test('an instance returns after outages of any length, without a warning', async (context) => {
+  const { cluster, a } = await twoProcesses(context);
+  const warnings = context.mock.method(process, 'emitWarning', () => undefined).mock;
+  const instance = await a.register('api', { address: '10.0.0.1:80' }, { ttlSeconds: 2 });
+  for (const outageMs of [3_000, 5_000, 7_000]) {
+    cluster.disconnect('a');
+    await cluster.pass(outageMs);
+    cluster.heal();
+    await cluster.pass(5_000);
+    assert.deepEqual([instance.isListed, warnings.callCount()], [true, 0]);
+  }
+});
+
 test('the key of a lock names the process that holds it, and that of a term does not', async (context) => {
   const { a } = await twoProcesses(context);
   await a.lock('deploy');
