@@ -4,12 +4,11 @@ import { once } from 'node:events';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
-import { installWithNpm } from '../../../harness/install.ts';
 import type { Target } from '../../../harness/target.ts';
 import { synodAt, untilHealthy } from '../../files/cluster.ts';
 import { eventually, execute, PostgresCluster, type PostgresMember } from '../../postgres/cluster.ts';
 import { OFFLINE } from '../../queues/cluster.ts';
-import { ORDERS_EXAMPLE, ORDERS_PACKAGES } from './example-imports.ts';
+import { installExamplePackages, ORDERS_EXAMPLE } from './example-imports.ts';
 import type { Sighting } from './probe.ts';
 
 export const SHOP_GRACE_MS = 6_000;
@@ -45,10 +44,7 @@ export class ShopFleet {
   }
 
   static async prepare(target: Target, bug: string | undefined): Promise<ShopFleet> {
-    const { synod: _, ...packages } = JSON.parse(
-      readFileSync(join(ORDERS_EXAMPLE, 'package.json'), 'utf8'),
-    ).dependencies;
-    installWithNpm(ORDERS_PACKAGES, packages);
+    installExamplePackages();
     const ports = await freePorts(6);
     const cluster = await PostgresCluster.prepare({
       target,
