@@ -1,4 +1,4 @@
-/** The dashboard as a tool for an application's jobs, schedules and files, in Chromium. `SYNOD_SHOTS` names a directory for pictures. */
+/** The dashboard as a tool for an application's jobs, schedules and files, in Chromium. `SYNOD_SCREENSHOTS` names a directory for pictures. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -29,7 +29,7 @@ async function pressAndConfirm(name: string, within: Page | Locator = page): Pro
 }
 
 async function shoot(name: string): Promise<void> {
-  const directory = process.env['SYNOD_SHOTS'];
+  const directory = process.env['SYNOD_SCREENSHOTS'];
   if (directory) await page.screenshot({ path: `${directory}/${name}.png` });
 }
 
