@@ -11,11 +11,11 @@ import { until } from '@synod/network/test/until.ts';
 import { connect } from '@synod/sdk';
 import { Cluster } from '../../harness/cluster.ts';
 import { fail, installWithNpm, isOnPath } from '../../harness/install.ts';
-import { ROOT } from '../../harness/paths.ts';
+import { CACHE } from '../../harness/paths.ts';
 import { cpuSeconds } from '../../harness/server-usage.ts';
 import { alternate, type Rate } from './load.ts';
 
-const BULLMQ = '5';
+const BULLMQ = { bullmq: '6.9.0', ioredis: '5' };
 const AT_ONCE = 32;
 const DATA = { text: 'x'.repeat(245) };
 
@@ -93,8 +93,8 @@ async function openSynod(cluster: Cluster): Promise<JobSystem> {
 
 async function openBullMq(): Promise<JobSystem> {
   if (!isOnPath('redis-server')) fail('This part needs redis-server on the PATH.');
-  const cache = join(ROOT, 'node_modules', '.cache', 'bullmq');
-  installWithNpm(cache, { bullmq: BULLMQ });
+  const cache = join(CACHE, 'bullmq');
+  installWithNpm(cache, BULLMQ);
   const { Queue, Worker } = createRequire(join(cache, 'package.json'))('bullmq');
   const [port = 0] = await freePorts(1);
   const directory = mkdtempSync(join(tmpdir(), 'synod-redis-'));
