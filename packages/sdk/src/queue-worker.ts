@@ -4,6 +4,7 @@ import { ClosedError, ExhaustedError, InvalidError, TooLargeError } from './erro
 import { notify } from './listeners.ts';
 import type { QueueCalls } from './queue-calls.ts';
 import { MessageHeartbeat } from './queue-heartbeat.ts';
+import { textOfError } from './queue-job.ts';
 import {
   BACKOFF_SECONDS_MAX,
   BATCH_MESSAGES_MAX,
@@ -40,6 +41,7 @@ const DOUBLING_SECONDS_MAX = 900;
 /** A sender that starts later may change the queue's settings. */
 const SETTINGS_AGE_MS_MAX = 10_000;
 const RECEIVE_RETRY_MS = 1_000;
+const RECEIVES_AT_ONCE_MAX = 16;
 
 interface QueueSettings {
   readonly readAtMs: number;
@@ -55,10 +57,15 @@ export class QueueWorker<Payload> implements AsyncDisposable {
   private readonly options: WorkOptions<Payload>;
   private settings: QueueSettings;
   private readonly stopping = new AbortController();
-  /** One for each message in work. Aborting it ends the wait for the handler. */
+  /** One for each message whose attempt has not ended. Aborting it ends the wait for the handler. */
   private readonly running = new Set<AbortController>();
+  /** `concurrency`, less the handlers that run and the messages that receives have asked for. */
+  private room: number;
+  private receives = 0;
+  /** Rises while receives come back full. An idle worker has one. */
+  private receivesMax = 1;
   private readonly ended: Promise<void>;
-  private onFinished: (() => void) | undefined;
+  private wake: (() => void) | undefined;
 
   private constructor(
     calls: QueueCalls,
@@ -70,6 +77,7 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     this.handler = handler;
     this.options = options;
     this.settings = settings;
+    this.room = options.concurrency ?? 1;
     const forgetSignal = atAbort([options.signal, calls.requests.stopping], () => this.stopping.abort());
     const forgetClose = atAbort([calls.requests.closed], () => this.abandon(new ClosedError()));
     calls.requests.running.add(this);
@@ -119,59 +127,65 @@ export class QueueWorker<Payload> implements AsyncDisposable {
   }
 
   private async run(): Promise<void> {
-    const { concurrency = 1 } = this.options;
+    const { signal } = this.stopping;
     // One receive could give several messages of a group, which must not run at the same time.
     const countMax = this.calls.name.endsWith('.fifo') ? 1 : BATCH_MESSAGES_MAX;
-    while (!this.stopping.signal.aborted || this.running.size > 0) {
-      const free = this.stopping.signal.aborted ? 0 : concurrency - this.running.size;
-      if (free > 0)
-        for (const message of await this.receive(Math.min(free, countMax))) void this.attend(message);
-      else
-        await new Promise<void>((resolve) => {
-          this.onFinished = resolve;
-        });
+    while (!signal.aborted || this.running.size + this.receives > 0) {
+      while (!signal.aborted && this.room > 0 && this.receives < this.receivesMax)
+        void this.receive(Math.min(this.room, countMax));
+      await new Promise<void>((resolve) => {
+        this.wake = resolve;
+      });
     }
   }
 
-  private async receive(count: number): Promise<QueueMessage<Payload>[]> {
+  private async receive(count: number): Promise<void> {
     const { calls } = this;
     const { signal } = this.stopping;
+    this.receives++;
+    this.room -= count;
     try {
       if (calls.requests.clock.nowMs() - this.settings.readAtMs > SETTINGS_AGE_MS_MAX)
         this.settings = await settingsOf(calls, { signal });
       const { visibilitySeconds } = this.settings;
-      return await receiveMessages(
-        calls,
-        { count, waitSeconds: WAIT_SECONDS_MAX, visibilitySeconds, signal },
-        true,
-      );
+      const options = { count, waitSeconds: WAIT_SECONDS_MAX, visibilitySeconds, signal };
+      const messages = await receiveMessages<Payload>(calls, options, true);
+      this.receivesMax = messages.length < count ? 1 : Math.min(this.receivesMax + 1, RECEIVES_AT_ONCE_MAX);
+      for (const message of messages) void this.attend(message, visibilitySeconds);
     } catch (error) {
+      this.receivesMax = 1;
       if (!signal.aborted) this.report(error, undefined);
       await calls.requests.clock.pause(RECEIVE_RETRY_MS, signal);
-      return [];
     }
+    this.receives--;
+    this.room += count;
+    this.wake?.();
   }
 
-  private async attend(message: QueueMessage<Payload>): Promise<void> {
+  private async attend(message: QueueMessage<Payload>, visibilitySeconds: number): Promise<void> {
     const abandoned = new AbortController();
     this.running.add(abandoned);
+    this.room--;
+    const settle = await this.handle(message, visibilitySeconds, abandoned.signal);
+    // The next receive follows the end of this attempt at once, so that both can share a sync.
+    this.room++;
+    this.wake?.();
     try {
-      const settle = await this.handle(message, abandoned.signal);
       if (!message.isSettled) await settle();
     } catch (error) {
       if (!this.calls.requests.closed.aborted) this.report(error, message);
     }
     this.running.delete(abandoned);
-    this.onFinished?.();
+    this.wake?.();
   }
 
   /** @returns the call that ends the attempt */
-  private async handle(message: QueueMessage<Payload>, abandoned: AbortSignal): Promise<() => Promise<void>> {
-    const heartbeat = new MessageHeartbeat(
-      message,
-      this.settings.visibilitySeconds,
-      this.calls.requests.clock,
-    );
+  private async handle(
+    message: QueueMessage<Payload>,
+    visibilitySeconds: number,
+    abandoned: AbortSignal,
+  ): Promise<() => Promise<void>> {
+    const heartbeat = new MessageHeartbeat(message, visibilitySeconds, this.calls.requests.clock);
     const { signal } = heartbeat.lost;
     atAbort([abandoned], () => heartbeat.lost.abort(abandoned.reason));
     try {
@@ -252,7 +266,7 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     if (onError !== undefined) notify([() => onError(error, message)], undefined);
     else
       process.emitWarning(
-        `${what} in the queue '${this.calls.name}' failed: ${error instanceof Error ? error.message : String(error)}`,
+        `${what} in the queue '${this.calls.name}' failed: ${error instanceof Error ? error.message : textOfError(error)}`,
       );
   }
 }

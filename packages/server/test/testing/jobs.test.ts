@@ -294,3 +294,27 @@ test('a result that comes after a commit is not dropped in silence', async (cont
   await cluster.pass(1_000);
   assert.deepEqual(told, ['late']);
 });
+
+test('a worker with a backlog is not held to one receive at a time, and keeps its concurrency and the order of groups', async (context) => {
+  const { cluster, synod } = await application(context);
+  const queue = synod.queue<number>('steps.fifo');
+  for (let step = 0; step < 6; step++)
+    await Promise.all(Array.from({ length: 40 }, (_, group) => queue.send(step, { group: `${group}` })));
+  const steps = new Map<string | undefined, number[]>();
+  const startsMs: number[] = [];
+  let [running, most] = [0, 0];
+  await queue.work(
+    async ({ data, group }) => {
+      startsMs.push(+cluster.now);
+      most = Math.max(most, ++running);
+      if (startsMs.length > 120) await cluster.pass(500);
+      steps.set(group, [...(steps.get(group) ?? []), data]);
+      running--;
+    },
+    { concurrency: 30 },
+  );
+  await cluster.pass(10_000);
+  assert.deepEqual([most, [...steps.values()]], [30, Array(40).fill([0, 1, 2, 3, 4, 5])]);
+  const commits = new Set(startsMs.slice(0, 120)).size;
+  assert.ok(commits < 60, `120 messages came at ${commits} moments`);
+});
