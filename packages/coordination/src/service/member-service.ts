@@ -231,8 +231,8 @@ export class MemberService implements CoordinationService {
     );
   }
 
-  openOrderedRequests(): OrderedRequests {
-    return new OrderedSubmissions(this.submissions);
+  openOrderedRequests(gather?: (propose: () => void) => void): OrderedRequests {
+    return new OrderedSubmissions(this.submissions, gather);
   }
 
   range(

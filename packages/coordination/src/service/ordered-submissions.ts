@@ -25,6 +25,7 @@ interface Waiting {
 
 export class OrderedSubmissions implements OrderedRequests {
   private readonly submissions: CommandSubmissions;
+  private readonly gather: ((propose: () => void) => void) | undefined;
   /** Commands in their order. Those before `next` are answered or on their way. */
   private current: readonly Waiting[] = [];
   private next = 0;
@@ -36,8 +37,9 @@ export class OrderedSubmissions implements OrderedRequests {
   private isProceeding = false;
   private isClosed = false;
 
-  constructor(submissions: CommandSubmissions) {
+  constructor(submissions: CommandSubmissions, gather?: (propose: () => void) => void) {
     this.submissions = submissions;
+    this.gather = gather;
   }
 
   submitTo<Command extends StateCommand, Result extends StateResult>(
@@ -51,7 +53,8 @@ export class OrderedSubmissions implements OrderedRequests {
     const submission = this.submissions.admit(command, completion, caller);
     const sharesEntries = module.sharesEntries === true;
     this.later.push({ submission, completion, caller, sharesEntries });
-    this.proceed();
+    if (this.gather === undefined) this.proceed();
+    else if (this.later.length === 1) this.gather(() => this.proceed());
   }
 
   close(): void {

@@ -300,8 +300,11 @@ export interface CoordinationService {
     content: Uint8Array,
     completion: Completion<LeaderToldAnswer | ServiceFailure>,
   ): void;
-  /** Opens a queue of commands that take effect in order. A protocol that needs the order opens one for each connection. */
-  openOrderedRequests(): OrderedRequests;
+  /**
+   * Opens a queue of commands that take effect in order. A protocol that needs the order opens one for each connection.
+   * @param gather delays the first command of a burst, so that the others share its entry
+   */
+  openOrderedRequests(gather?: (propose: () => void) => void): OrderedRequests;
   /** Creates a session of the tree for a connection, or takes an existing one over. */
   connectSession(
     command: ConnectSessionCommand,

@@ -66,7 +66,7 @@ const COMMAND_BYTES_MAX = 1_000;
 
 const put = (valueBytes = 1): PutCommand => putCommand(key('k'), new Uint8Array(valueBytes));
 
-function connectionUnderTest() {
+function connectionUnderTest(gather?: (propose: () => void) => void) {
   const outputs = new ConnectedOutputs();
   const machine = createMachine({
     backend: new MemoryBackend(),
@@ -110,7 +110,7 @@ function connectionUnderTest() {
     measurements: NOTHING_MEASURED,
     isCorrupt: () => false,
   });
-  const connection = new OrderedSubmissions(submissions);
+  const connection = new OrderedSubmissions(submissions, gather);
   const answers: string[] = [];
   const complete = (answer: { readonly kind: string }): void => {
     const { reason, code } = answer as { reason?: { code: string }; code?: string };
@@ -254,4 +254,17 @@ test('V10 a closed connection proposes nothing more, and its last entry is still
   commit();
   assert.deepEqual(entries(), []);
   assert.deepEqual(answers, ['took 2', 'abandoned']);
+});
+
+test('V10 the commands of a gathered burst share the first entry, and later ones still wait for it', () => {
+  const delayed: (() => void)[] = [];
+  const connection = connectionUnderTest((propose) => delayed.push(propose));
+  for (const burst of [[2, 4, 6], [8]]) {
+    for (const number of burst) connection.take(number);
+    delayed.shift()!();
+    assert.deepEqual([connection.entries(), delayed], [[3], []]);
+  }
+  connection.commit();
+  connection.commit();
+  assert.deepEqual(connection.answers, ['took 2', 'took 4', 'took 6', 'took 8']);
 });

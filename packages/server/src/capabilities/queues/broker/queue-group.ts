@@ -29,6 +29,9 @@ interface OutcomeKinds {
 
 type OutcomeOf<Command extends PartCommand> = Extract<QueueOutcome, { kind: OutcomeKinds[Command['kind']] }>;
 
+/** The calls that one read of a socket has brought reach their group through promises, which all run before this. */
+const afterPromises = (propose: () => void): void => process.nextTick(propose);
+
 export class QueueGroup {
   readonly number: number;
   readonly service: CoordinationService;
@@ -40,7 +43,7 @@ export class QueueGroup {
     this.number = number;
     this.service = service;
     this.state = state;
-    this.requests = service.openOrderedRequests();
+    this.requests = service.openOrderedRequests(afterPromises);
   }
 
   /** A purge or a snapshot replaces the object, so do not keep it. */
@@ -81,7 +84,7 @@ export class QueueGroup {
       const complete = (result: { readonly kind: string }): void => {
         // After an unknown outcome, the order abandons all later commands.
         if (isFailure(result) && requests === this.requests)
-          this.requests = this.service.openOrderedRequests();
+          this.requests = this.service.openOrderedRequests(afterPromises);
         if (isFailure(result)) reject(errorOf(result));
         else if (result.kind === 'abandoned') reject(unavailable('timeout'));
         else resolve(result);
