@@ -98,7 +98,7 @@ export class Topic<Payload> {
     checkOptions('subscribe()', options, SUBSCRIBE_OPTIONS);
     const { filter, on = 'data', signal } = options;
     checkChoice('on', on, ['data', 'attributes']);
-    const policy = filter === undefined ? '' : toJson('The filter', filter);
+    const policy = filter === undefined ? '' : policyOf(filter);
     const calls = this.callsOf(queue);
     // A queue's own object knows the options with which it is created.
     await (typeof queue === 'string' ? calls.created({ signal }) : queue.counts({ signal }));
@@ -169,4 +169,17 @@ export class Topic<Payload> {
       throw new InvalidError('The member has no topics', 'Upgrade all members.', { cause });
     }
   }
+}
+
+/** JSON would drop a condition that is undefined, and the queue would get messages that are not meant for it. */
+function policyOf(filter: TopicFilter): string {
+  const policy = toJson('The filter', filter);
+  const check = (part: unknown, path: string): void => {
+    if (part === undefined)
+      throw new InvalidError(`\`${path}\` is undefined`, 'Give it a value, or leave it out.');
+    if (typeof part === 'object')
+      for (const [key, inner] of Object.entries(part ?? {})) check(inner, `${path}.${key}`);
+  };
+  check(filter, 'filter');
+  return policy;
 }

@@ -8,12 +8,30 @@ export const JSON_INPUT_RULE = `The input must be a JSON object with at most ${V
 
 /** Undefined: the text breaks JSON_INPUT_RULE. */
 export function parseJsonInput(text: string): Record<string, unknown> | undefined {
-  if (!/^\s*\{/.test(text) || (text.length > UNCOUNTED_LENGTH_MAX && hasTooManyValues(text)))
-    return undefined;
+  const parsed = objectOrFault(text);
+  return typeof parsed === 'string' ? undefined : parsed;
+}
+
+/** For a document that people write, such as a policy. Throws what `refusal` makes of the reason. */
+export function parseJsonDocument(text: string, refusal: (reason: string) => Error): Record<string, unknown> {
+  const parsed = objectOrFault(withoutByteOrderMark(text));
+  if (typeof parsed === 'string') throw refusal(`Must be a JSON object: ${parsed}`);
+  return parsed;
+}
+
+export function withoutByteOrderMark(text: string): string {
+  return text.replace(/^\ufeff/, '');
+}
+
+function objectOrFault(text: string): Record<string, unknown> | string {
+  if (!/^\s*\{/.test(text)) return 'it does not begin with {';
+  if (text.length > UNCOUNTED_LENGTH_MAX && hasTooManyValues(text))
+    return `it has more than ${VALUES_MAX} values`;
   try {
     return JSON.parse(text);
-  } catch {
-    return undefined;
+  } catch (error) {
+    // The message quotes the text, which may have characters that XML or a terminal cannot show.
+    return (error as SyntaxError).message.replace(/[^ -~]/g, '?');
   }
 }
 

@@ -33,6 +33,9 @@ test('a worker gets what was published, below a prefix, whoever starts first', a
     name: 'InvalidError',
     message: /an array/,
   });
+  for (const tenant of [undefined, [undefined]])
+    await assert.rejects(topic.subscribe(all, { filter: { tenant } }), /`filter.tenant(.0)?` is undefined/);
+  await assert.rejects(topic.publish({}, { attributes: { size: 5 as never } }), /'size' must have a text/);
   await topic.delete();
   assert.deepEqual(await topic.subscriptions(), []);
 });
@@ -41,7 +44,7 @@ test('the commands', async () => {
   for (const line of [
     'topic create news',
     'queue create eu',
-    'topic subscribe news eu --on-attributes --filter {"region":["eu"]}',
+    'topic subscribe news eu --on-attributes --filter \ufeff{"region":["eu"]}',
     'topic publish news one region=us',
     'topic publish news two region=eu',
     'topic unsubscribe news eu',

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { refuseUnenforced } from '../../../src/capabilities/queues/model/access-policy.ts';
+import { readAttributes } from '../../../src/capabilities/queues/model/queue-attributes.ts';
 import { compileFilter } from '../../../src/capabilities/queues/topics/filter-policy.ts';
+import { withTopicAttributes } from '../../../src/capabilities/queues/topics/topic-attributes.ts';
 
 const filterOf = (policy: unknown) => compileFilter(JSON.stringify(policy), 'MessageBody')!;
 
@@ -86,4 +88,24 @@ test('a policy is accepted only if it asks for what is already so, or was stored
     assert.throws(() => refuseUnenforced({ next, account, key: 'k' }), /would not enforce/, next);
     refuseUnenforced({ next, present: next, account, key: 'k' });
   }
+});
+
+test('a policy whose statements are in the wrong place is refused, unless it was stored before', () => {
+  const deny = { Effect: 'Deny', Principal: '*' };
+  for (const policy of [deny, { statement: [deny] }, { Statement: [[deny]] }, { Policy: '{}' }]) {
+    const change = { next: JSON.stringify(policy), account: '0', key: 'k' };
+    assert.throws(() => refuseUnenforced(change), /cannot read its field/);
+    refuseUnenforced({ ...change, present: change.next });
+  }
+});
+
+test('a policy may have a byte order mark, and an error of syntax is told with its line', () => {
+  for (const read of [
+    (text: string) => readAttributes([['Policy', text]], false).Policy,
+    (text: string) => withTopicAttributes({}, [['Policy', text]], false)['Policy'],
+  ]) {
+    assert.equal(read('\ufeff{"Id":"a"}\r\n'), '{"Id":"a"}\r\n');
+    assert.throws(() => read('{"Id":"a",\n}'), /line 2/);
+  }
+  assert.throws(() => compileFilter('{"a":[1],\n}', 'MessageBody'), /line 2/);
 });

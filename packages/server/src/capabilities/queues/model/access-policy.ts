@@ -30,10 +30,18 @@ export function statementsOf(policy: Statement): Record<string, unknown>[] {
 }
 
 /** @throws SqsError */
-export function refuseUnenforced({ next, present, account, key }: PolicyChange): void {
-  const statementsIn = (text = ''): Statement[] => statementsOf(parseJsonInput(text) ?? {});
-  const kept = statementsIn(present);
-  for (const statement of statementsIn(next)) {
+export function refuseUnenforced({ next = '', present = '', account, key }: PolicyChange): void {
+  const [policy, stored] = [parseJsonInput(next) ?? {}, parseJsonInput(present) ?? {}];
+  const stray = Object.keys(policy).find(
+    (name) => !isWellFormed(name, policy[name]) && !isDeepStrictEqual(policy[name], stored[name]),
+  );
+  if (stray !== undefined)
+    throw new SqsError(
+      'UnsupportedOperation',
+      `Synod would not enforce this policy, because it cannot read its field ${shown(stray)}. A policy has Version, Id, and a list of objects as its Statement.`,
+    );
+  const kept = statementsOf(stored);
+  for (const statement of statementsOf(policy)) {
     const wish = unenforcedWish(statement, account);
     if (wish !== undefined && !kept.some((other) => isDeepStrictEqual(other, statement)))
       throw new SqsError(
@@ -41,6 +49,10 @@ export function refuseUnenforced({ next, present, account, key }: PolicyChange):
         `Synod would not enforce this policy, because a statement ${wish}. Leave the statement out, and give roles permissions for the key ${key}.`,
       );
   }
+}
+
+function isWellFormed(field: string, value: unknown): boolean {
+  return field === 'Statement' ? [value].flat().every(isRecord) : field === 'Version' || field === 'Id';
 }
 
 function unenforcedWish(statement: Statement, account: string): string | undefined {

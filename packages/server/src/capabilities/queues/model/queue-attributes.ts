@@ -1,5 +1,5 @@
 /** The attributes that clients may set on a queue: their defaults, their checks, and the one spelling in which each is kept. */
-import { parseJsonInput } from '../../../host/json-input.ts';
+import { parseJsonDocument, withoutByteOrderMark } from '../../../host/json-input.ts';
 import { statementsOf } from './access-policy.ts';
 import {
   ALLOWED_SOURCES_MAX,
@@ -95,7 +95,9 @@ export function readRedrivePolicy(text: string): {
   readonly deadLetterTargetArn: string;
   readonly maxReceiveCount: number;
 } {
-  const { deadLetterTargetArn, maxReceiveCount: count } = parseJsonInput(text) ?? {};
+  const { deadLetterTargetArn, maxReceiveCount: count } = parseJsonDocument(text, (reason) =>
+    invalidValue('RedrivePolicy', text, reason),
+  );
   if (nameInArn(deadLetterTargetArn) === undefined)
     throw invalidValue('RedrivePolicy', text, 'Must be JSON with the ARN of a queue as deadLetterTargetArn');
   const maxReceiveCount = wholeIn(count, RECEIVES_BEFORE_DEAD);
@@ -119,7 +121,9 @@ function readAllowPolicy(text: string): {
   readonly redrivePermission: string;
   readonly sourceQueueArns?: readonly unknown[];
 } {
-  const { redrivePermission, sourceQueueArns: arns } = parseJsonInput(text) ?? {};
+  const { redrivePermission, sourceQueueArns: arns } = parseJsonDocument(text, (reason) =>
+    invalidValue('RedriveAllowPolicy', text, reason),
+  );
   if ((redrivePermission === 'allowAll' || redrivePermission === 'denyAll') && arns === undefined)
     return { redrivePermission };
   const areArns =
@@ -134,8 +138,7 @@ function readAllowPolicy(text: string): {
 
 function checkPolicy(text: string): string {
   checkPolicyLimit('bytes', Buffer.byteLength(text));
-  const policy = parseJsonInput(text);
-  if (policy === undefined) throw invalidAttribute('Policy', 'Must be a JSON object');
+  const policy = parseJsonDocument(text, (reason) => invalidAttribute('Policy', reason));
   const statements = statementsOf(policy);
   checkPolicyLimit('statements', statements.length);
   checkPolicyLimit(
@@ -145,7 +148,7 @@ function checkPolicy(text: string): string {
     ).length,
   );
   for (const { Action } of statements) checkPolicyLimit('actions', [Action].flat().length);
-  return text;
+  return withoutByteOrderMark(text);
 }
 
 function checkPolicyLimit(what: keyof typeof POLICY_LIMITS, count: number): void {

@@ -1,6 +1,6 @@
 /** The filter language of Amazon SNS. A policy is checked once, and becomes a function. */
 import { BlockList, isIP } from 'node:net';
-import { parseJsonInput } from '../../../host/json-input.ts';
+import { parseJsonDocument } from '../../../host/json-input.ts';
 import { isRecord } from '../model/parameters.ts';
 import { type SqsError, shown } from '../model/sqs-error.ts';
 import { invalidParameter } from './topic-names.ts';
@@ -42,8 +42,7 @@ const COMPARISONS: Readonly<Record<string, (value: number, bound: number) => boo
 
 /** Undefined: the policy is empty, and every message passes. @throws SqsError */
 export function compileFilter(text: string, scope: FilterScope): MessageFilter | undefined {
-  const policy = parseJsonInput(text || '{}');
-  if (policy === undefined) throw invalidFilter('It must be a JSON object');
+  const policy = parseJsonDocument(text || '{}', invalidFilter);
   const keys = Object.keys(policy).length;
   if (keys === 0) return undefined;
   if (keys > KEYS_MAX) throw invalidFilter(`Filter policy can not have more than ${KEYS_MAX} keys`);

@@ -1,5 +1,5 @@
 /** The attributes that clients may set on topics and subscriptions, with their checks. */
-import { parseJsonInput } from '../../../host/json-input.ts';
+import { parseJsonDocument, withoutByteOrderMark } from '../../../host/json-input.ts';
 import { SqsError, shown } from '../model/sqs-error.ts';
 import { compileFilter } from './filter-policy.ts';
 import { invalidParameter } from './topic-names.ts';
@@ -18,10 +18,7 @@ const FEEDBACK = /^[A-Za-z]+(Success|Failure)Feedback(RoleArn|SampleRate)$/;
 const FOR_ALL: Readonly<Record<string, Rule>> = {
   DisplayName: (value, name) =>
     /^\P{Cc}{0,100}$/u.test(value) ? value : refuse(name, 'It has at most 100 characters'),
-  Policy: (value, name) =>
-    value === '' || (Buffer.byteLength(value) <= POLICY_BYTES_MAX && parseJsonInput(value) !== undefined)
-      ? value
-      : refuse(name, `It must be a JSON object of at most ${POLICY_BYTES_MAX} bytes`),
+  Policy: (value, name) => value && checkedPolicy(value, name),
   FifoTopic: (value, name) => BOOLEAN(value, name).replace('false', ''),
   ContentBasedDeduplication: (value, name) =>
     BOOLEAN(value, name) === 'false' ? '' : refuse(name, 'Only a FIFO topic deduplicates'),
@@ -77,7 +74,16 @@ export function withSubscriptionAttributes(present: StoredSubscription, given: P
   if (Buffer.byteLength(next.filterPolicy) > FILTER_BYTES_MAX)
     refuse('FilterPolicy', `It has at most ${FILTER_BYTES_MAX} bytes`);
   const hasFilter = compileFilter(next.filterPolicy, next.scope) !== undefined;
-  return { ...next, filterPolicy: hasFilter ? JSON.stringify(JSON.parse(next.filterPolicy)) : '' };
+  return {
+    ...next,
+    filterPolicy: hasFilter ? JSON.stringify(JSON.parse(withoutByteOrderMark(next.filterPolicy))) : '',
+  };
+}
+
+function checkedPolicy(text: string, name: string): string {
+  if (Buffer.byteLength(text) > POLICY_BYTES_MAX) refuse(name, `It has at most ${POLICY_BYTES_MAX} bytes`);
+  parseJsonDocument(text, (reason) => refuse(name, reason));
+  return withoutByteOrderMark(text);
 }
 
 function ruleIn(rules: Readonly<Record<string, Rule>>, name: string): Rule {
