@@ -57,13 +57,17 @@ export function errorsOf({ Failures }: AnsweredStory): JobError[] {
 /** Leaves out the other fields of an error, because those of HTTP clients hold the request with its credentials. */
 export function textOfError(error: unknown, causesLeft = 3): string {
   if (typeof error === 'string') return error;
-  const { stack, message, cause } = Object(error) as Partial<Error>;
+  const { name, stack, message, cause, errors } = Object(error) as Partial<AggregateError>;
   if (typeof stack !== 'string') return inspect(error, { depth: 0 });
   // Some libraries change the message after the stack was taken.
   const own = stack.includes(String(message)) ? stack : `${String(error)}\n${stack}`;
-  return cause === undefined || causesLeft === 0
-    ? own
-    : `${own}\nCaused by ${textOfError(cause, causesLeft - 1)}`;
+  if (causesLeft === 0) return own;
+  // Node throws an AggregateError without a message if all addresses of a host refuse.
+  const causes = [
+    cause,
+    ...(name === 'AggregateError' && Array.isArray(errors) ? errors.slice(0, causesLeft) : []),
+  ].filter((one) => one !== undefined);
+  return [own, ...causes.map((one) => textOfError(one, causesLeft - 1))].join('\nCaused by ');
 }
 
 export function checkJobId(id: unknown): void {

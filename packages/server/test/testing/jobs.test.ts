@@ -61,7 +61,9 @@ test('a failed job keeps its errors, and runs again when it is retried', async (
   const earlier: number[] = [];
   await queue.work((message) => {
     earlier.push(message.errors.length);
-    const error = new Error(`no server at attempt ${message.attempt}`, { cause: 'ECONNREFUSED' });
+    const error = new Error(`no server at attempt ${message.attempt}`, {
+      cause: new AggregateError(['ECONNREFUSED']),
+    });
     if (isDown) throw Object.assign(error, { authorization: 'secret' });
     return 'sent';
   }, QUIET);
