@@ -2,6 +2,7 @@
  * A client of a cluster: sends calls to one member, and to the next one if that is unreachable or has no leader. If
  * the outcome of a call is unknown, a read is sent again; a write only if the server has certainly not processed it.
  */
+import { inspect } from 'node:util';
 import {
   CANCELLED,
   DEADLINE_EXCEEDED,
@@ -125,6 +126,15 @@ export class EtcdClient {
     const { token } = this.signIn;
     if (token && !this.signIn.hasLocalToken) client.signIn.begin(token);
     return client;
+  }
+
+  /** Applications log their connections and queues. The password, the token and the private key must not show then. */
+  toJSON(): object {
+    return { endpoints: this.options.endpoints.map(({ text }) => text), user: this.options.user?.name };
+  }
+
+  [inspect.custom](): object {
+    return this.toJSON();
   }
 
   get clock(): TimerClock {

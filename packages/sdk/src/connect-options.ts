@@ -117,6 +117,11 @@ function endpointsOf(given: unknown): readonly Endpoint[] {
 function endpointOf(text: string): Endpoint {
   const endpoint = parseEndpoint(text);
   if (endpoint !== undefined) return endpoint;
+  if (text.includes('@'))
+    throw new InvalidError(
+      'An endpoint has a user or a password in it',
+      'Give them as `user: { name, password }`.',
+    );
   throw new InvalidError(`'${text}' is not an endpoint`, 'Write it as http://host:2379 or host:2379.');
 }
 

@@ -24,6 +24,7 @@ test('only a call that leaves out `endpoints` uses the default endpoint', () => 
     [[undefined], /^`endpoints` has an element that is undefined/],
     [5, /^`endpoints` is of type number/],
     ['http://', /'http:\/\/' is not an endpoint/],
+    ['https://ann:secret@a:1', /^(?!.*secret).*`user: /],
     ['a:1,', /'' is not an endpoint/],
   ];
   for (const [given, message] of mistakes)
