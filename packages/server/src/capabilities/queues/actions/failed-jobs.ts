@@ -80,7 +80,7 @@ async function onPage<Answer>(
   const part = group?.partOf(queue);
   const jobs: FoundMessage[] = [];
   const messages = part?.shelf.list(first, PAGE.looked).filter((message) => message.number <= last) ?? [];
-  let next = messages.length === 0 ? last + 1 : first;
+  let next = first;
   let bytes = 0;
   for (const message of messages) {
     if (group === undefined || part === undefined || jobs.length === PAGE.found || bytes >= PEEK_BYTES_MAX)
@@ -90,7 +90,8 @@ async function onPage<Answer>(
     bytes += part.shelf.content(message.number)?.length ?? 0;
     jobs.push({ queue, group, message, story: part.storyOf(message.number) });
   }
-  const left = next > last ? later : [[number, next, last], ...later];
+  const following = part?.shelf.list(next, 1)[0];
+  const left = following === undefined || following.number > last ? later : [[number, next, last], ...later];
   return use({ source, jobs, NextToken: left.map((range) => range.join('-')).join('_') || undefined });
 }
 
