@@ -102,7 +102,9 @@ export class AccessDeniedError extends SynodError {
     super(
       'ACCESS_DENIED',
       what,
-      'Check the user given to connect(), and its roles (synod user get NAME).',
+      what.includes('user name is empty')
+        ? 'Authentication is on. Give connect() a `user`, or a certificate that names one.'
+        : 'Check the user given to connect(), and its roles (synod user get NAME).',
       options,
     );
   }

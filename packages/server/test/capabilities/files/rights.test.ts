@@ -29,6 +29,10 @@ const root = s3.signingWith(rootKey);
 const ann = s3.signingWith(annKey);
 const annsMount = dav.withPassword({ id: 'ann', secret: 'ann-password' });
 
+test('the refusal of a new bucket names the right that it needs', async () => {
+  assert.match((await ann.send('PUT /other')).all('Message')[0]!, /may write the prefix \/\/files\/other\//);
+});
+
 test('a request counts only as it was signed', async () => {
   const line = 'PUT /team/a%2B%40b';
   const host = { host: s3.host };

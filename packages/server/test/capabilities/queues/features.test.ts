@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { after, test } from 'node:test';
+import { inspect } from 'node:util';
 import { until } from '@synod/network/test/until.ts';
 import { connect, op, when } from '@synod/sdk';
 import { openSecret, sealSecret } from '../../../src/access-keys/secret-seal.ts';
@@ -286,6 +287,15 @@ test('a dead letter that is moved to another queue stays failed in its own, and 
   await assert.rejects(own.result('a'), { code: 'JOB_FAILED' });
 });
 
+test('the last page of dead letters names no next one, although a later one was removed', async () => {
+  await using app = await connect(endpoint);
+  const queue = app.queue('paged', { attempts: 1 });
+  for (const id of ['a', 'b']) await queue.send(1, { id });
+  for (const message of await queue.receive({ count: 2 })) await message.fail('no');
+  await queue.remove('b');
+  assert.deepEqual(Object.keys(await client.call('ListFailedJobs', { QueueUrl: 'paged' })), ['Jobs']);
+});
+
 test('without access keys, other machines and web pages are refused', async () => {
   for (const headers of [
     { origin: 'https://page.test' },
@@ -372,9 +382,11 @@ test('an access key has the rights of its user, and ends with that user', async 
   await using sender = await connect({ endpoints: endpoint, user: { name: 'write', password: 'pw' } });
   await assert.rejects(
     sender.queue('early', { visibilitySeconds: 5 }).send(1),
-    /readwrite for the key \/\/queue\/early/,
+    /readwrite for the key \/\/queue\/early.*A sender needs only write/,
   );
   await sender.queue('early').send(1);
+  for (const text of [inspect(sender, { depth: null }), JSON.stringify(sender.queue('early'))])
+    assert.doesNotMatch(text, /password|token/);
   assert.deepEqual(await call('read', 'ListQueues', {}), {
     QueueUrls: [`http://127.0.0.1/000000000000/${queue.name}`],
   });

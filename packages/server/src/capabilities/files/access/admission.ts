@@ -77,6 +77,6 @@ function denial(user: string, right: FileRight, place: GuardedPlace): DoorRefusa
   const what = right === access ? 'key' : 'prefix';
   return new DoorRefusal(
     'denied',
-    `The user ${user} needs a role that may ${access} the ${what} ${guardsOf(place).join(` and the ${what} `)}, by a permission that begins with //. See \`synod role grant-permission\`.`,
+    `The user ${user} needs a role that may ${right === 'see' ? 'read or write' : access} the ${what} ${guardsOf(place).join(` and the ${what} `)}, by a permission that begins with //. See \`synod role grant-permission\`.`,
   );
 }

@@ -58,11 +58,12 @@ export function isPermitted(
   return right === 'read or write' ? has('read') || has('write') : has(right);
 }
 
-export function demand(caller: QueueCaller, name: string, right: QueueRight): void {
+/** @param advice a sentence on how to do with fewer rights */
+export function demand(caller: QueueCaller, name: string, right: QueueRight, advice = ''): void {
   if (!isPermitted(caller, name, right))
     throw new SqsError(
       'AccessDenied',
-      `The user ${caller.user ?? '(none)'} needs a role with the permission ${right} for the key ${shown(keyOfQueue(name))}, or for a prefix of it that begins with //.`,
+      `The user ${caller.user ?? '(none)'} needs a role with the permission ${right} for the key ${shown(keyOfQueue(name))}, or for a prefix of it that begins with //. ${advice}`.trimEnd(),
     );
 }
 

@@ -16,11 +16,14 @@ import {
   type ActionCall,
   demand,
   invocationOf,
+  isPermitted,
   permittedName,
   type QueueMember,
   urlOf,
 } from './action-call.ts';
 import { checkQueuePolicy, deadLetterTarget } from './queue-settings.ts';
+
+const FOR_SENDERS = "A sender needs only write, if it leaves the queue's settings to the workers.";
 
 interface WantedQueue extends Pick<QueueDefinition, 'attributes' | 'tags'> {
   readonly name: string;
@@ -31,11 +34,11 @@ export async function createQueue(call: ActionCall): Promise<object> {
   const wanted = readWanted(call);
   const { name } = wanted;
   // Many senders make sure of their queue at every start.
-  demand(call, name, 'read or write');
+  if (!isPermitted(call, name, 'read or write')) demand(call, name, 'readwrite', FOR_SENDERS);
   await catchUp(broker.service);
   let queue = broker.named(name);
   while (queue === undefined) {
-    demand(call, name, isForSend(call, wanted) ? 'write' : 'readwrite');
+    demand(call, name, isForSend(call, wanted) ? 'write' : 'readwrite', FOR_SENDERS);
     const definition = newDefinition(call, wanted);
     for (const number of broker.groupNumbers())
       if (definition.groups.includes(number)) await catchUp((await broker.group(number)).service);

@@ -30,11 +30,12 @@ export function mayUseTopic(
   return right === 'read or write' ? has.length > 0 : has.join('').includes(right);
 }
 
-export function demandTopic(caller: QueueCaller, name: string, right: QueueRight): void {
+/** @param advice a sentence on how to do with fewer rights */
+export function demandTopic(caller: QueueCaller, name: string, right: QueueRight, advice = ''): void {
   if (!mayUseTopic(caller, name, right))
     throw new SqsError(
       'AccessDenied',
-      `The user ${caller.user ?? '(none)'} needs a role with the permission ${right} for the key ${keyOfTopic(name)}, or for a prefix of it that begins with //.`,
+      `The user ${caller.user ?? '(none)'} needs a role with the permission ${right} for the key ${keyOfTopic(name)}, or for a prefix of it that begins with //. ${advice}`.trimEnd(),
     );
 }
 

@@ -28,7 +28,8 @@ export async function createTopic(call: TopicCall): Promise<object> {
   if (isFifoName(name) && !given.some(([key]) => key === 'FifoTopic')) given.push(['FifoTopic', 'false']);
   const tags = withTags({}, input);
   // Many publishers make sure of their topic at every start.
-  demandTopic(call, name, 'read or write');
+  if (!mayUseTopic(call, name, 'read or write'))
+    demandTopic(call, name, 'readwrite', 'A publisher needs only write, and a subscriber only read.');
   await topics.change(name, (topic) => {
     const initial = isFifoName(name) ? { FifoTopic: 'true', ContentBasedDeduplication: 'false' } : {};
     const attributes = changedAttributes(call, name, topic?.attributes ?? initial, given);

@@ -6,6 +6,8 @@ import { S3Error } from '../wire/s3-error.ts';
 import { bodyOf, documentOf, requireWebVersion, type S3Call } from './s3-call.ts';
 
 const ROOT = 'NotificationConfiguration';
+const FOR_MINIO_USERS =
+  'Synod sends them only to its own queues and topics, and the last part of an ARN is the name of one. ';
 
 export async function getNotification({ files, place, request }: S3Call): Promise<void> {
   const { attributes } = await files.ask('bucket', place);
@@ -23,8 +25,9 @@ export async function putNotification(call: S3Call): Promise<void> {
   }
   for (const target of new Set(rules.map((rule) => rule.target))) {
     const refusal = await member.eventTargetRefusal(target, visitor.user);
+    const advice = target.startsWith('arn:minio:') ? FOR_MINIO_USERS : '';
     if (refusal !== undefined)
-      throw new S3Error('InvalidArgument', `Events cannot be sent to ${target}: ${refusal}`);
+      throw new S3Error('InvalidArgument', `Events cannot be sent to ${target}: ${advice}${refusal}`);
   }
   const patch = { [ATTRIBUTE.notification]: toXml(fields) || undefined };
   if (rules.length > 0 || ATTRIBUTE.notification in attributes)

@@ -41,7 +41,7 @@ const ROWS_WITH_PAST: readonly Row[] = [
 const ROWS: readonly Row[] = [
   ...ROWS_WITH_PAST,
   ['GET service', 'ListBuckets', 'own', buckets.listBuckets],
-  ['PUT bucket', 'CreateBucket', 'see', buckets.createBucket],
+  ['PUT bucket', 'CreateBucket', 'own', buckets.createBucket],
   ['DELETE bucket', 'DeleteBucket', 'writeAll', buckets.deleteBucket],
   ['GET bucket versions', 'ListObjectVersions', 'own', listings.listVersions],
   ['GET bucket uploads', 'ListMultipartUploads', 'own', listings.listUploads],
