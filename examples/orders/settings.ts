@@ -15,6 +15,7 @@ export const GRACE_MS = Number(env['GRACE_MS'] ?? 30_000);
 
 export const SYNOD = {
   endpoints: env['SYNOD_ENDPOINTS'] ?? '127.0.0.1:2379,127.0.0.1:2389,127.0.0.1:2399',
+  ...(env['SYNOD_PASSWORD'] && { user: { name: 'shop', password: env['SYNOD_PASSWORD'] } }),
   prefix: 'shop/',
   waitMs: 60_000,
 };
