@@ -13,6 +13,13 @@ export const DRILL_BUGS = {
       if (archive.state.database) return void (await Reign.claim({ ...parts, listeners: new Set() }, archive.state.reign));
       $&`,
   },
+  // A publish claims to need no room.
+  'publish-ignores-floor': {
+    drill: 'fill-disk',
+    file: 'topics/topics-module.ts',
+    find: 'isBulk: () => true,',
+    replacement: 'spaceOf: () => 0,',
+  },
 } as const;
 
 const name = new URL(import.meta.url).search.slice(1) as keyof typeof DRILL_BUGS | '';

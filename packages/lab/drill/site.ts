@@ -1,7 +1,8 @@
 /** The machines of one drill, and the applications that use them all the time. */
 import { type Access, createAccess, enableAuthentication } from '../harness/everything-on.ts';
+import { ROOT } from '../harness/paths.ts';
 import type { AllowedLoss } from '../harness/stores/ledger.ts';
-import { Load } from '../harness/stores/load.ts';
+import { Load, STORES, STORES_OF_VERSION_5 } from '../harness/stores/load.ts';
 import type { Store } from '../harness/stores/store.ts';
 import { Machine } from './machine.ts';
 
@@ -63,7 +64,8 @@ export class Site {
       pauseMs: 50,
       members: () => this.serving.map(({ addresses }) => addresses),
     });
-    await this.load.prepare();
+    await this.load.add(STORES);
+    if (this.plan.release === ROOT) await this.load.add(STORES_OF_VERSION_5);
     await this.work();
     this.plan.say('the members serve everything');
   }

@@ -61,6 +61,7 @@ async function run(): Promise<void> {
     directory,
     addresses: () => cluster.members.map(({ machine }) => machine.addresses),
   });
+  if (!schedule.startsOnRelease) workload.useNewFeatures();
   await Promise.race([runPhases(workload), workload.violated]);
   say('judging');
   verdict = await workload.finish();

@@ -1,5 +1,6 @@
 /** The drills of docs/operate/recovery.md and backup.md. */
 import { join } from 'node:path';
+import { PUBLISHES, UPLOAD_EVENTS } from '../../harness/stores/fan-out.ts';
 import type { AllowedLoss } from '../../harness/stores/ledger.ts';
 import { DEAD_LETTERS } from '../../harness/stores/messages.ts';
 import type { Store } from '../../harness/stores/store.ts';
@@ -86,7 +87,8 @@ export async function loseTwo(
   };
   const lossOf = (store: Store): AllowedLoss | undefined => {
     if (!groups.some((group) => store.groups.test(group))) return undefined;
-    return store === DEAD_LETTERS ? { sinceMs, mayDouble: true } : { ...loss, isEndOfLog: true };
+    const spansGroups = [DEAD_LETTERS, PUBLISHES, UPLOAD_EVENTS].includes(store);
+    return spansGroups ? { sinceMs, mayDouble: true, mayBePartial: true } : { ...loss, isEndOfLog: true };
   };
   await site.compare(on, lossOf);
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { CONSUL_KEYS } from '../../harness/stores/consul.ts';
+import { PUBLISHES } from '../../harness/stores/fan-out.ts';
 import { FILES } from '../../harness/stores/files.ts';
 import { KEYS } from '../../harness/stores/keys.ts';
 import { MESSAGES } from '../../harness/stores/messages.ts';
@@ -29,6 +30,7 @@ interface Filler {
 const DISK_MEGABYTES = 400;
 const FILLED_MEGABYTES_MIN = 10;
 const VALUE_BYTES = 400_000;
+const PUBLISH_BYTES = 200_000;
 const LANES = 4;
 const SMALL_STORES = [KEYS, ZNODES, CONSUL_KEYS];
 const QUEUE: Filler = { store: MESSAGES, space: 'jobs', refusal: /RequestThrottled/, block: 'queue purge' };
@@ -88,6 +90,7 @@ async function fillAndFree(filler: Filler, site: Site, operator: Operator): Prom
   const megabytes = Math.round((names.length * VALUE_BYTES) / 1e6);
   site.plan.say(`${store.name} are refused after ${megabytes} MB`);
   assert.ok(megabytes >= FILLED_MEGABYTES_MIN, 'the last filler has not given its room back');
+  if (filler === QUEUE) await publishUntilRefused(site);
   await site.load.progress(
     30,
     site.load.writers.filter((writer) => SMALL_STORES.includes(writer.store)),
@@ -98,11 +101,27 @@ async function fillAndFree(filler: Filler, site: Site, operator: Operator): Prom
     await operator.follow(new Section('disk', 'Free a disk').block(block), { on, words });
   else {
     const deleter = store.open(on.addresses, site.access, space);
-    for (const name of names) await deleter.delete(name);
+    for (const name of names) await deleter.delete!(name);
     deleter.close();
   }
   await untilHealthy(on, operator);
   await site.work();
+}
+
+/** The ledger gets only the accepted ones. So the last comparison demands those, and that the refused one is nowhere. */
+async function publishUntilRefused({ load, founders, access, plan }: Site): Promise<void> {
+  const { ledger } = load.writers.find(({ store }) => store === PUBLISHES)!;
+  const client = PUBLISHES.open(founders[0].addresses, access, 'load');
+  const value = 'x'.repeat(PUBLISH_BYTES);
+  let count = 0;
+  await assert.rejects(async () => {
+    for (; ; count++) {
+      await client.create(`large-${count}`, value);
+      await ledger.record(`large-${count}`, value, () => Promise.resolve());
+    }
+  }, /Throttled.*Nothing was stored, because the disk of member/s);
+  client.close();
+  plan.say(`publishes are refused after ${count} more`);
 }
 
 /** Writes through all members until each lane is refused. Resolves to the names that were written. */

@@ -1,5 +1,6 @@
 /** The drills of docs/operate/members.md. */
 import { EARLIER_RELEASES } from '../../harness/earlier-release.ts';
+import { STORES_OF_VERSION_5 } from '../../harness/stores/load.ts';
 import type { Machine } from '../machine.ts';
 import { Section } from '../manual.ts';
 import type { Operator } from '../operator.ts';
@@ -52,6 +53,7 @@ export const UPGRADE: Drill = {
     await operator.follow([askOldRelease, ...steps], { on: first });
     for (const on of others)
       await operator.follow([ask!.replace('synod', newSynod), ...steps], { on, as: 'm1' });
+    await site.load.add(STORES_OF_VERSION_5);
   },
 };
 

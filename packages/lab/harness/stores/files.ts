@@ -30,11 +30,9 @@ export const FILES: Store = {
       delete: (name) => successful(send('DELETE', `/${name}`)),
       async readAll() {
         const items: Item[] = [];
-        for (;;) {
-          const names = (await successful(send('GET', `?marker=${items.at(-1)?.[0] ?? ''}`))).all('Key');
-          if (names.length === 0) return items;
-          while (names.length > 0) items.push(...(await Promise.all(names.splice(0, READERS).map(read))));
-        }
+        const names = await web.list(space);
+        while (names.length > 0) items.push(...(await Promise.all(names.splice(0, READERS).map(read))));
+        return items;
       },
       close: () => web.close(),
     };
@@ -50,6 +48,11 @@ export class S3Client extends WebClient {
     const { accessKey } = access;
     this.sign = (line, headers) =>
       accessKey ? signedHeaders(accessKey, line, { host, ...headers }) : headers;
+  }
+
+  async list(bucket: string, marker = ''): Promise<string[]> {
+    const keys = (await successful(this.send(`GET /${bucket}?marker=${marker}`, {}))).all('Key');
+    return keys.length === 0 ? [] : [...keys, ...(await this.list(bucket, keys.at(-1)))];
   }
 
   override send(line: string, headers: Fields, body?: string): Promise<Answer> {

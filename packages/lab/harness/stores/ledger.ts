@@ -1,6 +1,6 @@
 /** Remembers the writes to one store, and compares what the store holds with what was acknowledged. */
 import { hash } from 'node:crypto';
-import { type Item, UNREADABLE } from './store.ts';
+import { type Item, PARTIAL, UNREADABLE } from './store.ts';
 
 interface Write {
   /** The digest of the value. Undefined for a deletion. */
@@ -18,6 +18,8 @@ export interface AllowedLoss {
   readonly isEndOfLog?: boolean;
   /** Later messages may be there twice. */
   readonly mayDouble?: boolean;
+  /** Later items may be in only some of their places. */
+  readonly mayBePartial?: boolean;
   /** Later files that the cluster has reported as lost. */
   readonly isReported?: (name: string) => boolean;
 }
@@ -49,6 +51,11 @@ export class Ledger {
     this.acknowledgedCount++;
   }
 
+  /** All items that had a write. */
+  names(): string[] {
+    return [...this.items.keys()];
+  }
+
   /** The items that must be there, and have no write with an unknown outcome. */
   certainNames(): string[] {
     return [...this.items]
@@ -67,7 +74,7 @@ export class Ledger {
       const value = values.get(name);
       const digest = digestOf(value);
       const due = writes.findLastIndex(({ acknowledgedMs }) => acknowledgedMs < (loss?.sinceMs ?? NEVER));
-      const isExcused = value === UNREADABLE && due < writes.length - 1 && loss?.isReported?.(name) === true;
+      const isExcused = due < writes.length - 1 && isAllowedDamage([name, value], loss);
       const at = writes.findLastIndex((write) => write.digest === digest);
       // A write with an unknown outcome may take effect after a later one.
       const isLate = writes.some((write) => write.digest === digest && write.acknowledgedMs === NEVER);
@@ -105,10 +112,19 @@ function settled(digest: string | undefined): Write {
   return { digest, startedMs: 0, acknowledgedMs: 0 };
 }
 
+function isAllowedDamage(
+  [name, value]: [string, string | undefined],
+  loss: AllowedLoss | undefined,
+): boolean {
+  if (value === PARTIAL) return loss?.mayBePartial === true;
+  return value === UNREADABLE && loss?.isReported?.(name) === true;
+}
+
 /** @param at the place of the write that was found, or -1 */
 function faultOf(value: string | undefined, due: Write, at: number): string {
   if (value === undefined) return 'is lost';
   if (value === UNREADABLE) return 'cannot be read';
+  if (value === PARTIAL) return 'has arrived in only some of its places';
   if (due.digest === undefined) return 'was deleted, and is back';
   return at < 0 ? 'has a value that was not written' : 'has an old value';
 }

@@ -5,7 +5,9 @@ import { eventually, until } from '@synod/network/test/until.ts';
 import { inTime } from '../../../server/src/capabilities/postgres/waiting/changes.ts';
 import type { Access, Addresses } from '../everything-on.ts';
 import { CONSUL_KEYS } from './consul.ts';
+import { PUBLISHES, UPLOAD_EVENTS } from './fan-out.ts';
 import { FILES } from './files.ts';
+import { JOBS } from './jobs.ts';
 import { KEYS } from './keys.ts';
 import { type AllowedLoss, type Comparison, Ledger } from './ledger.ts';
 import { DEAD_LETTERS, MESSAGES } from './messages.ts';
@@ -14,13 +16,12 @@ import type { Store, StoreClient } from './store.ts';
 import { ZNODES } from './znodes.ts';
 
 export const STORES: readonly Store[] = [KEYS, ZNODES, CONSUL_KEYS, MESSAGES, DEAD_LETTERS, FILES, ROWS];
+export const STORES_OF_VERSION_5: readonly Store[] = [JOBS, PUBLISHES, UPLOAD_EVENTS];
 
 export interface LoadOptions {
   /** The members that clients use now. */
   readonly members: () => readonly Addresses[];
   readonly access: Access;
-  /** Default: all. */
-  readonly stores?: readonly Store[];
   /** After each write of a store's writer. Default: 20. */
   readonly pauseMs?: number;
 }
@@ -32,16 +33,20 @@ const READ_TIMEOUT_MS = 90_000;
 const PATIENCE = { withinMs: 120_000, everyMs: 200 };
 
 export class Load {
-  readonly writers: readonly Writer[];
+  readonly writers: Writer[] = [];
+  private readonly options: LoadOptions;
 
   constructor(options: LoadOptions) {
-    this.writers = (options.stores ?? STORES).map((store) => new Writer(store, options));
+    this.options = options;
   }
 
   /** Creates the queues, the bucket and so on. One after the other, because the order decides the groups of the queues. */
-  async prepare(): Promise<void> {
-    for (const writer of this.writers)
+  async add(stores: readonly Store[]): Promise<void> {
+    for (const store of stores) {
+      const writer = new Writer(store, this.options);
       await writer.persistently('prepared', async (client) => client.prepare?.());
+      this.writers.push(writer);
+    }
   }
 
   start(): void {
@@ -53,7 +58,7 @@ export class Load {
     await Promise.all(this.writers.map((writer) => writer.stop()));
   }
 
-  /** Waits until each of these stores has acknowledged so many more writes. */
+  /** Waits until each of these stores has acknowledged so many more writes, divided by its `writeCost`. */
   async progress(count: number, writers = this.writers): Promise<void> {
     await Promise.all(writers.map((writer) => writer.progress(count)));
   }
@@ -66,7 +71,7 @@ export class Load {
     return Promise.all(
       this.writers.map(async (writer) => {
         const { store, ledger } = writer;
-        const found = await writer.persistently('read', (client) => client.readAll(), at);
+        const found = await writer.persistently('read', (client) => client.readAll(ledger.names()), at);
         return { store, ...ledger.compare(found, lossOf(store)) };
       }),
     );
@@ -106,7 +111,7 @@ export class Writer {
   }
 
   async progress(count: number): Promise<void> {
-    const wanted = this.ledger.acknowledgedCount + count;
+    const wanted = this.ledger.acknowledgedCount + count / (this.store.writeCost ?? 1);
     await until(() => this.ledger.acknowledgedCount >= wanted, PATIENCE).catch(() => {
       throw new Error(`${this.store.name} are not written`, { cause: this.lastError });
     });
@@ -143,7 +148,7 @@ export class Writer {
           await this.write(client);
           this.pauseMsMax = Math.max(this.pauseMsMax, performance.now() - lastMs);
           lastMs = performance.now();
-          await sleep(this.options.pauseMs ?? 20);
+          await sleep((this.options.pauseMs ?? 20) * (this.store.writeCost ?? 1));
         }
       }).catch((error) => {
         this.lastError = error;
@@ -155,9 +160,9 @@ export class Writer {
     const timely = <Result>(call: Promise<Result>) => inTime(call, WRITE_TIMEOUT_MS, 'a write');
     const anyItem = () => this.names.splice(randomInt(this.names.length || 1), 1)[0];
     const dice = randomInt(4);
-    if (dice === 0) {
+    if (dice === 0 && (client.take ?? client.delete) !== undefined) {
       const name = client.take === undefined ? anyItem() : await timely(client.take());
-      if (name !== undefined) await this.ledger.record(name, undefined, () => timely(client.delete(name)));
+      if (name !== undefined) await this.ledger.record(name, undefined, () => timely(client.delete!(name)));
       return;
     }
     const old = dice === 1 && client.replace !== undefined ? anyItem() : undefined;

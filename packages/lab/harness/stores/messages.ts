@@ -1,7 +1,7 @@
 /** Messages, through SQS's API: in a queue with a consumer, and on their way to a queue for dead letters. Each has one consumer at most. */
 import { until } from '@synod/network/test/until.ts';
-import type { Message, Output } from '../../../server/test/capabilities/queues/queue-client.ts';
-import { signed } from '../../../server/test/capabilities/queues/signing.ts';
+import type { Message, Output, Texts } from '../../../server/test/capabilities/queues/queue-client.ts';
+import { signed, signedPost } from '../../../server/test/capabilities/queues/signing.ts';
 import type { Access } from '../everything-on.ts';
 import type { Item, Store } from './store.ts';
 import { successful, WebClient } from './web-client.ts';
@@ -55,7 +55,7 @@ export const DEAD_LETTERS: Store = {
         // A queue that is created with its policy joins the group of its dead letters.
         for (const QueueName of [target, source]) await sqs.call('CreateQueue', { QueueName });
         const policy = {
-          deadLetterTargetArn: `arn:aws:sqs:us-east-1:000000000000:${target}`,
+          deadLetterTargetArn: queueArnOf(target),
           maxReceiveCount: 1,
         };
         await sqs.call('SetQueueAttributes', {
@@ -65,7 +65,6 @@ export const DEAD_LETTERS: Store = {
       },
       create: (name, value) => sqs.call('SendMessage', { QueueUrl: source, MessageBody: `${name} ${value}` }),
       take: () => fail().then(() => undefined),
-      delete: () => Promise.reject(new Error('dead letters are not deleted')),
       async readAll() {
         await until(
           'all messages have moved',
@@ -77,6 +76,8 @@ export const DEAD_LETTERS: Store = {
     };
   },
 };
+
+export const queueArnOf = (name: string): string => `arn:aws:sqs:us-east-1:000000000000:${name}`;
 
 const itemOf = ({ Body }: Message): Item => Body.split(' ') as [string, string];
 
@@ -96,6 +97,20 @@ export class SqsClient extends WebClient {
       ...(accessKey && (signed(accessKey, action, input).headers as object)),
     };
     return JSON.parse((await successful(this.send('POST /', headers, JSON.stringify(input)))).text || '{}');
+  }
+
+  async callSns(Action: string, fields: Texts): Promise<void> {
+    const { accessKey } = this.access;
+    const body = new URLSearchParams({ Action, Version: '2010-03-31', ...fields }).toString();
+    const headers = accessKey ? signedPost(accessKey, { service: 'sns', body }).headers : {};
+    await successful(this.send('POST /', headers, body));
+  }
+
+  /** The bodies of all messages, in the order of their arrival. Two copies with one id both appear. */
+  async peek(QueueUrl: string, NextToken?: unknown): Promise<string[]> {
+    const page = await this.call('PeekMessages', { QueueUrl, MaxResults: 1_000, NextToken });
+    const rest = page['NextToken'] ? await this.peek(QueueUrl, page['NextToken']) : [];
+    return [...page.Messages!.map(({ Body }) => Body), ...rest];
   }
 
   async receive(QueueUrl: string, more: object): Promise<Message[]> {

@@ -8,6 +8,8 @@ export interface Store {
   /** Matches the names of the groups that may hold its items. */
   readonly groups: RegExp;
   readonly valueBytesMax: number;
+  /** A write costs about so many log entries, and a load makes it that much less often. Default: 1. */
+  readonly writeCost?: number;
   /** Connects to one member. Stores with different `space`s, which are lower-case words, share no item. */
   open(at: Addresses, access: Access, space: string): StoreClient;
 }
@@ -21,9 +23,10 @@ export interface StoreClient {
   replace?(name: string, value: string): Promise<unknown>;
   /** For queues, which choose the item themselves: receives a message, and names it if `delete` should follow. */
   take?(): Promise<string | undefined>;
-  delete(name: string): Promise<unknown>;
-  /** A linearizable read of all items, while nobody writes. A doubled item appears twice. */
-  readAll(): Promise<Item[]>;
+  /** A store that only grows has none. */
+  delete?(name: string): Promise<unknown>;
+  /** A linearizable read of all items, while nobody writes. A doubled item appears twice. `names` are for a store without a listing. */
+  readAll(names: readonly string[]): Promise<Item[]>;
   close(): void;
 }
 
@@ -31,6 +34,9 @@ export type Item = readonly [name: string, value: string];
 
 /** The value of an item that is listed, but whose contents the cluster cannot give. */
 export const UNREADABLE = 'unreadable';
+
+/** The value of an item that has arrived in only some of its places. */
+export const PARTIAL = 'partial';
 
 export function hostAndPort(address: string): { host: string; port: number } {
   const [host, port] = address.split(':');

@@ -97,8 +97,9 @@ export class Schedule {
   }
 
   private async upgradeOnce(round: Round, stream: string): Promise<void> {
-    if (this.startsOnRelease && this.tallies[UPGRADE.name]!.tried === 0)
-      await this.inject(UPGRADE, round, stream);
+    if (!this.startsOnRelease || this.tallies[UPGRADE.name]!.tried > 0) return;
+    await this.inject(UPGRADE, round, stream);
+    round.workload.useNewFeatures();
   }
 
   private async runTrack(

@@ -1,5 +1,6 @@
 /** Planted bugs for `--everything`. Each patches a class of a real member, which it loads only then. */
 import type { QueueCommand } from '@synod/coordination/queues/queue-commands.ts';
+import type { PublishedForm } from '@synod/coordination/topics/topic-commands.ts';
 import { ITEM_SPACE } from '../workload/workload.ts';
 
 interface MemberBug {
@@ -49,6 +50,16 @@ export const MEMBER_BUGS: Readonly<Record<string, MemberBug>> = {
       ? { ...command, settings: { ...command.settings, isOrdered: false } }
       : command,
   ),
+  'job-doubled': misreading((command) =>
+    command.kind === 'sendJob' && Buffer.from(command.message.content).includes(' again')
+      ? { ...command, id: `${command.id}+` }
+      : command,
+  ),
+  'result-lost': misreading((command) => (command.kind === 'finish' ? { ...command, result: '' } : command)),
+  'copy-lost': misdirecting('copies', (to) => to.slice(1)),
+  'copy-doubled': misdirecting('copies', (to) => [...to, ...to.slice(1)]),
+  'event-lost': misdirecting('events', () => []),
+  'event-doubled': misdirecting('events', (to) => [...to, ...to]),
   'file-lost': forgetting('put'),
   'file-kept': forgetting('remove'),
   'file-read-stale': {
@@ -82,6 +93,27 @@ function misreading(misread: (command: QueueCommand) => QueueCommand): MemberBug
       const { apply } = prototype;
       prototype.apply = function (entry, command) {
         return apply.call(this, entry, misread(command));
+      };
+    },
+  };
+}
+
+/** All members put the copies or the events of items into other queues than the log names. */
+function misdirecting(
+  what: 'copies' | 'events',
+  misdirect: (to: PublishedForm['to']) => PublishedForm['to'],
+): MemberBug {
+  const misread = (form: PublishedForm): PublishedForm =>
+    Buffer.from(form.content).includes('item-') ? { ...form, to: misdirect(form.to) } : form;
+  return {
+    faults: 'none',
+    async plant() {
+      const { prototype } = (await import('@synod/coordination/topics/topics-module.ts')).Topics;
+      const { apply } = prototype;
+      prototype.apply = function (entry, command) {
+        const messages = command.messages.map((one) => ({ ...one, forms: one.forms.map(misread) }));
+        const isHit = what === (command.stream === '' ? 'copies' : 'events');
+        return apply.call(this, entry, isHit ? { ...command, messages } : command);
       };
     },
   };

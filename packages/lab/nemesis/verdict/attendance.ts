@@ -24,6 +24,8 @@ export class Attendance {
   /** Registers an activity, which must work before and after the faults. Returns a function to call whenever it has worked. */
   expect(activity: string): () => void {
     const counts = this.rounds.get(activity) ?? none();
+    // One that begins after an upgrade cannot have worked before the faults.
+    if (this.phase !== 'before') counts.before = Number.POSITIVE_INFINITY;
     this.rounds.set(activity, counts);
     return () => void counts[this.phase]++;
   }

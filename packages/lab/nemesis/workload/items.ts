@@ -1,5 +1,6 @@
-/** Files or rows that stay for minutes, so that they outlive the members that first stored them. A ledger judges them. */
+/** Items that stay for minutes, so that they outlive the members that first stored them. A ledger judges them. */
 import { randomBytes } from 'node:crypto';
+import { JOBS } from '../../harness/stores/jobs.ts';
 import { Ledger } from '../../harness/stores/ledger.ts';
 import type { Store, StoreClient } from '../../harness/stores/store.ts';
 import type { Library } from '../verdict/attendance.ts';
@@ -19,6 +20,8 @@ export class Items {
   /** Certainly there, and no write is under way. Only these are written again. */
   private readonly idle: string[] = [];
   private readonly writes = new Set<Promise<unknown>>();
+  /** Items that can be neither replaced nor deleted. Only rises. */
+  private lastingCount = 0;
   private isHeld = false;
   private judgedCount = 0;
 
@@ -29,14 +32,16 @@ export class Items {
 
   employ(actor: Actor<StoreClient>): void {
     let proven: StoreClient | undefined;
-    actor.repeat('items', async (worked) => {
-      await actor.stage.pause(actor.random.below(PAUSE_MS));
+    actor.repeat(this.store.name, async (worked) => {
+      // A store that only grows does so ever more slowly, so that the audits of a long run stay short.
+      const slowness = 1 + this.lastingCount / ITEMS;
+      await actor.stage.pause(slowness * actor.random.below(PAUSE_MS));
       // Each unanswered write spoils an item for further writes. So a new connection must first show that it works.
       const client = await actor.connect();
       if (client !== proven) await actor.call({ kind: 'prepare' }, prepare);
       proven = client;
-      if (this.isHeld) return;
-      const write = this.write(actor);
+      if (this.isHeld || (this.store === JOBS && this.writes.size > 0)) return;
+      const write = this.write(actor, { onlyGrows: client.delete === undefined });
       this.writes.add(write);
       await write.finally(() => this.writes.delete(write));
       worked();
@@ -46,10 +51,13 @@ export class Items {
   /** Holds the writers, and compares all items at the actor's member with what was acknowledged. */
   async audit(actor: Actor<StoreClient>): Promise<void> {
     const { findings } = actor.stage;
+    // Before the first write, the store may not be prepared.
+    if (this.ledger.names().length === 0) return;
     this.isHeld = true;
     try {
       await Promise.allSettled(this.writes);
-      const { problems } = this.ledger.compare(await inTime((await actor.connect()).readAll(), AUDIT_MS));
+      const found = await inTime((await actor.connect()).readAll(this.ledger.names()), AUDIT_MS);
+      const { problems } = this.ledger.compare(found);
       for (const problem of problems)
         findings.violate('kept', `Among the ${this.store.name} that ${actor.name} read, ${problem}`);
       findings.judged += this.ledger.acknowledgedCount - this.judgedCount;
@@ -60,14 +68,14 @@ export class Items {
     }
   }
 
-  private async write(actor: Actor<StoreClient>): Promise<void> {
+  private async write(actor: Actor<StoreClient>, { onlyGrows }: { onlyGrows: boolean }): Promise<void> {
     const { random, stage } = actor;
     // A place beyond the end means a new item.
     const [old] = this.idle.splice(random.below(1.5 * ITEMS), 1);
     const name = old ?? `item-${stage.uniqueNumber()}`;
     if (old !== undefined && random.chance(0.5))
       return this.ledger.record(name, undefined, () =>
-        actor.call({ kind: 'delete', name }, (client) => client.delete(name).then(ignore)),
+        actor.call({ kind: 'delete', name }, (client) => client.delete!(name).then(ignore)),
       );
     const value = randomBytes(
       8 + random.below(Math.min(this.store.valueBytesMax, VALUE_BYTES_MAX) / 2),
@@ -78,7 +86,8 @@ export class Items {
         client[kind]!(name, value).then(ignore),
       ),
     );
-    this.idle.push(name);
+    if (onlyGrows) this.lastingCount++;
+    else this.idle.push(name);
   }
 }
 

@@ -50,6 +50,7 @@ export async function startWorkload(options: WorkloadOptions): Promise<Workload>
       attendance.phase = phase;
       mark({ phase });
     },
+    useNewFeatures: () => stores?.employOfVersion5(),
     hasEnough: () => attendance.shortfalls(attendance.phase).length === 0,
     lacking: () => attendance.shortfalls(attendance.phase),
     note(event) {

@@ -1,5 +1,7 @@
 /** The clients of queues, files and PostgreSQL. */
+import { PUBLISHES, UPLOAD_EVENTS } from '../../harness/stores/fan-out.ts';
 import { FILES } from '../../harness/stores/files.ts';
+import { JOBS } from '../../harness/stores/jobs.ts';
 import { ROWS } from '../../harness/stores/rows.ts';
 import { Actor } from './actor.ts';
 import { driverOf, Items, prepare } from './items.ts';
@@ -42,6 +44,20 @@ export class Stores {
       this.rows.employ(new Actor(stage, POSTGRES, { place }), POSTGRES_CALLS, readShare);
     }
     for (const items of this.items) items.employ(new Actor(stage, items.driver, { place }));
+  }
+
+  /** Adds the clients that need cluster version 5, at every member. Call it after `employ`. */
+  employOfVersion5(): void {
+    const { stage } = this;
+    for (const items of [
+      new Items(JOBS, 'sqs'),
+      new Items(PUBLISHES, 'sqs'),
+      new Items(UPLOAD_EVENTS, 's3'),
+    ]) {
+      this.items.push(items);
+      for (const place of stage.options.addresses().keys())
+        items.employ(new Actor(stage, items.driver, { place }));
+    }
   }
 
   async audit(place: number): Promise<void> {

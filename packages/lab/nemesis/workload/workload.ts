@@ -54,13 +54,15 @@ export interface Verdict {
 /** A running workload. It starts in the phase `before`. */
 export interface Workload {
   enter(phase: Phase): void;
+  /** Starts the clients that the previous release cannot serve. Call it once, when no member runs that release. */
+  useNewFeatures(): void;
   /** Whether every client has succeeded often enough in this phase. Wait for it before moving on. */
   hasEnough(): boolean;
   /** Why `hasEnough` is false. */
   lacking(): readonly string[];
   /** Writes a fault into the history. */
   note(event: FaultEvent): void;
-  /** Compares files and rows with what was acknowledged. Every member must be running. */
+  /** Compares the items with what was acknowledged. Every member must be running. */
   audit(): Promise<void>;
   /** Resolves at the first violation, so that the runner can stop early. */
   readonly violated: Promise<Violation>;

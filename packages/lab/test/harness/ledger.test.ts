@@ -1,6 +1,7 @@
 /** The comparison of a store with the acknowledged writes finds each kind of loss, and allows only what it was told. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { itemsIn } from '../../harness/stores/fan-out.ts';
 import { type AllowedLoss, Ledger } from '../../harness/stores/ledger.ts';
 import type { Item } from '../../harness/stores/store.ts';
 
@@ -36,9 +37,17 @@ const CASES: readonly [writes: string, found: string, problems: string, loss?: P
   ['a=1 | b=1', 'a=1 a=1 b=1 b=1', 'a is there 2 times', { mayDouble: true }],
   ['| a=1 b=1', 'a=unreadable b=unreadable', 'b cannot be read', { isReported: (name) => name === 'a' }],
   ['a=1 | b=1', 'a=unreadable', 'a cannot be read', { isReported: () => true }],
+  ['a=1?', 'a=partial', 'a has arrived in only some of its places'],
+  ['| a=1', 'a=partial', 'a has arrived in only some of its places'],
+  ['a=1 | b=1', 'a=partial b=partial', 'a has arrived in only some of its places', { mayBePartial: true }],
 ];
 
 for (const [writes, found, problems, loss] of CASES)
   test(`after ${writes}, finding "${found}" is ${problems ? `wrong: ${problems}` : 'right'}`, async () => {
     assert.equal(await problemsOf(writes, found, loss), problems);
   });
+
+test('TP1 an item is partial if one place lacks it, and doubled if one place has it twice', () => {
+  const items = itemsIn(['a.1 b.1 c.1 mark-1'.split(' '), 'a.1 c.1 c.1 d.1'.split(' ')]);
+  assert.equal(items.map((item) => item.join('=')).join(' '), 'a=1 b=partial c=1 c=1 d=partial');
+});
