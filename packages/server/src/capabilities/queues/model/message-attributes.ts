@@ -1,7 +1,7 @@
 /** The attributes of a message: their checks, their size, their checksum, and which of them a receiver asks for. */
 import { createHash } from 'node:crypto';
 import { ATTRIBUTE_NAME_LENGTH_MAX, MESSAGE_ATTRIBUTES_MAX, TRACE_HEADER_LENGTH_MAX } from './limits.ts';
-import { isRecord, RequestParameters } from './parameters.ts';
+import { RequestParameters } from './parameters.ts';
 import { invalidValue, SqsError, shown } from './sqs-error.ts';
 
 export interface MessageAttribute {
@@ -101,14 +101,13 @@ function readAttribute([name, given]: readonly [string, unknown]): MessageAttrib
       `have a name of 1 to ${ATTRIBUTE_NAME_LENGTH_MAX} letters, digits, _ and -, with single dots between them, that begins with neither AWS. nor Amazon`,
     );
   const fields = new RequestParameters(given, name);
-  if (isRecord(given) && fields.has('StringValue') && typeof given['StringValue'] !== 'string')
-    throw invalid('have a text as its value');
   const type = fields.text('DataType') ?? '';
   if (type.length > ATTRIBUTE_NAME_LENGTH_MAX || !TYPE.test(type) || FORBIDDEN_CHARACTER.test(type))
     throw invalid(
       `have the DataType String, Number or Binary, with an optional .label, in at most ${ATTRIBUTE_NAME_LENGTH_MAX} characters`,
     );
-  const text = fields.text(isBinary(type) ? 'BinaryValue' : 'StringValue') ?? '';
+  const text = fields.get(isBinary(type) ? 'BinaryValue' : 'StringValue') ?? '';
+  if (typeof text !== 'string') throw invalid('have a text as its value');
   const value = Buffer.from(text, isBinary(type) ? 'base64' : 'utf8');
   if (value.length === 0) throw invalid(`contain a non-empty value of type '${type}'`);
   if (isBinary(type) && !BASE64.test(text)) throw invalid('have its BinaryValue in Base64');

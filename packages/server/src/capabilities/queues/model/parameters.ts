@@ -76,7 +76,7 @@ export class RequestParameters {
     ]);
   }
 
-  private get(name: string): unknown {
+  get(name: string): unknown {
     return this.values[name] ?? undefined;
   }
 }
