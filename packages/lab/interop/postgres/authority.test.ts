@@ -1,5 +1,6 @@
 /** PostgreSQL's addresses and the calls of `synod postgres` answer every caller as docs/internals/spec/authority.md says. */
-import { describe } from 'node:test';
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
 import { connect } from 'node:tls';
 import { installBundle } from '../../../server/src/capabilities/postgres/commands/install.ts';
 import {
@@ -48,6 +49,11 @@ describe('authority', { skip }, () => {
     `--postgres-bin=${POSTGRES_BIN}`,
   ]);
   checkTable('PostgreSQL', member, postgresSurface);
+  test('T3: both addresses use a replaced certificate and authority at the next connection', async () => {
+    const sender = { ...member.root, tls: member.rotate() };
+    for (const call of ['select', 'select (read address)'])
+      assert.ok((await ask(member, sender, call)).includes(SECRET));
+  });
 });
 
 async function postgresSurface(member: GuardedMember): Promise<Surface> {

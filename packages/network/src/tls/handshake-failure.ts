@@ -21,9 +21,11 @@ const CERTIFICATE_REASONS: Readonly<Record<string, string>> = {
   ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate is not for the address it was reached at',
 };
 
+export const NO_CERTIFICATE = 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE';
+
 /** Reasons that concern the handshake. */
 const PROTOCOL_REASONS: Readonly<Record<string, string>> = {
-  ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: 'it showed no certificate, and one is required here',
+  [NO_CERTIFICATE]: 'it showed no certificate, and one is required here',
   ERR_SSL_HTTP_REQUEST: 'plaintext came to an address that speaks TLS; use https://',
   ERR_SSL_WRONG_VERSION_NUMBER:
     'plaintext came to an address that speaks TLS, or the other way round; use TLS (https:// or tls://) on both sides',
@@ -46,20 +48,18 @@ export function handshakeFailure(
   { code, message }: NodeJS.ErrnoException,
   authorizationError?: string | undefined,
 ): HandshakeFailure {
-  if (authorizationError !== undefined) {
-    const reason =
-      CERTIFICATE_REASONS[authorizationError] ?? `its certificate is not good: ${authorizationError}`;
-    return { kind: authorizationError, reason };
-  }
+  if (authorizationError !== undefined) return certificateFailure(authorizationError);
   const known = code === undefined ? undefined : (CERTIFICATE_REASONS[code] ?? PROTOCOL_REASONS[code]);
   return { kind: code ?? 'tls', reason: known ?? message };
 }
 
+/** @param kind OpenSSL's code for what is wrong with the certificate */
+export function certificateFailure(kind: string): HandshakeFailure {
+  return { kind, reason: CERTIFICATE_REASONS[kind] ?? `its certificate is not good: ${kind}` };
+}
+
 /** For a verified certificate that is on the revocation list. */
-export const REVOKED: HandshakeFailure = {
-  kind: 'CERT_REVOKED',
-  reason: CERTIFICATE_REASONS['CERT_REVOKED']!,
-};
+export const REVOKED: HandshakeFailure = certificateFailure('CERT_REVOKED');
 
 /** Whether the bytes begin a TLS connection: a handshake record of any version. */
 export function isTlsStart(bytes: Uint8Array): boolean {

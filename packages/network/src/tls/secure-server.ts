@@ -3,12 +3,19 @@
  * Closes the others and reports why. Knows nothing of what travels inside.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { constants } from 'node:crypto';
 import type { Server, Socket } from 'node:net';
-import { createServer, type TLSSocket } from 'node:tls';
+import { createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { type Dns, SYSTEM_DNS } from '../dns/dns.ts';
 import { CertificateFiles } from './certificate-files.ts';
 import { commonNameOf, isAllowed } from './certificate-names.ts';
-import { type HandshakeFailure, handshakeFailure, REVOKED } from './handshake-failure.ts';
+import {
+  certificateFailure,
+  type HandshakeFailure,
+  handshakeFailure,
+  NO_CERTIFICATE,
+  REVOKED,
+} from './handshake-failure.ts';
 import { addressRefusal } from './holder-address.ts';
 import { HANDSHAKE_TIMEOUT_MS, HANDSHAKES_MAX } from './limits.ts';
 import { CertificateFailure } from './pem-file.ts';
@@ -43,11 +50,11 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   /** Node does not tell which raw socket a TLS socket uses. Its events run in the async context of the raw socket. */
   const below = new AsyncLocalStorage<Socket>();
   const server = createServer({
-    ...inForce,
+    ...withoutRenegotiation(inForce),
     noDelay: true,
     handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
     requestCert: config.requiresCertificate,
-    rejectUnauthorized: config.requiresCertificate,
+    rejectUnauthorized: config.requiresCertificate && config.admitsWithoutCertificate !== true,
     ...(options.protocols.length > 0
       ? {
           ALPNCallback: ({ protocols }: { readonly protocols: readonly string[] }) =>
@@ -58,7 +65,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   const renewContext = (): string | undefined => {
     try {
       const current = files.options();
-      if (current !== inForce) server.setSecureContext(current);
+      if (current !== inForce) server.setSecureContext(withoutRenegotiation(current));
       inForce = current;
       return undefined;
     } catch (error) {
@@ -86,7 +93,9 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
     // Node returns null if nothing was wrong, although its types exclude that.
     const code = (socket.authorizationError ?? undefined) as unknown as string | undefined;
-    onRefused(socket.remoteAddress ?? 'unknown', handshakeFailure(error, code));
+    const { kind, reason } = handshakeFailure(error, code);
+    const remedy = kind === NO_CERTIFICATE ? config.missingCertificateRemedy : undefined;
+    onRefused(socket.remoteAddress ?? 'unknown', { kind, reason: remedy ? `${reason}. ${remedy}` : reason });
   });
   const refuse = (socket: TLSSocket, failure: HandshakeFailure): void => {
     onRefused(socket.remoteAddress ?? 'unknown', failure);
@@ -119,14 +128,21 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   };
 }
 
-/** Why a client with a verified certificate is refused; undefined: it is not. */
+/** In a second handshake of TLS 1.2, a client could replace its checked certificate with any other. */
+function withoutRenegotiation(options: SecureContextOptions): SecureContextOptions {
+  return { ...options, secureOptions: (options.secureOptions ?? 0) | constants.SSL_OP_NO_RENEGOTIATION };
+}
+
+/** Why a client is refused after its handshake; undefined: it is not. */
 function refusalOf(
   socket: TLSSocket,
-  { allowedNames }: TlsConfig,
+  { allowedNames, admitsWithoutCertificate }: TlsConfig,
   files: CertificateFiles,
 ): HandshakeFailure | undefined {
-  const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined;
-  if (certificate === undefined) return { kind: 'name', reason: 'its certificate was not verified' };
+  const certificate = socket.getPeerX509Certificate();
+  if (certificate === undefined && admitsWithoutCertificate === true) return undefined;
+  if (certificate === undefined || !socket.authorized)
+    return certificateFailure(String(socket.authorizationError));
   if (files.isRevoked(certificate)) return REVOKED;
   if (allowedNames === undefined || isAllowed(certificate, allowedNames)) return undefined;
   return {

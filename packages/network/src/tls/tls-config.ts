@@ -30,6 +30,10 @@ export interface TlsConfig {
   readonly authoritiesFile?: string;
   /** Clients must show a certificate of a trusted authority. */
   readonly requiresCertificate: boolean;
+  /** Clients that show none are served too. One that is shown must pass all checks. Applies only if one is required. */
+  readonly admitsWithoutCertificate?: boolean;
+  /** Added to the reason why a client without a certificate is refused. */
+  readonly missingCertificateRemedy?: string;
   /** The certificate must also be valid for the client's address. Applies only if one is required. */
   readonly checksAddress: boolean;
   /** The common name of a client's certificate is its user. */

@@ -200,6 +200,11 @@ export const FLAGS = {
   'cert-file': works('string', '', 'server certificate for clients (PEM file); https:// addresses need it'),
   'key-file': works('string', '', 'private key of cert-file (PEM file)'),
   'client-cert-auth': works('boolean', 'false', 'require client certificates; the common name is the user'),
+  'client-cert-ports': works(
+    'list',
+    '',
+    'ports that ask for client certificates, as NAME or NAME:optional; empty: all',
+  ),
   'client-crl-file': works('string', '', 'revocation list for client certificates (PEM or DER file)'),
   'client-cert-allowed-hostname': works(
     'list',

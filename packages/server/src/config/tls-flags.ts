@@ -7,6 +7,8 @@ import type { AllowedNames, TlsConfig, TlsVersion } from '@synod/network/tls/tls
 import { refuse } from '../flags/config-problem.ts';
 import type { GivenValue } from '../flags/flag-table.ts';
 import { booleanOf, countOf, listOf } from '../flags/flag-values.ts';
+import type { ClientTls } from '../host/port-tls.ts';
+import { certificatePorts } from './certificate-ports.ts';
 import { FLAGS, type WorkingFlagName } from './flags.ts';
 
 export interface TlsSources {
@@ -22,7 +24,7 @@ export interface TlsSources {
 }
 
 export interface TlsConfigs {
-  readonly clientTls?: TlsConfig;
+  readonly clientTls?: ClientTls;
   readonly peerTls?: TlsConfig;
 }
 
@@ -81,6 +83,7 @@ export function tlsConfigs(sources: TlsSources): TlsConfigs {
     sources,
     shared,
   );
+  const ports = certificatePorts(clientTls, sources);
   const peerTls = tlsOf({ ...PEERS, urls: sources.listenPeerUrls }, sources, shared);
   if (
     peerTls?.authoritiesFile !== undefined &&
@@ -91,7 +94,7 @@ export function tlsConfigs(sources: TlsSources): TlsConfigs {
       'clients and members have one certificate authority, so a client can connect as a member: give --peer-trusted-ca-file an authority of its own, or set --peer-cert-allowed-cn',
     );
   return {
-    ...(clientTls === undefined ? {} : { clientTls }),
+    ...(clientTls === undefined ? {} : { clientTls: { ...clientTls, ...ports } }),
     ...(peerTls === undefined ? {} : { peerTls: { ...peerTls, ...outgoing(sources) } }),
   };
 }

@@ -21,6 +21,8 @@ export interface Capability<Settings = unknown> {
   readonly flags: FlagTable;
   /** Those that all members should agree on. `synod health` shows their values if they differ, so none may be a secret. */
   readonly sharedFlags?: readonly string[];
+  /** Its ports that can have TLS, by their names in `--client-cert-ports`, and whether their clients usually can show a certificate. */
+  readonly clientCertificates?: Readonly<Record<string, 'usual' | 'unusual'>>;
   /** @throws ConfigFailure */
   configure(flags: FlagReader, context: ConfigureContext): Configured<Settings>;
   /** Commands that talk to the addresses for clients, with the options of `synod get`. */

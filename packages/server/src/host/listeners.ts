@@ -6,11 +6,11 @@ import { ConnectionBudget, type ConnectionLimits } from '@synod/network/sockets/
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { ListeningPorts } from '@synod/network/tls/listening-ports.ts';
 import { createSecureServer } from '@synod/network/tls/secure-server.ts';
-import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { REFUSAL_LOG_INTERVAL_MS } from '../log/limits.ts';
 import type { Log } from '../log/log.ts';
 import { RefusalLog } from '../log/refusal-log.ts';
 import type { HttpHandler } from './http/http-routes.ts';
+import { type ClientTls, tlsOfPort } from './port-tls.ts';
 
 /** Addresses that serve one thing. */
 export interface Listener {
@@ -25,7 +25,7 @@ export interface Listener {
 export interface ListenersOptions {
   readonly log: Pick<Log, 'warn'>;
   /** For `https://` and `unixs://` URLs. */
-  readonly tls: TlsConfig | undefined;
+  readonly tls: ClientTls | undefined;
   readonly limits: ConnectionLimits;
   /** How many files the connections may have open. Default: what the process may. */
   readonly openFilesMax?: () => number;
@@ -65,15 +65,18 @@ export class Listeners {
       readonly staysOpen?: true;
       /** Its name in the log, if that is another. */
       readonly endpoint?: string;
+      /** Its name in `--client-cert-ports`, if that is another. */
+      readonly port?: string;
     } = {},
   ): Promise<void> {
     if (urls.length === 0) return;
+    const { endpoint = name, port = name } = options;
     await this.add(name, urls, async () => {
       const http1 = new Http1Connections(handler);
       const { server } = http1;
       if (options.defersContinue)
         server.on('checkContinue', (request, response) => server.emit('request', request, response));
-      const listener = await this.openSockets(options.endpoint ?? name, urls, {
+      const listener = await this.openSockets({ endpoint, port }, urls, {
         accept: (socket) => server.emit('connection', socket),
         protocols: ['http/1.1'],
       });
@@ -91,7 +94,7 @@ export class Listeners {
 
   /** Hands over each connection, after its TLS handshake if it has one. The capability ends the connections that it took. */
   async tcp(name: string, urls: readonly string[], taker: SocketTaker): Promise<void> {
-    await this.add(name, urls, () => this.openSockets(name, urls, taker));
+    await this.add(name, urls, () => this.openSockets({ endpoint: name, port: name }, urls, taker));
   }
 
   /** For a protocol that opens its own sockets. */
@@ -124,24 +127,28 @@ export class Listeners {
     for (const listener of this.byName.values()) listener.close();
   }
 
-  private async openSockets(name: string, urls: readonly string[], taker: SocketTaker): Promise<Listener> {
+  private async openSockets(
+    { endpoint, port }: Readonly<Record<'endpoint' | 'port', string>>,
+    urls: readonly string[],
+    taker: SocketTaker,
+  ): Promise<Listener> {
     const { tls } = this.options;
     const { accept, admits = () => true, protocols = [] } = taker;
-    const refusals = this.refusals(name);
+    const refusals = this.refusals(endpoint);
     const listening = new ListeningPorts({
       admit: (socket) => this.connections.admit(socket) && admits(socket),
       onPlain: accept,
       secure: (admit) => {
         assert(tls !== undefined, 'the configuration has a certificate if an address is secure');
         return createSecureServer({
-          config: tls,
+          config: tlsOfPort(tls, port),
           protocols,
           admit,
           onSocket: accept,
           onRefused: (address, failure) => refusals.report(address, failure),
         });
       },
-      onTrouble: this.troubles(name),
+      onTrouble: this.troubles(endpoint),
     });
     const close = (): void => void listening.close();
     await listening.open(urls.map(addressOf)).catch((error) => {

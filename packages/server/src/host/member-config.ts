@@ -9,6 +9,7 @@ import type { CertificatePaths, TlsConfig } from '@synod/network/tls/tls-config.
 import type { LogConfig } from '../log/open-log.ts';
 import type { SlowRequestBounds } from '../log/slow-requests.ts';
 import type { TokenOptions } from '../tokens/web-token-options.ts';
+import type { ClientTls } from './port-tls.ts';
 
 export interface Founder {
   /** 16 hex digits. */
@@ -67,7 +68,7 @@ export interface MemberConfig {
   readonly advertisePeerUrls: readonly string[];
   readonly advertiseClientUrls: readonly string[];
   /** For all https:// addresses for clients; undefined without TLS. */
-  readonly clientTls?: TlsConfig;
+  readonly clientTls?: ClientTls;
   readonly peerTls?: TlsConfig;
   /** Whether a member without data founds a new cluster or joins an existing one. */
   readonly initialClusterState: 'new' | 'existing';

@@ -72,6 +72,7 @@ export class GuardedMember {
   readonly clients = new Map<string, SecureClient>();
   private readonly credentials = new Map<string, Omit<Sender, 'name' | 'tls'>>();
   private readonly cleanUps: (() => unknown)[] = [];
+  readonly log = new RecordedEvents<string>();
   private readonly folder = new CertificateFolder({ after: (job) => this.cleanUps.push(job) });
   private nameCount = 0;
 
@@ -227,7 +228,7 @@ export class GuardedMember {
     const { capabilities } = result.config;
     const zookeeper = { ...(capabilities['zookeeper'] as object), minSessionTimeoutMs: 1_000 };
     this.config = { ...result.config, capabilities: { ...capabilities, zookeeper } };
-    this.running = await startMember(this.config, logInto(new RecordedEvents()), {
+    this.running = await startMember(this.config, logInto(this.log), {
       ...TEST_TUNING,
       onHost: (host) => this.observe(host),
     });
@@ -242,6 +243,21 @@ export class GuardedMember {
       if (group !== undefined) this.groups.set(asked.name, group.service);
       return group;
     };
+  }
+
+  /** Replaces the certificate for clients and their authority. Returns a client that knows only the new authority. */
+  rotate(): SecureClient {
+    const authority = new TestAuthority('next');
+    this.writeOwn('client', authority);
+    this.folder.write('client-ca', authority.certificate);
+    const client = new SecureClient('next', authority.certificate, authority.issue({ commonName: '' }));
+    this.clients.set('client next', client);
+    return client;
+  }
+
+  private writeOwn(side: string, authority: TestAuthority): string {
+    const { key, certificate } = authority.issue({ commonName: 'root' });
+    return this.folder.write(`${side}.pem`, key + certificate + authority.certificate);
   }
 
   /** Makes an authority with a client for each kind of certificate. Returns the member's flags. */
@@ -259,11 +275,11 @@ export class GuardedMember {
     authority.revoke(certificates.revoked);
     for (const [name, own] of Object.entries(certificates))
       this.clients.set(`${side} ${name}`, new SecureClient(name, authority.certificate, own));
-    const { certificateFile, keyFile } = this.folder.issued(side, authority.issue(root));
+    const own = this.writeOwn(side, authority);
     const flag = side === 'peer' ? '--peer-' : '--';
     return [
-      `${flag}cert-file=${certificateFile}`,
-      `${flag}key-file=${keyFile}`,
+      `${flag}cert-file=${own}`,
+      `${flag}key-file=${own}`,
       `${flag}client-cert-auth`,
       `${flag}trusted-ca-file=${this.folder.write(`${side}-ca`, authority.certificate)}`,
       `--${side}-crl-file=${this.folder.write(`${side}-crl`, authority.revocations())}`,

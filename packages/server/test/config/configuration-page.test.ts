@@ -107,6 +107,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'max-requests-per-second',
       'min-free-bytes',
       'client-cert-allowed-cn',
+      'client-cert-ports',
       'config-file',
       'experimental-initial-corrupt-check',
       'experimental-compact-hash-check-enabled',

@@ -7,6 +7,7 @@ export const consul: Capability<ConsulSettings> = {
   name: 'consul',
   flags: CONSUL_FLAGS,
   sharedFlags: ['consul-datacenter', 'consul-kv-prefix'],
+  clientCertificates: { consul: 'usual' },
   configure: configureConsul,
   tools: {
     names: ['import-consul', 'services', 'check-health'],

@@ -9,6 +9,7 @@ export const files: Capability<FileSettings> = {
   name: 'files',
   flags: FILE_FLAGS,
   sharedFlags: ['s3-region', 'files-allow-anonymous'],
+  clientCertificates: { s3: 'unusual', webdav: 'unusual' },
   configure: configureFiles,
   commands: {
     ...commandsOf(() => import('./commands/files.ts'), {

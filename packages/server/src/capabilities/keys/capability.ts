@@ -7,6 +7,7 @@ import type { Capability } from '../../contract/capability.ts';
 export const keys: Capability<object> = {
   name: 'keys',
   flags: {},
+  clientCertificates: { etcd: 'usual', metrics: 'usual' },
   configure: () => ({ settings: {}, urls: [] }),
   dev: { ports: [] },
   refuseDirectory: (directory) =>

@@ -13,8 +13,8 @@ import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
 import { type Admission, ListeningPorts } from '@synod/network/tls/listening-ports.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
-import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { HttpHandler } from '../../host/http/http-routes.ts';
+import { type ClientTls, tlsOfPort } from '../../host/port-tls.ts';
 import { REFUSAL_LOG_INTERVAL_MS } from '../../log/limits.ts';
 import { RefusalLog } from '../../log/refusal-log.ts';
 import { ETCD_ERRORS } from './calls/error-table.ts';
@@ -37,7 +37,7 @@ export interface ClientListenerConfig {
   /** HTTP/1.1-only addresses. If given, `listenClientUrls` serve gRPC only; if empty (usual), they serve both. */
   readonly listenClientHttpUrls: readonly string[];
   /** For secure addresses of both kinds; undefined if there are none. */
-  readonly clientTls?: TlsConfig;
+  readonly clientTls?: ClientTls;
   readonly requestBytesMax: number;
   readonly concurrentStreamsMax: number;
   /** Of one connection; infinity: no limit. */
@@ -141,7 +141,7 @@ function secureServer(
   const { clientTls } = config;
   assert(clientTls !== undefined, 'the configuration has a certificate if an address is secure');
   return createSecureServer({
-    config: clientTls,
+    config: tlsOfPort(clientTls, 'etcd'),
     // gRPC clients offer HTTP/2 only. Clients that offer both, such as curl and browsers, get HTTP/1.1 where it is served.
     protocols: hasOwnHttpPorts(config) ? ['h2'] : ['http/1.1', 'h2'],
     admit,

@@ -111,7 +111,7 @@ export class Etcd implements RunningCapability {
       });
       return { ports: this.clients.ports, close: this.clients.destroy };
     });
-    await listeners.http('http', config.listenClientHttpUrls, pages, { endpoint: 'client' });
+    await listeners.http('http', config.listenClientHttpUrls, pages, { endpoint: 'client', port: 'etcd' });
     const health = new HttpRoutes();
     health.add(
       this.host.health.route,

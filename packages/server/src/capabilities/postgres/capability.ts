@@ -7,6 +7,7 @@ import type { PostgresSettings } from './settings/settings.ts';
 export const postgres: Capability<PostgresSettings> = {
   name: 'postgres',
   flags: POSTGRES_FLAGS,
+  clientCertificates: { postgres: 'unusual' },
   configure: configurePostgres,
   tools: { names: ['postgres'], load: async () => (await import('./commands/tools.ts')).addTools },
   dev: {

@@ -9,6 +9,7 @@ export const queues: Capability<SqsSettings> = {
   name: 'queues',
   flags: QUEUE_FLAGS,
   sharedFlags: ['sqs-region', 'sqs-account', 'queue-groups'],
+  clientCertificates: { sqs: 'unusual' },
   configure: configureQueues,
   commands: {
     ...commandsOf(() => import('./commands/queue.ts'), {

@@ -6,6 +6,7 @@ import type { ZooKeeperSettings } from './settings/settings.ts';
 export const zookeeper: Capability<ZooKeeperSettings> = {
   name: 'zookeeper',
   flags: ZOOKEEPER_FLAGS,
+  clientCertificates: { zookeeper: 'usual' },
   configure: configureZooKeeper,
   tools: { names: ['import-znodes'], load: async () => (await import('./commands/tools.ts')).addTools },
   dev: {

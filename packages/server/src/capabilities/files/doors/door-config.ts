@@ -1,6 +1,6 @@
 /** The settings of the file store and its doors. They are cloned into its thread. */
 import type { ConnectionLimits } from '@synod/network/sockets/connection-budget.ts';
-import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
+import type { ClientTls } from '../../../host/port-tls.ts';
 
 export interface FileSettings {
   readonly s3Urls: readonly string[];
@@ -17,7 +17,7 @@ export interface FileSettings {
 
 /** With what the thread needs of the member's configuration. */
 export interface DoorConfig extends FileSettings {
-  readonly tls: TlsConfig | undefined;
+  readonly tls: ClientTls | undefined;
   readonly connections: ConnectionLimits;
   /** Secret. They decrypt access keys. */
   readonly passphrases: readonly string[];

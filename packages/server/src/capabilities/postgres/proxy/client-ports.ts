@@ -9,6 +9,7 @@ import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { Host } from '../../../host/host.ts';
+import { tlsOfPort } from '../../../host/port-tls.ts';
 import type { RefusalLog } from '../../../log/refusal-log.ts';
 import { KEEPALIVE_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
@@ -54,7 +55,7 @@ export class SqlPorts {
     const { listeners, config } = host;
     if (urls.some(isSecureUrl)) {
       assert(config.clientTls !== undefined, 'the configuration has a certificate if an address is secure');
-      this.secure = this.secureServer(config.clientTls, listeners.refusals(name));
+      this.secure = this.secureServer(tlsOfPort(config.clientTls, 'postgres'), listeners.refusals(name));
     }
     const placeOf = (url: string): string => url.slice(url.indexOf(':'));
     for (const [place, one] of new Map(urls.map((url) => [placeOf(url), url]))) {
