@@ -1,6 +1,16 @@
 /** Access lists of znodes: whether they are valid, and what they permit. Nothing is inherited from a parent. */
 import { type Acl, type AclEntry, OPEN_ACL, type ZkIdentity } from './znode.ts';
 
+/** The cluster version from which access lists may have the scheme `sasl`. */
+export const SASL_SINCE = 6;
+/** As in ZooKeeper, this user of SASL has the rights of all the others. */
+export const SASL_SUPER = 'super';
+
+export interface AclAuthor {
+  readonly identities: readonly ZkIdentity[];
+  readonly clusterVersion: number;
+}
+
 /** Whether somebody with these identities has one of the permissions. */
 export function permits(acl: Acl, permissions: number, identities: readonly ZkIdentity[]): boolean {
   if (acl === OPEN_ACL) return true;
@@ -17,16 +27,19 @@ export function permits(acl: Acl, permissions: number, identities: readonly ZkId
  * The list as it is stored: without duplicates, and with the client's own identities for the scheme `auth`. Undefined: it is not
  * valid.
  */
-export function resolvedAcl(acl: Acl, identities: readonly ZkIdentity[]): Acl | undefined {
+export function resolvedAcl(acl: Acl, { identities, clusterVersion }: AclAuthor): Acl | undefined {
   if (acl === OPEN_ACL) return acl;
+  const isKnown = ({ scheme }: ZkIdentity): boolean => scheme !== 'sasl' || clusterVersion >= SASL_SINCE;
   const resolved = new Map<string, AclEntry>();
   for (const entry of acl) {
     const { permissions, scheme } = entry;
     if (scheme === 'auth') {
-      const proven = identities.filter((identity) => PROVEN_SCHEMES.has(identity.scheme));
+      const proven = identities.filter(
+        (identity) => PROVEN_SCHEMES.has(identity.scheme) && isKnown(identity),
+      );
       if (proven.length === 0) return undefined;
       for (const identity of proven) addOnce(resolved, { permissions, ...identity });
-    } else if (isEverybody(entry) || hasValidId(entry)) addOnce(resolved, entry);
+    } else if (isEverybody(entry) || (hasValidId(entry) && isKnown(entry))) addOnce(resolved, entry);
     else return undefined;
   }
   return resolved.size === 0 ? undefined : canonicalAcl([...resolved.values()]);
@@ -40,13 +53,13 @@ export function canonicalAcl(acl: Acl): Acl {
 }
 
 /** Identities that a client has shown to have, other than by its address. */
-const PROVEN_SCHEMES: ReadonlySet<string> = new Set(['digest', 'x509']);
+const PROVEN_SCHEMES: ReadonlySet<string> = new Set(['digest', 'x509', 'sasl']);
 
 function hasValidId({ scheme, id }: ZkIdentity): boolean {
   // As Java splits it: colons at the end do not count.
   if (scheme === 'digest') return /^[^:]*:[^:]+:*$/.test(id);
   if (scheme === 'ip') return addressSpan(id) !== undefined;
-  return scheme === 'x509' && id !== '';
+  return (scheme === 'x509' || scheme === 'sasl') && id !== '';
 }
 
 function isEverybody({ scheme, id }: ZkIdentity): boolean {
@@ -55,6 +68,7 @@ function isEverybody({ scheme, id }: ZkIdentity): boolean {
 
 function matches(entry: ZkIdentity, identity: ZkIdentity): boolean {
   if (entry.scheme !== identity.scheme) return false;
+  if (identity.scheme === 'sasl' && identity.id === SASL_SUPER) return true;
   return entry.id === identity.id || (entry.scheme === 'ip' && isWithin(identity.id, entry.id));
 }
 

@@ -33,7 +33,7 @@ export class TreeImports {
     const slot = this.table.find(path);
     if (znode === undefined)
       return slot === undefined ? refused('noNode') : this.delete(slot, change, context);
-    const acl = resolvedAcl(znode.acl, context.identities);
+    const acl = resolvedAcl(znode.acl, context);
     if (acl === undefined) return refused('invalidAcl');
     const written =
       slot === undefined

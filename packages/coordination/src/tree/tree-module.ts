@@ -9,6 +9,8 @@ import {
 } from '@synod/consensus';
 import { COUNT, type FieldCodec, FLAG, fieldsOf, LATIN1, optional } from '../state/field-codec.ts';
 import type { StateModule } from '../state/state-module.ts';
+import { versionsModule } from '../versions/versions-module.ts';
+import { SASL_SINCE } from './access-lists.ts';
 import { readAcl, readIdentities, writeAcl, writeIdentities } from './acl-bytes.ts';
 import { Tree } from './tree.ts';
 import {
@@ -46,13 +48,14 @@ export const treeModule: StateModule<TreeCommand, TreeResult, Tree> = {
   tags: Object.values(TREE_TAG),
   since: 2,
   newerCommands: { import: 4 },
+  revisedIn: SASL_SINCE,
   sharesEntries: true,
   write: writeTreeCommand,
   read: readTreeCommand,
   spaceOf: spaceOfTreeCommand,
   // Sessions go on, so that clients can still read.
   changesKeys: ({ kind }) => kind === 'write' || kind === 'multi' || kind === 'import',
-  open: ({ backend }) => new Tree(backend),
+  open: ({ backend, state }) => new Tree(backend, state(versionsModule)),
 };
 
 function spaceOfTreeCommand(command: TreeCommand): number {

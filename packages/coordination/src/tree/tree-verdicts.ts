@@ -3,7 +3,7 @@
  * before a malformed name.
  */
 import { unreachable } from '@synod/consensus';
-import { permits, resolvedAcl } from './access-lists.ts';
+import { type AclAuthor, permits, resolvedAcl } from './access-lists.ts';
 import { QUOTAS, type Quotas } from './quotas.ts';
 import type { WriteOrigin, ZnodeLifetime, ZnodeOperation, ZnodeOutcome } from './tree-commands.ts';
 import type { EditMoment, TreeEdits } from './tree-edits.ts';
@@ -15,7 +15,7 @@ import { LIFETIME, NARROW, type Slot, type ZnodeTable } from './znode-table.ts';
 type OperationOf<Kind extends ZnodeOperation['kind']> = Extract<ZnodeOperation, { readonly kind: Kind }>;
 
 /** On whose behalf an operation runs, and when. */
-export type OperationContext = EditMoment & Pick<WriteOrigin, 'session' | 'identities' | 'enforcesQuotas'>;
+export type OperationContext = EditMoment & AclAuthor & Pick<WriteOrigin, 'session' | 'enforcesQuotas'>;
 
 export const SYSTEM = '/zookeeper';
 export const CONFIG = '/zookeeper/config';
@@ -58,7 +58,7 @@ export class TreeVerdicts {
     const { table, quotas } = this;
     const end = parentEnd(operation.path);
     if (end < 0 || operation.path.includes('\0')) return refused('badArguments');
-    const acl = resolvedAcl(operation.acl, identities);
+    const acl = resolvedAcl(operation.acl, context);
     if (acl === undefined) return refused('invalidAcl');
     const parent = table.find(operation.path.slice(0, end) || ROOT);
     if (parent === undefined) return refused('noNode');
@@ -118,11 +118,14 @@ export class TreeVerdicts {
     return { kind: 'set', stat: table.stat(slot) };
   }
 
-  private setAcl(operation: OperationOf<'setAcl'>, { identities }: OperationContext): ZnodeOutcome {
+  private setAcl(
+    operation: OperationOf<'setAcl'>,
+    { identities, clusterVersion }: OperationContext,
+  ): ZnodeOutcome {
     const { path, version } = operation;
     const { table } = this;
     if (!isValidPath(path)) return refused('badArguments');
-    const acl = resolvedAcl(operation.acl, identities);
+    const acl = resolvedAcl(operation.acl, { identities, clusterVersion });
     if (acl === undefined) return refused('invalidAcl');
     const slot = table.find(path);
     if (slot === undefined) return refused('noNode');

@@ -47,6 +47,7 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
   private readonly backend: TreeBackend;
   private readonly table = new ZnodeTable();
   private readonly counters: TreeCounters = { ...FRESH_COUNTERS };
+  private readonly version: { readonly current: number };
   private readonly rows: TreeRows;
   private readonly edits: TreeEdits;
   private readonly quotas: Quotas;
@@ -57,7 +58,8 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
   /** Something changed since the rows were flushed. */
   private isDirty = false;
 
-  constructor(backend: TreeBackend) {
+  constructor(backend: TreeBackend, version: Tree['version']) {
+    this.version = version;
     this.backend = backend;
     this.rows = new TreeRows(backend, this.table);
     this.edits = new TreeEdits(this.table, this.rows, this.counters);
@@ -183,7 +185,14 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
   private begin({ timeMs, session, identities, enforcesQuotas }: WriteOrigin): OperationContext {
     this.quotas.begin();
     this.counters.timeMs = timeMs;
-    return { zxid: ++this.counters.zxid, timeMs, session, identities, enforcesQuotas };
+    return {
+      zxid: ++this.counters.zxid,
+      timeMs,
+      session,
+      identities,
+      enforcesQuotas,
+      clusterVersion: this.version.current,
+    };
   }
 
   private refusalOf({ session, attachment }: WriteOrigin): ZnodeOutcome | undefined {

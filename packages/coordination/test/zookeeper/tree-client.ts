@@ -60,7 +60,10 @@ export class TreeUnderTest {
   }
 
   private open(): Tree {
-    const tree = treeModule.open({ backend: this.backend } as never);
+    const tree = treeModule.open({
+      backend: this.backend,
+      state: () => ({ current: treeModule.revisedIn }),
+    } as never);
     tree.load();
     tree.listen((change) => this.changes.push(change));
     return tree;

@@ -51,6 +51,7 @@ public class KafkaBrokers {
     var config = new KafkaConfig(Map.of(
         "broker.id", "" + id,
         "zookeeper.connect", words[0] + "/kafka",
+        "zookeeper.set.acl", "" + (System.getProperty("java.security.auth.login.config") != null),
         "log.dirs", words[1] + "/" + id,
         "listeners", "PLAINTEXT://127.0.0.1:" + words[2 + id],
         "log.cleaner.enable", "false",

@@ -19,6 +19,14 @@ export const SUITES: SuiteFolder = {
     },
     kazoo: { isSample: true, install: installKazoo },
     node: { isSample: true, install: () => installNpmClients('node-zookeeper-client') },
+    sasl: {
+      isLong: true,
+      install() {
+        installKazoo();
+        installWithPip(pythonPackages('zookeeper'), ['pure-sasl==0.6.2']);
+        (['zookeeper', 'kafka'] as const).forEach(installJavaLibrary);
+      },
+    },
     wire: { isSample: true, install: installKazoo },
   },
 };

@@ -77,6 +77,8 @@ test('lists the flags that etcd’s table lacks', () => {
       'listen-zookeeper-urls',
       'zookeeper-config-file',
       'zookeeper-settings',
+      'zookeeper-jaas-file',
+      'zookeeper-require-auth',
       'consul-node-meta',
       'consul-client-nodes',
       'consul-check-targets',

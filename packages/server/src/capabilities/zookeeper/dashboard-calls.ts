@@ -1,8 +1,9 @@
 /**
- * ZooKeeper's tree, under its own access lists. The cluster's roles give no rights here, not even root. The visitor's address and
- * certificate give none either, because they may be those of a proxy.
+ * ZooKeeper's tree, under its own access lists. A user has the identities of a login by SASL. The visitor's address and
+ * certificate give none, because they may be those of a proxy.
  */
 
+import { SASL_SUPER } from '@synod/coordination/tree/access-lists.ts';
 import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
 import { treeModule } from '@synod/coordination/tree/tree-module.ts';
 import type { TreeReading } from '@synod/coordination/tree/tree-reading.ts';
@@ -13,7 +14,11 @@ import {
   type ZnodeView,
 } from '@synod/coordination/tree/znode.ts';
 import type { ShownZnode, TreeBranch, TreeLevel } from '@synod/dashboard/api/calls.ts';
-import { identitiesAfter, SUPER } from '../../capabilities/zookeeper/rights/authentication.ts';
+import {
+  identitiesAfter,
+  SUPER,
+  saslIdentities,
+} from '../../capabilities/zookeeper/rights/authentication.ts';
 import type { ZooKeeperSettings } from '../../capabilities/zookeeper/settings/settings.ts';
 import type { DashboardPart } from '../../contract/capability.ts';
 import { BRANCHES_MAX } from '../../dashboard/calls/limits.ts';
@@ -107,14 +112,25 @@ function readable(tree: TreeReading, path: string, identities: readonly ZkIdenti
   );
 }
 
-function identitiesOf({ fields }: PageCall, settings: ZooKeeperSettings | undefined): readonly ZkIdentity[] {
+function identitiesOf(
+  { fields, visitor }: PageCall,
+  settings: ZooKeeperSettings | undefined,
+): readonly ZkIdentity[] {
   if (settings === undefined)
     throw new PageRefusal(
       404,
       'This member does not serve ZooKeeper’s clients. See --listen-zookeeper-urls.',
     );
   const digest = fields.text('digest');
-  const given = settings.skipsAcl ? [SUPER] : [];
+  const user = visitor.caller?.name;
+  if (user !== undefined && visitor.isRoot) return [SUPER];
+  if (user === undefined && settings.requiresLogin)
+    throw new PageRefusal(
+      403,
+      'Znodes need a user (--zookeeper-require-auth). Enable authentication, and sign in.',
+    );
+  const own = user === undefined || user === SASL_SUPER ? [] : saslIdentities(user, false);
+  const given = settings.skipsAcl ? [...own, SUPER] : own;
   const packet = { type: 0, scheme: 'digest', auth: Buffer.from(digest) };
   const identities = digest === '' ? given : (identitiesAfter(packet, given, settings) ?? []);
   const { requiredSchemes } = settings;

@@ -1,11 +1,14 @@
 /** The flags for ZooKeeper's protocol. Its settings have their names in ZooKeeper, and may come from its own file, `zoo.cfg`. */
 
 import { resolve } from 'node:path';
+import { SASL_SUPER } from '@synod/coordination/tree/access-lists.ts';
 import { textOfFile } from '@synod/network/files/file-text.ts';
 import type { ConfigureContext, Configured } from '../../contract/capability.ts';
 import { refuse } from '../../flags/config-problem.ts';
 import { type FlagReader, type GivenValue, works } from '../../flags/flag-table.ts';
-import { countOf, invalid, listenUrlsOf } from '../../flags/flag-values.ts';
+import { booleanOf, countOf, invalid, listenUrlsOf } from '../../flags/flag-values.ts';
+import type { LoginOptions } from './rights/login-users.ts';
+import { jaasPasswords } from './settings/jaas-file.ts';
 import { propertiesOf } from './settings/properties.ts';
 import type { ZooKeeperSettings } from './settings/settings.ts';
 import { shortestSessionMs } from './settings/settings.ts';
@@ -13,6 +16,12 @@ import { shortestSessionMs } from './settings/settings.ts';
 export const ZOOKEEPER_FLAGS = {
   'listen-zookeeper-urls': works('urls', '', 'addresses to listen on for ZooKeeper clients; empty: none'),
   'zookeeper-config-file': works('string', '', 'file with settings of ZooKeeper: zoo.cfg'),
+  'zookeeper-jaas-file': works('string', '', 'JAAS file with the users of SASL DIGEST-MD5'),
+  'zookeeper-require-auth': works(
+    'boolean',
+    'false',
+    'ZooKeeper clients may do nothing until they have logged in',
+  ),
   'zookeeper-settings': works(
     'string',
     '',
@@ -33,7 +42,7 @@ const INT_MAX = 2 ** 31 - 1;
 
 /** Settings that have no meaning in Synod, as beginnings of their names. */
 const WITHOUT_MEANING =
-  /^(dataDir|dataLogDir|snap|preAllocSize|commitLogCount|txnLogSizeLimitInKb|autopurge\.|forceSync|fsync\.|initLimit|syncLimit|connectToLearnerMasterLimit|server\.|dynamicConfigFile|standaloneEnabled|peerType|group\.|weight\.|election|quorum|oraclePath|leaderServes|syncEnabled|observer|metricsProvider\.|ssl\.|sslQuorum|audit\.|digest\.enabled|localSessions|global|request|max(Response|GetChildrenResponse)CacheSize|connection|clientPortListenBacklog|maxCnxns|authProvider\.|serverCnxnFactory|znode\.container\.max)/;
+  /^(dataDir|dataLogDir|snap|preAllocSize|commitLogCount|txnLogSizeLimitInKb|autopurge\.|forceSync|fsync\.|initLimit|syncLimit|connectToLearnerMasterLimit|server\.|dynamicConfigFile|standaloneEnabled|peerType|group\.|weight\.|election|quorum|oraclePath|leaderServes|syncEnabled|observer|metricsProvider\.|ssl\.|sslQuorum|audit\.|digest\.enabled|localSessions|global|request|max(Response|GetChildrenResponse)CacheSize|connection|clientPortListenBacklog|maxCnxns|authProvider\.|jaasLoginRenew|kerberos\.|fips-mode|serverCnxnFactory|znode\.container\.max)/;
 
 /** Settings, each read at most once. */
 class Settings {
@@ -71,6 +80,13 @@ class Settings {
       .map(([, value]) => ({ ...value, text: value.text.split(';')[1]!.trim() }));
   }
 
+  /** The values of `name` and of every `name.SUFFIX`. */
+  texts(name: string): string[] {
+    return [...this.given.keys()]
+      .filter((one) => `${one}.`.startsWith(`${name}.`))
+      .flatMap((one) => this.text(one) ?? []);
+  }
+
   /** As in ZooKeeper, `yes` is true, too. */
   isOn(name: string, otherwise = false): boolean {
     const value = this.value(name);
@@ -89,7 +105,11 @@ class Settings {
 export function configureZooKeeper(values: Values, sources: ConfigureContext): Configured<ZooKeeperSettings> {
   const settings = new Settings(givenSettings(values, sources));
   const reapIntervalMs = settings.count('znode.container.checkIntervalMs', 0, 1);
-  const zookeeper = { listenUrls: listenUrls(values, settings), ...zookeeperSettings(settings, sources) };
+  const zookeeper = {
+    listenUrls: listenUrls(values, settings),
+    ...zookeeperSettings(settings, sources),
+    ...loginOptions(values, settings, sources),
+  };
   const file = values.of('zookeeper-config-file').text;
   if (file !== '' && zookeeper.listenUrls.length === 0)
     refuse(`${file} has no clientPort. Add it, or give --listen-zookeeper-urls.`);
@@ -125,7 +145,7 @@ function givenSettings(
   };
   if (file.text !== '') {
     const path = resolve(workingDirectory, file.text);
-    add(contentOf(path, readFile), path);
+    add(contentOf(path, file, readFile), path);
   }
   const parts = inline.text.split(';').filter((part) => part.trim() !== '');
   const wrong = parts.find((part) => !part.includes('='));
@@ -135,12 +155,12 @@ function givenSettings(
   return given;
 }
 
-function contentOf(path: string, readFile: ConfigureContext['readFile']): string {
+function contentOf(path: string, { origin }: GivenValue, readFile: ConfigureContext['readFile']): string {
   let content: string | Uint8Array;
   try {
     content = readFile(path);
   } catch (error) {
-    refuse(`cannot read --zookeeper-config-file: ${(error as Error).message}`);
+    refuse(`cannot read ${origin}: ${(error as Error).message}`);
   }
   if (typeof content === 'string') return content;
   // Java reads these files as Latin-1.
@@ -187,7 +207,7 @@ function hostOfUrl(address: string): string {
 function zookeeperSettings(
   settings: Settings,
   sources: ConfigureContext,
-): Omit<ZooKeeperSettings, 'listenUrls'> {
+): Omit<ZooKeeperSettings, 'listenUrls' | keyof LoginOptions> {
   const tickTimeMs = settings.count('tickTime', TICK_MS, 1);
   const perAddress = settings.count('maxClientCnxns', 0);
   const readOnlyMode = settings.isOn('readonlymode.enabled');
@@ -235,11 +255,39 @@ function requiredSchemes(settings: Settings): string[] {
   const isOn = settings.isOn('enforce.auth.enabled');
   if (isOn && schemes.join('') === '')
     refuse('enforce.auth.enabled needs enforce.auth.schemes, such as digest');
-  if (settings.isOn('sessionRequireClientSASLAuth') || (isOn && schemes.join() === 'sasl'))
-    refuse(
-      'the settings of ZooKeeper require SASL, which Synod does not have. Use enforce.auth.schemes=digest or x509 instead.',
-    );
+  if (settings.isOn('sessionRequireClientSASLAuth')) return ['sasl'];
   return isOn ? schemes : [];
+}
+
+function loginOptions(
+  values: Values,
+  settings: Settings,
+  { readFile, workingDirectory, warn }: ConfigureContext,
+): LoginOptions {
+  const file = values.of('zookeeper-jaas-file');
+  const path = resolve(workingDirectory, file.text);
+  const section = settings.text('sasl.serverconfig') ?? 'Server';
+  const saslPasswords =
+    file.text === ''
+      ? new Map<string, string>()
+      : jaasPasswords(contentOf(path, file, readFile), { path, section });
+  const superPassword = settings.text('SASLAuthenticationProvider.superPassword');
+  if (superPassword !== undefined && saslPasswords.has(SASL_SUPER))
+    saslPasswords.set(SASL_SUPER, superPassword);
+  const requiresLogin = booleanOf(values.of('zookeeper-require-auth'));
+  const required = requiredSchemes(settings);
+  if (file.text === '' && required.includes('sasl'))
+    warn(
+      "the settings of ZooKeeper require SASL, and only the cluster's own users can log in: give the ensemble's with --zookeeper-jaas-file",
+    );
+  if (settings.text('requireClientAuthScheme') !== undefined && !requiresLogin && required.length === 0)
+    warn('requireClientAuthScheme keeps no client out, as in ZooKeeper: give --zookeeper-require-auth');
+  return {
+    saslPasswords,
+    saslSuperUsers: settings.texts('superUser'),
+    allowsFailedLogins: settings.isOn('allowSaslFailedClients'),
+    requiresLogin,
+  };
 }
 
 /** Java's names of hashes as Node has them. */

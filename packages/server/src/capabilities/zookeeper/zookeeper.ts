@@ -19,6 +19,7 @@ import { addServerMetrics } from './operators/server-metrics.ts';
 import { ReplicatedTree } from './replicated-tree.ts';
 import type { Requester } from './requests/requester.ts';
 import type { TreeAccess } from './requests/tree-access.ts';
+import { LoginUsers } from './rights/login-users.ts';
 import type { ZooKeeperSettings } from './settings/settings.ts';
 import { shortestSessionMs } from './settings/settings.ts';
 import { AnswerTimes, FrameTraffic } from './statistics/traffic.ts';
@@ -65,6 +66,7 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
       tree: this.tree,
       watches,
       settings,
+      users: new LoginUsers(host, settings),
       flusher: new TurnFlusher(),
       traffic,
       answerTimes,
@@ -98,6 +100,7 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
   }
 
   serve(): void {
+    this.connectionHost.users.follow();
     this.host.follow(treeModule, (tree) => {
       tree.listen((change) => this.changed(change));
       this.isServing = true;

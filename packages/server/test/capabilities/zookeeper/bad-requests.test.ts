@@ -102,7 +102,7 @@ served('paths that are none are refused', async (client) => {
 served(
   'unknown schemes are refused, also those that are named as properties of all objects',
   async (client) => {
-    for (const scheme of ['sasl', ...Object.getOwnPropertyNames(Object.prototype)]) {
+    for (const scheme of ['kerberos', ...Object.getOwnPropertyNames(Object.prototype)]) {
       const request = { ...create, acl: [{ permissions: 31, scheme, id: 'ip' }], flags: 0 };
       assert.equal((await client.ask(OPCODE.create, REQUESTS.create, request)).err, -114, scheme);
     }

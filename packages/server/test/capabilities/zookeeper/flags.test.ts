@@ -90,8 +90,6 @@ for (const [settings, problem] of [
   ['minSessionTimeout=9000;maxSessionTimeout=8000', /must not be above maxSessionTimeout/],
   ['enforce.auth.enabled=true', /needs enforce\.auth\.schemes/],
   ['DigestAuthenticationProvider.digestAlg=ROT13', /it must be SHA1, /],
-  ['sessionRequireClientSASLAuth=true', /require SASL, which Synod does not have/],
-  ['enforce.auth.enabled=true;enforce.auth.schemes=sasl', /require SASL/],
   ['tickTime', /must be name=value/],
 ] as const)
   test(`refuses ${settings}`, () => {
@@ -134,4 +132,57 @@ test('values may be written as for ZooKeeper', () => {
   const { maxSessionTimeoutMs, frameBytesMax, allowedWords } = settingsOf(...given)!;
   assert.deepEqual([maxSessionTimeoutMs, frameBytesMax, allowedWords], [40_000, 4_194_304, 'all']);
   assert.match(warnings(...given).join(), /--max-request-bytes=4194304/);
+});
+
+const JAAS_FLAGS = '--listen-zookeeper-urls=tcp://127.0.0.1:2181 --zookeeper-jaas-file=/jaas';
+const JAAS = String.raw`/* Server { old required user_old="x"; }; */
+QuorumServer { org.apache.zookeeper.server.auth.DigestLoginModule required user_peer="x"; };
+Server {
+  org.apache.zookeeper.server.auth.DigestLoginModule required
+  // user_gone="x"
+  username=admin user_super = plain
+  user_kafka-1="a//b;} #\"\\é";
+};`;
+
+test('reads the users of a JAAS file as editors save it, and the settings about them', () => {
+  const read = (file: Buffer | string, settings = '') =>
+    accepted(`${JAAS_FLAGS} --zookeeper-settings=${settings}`, { files: { '/jaas': file } }).capabilities[
+      'zookeeper'
+    ] as ZooKeeperSettings;
+  const windows = `\ufeff${JAAS.replaceAll('\n', '\r\n')}`;
+  for (const file of [
+    JAAS,
+    Buffer.from(windows),
+    Buffer.from(windows, 'utf16le'),
+    Buffer.from(JAAS, 'latin1'),
+  ])
+    assert.deepEqual(Object.fromEntries(read(file).saslPasswords), {
+      super: 'plain',
+      'kafka-1': 'a//b;} #"\\é',
+    });
+  assert.deepEqual(
+    [...read(JAAS, 'zookeeper.sasl.serverconfig=QuorumServer').saslPasswords.keys()],
+    ['peer'],
+  );
+  const { saslPasswords, saslSuperUsers, requiredSchemes } = read(
+    JAAS,
+    'superUser=a;superUser.2=b;sessionRequireClientSASLAuth=true;SASLAuthenticationProvider.superPassword=p',
+  );
+  assert.deepEqual(
+    [saslPasswords.get('super'), saslSuperUsers, requiredSchemes],
+    ['p', ['a', 'b'], ['sasl']],
+  );
+});
+
+test('names the mistake in a JAAS file, and no password', () => {
+  for (const [options, expected] of [
+    ['user_a="hidden"\n};', /line 3: expected an option, or ;/],
+    ['user_a="hidden;\n};', /line 2: expected a value/],
+    [`user_a="\${hidden}"; };`, /line 2: expected the password itself/],
+    ['useKeyTab=true; };', /no section Server with user_NAME.*no Kerberos/],
+  ] as const) {
+    const { message } = refused(JAAS_FLAGS, { files: { '/jaas': `Server { Module required\n${options}` } });
+    assert.match(message, expected);
+    assert.doesNotMatch(message, /hidden/);
+  }
 });

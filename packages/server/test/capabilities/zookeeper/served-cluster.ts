@@ -20,6 +20,10 @@ export const TEST_SETTINGS: ZooKeeperSettings = {
   digestAlgorithm: 'sha1',
   superDigest: undefined,
   x509SuperUser: undefined,
+  saslPasswords: new Map(),
+  saslSuperUsers: [],
+  allowsFailedLogins: false,
+  requiresLogin: false,
 };
 
 export function servedCluster(

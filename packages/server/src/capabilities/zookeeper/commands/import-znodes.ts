@@ -11,6 +11,8 @@ import { ZooKeeperClient } from './zookeeper-client.ts';
 export interface ImportZnodesOptions extends ImportOptions {
   readonly sourceAuth?: string;
   readonly targetAuth?: string;
+  readonly sourceSasl?: string;
+  readonly targetSasl?: string;
 }
 
 const PORT = 2181;
@@ -22,8 +24,8 @@ export function importZnodes(source: string, target: string, options: ImportZnod
     // With an identity of its own, the copy can keep rights to znodes that are closed to others.
     const own = `synod-import:${randomBytes(16).toString('hex')}`;
     return new TreeCopy({
-      openSource: () => opened(from, [options.sourceAuth]),
-      openTarget: () => opened(to, [options.targetAuth, own]),
+      openSource: () => opened(from, options.sourceSasl, [options.sourceAuth]),
+      openTarget: () => opened(to, options.targetSasl, [options.targetAuth, own]),
       sourceNumber: sourceNumberOf(from.name),
       options,
     });
@@ -32,9 +34,11 @@ export function importZnodes(source: string, target: string, options: ImportZnod
 
 async function opened(
   dialer: ToolDialer,
+  login: string | undefined,
   identities: readonly (string | undefined)[],
 ): Promise<ZooKeeperClient> {
   const client = await ZooKeeperClient.openWith(dialer);
+  if (login !== undefined) await client.logIn(login);
   for (const credentials of identities) if (credentials !== undefined) await client.authenticate(credentials);
   return client;
 }

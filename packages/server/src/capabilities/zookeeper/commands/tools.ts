@@ -21,7 +21,9 @@ export function addTools(program: Command): void {
     .argument('<source>', '[tls://]HOST:PORT of a server of the ensemble')
     .argument('<target>', '[tls://]HOST:PORT at which a member serves ZooKeeper clients')
     .option('--source-auth <user:password>', 'digest identity at the source')
-    .option('--target-auth <user:password>', 'digest identity at the target');
+    .option('--target-auth <user:password>', 'digest identity at the target')
+    .option('--source-sasl <user:password>', 'login by SASL DIGEST-MD5 at the source')
+    .option('--target-sasl <user:password>', 'login by SASL DIGEST-MD5 at the target');
   addImportOptions(command)
     .addHelpText('after', IMPORT_ZNODES_HELP_END)
     .action(async (source: string, target: string, options: ImportZnodesOptions) => {

@@ -38,11 +38,15 @@ interface Head {
 }
 
 const EPHEMERAL: Finding = { text: 'that are ephemeral in the source, and were left out', isHarmless: true };
-const UNREADABLE: Finding = { text: 'that may not be read at the source (give --source-auth)' };
+const UNREADABLE: Finding = {
+  text: 'that may not be read at the source (give --source-auth or --source-sasl)',
+};
 const HIDDEN_PASSWORDS: Finding = {
   text: 'whose access lists hide password hashes (give --source-auth with the right to administer them)',
 };
-const CLOSED: Finding = { text: 'that are closed at the target (give its superuser with --target-auth)' };
+const CLOSED: Finding = {
+  text: 'that are closed at the target (give its superuser with --target-auth or --target-sasl)',
+};
 const EPHEMERAL_THERE: Finding = { text: 'that meet an ephemeral znode of the target (stop its clients)' };
 
 const TARGET_REFUSALS: ReadonlyMap<number, Finding> = new Map([
@@ -51,7 +55,9 @@ const TARGET_REFUSALS: ReadonlyMap<number, Finding> = new Map([
   [TREE_ERROR.noChildrenForEphemerals, EPHEMERAL_THERE],
   [
     TREE_ERROR.invalidAcl,
-    { text: 'whose access lists have a scheme that Synod lacks, such as sasl (change them)' },
+    {
+      text: 'whose access lists have a scheme that Synod lacks (change them; sasl needs this release at all members)',
+    },
   ],
   [
     TREE_ERROR.quotaExceeded,

@@ -16,6 +16,7 @@ import {
   REQUESTS,
   WATCHER_EVENT,
 } from '../records/records.ts';
+import { digestAnswer } from '../rights/digest-md5.ts';
 
 export interface ServerPlace {
   readonly host: string;
@@ -50,12 +51,14 @@ const SESSION_TIMEOUT_MS = 30_000;
 const CONNECT_TIMEOUT_MS = 10_000;
 /** Servers may answer with more than clients may send. */
 const FRAME_BYTES_MAX = 64 * 1024 ** 2;
+const NEEDS_LOGIN = 'needs a valid login: give its user and password with --source-sasl or --target-sasl';
 const PING_XID = -2;
 const AUTH_XID = -4;
 const EVENT_XID = -1;
 
 export class ZooKeeperClient {
   private readonly socket: Socket;
+  private readonly serverName: string;
   private readonly waiting = new Map<number, Waiting>();
   private readonly pings: NodeJS.Timeout;
   private lastXid = 0;
@@ -66,7 +69,8 @@ export class ZooKeeperClient {
   zxid = 0;
   onEvent: (event: WatchedEvent) => void = () => {};
 
-  private constructor(socket: Socket) {
+  private constructor(socket: Socket, serverName: string) {
+    this.serverName = serverName;
     this.socket = socket;
     this.pings = setInterval(() => this.ping(), SESSION_TIMEOUT_MS / 3).unref();
   }
@@ -83,7 +87,7 @@ export class ZooKeeperClient {
   static async openWith(dialer: ToolDialer): Promise<ZooKeeperClient> {
     const socket = (await dialer.connect('none')) as Socket;
     return await new Promise((resolve, reject) => {
-      const client = new ZooKeeperClient(socket);
+      const client = new ZooKeeperClient(socket, dialer.name);
       let advice = dialer.hangUpAdvice;
       const fail = (why: string): void => {
         client.end(new Error(`${dialer.name}: ${why}`));
@@ -126,6 +130,18 @@ export class ZooKeeperClient {
   async authenticate(credentials: string): Promise<void> {
     const packet = { type: 0, scheme: 'digest', auth: Buffer.from(credentials) };
     await this.exchange(AUTH_XID, OPCODE.auth, (writer) => REQUESTS.auth.write(writer, packet), NOTHING);
+  }
+
+  /** By SASL DIGEST-MD5, with `user:password`. A failure closes the client. */
+  async logIn(credentials: string): Promise<void> {
+    const step = async (token: Uint8Array): Promise<Uint8Array | null> =>
+      (await this.request(OPCODE.sasl, [REQUESTS.sasl, { token }], REPLIES.sasl)).token;
+    const challenge = await step(Buffer.of());
+    if (challenge === null)
+      throw this.endRefused('has no users of SASL: give it a JAAS file, or do not log in');
+    const [user = '', ...rest] = credentials.split(':');
+    const { answer, confirmation } = digestAnswer(challenge, { user, password: rest.join(':') });
+    if (!confirmation.equals((await step(answer)) ?? Buffer.of())) throw this.endRefused(NEEDS_LOGIN);
   }
 
   create(path: string, data: Uint8Array | null, acl: Acl, flags = 0): Promise<{ readonly path: string }> {
@@ -244,6 +260,7 @@ export class ZooKeeperClient {
       this.onEvent(WATCHER_EVENT.read(reader));
       return;
     }
+    if (err === ERROR.authFailed || err === ERROR.authRequired) this.endRefused(NEEDS_LOGIN);
     const waiting = this.waiting.get(xid);
     if (waiting === undefined) return;
     this.waiting.delete(xid);
@@ -256,6 +273,12 @@ export class ZooKeeperClient {
     } catch (error) {
       waiting.fail(error as Error);
     }
+  }
+
+  private endRefused(why: string): Error {
+    const failure = new Error(`${this.serverName} ${why}`);
+    this.end(failure);
+    return failure;
   }
 
   private end(failure: Error): void {

@@ -17,14 +17,17 @@ import {
   CONNECT_REQUEST,
   CONNECT_RESPONSE,
   type ConnectRequest,
+  REPLIES,
   REQUEST_HEADER,
   REQUESTS,
 } from '../records/records.ts';
 import { type ClientRequest, isUpdate, RequestHandler } from '../requests/request-handler.ts';
 import type { Requester } from '../requests/requester.ts';
 import type { TreeAccess } from '../requests/tree-access.ts';
-import { firstIdentities, identitiesAfter } from '../rights/authentication.ts';
-import { type OpenedSession, openSession } from '../sessions/session-opening.ts';
+import { firstIdentities } from '../rights/authentication.ts';
+import { ClientLogin, type LoginAnswer } from '../rights/client-login.ts';
+import type { LoginUsers } from '../rights/login-users.ts';
+import { type OpenedSession, openSession, type SessionOpening } from '../sessions/session-opening.ts';
 import type { ZooKeeperSettings } from '../settings/settings.ts';
 import { type AnswerTimes, FrameTraffic } from '../statistics/traffic.ts';
 import type { WatchTable } from '../watches/watch-table.ts';
@@ -34,6 +37,7 @@ import {
   FIRST_FRAME_TIMEOUT_MS,
   LAST_ANSWER_TIMEOUT_MS,
   LEADER_WAIT_MS,
+  LOGIN_TIMEOUT_MS,
   UNREAD_BYTES_FATAL,
   WAITING_REQUESTS_MAX,
 } from './limits.ts';
@@ -43,6 +47,7 @@ export interface ClientConnectionHost {
   readonly tree: TreeAccess;
   readonly watches: WatchTable<Requester>;
   readonly settings: ZooKeeperSettings;
+  readonly users: LoginUsers;
   readonly flusher: TurnFlusher;
   /** Of all connections together. */
   readonly traffic: FrameTraffic;
@@ -59,6 +64,9 @@ export interface ClientConnectionHost {
 
 const PING_XID = -2;
 const AUTH_XID = -4;
+const NO_SASL: LoginAnswer = { error: ERROR.ok, token: null };
+const NO_LOGIN =
+  'it has not logged in (--zookeeper-require-auth). Use SASL, a certificate, or addAuth digest USER:SECRET';
 const REFUSED_PASSWORD = Buffer.alloc(16);
 
 export class ClientConnection implements Requester {
@@ -68,7 +76,7 @@ export class ClientConnection implements Requester {
   private readonly output: FrameOutput;
   readonly traffic = new FrameTraffic();
   readonly establishedMs = Date.now();
-  identities: readonly ZkIdentity[];
+  private readonly login: ClientLogin;
   session: ZkSessionId = NO_SESSION;
   sessionTimeoutMs = 0;
   /** The member had no leader when the client connected, so the client may only read. */
@@ -76,17 +84,25 @@ export class ClientConnection implements Requester {
   lastOpcode: number | undefined;
   lastXid = 0;
   private readonly share = new TurnShare(() => this.regulate());
-  /** Closes the connection if its client does not begin, or does not take the last answer. */
+  /** Closes the connection if its client does not begin, does not log in, or does not take the last answer. */
   private deadline: NodeJS.Timeout;
   private isEnding = false;
   private phase: 'new' | 'connecting' | 'served' | 'ended' = 'new';
   private connected: ConnectedSession | undefined;
+  /** Undefined without a session, also while that is only promised. */
   private requests: RequestHandler | undefined;
+  private establish: OpenedSession['establish'];
+  private isOldClient = false;
 
   constructor(socket: Socket, host: ClientConnectionHost) {
     this.socket = socket;
     this.host = host;
-    this.identities = firstIdentities(socket, host.settings);
+    const { settings, users } = host;
+    this.login = new ClientLogin(firstIdentities(socket, settings), {
+      settings,
+      users,
+      onFailed: (reason) => this.loginFailed(reason),
+    });
     this.output = new FrameOutput(socket, host.flusher, () => this.proceed());
     this.splitter = new FrameSplitter(host.settings.frameBytesMax, {
       onFrame: (frame) => this.receive(frame),
@@ -104,6 +120,10 @@ export class ClientConnection implements Requester {
       this.forget();
       clearTimeout(this.deadline);
     });
+  }
+
+  get identities(): readonly ZkIdentity[] {
+    return this.login.identities;
   }
 
   get isSecure(): boolean {
@@ -208,33 +228,60 @@ export class ClientConnection implements Requester {
   private connect(request: ConnectRequest): void {
     const { tree, settings } = this.host;
     const leaderlessMs = this.host.leaderlessMs();
-    this.phase = 'connecting';
+    const isAnonymous = this.login.isMissing;
+    this.isOldClient = request.readOnly === undefined;
     clearTimeout(this.deadline);
-    this.socket.pause();
+    if (isAnonymous)
+      this.deadline = setTimeout(() => this.refuse('login', NO_LOGIN), LOGIN_TIMEOUT_MS).unref();
     const isReadOnly = settings.readOnlyMode && request.readOnly === true && leaderlessMs !== undefined;
     if (!isReadOnly && (leaderlessMs ?? 0) > LEADER_WAIT_MS) {
       this.refuse('noLeader', 'this member has no leader');
       return;
     }
-    const options = { tree, ...settings, shortestSessionMs: this.host.shortestSessionMs(), isReadOnly };
-    openSession(request, options, { lost: () => this.destroy() }, (opening) => {
-      if (this.phase !== 'connecting') {
-        if (typeof opening !== 'string') opening.connected?.leave();
-      } else if (opening === 'unavailable') this.destroy();
+    const options = {
+      tree,
+      ...settings,
+      shortestSessionMs: this.host.shortestSessionMs(),
+      isReadOnly,
+      isAnonymous,
+    };
+    const opened = this.awaitSession((opening) => {
+      if (opening === 'unavailable') this.destroy();
       else if (opening === 'ahead')
         this.refuse('ahead', 'it has seen a zxid that this cluster has not reached. Restart the client');
       else if (opening === 'refused') {
         this.respond(request, { timeoutMs: 0, session: NO_SESSION, password: REFUSED_PASSWORD });
         this.end();
-      } else this.begin(request, opening);
+      } else
+        this.begin(opening, () =>
+          this.respond(request, { ...opening, password: Buffer.from(opening.password, 'latin1') }),
+        );
     });
+    openSession(request, options, { lost: () => this.destroy() }, opened);
   }
 
-  private begin(request: ConnectRequest, opened: OpenedSession): void {
+  /** Reads no frames until `begin`. The result calls `take`, unless the connection has ended meanwhile. */
+  private awaitSession(take: (opening: SessionOpening) => void): typeof take {
+    this.phase = 'connecting';
+    this.socket.pause();
+    return (opening) => {
+      if (this.phase === 'connecting') take(opening);
+      else if (typeof opening !== 'string') opening.connected?.leave();
+    };
+  }
+
+  private begin(opened: OpenedSession, answer: () => void): void {
+    this.session = opened.session;
+    this.sessionTimeoutMs = opened.timeoutMs;
+    this.establish = opened.establish;
+    if (opened.establish === undefined) this.takeRequests(opened);
+    this.phase = 'served';
+    answer();
+    this.socket.resume();
+  }
+
+  private takeRequests({ connected, zxid }: OpenedSession): void {
     const { tree, watches, settings } = this.host;
-    const { session, password, timeoutMs, connected } = opened;
-    this.session = session;
-    this.sessionTimeoutMs = timeoutMs;
     this.connected = connected;
     this.isReadOnly = connected === undefined;
     this.requests = new RequestHandler({
@@ -243,8 +290,8 @@ export class ClientConnection implements Requester {
       settings,
       requester: this,
       attachment: connected?.attachment,
-      zxid: opened.zxid,
-      isOldClient: request.readOnly === undefined,
+      zxid,
+      isOldClient: this.isOldClient,
       output: this.output,
       onAnswered: (answered) => this.answered(answered),
       onClosing: () => {
@@ -253,9 +300,6 @@ export class ClientConnection implements Requester {
       },
       onEnd: (how) => (how === 'atOnce' ? this.destroy() : this.end()),
     });
-    this.respond(request, { timeoutMs, session, password: Buffer.from(password, 'latin1') });
-    this.phase = 'served';
-    this.socket.resume();
   }
 
   private respond(
@@ -280,9 +324,20 @@ export class ClientConnection implements Requester {
     const body = new JuteReader(frame);
     const { xid, type: opcode } = REQUEST_HEADER.read(body);
     this.lastOpcode = opcode;
-    if (opcode === OPCODE.auth) {
-      this.authenticate(body);
-    } else if (!this.isAdmitted(opcode)) {
+    const { login } = this;
+    if (!login.isCurrent) {
+      this.refuse('revoked', 'its access key was deleted, or its user got or lost the role root');
+    } else if (opcode === OPCODE.auth) {
+      this.answerLogin(AUTH_XID, login.addAuth(REQUESTS.auth.read(body)));
+    } else if (opcode === OPCODE.sasl) {
+      this.answerLogin(
+        xid,
+        this.host.users.offersSasl ? login.sasl(REQUESTS.sasl.read(body).token) : NO_SASL,
+      );
+    } else if (!login.hasRequiredScheme || (login.isMissing && opcode !== OPCODE.ping)) {
+      this.loginFailed(
+        login.isMissing ? NO_LOGIN : 'it has no identity of a scheme that the settings require',
+      );
       this.answerNow(xid, this.lastZxid, ERROR.authRequired);
       this.end();
     } else if (opcode === OPCODE.ping) {
@@ -293,26 +348,30 @@ export class ClientConnection implements Requester {
     }
   }
 
-  /** Whether the client has shown who it is, if it must. */
-  private isAdmitted(opcode: number): boolean {
-    const { requiredSchemes } = this.host.settings;
-    return (
-      requiredSchemes.length === 0 ||
-      opcode === OPCODE.sasl ||
-      this.identities.some(({ scheme }) => requiredSchemes.includes(scheme))
-    );
+  /** The answer that completes a login waits until the promised session exists. So do the requests behind it. */
+  private answerLogin(xid: number, { error, token }: LoginAnswer): void {
+    const answer = (): void => {
+      this.output.reply(xid, 0, (writer) => {
+        if (token !== undefined) REPLIES.sasl.write(writer, { token });
+        return error;
+      });
+      this.countSent();
+      if (error !== ERROR.ok) this.end();
+    };
+    const { establish, login } = this;
+    if (!login.isMissing) clearTimeout(this.deadline);
+    if (login.isMissing || establish === undefined) answer();
+    else
+      establish(
+        this.awaitSession((opened) =>
+          typeof opened === 'string' ? this.destroy() : this.begin(opened, answer),
+        ),
+      );
   }
 
-  private authenticate(body: JuteReader): void {
-    const known = identitiesAfter(REQUESTS.auth.read(body), this.identities, this.host.settings);
-    if (known === undefined) {
-      this.host.authFailed();
-      this.answerNow(AUTH_XID, 0, ERROR.authFailed);
-      this.end();
-      return;
-    }
-    this.identities = known;
-    this.answerNow(AUTH_XID, 0, ERROR.ok);
+  private loginFailed(reason: string): void {
+    this.host.authFailed();
+    this.host.refusals.report(this.socket.remoteAddress ?? '', { kind: 'login', reason });
   }
 
   private answerNow(xid: number, zxid: number, error: number): void {

@@ -8,6 +8,8 @@ export const UNREAD_BYTES_MAX = 4 * 1024 ** 2;
 export const UNREAD_BYTES_FATAL = 64 * 1024 ** 2;
 /** How long a client may take for its first frame. */
 export const FIRST_FRAME_TIMEOUT_MS = 10_000;
+/** How long a client may take for a login that the member requires. Enough to type it into `zkCli`. */
+export const LOGIN_TIMEOUT_MS = 30_000;
 /** How long a closed connection may take to deliver the last answer. */
 export const LAST_ANSWER_TIMEOUT_MS = 1_000;
 /** For so long after its leader is lost, a member lets new clients wait for the next one. Then it sends them to other members. */

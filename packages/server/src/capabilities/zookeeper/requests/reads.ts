@@ -137,12 +137,6 @@ const sync = read(REQUESTS.sync, ({ path }, _, writer) => {
   return ERROR.ok;
 });
 
-/** Answers as a server without SASL. */
-const sasl = read(REQUESTS.sasl, (_request, _context, writer) => {
-  REPLIES.sasl.write(writer, { token: null });
-  return ERROR.ok;
-});
-
 export const READS: ReadonlyMap<number, Read> = new Map<number, Read>([
   [OPCODE.exists, exists],
   [OPCODE.getData, getData],
@@ -150,7 +144,6 @@ export const READS: ReadonlyMap<number, Read> = new Map<number, Read>([
   [OPCODE.getChildren2, getChildren(true)],
   [OPCODE.getAcl, getAcl],
   [OPCODE.sync, sync],
-  [OPCODE.sasl, sasl],
   [OPCODE.checkWatches, checkWatches],
   [OPCODE.removeWatches, removeWatches],
   [OPCODE.addWatch, addWatch],

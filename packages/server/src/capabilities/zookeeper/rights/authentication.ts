@@ -5,6 +5,7 @@ import { TLSSocket } from 'node:tls';
 import type { ZkIdentity } from '@synod/coordination/tree/znode.ts';
 import type { AuthPacket } from '../records/records.ts';
 import { subjectOf } from './certificate-subject.ts';
+import { utf8Bytes } from './digest-md5.ts';
 
 export interface AuthenticationOptions {
   /** Of `crypto.createHash`. */
@@ -33,7 +34,7 @@ export function firstIdentities(
   if (certificate === undefined) return identities;
   const subject = subjectOf(certificate);
   if (subject === x509SuperUser) identities.push(SUPER);
-  identities.push({ scheme: 'x509', id: Buffer.from(subject).toString('latin1') });
+  identities.push({ scheme: 'x509', id: utf8Bytes(subject) });
   return identities;
 }
 
@@ -48,7 +49,18 @@ export function identitiesAfter(
   const secret = Buffer.from(auth ?? []);
   const user = secret.toString('latin1').split(':', 1)[0]!;
   const id = `${user}:${createHash(digestAlgorithm).update(secret).digest('base64')}`;
-  const proven = [...(id === superDigest ? [SUPER] : []), { scheme, id }];
+  return withIdentities(identities, [...(id === superDigest ? [SUPER] : []), { scheme, id }]);
+}
+
+export function saslIdentities(user: string, isSuper: boolean): ZkIdentity[] {
+  return [{ scheme: 'sasl', id: utf8Bytes(user) }, ...(isSuper ? [SUPER] : [])];
+}
+
+/** Undefined: they would be too many. */
+export function withIdentities(
+  identities: readonly ZkIdentity[],
+  proven: readonly ZkIdentity[],
+): readonly ZkIdentity[] | undefined {
   const added = proven.filter(
     (one) => !identities.some((known) => known.scheme === one.scheme && known.id === one.id),
   );

@@ -17,6 +17,8 @@ export interface OpenedSession {
   readonly connected: ConnectedSession | undefined;
   /** The last change of the tree that the client may know of. */
   readonly zxid: number;
+  /** Set if the session is only promised, and not in the log. Creates it. */
+  readonly establish?: (done: (opening: SessionOpening) => void) => void;
 }
 
 /**
@@ -33,6 +35,8 @@ interface SessionOptions {
   readonly shortestSessionMs: number;
   /** Gives a session that needs no leader. */
   readonly isReadOnly: boolean;
+  /** The client has yet to log in, so a new session is only promised. */
+  readonly isAnonymous: boolean;
 }
 
 const PASSWORD_BYTES = 16;
@@ -49,9 +53,12 @@ export function openSession(
     minSessionTimeoutMs,
     shortestSessionMs,
   );
-  check(request, tree, (problem) => {
+  const isPromised = options.isAnonymous && !options.isReadOnly && request.sessionId === NO_SESSION;
+  // The quorum round of a promise brings the users up to date, as the log entry of a session does.
+  check(request, tree, isPromised, (problem) => {
     if (problem !== undefined) done(problem);
     else if (options.isReadOnly) finish(tree, { ...readOnlySession(request), timeoutMs }, done);
+    else if (isPromised) promise(tree, timeoutMs, owner, done);
     else if (request.sessionId === NO_SESSION) create(tree, timeoutMs, owner, done);
     else attach(request, tree, timeoutMs, owner, done);
   });
@@ -60,7 +67,12 @@ export function openSession(
 type Problem = Exclude<SessionOpening, OpenedSession> | undefined;
 
 /** Looks at this member's state first, so that wrong requests do not reach the log. */
-function check(request: ConnectRequest, tree: TreeAccess, done: (problem: Problem) => void): void {
+function check(
+  request: ConnectRequest,
+  tree: TreeAccess,
+  needsQuorum: boolean,
+  done: (problem: Problem) => void,
+): void {
   const look = (linearizable: boolean): void => {
     let problem: Problem | 'behind';
     tree.read(
@@ -77,7 +89,7 @@ function check(request: ConnectRequest, tree: TreeAccess, done: (problem: Proble
       },
     );
   };
-  look(false);
+  look(needsQuorum);
 }
 
 /** A session of another cluster has expired for its client, which would otherwise try it for ever. */
@@ -121,6 +133,16 @@ function create(
     else if (answer.kind === 'attachmentRefused') create(tree, timeoutMs, owner, done);
     else done('unavailable');
   });
+}
+
+function promise(...[tree, timeoutMs, owner, done]: Parameters<typeof create>): void {
+  const facts = { ...newSession(), timeoutMs };
+  const establish = (established: typeof done): void =>
+    connect(tree, { module: 'tree', kind: 'createSession', ...facts }, owner, (answer) => {
+      if (answer.kind === 'sessionConnected') finish(tree, { ...facts, connected: answer }, established);
+      else established('unavailable');
+    });
+  finish(tree, { ...facts, connected: undefined, establish }, done);
 }
 
 function attach(

@@ -1,7 +1,8 @@
 /** What operators can choose about this protocol. */
 import type { AuthenticationOptions } from '../rights/authentication.ts';
+import type { LoginOptions } from '../rights/login-users.ts';
 
-export interface ZooKeeperSettings extends AuthenticationOptions {
+export interface ZooKeeperSettings extends AuthenticationOptions, LoginOptions {
   readonly listenUrls: readonly string[];
   /** The unit of session timeouts. */
   readonly tickTimeMs: number;
