@@ -47,9 +47,12 @@ export class CertificateFiles {
 
   private read(): Contents {
     const { authoritiesFile } = this.config;
+    const { certificateFile, keyFile } = this.paths;
+    const certificate = bytesOf(certificateFile);
     return {
-      certificate: bytesOf(this.paths.certificateFile),
-      key: bytesOf(this.paths.keyFile),
+      certificate,
+      // A second read of one file could find the key of the next certificate.
+      key: keyFile === certificateFile ? certificate : bytesOf(keyFile),
       authorities: authoritiesFile === undefined ? undefined : bytesOf(authoritiesFile),
     };
   }

@@ -1,5 +1,5 @@
-/** Makes X.509 certificates (RFC 5280) with the few fields that --auto-tls needs. Node can only read certificates. */
-import { type KeyObject, randomBytes, sign } from 'node:crypto';
+/** Makes X.509 certificates (RFC 5280) with the few fields that a cluster needs. Node can only read certificates. */
+import { createPublicKey, hash, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { isIP } from 'node:net';
 import { bits, element, integer, objectId, octets, pem, sequence, setOf, time, truth, utf8 } from './der.ts';
 
@@ -18,6 +18,8 @@ export interface CertificateFields {
   /** Names and IP addresses for which the certificate is valid. */
   readonly hosts: readonly string[];
   readonly isAuthority: boolean;
+  /** The only side of a connection that may show it. Undefined: both. */
+  readonly use?: 'server' | 'client' | undefined;
   readonly serial?: Uint8Array;
 }
 
@@ -59,6 +61,8 @@ export function nameOf({ organization, commonName }: CertificateFields['subject'
 }
 
 const SUBJECT_ALT_NAME = objectId([0x55, 0x1d, 0x11]);
+const SUBJECT_KEY_ID = objectId([0x55, 0x1d, 0x0e]);
+const AUTHORITY_KEY_ID = objectId([0x55, 0x1d, 0x23]);
 const BASIC_CONSTRAINTS = objectId([0x55, 0x1d, 0x13]);
 const KEY_USAGE = objectId([0x55, 0x1d, 0x0f]);
 const EXTENDED_KEY_USAGE = objectId([0x55, 0x1d, 0x25]);
@@ -68,15 +72,23 @@ const CLIENT_AUTH = objectId([0x2b, 0x06, 0x01, 0x05, 0x05, 0x07, 0x03, 0x02]);
 const SIGNS_HANDSHAKES = bits(Buffer.from([0x80]), 7);
 const SIGNS_CERTIFICATES = bits(Buffer.from([0x06]), 1);
 
-function extensions({ isAuthority, hosts }: CertificateFields): Buffer[] {
+function extensions({ isAuthority, hosts, use, publicKey, signingKey }: CertificateFields): Buffer[] {
   const critical = (id: Buffer, value: Buffer): Buffer => sequence(id, truth(), octets(value));
   const made = [
     critical(BASIC_CONSTRAINTS, isAuthority ? sequence(truth()) : sequence()),
     critical(KEY_USAGE, isAuthority ? SIGNS_CERTIFICATES : SIGNS_HANDSHAKES),
+    // Strict clients, such as Python's, refuse a chain without these two.
+    sequence(SUBJECT_KEY_ID, octets(octets(keyIdOf(publicKey)))),
+    sequence(AUTHORITY_KEY_ID, octets(sequence(element(0x80, keyIdOf(createPublicKey(signingKey)))))),
   ];
-  if (!isAuthority) made.push(sequence(EXTENDED_KEY_USAGE, octets(sequence(SERVER_AUTH, CLIENT_AUTH))));
+  const uses = [...(use === 'client' ? [] : [SERVER_AUTH]), ...(use === 'server' ? [] : [CLIENT_AUTH])];
+  if (!isAuthority) made.push(sequence(EXTENDED_KEY_USAGE, octets(sequence(...uses))));
   if (hosts.length > 0) made.push(sequence(SUBJECT_ALT_NAME, octets(sequence(...hosts.map(altName)))));
   return made;
+}
+
+function keyIdOf(publicKey: KeyObject): Buffer {
+  return hash('sha256', publicKey.export({ type: 'spki', format: 'der' }), 'buffer').subarray(0, 20);
 }
 
 /** An IP address as bytes, anything else as a DNS name. */

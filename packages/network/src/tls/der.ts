@@ -21,9 +21,14 @@ export const bits = (value: Uint8Array, unusedBits = 0): Buffer =>
 export const truth = (): Buffer => element(0x01, Buffer.from([0xff]));
 /** Takes bytes whose first bit is 0, because the number must not be negative. */
 export const integer = (bytes: Uint8Array): Buffer => element(0x02, bytes);
-/** Whole seconds, UTC. */
-export const time = (date: Date): Buffer =>
-  element(0x18, Buffer.from(`${date.toISOString().replace(/[-:T]/g, '').slice(0, 14)}Z`));
+
+/** Whole seconds, UTC. RFC 5280 demands a year of two digits until 2049. */
+export function time(date: Date): Buffer {
+  const text = `${date.toISOString().replace(/[-:T]/g, '').slice(0, 14)}Z`;
+  return date.getUTCFullYear() < 2050
+    ? element(0x17, Buffer.from(text.slice(2)))
+    : element(0x18, Buffer.from(text));
+}
 
 export function pem(label: string, der: Uint8Array): string {
   const text = Buffer.from(der).toString('base64').replace(/.{64}/g, '$&\n').trimEnd();

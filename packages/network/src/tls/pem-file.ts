@@ -7,6 +7,10 @@ export function pemOf(bytes: Buffer): Buffer {
   return text?.includes('-----BEGIN') === true ? Buffer.from(text.replace(/\r\n?/g, '\n')) : bytes;
 }
 
+export function certificateBlocks(text: string): string[] {
+  return text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+}
+
 /** Why a file cannot be a certificate or a key, as far as its text shows; undefined: it can. */
 export function pemProblem(pem: Buffer, what: 'certificate' | 'key'): string | undefined {
   const label = what === 'certificate' ? 'CERTIFICATE-----' : 'PRIVATE KEY-----';

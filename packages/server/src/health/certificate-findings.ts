@@ -1,7 +1,7 @@
 /** Finds certificates that have expired or soon will. Open connections outlive them, so nothing else shows it in time. */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { pemOf } from '@synod/network/tls/pem-file.ts';
+import { certificateBlocks, pemOf } from '@synod/network/tls/pem-file.ts';
 import { Revocations } from '@synod/network/tls/revocation-list.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { failure, type HealthFinding, warning } from '../host/health.ts';
@@ -9,7 +9,6 @@ import { failure, type HealthFinding, warning } from '../host/health.ts';
 const WARNING_MS = 30 * 24 * 3_600_000;
 /** Tools renew a short-lived certificate when a third of its life is left. */
 const WARNING_SHARE = 1 / 4;
-const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 const RENEW = 'Put a new one in its place. The member needs no restart.';
 
 export function certificateFindings(
@@ -74,7 +73,7 @@ function validity(
 
 /** Never empty. */
 function certificatesIn(path: string): X509Certificate[] {
-  const blocks = pemOf(readFileSync(path)).toString().match(CERTIFICATE_BLOCK);
-  if (blocks === null) throw new Error(`${path} has no certificate`);
+  const blocks = certificateBlocks(pemOf(readFileSync(path)).toString());
+  if (blocks.length === 0) throw new Error(`${path} has no certificate`);
   return blocks.map((block) => new X509Certificate(block));
 }
