@@ -10,7 +10,13 @@ import { ROOT } from './paths.ts';
 import { type Target, target } from './target.ts';
 
 /** A commit for each earlier cluster version. */
-export const EARLIER_RELEASES = { 1: '0be2171', 2: '9412d19b', 3: '59aee197', 4: 'c1484efd' } as const;
+export const EARLIER_RELEASES = {
+  1: '0be2171',
+  2: '9412d19b',
+  3: '59aee197',
+  4: 'c1484efd',
+  5: '2ced1a7d',
+} as const;
 
 /**
  * Returns this commit's version of this run's target. The caller must remove `directory`. It is outside `node_modules`, because

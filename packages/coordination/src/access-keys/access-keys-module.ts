@@ -31,6 +31,9 @@ export interface AccessKeyResult {
   readonly revision: Revision;
 }
 
+/** The secret of a key whose id begins so is also a password. Only managed clusters make such keys, so from version 6 on. */
+export const LOGIN_KEY_PREFIX = 'SYNL';
+
 const ACCESS_KEYS_TABLE = 55;
 /** About what a key takes in the store. */
 const KEY_BYTES = 256;
@@ -92,7 +95,10 @@ export class AccessKeys implements ModuleState<AccessKeyCommand, AccessKeyResult
   }
 
   private remove(id: string): AccessKeyResult['outcome'] {
-    if (!this.keys.delete(id)) return 'keyUnknown';
+    const key = this.keys.get(id);
+    if (key === undefined) return 'keyUnknown';
+    this.keys.delete(id);
+    if (id.startsWith(LOGIN_KEY_PREFIX)) this.auth.signOut(key.user);
     this.backend.remove(ACCESS_KEYS_TABLE, latin1Encode(id));
     return 'done';
   }

@@ -84,6 +84,12 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
     return command.kind === 'signIn' ? undefined : this.rights.refusalOfRoot(caller);
   }
 
+  /** Ends the tokens of a user, as a new password does. Only inside a command. */
+  signOut(user: string): void {
+    this.changed({ kind: 'signedOut', user });
+    this.raiseRevision();
+  }
+
   /** `logIndex`: of the command's entry. */
   private change(command: AuthCommand, logIndex: number): Outcome {
     switch (command.kind) {

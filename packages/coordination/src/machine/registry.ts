@@ -15,6 +15,7 @@ import { membersModule } from '../members/members-module.ts';
 import { queueDirectoryModule } from '../queues/queue-directory.ts';
 import { queuesModule } from '../queues/queues-module.ts';
 import { sessionsModule } from '../sessions/sessions-module.ts';
+import { setupModule } from '../setup/setup-module.ts';
 import type { StateCommand, StateModule, StateTable } from '../state/state-module.ts';
 import { topicDirectoryModule } from '../topics/topic-directory.ts';
 import { topicsModule } from '../topics/topics-module.ts';
@@ -45,6 +46,7 @@ export const MODULES = [
   importsModule,
   topicDirectoryModule,
   topicsModule,
+  setupModule,
 ] as const;
 
 /** The machine's own tables: the meta row, and which proposals were applied. */

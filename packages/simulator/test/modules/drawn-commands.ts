@@ -299,9 +299,33 @@ const groups = {
 
 const accessKeys = {
   addAccessKey: (d) => ({
-    key: { id: d.name(), user: account(d).user, sealedSecret: 's', createdMs: d.nowMs },
+    key: { id: d.of('', 'SYNL') + d.name(), user: account(d).user, sealedSecret: 's', createdMs: d.nowMs },
   }),
-  deleteAccessKey: (d) => ({ id: d.name() }),
+  deleteAccessKey: (d) => ({ id: d.of('', 'SYNL') + d.name() }),
+};
+
+const authority = (d) => ({ trusted: [d.name()], sealedKey: d.name(), bridges: d.of([], [d.name()]) });
+
+const setup = {
+  replaceSetup: (d) => ({
+    setup: {
+      version: d.whole(1, 4),
+      settings: { with: d.name() },
+      clients: authority(d),
+      members: authority(d),
+    },
+  }),
+  addToken: (d) => ({
+    token: {
+      id: d.name(),
+      secretHash: 'h',
+      role: d.of('voter', 'agent'),
+      grants: [d.name()],
+      expiresMs: d.nowMs,
+    },
+  }),
+  revokeToken: (d) => ({ id: d.name() }),
+  expireToken: (d) => ({ id: d.name(), expiresMs: d.nowMs }),
 };
 
 const queueDirectory = {
@@ -538,7 +562,7 @@ const versions = { raise: (d) => ({ version: d.whole(1, d.latestVersion) }) };
 /** By module and kind: the fields of a command. */
 export const DRAWN_COMMANDS = {
   ...{ keyspace, leases, members, alarms, auth, versions, sessions, batches, tree, catalogue },
-  ...{ groups, accessKeys, queueDirectory, queues, files, imports, topicDirectory, topics },
+  ...{ groups, accessKeys, queueDirectory, queues, files, imports, topicDirectory, topics, setup },
 };
 
 /** Draws a command of a module, of this kind or any. */
@@ -570,6 +594,7 @@ export const MIXES = {
   imports: mix('imports imports.importKeys keyspace leases batches sessions.create catalogue.change'),
   groups: mix('groups members'),
   accessKeys: mix('accessKeys auth.addUser auth.deleteUser'),
+  setup: mix('setup setup auth'),
   queueDirectory: mix('queueDirectory'),
   queues: mix('queues queues.send queues.sendJob queues.take queues.tick'),
   topicDirectory: mix('topicDirectory'),

@@ -90,6 +90,7 @@ export class KeyspaceModel {
       case 'queues':
       case 'topicDirectory':
       case 'topics':
+      case 'setup':
       case 'imports':
         throw new Error('not a part of this model');
       case 'leases': {

@@ -1,0 +1,199 @@
+/**
+ * What the members of a managed cluster share: settings, certificate authorities, and the tokens that let machines in
+ * (docs/internals/spec/managed.md). The server encrypts private keys and hashes secrets before they enter the log.
+ */
+import { latin1Encode, unreachable } from '@synod/consensus';
+import { authModule } from '../auth/auth-module.ts';
+import type { AuthState } from '../auth/auth-state.ts';
+import type { Backend } from '../backend/backend.ts';
+import type { Caller, Refusal } from '../state/caller.ts';
+import { commandTable } from '../state/command-table.ts';
+import { COUNT, fieldsOf, LATIN1, listOf, oneOf, rowOf, TEXT } from '../state/field-codec.ts';
+import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
+import type { Revision } from '../state/values.ts';
+
+export type ClusterSettings = Readonly<Record<string, string>>;
+
+/** Certificates are in PEM, the newest first. */
+export interface StoredAuthority {
+  /** The first one signs. The others were rotated out, and are not retired yet. */
+  readonly trusted: readonly string[];
+  readonly sealedKey: string;
+  /** Each has the key of an authority, signed by the one before. So a party that knows only an older authority accepts the newest. */
+  readonly bridges: readonly string[];
+}
+
+export interface ClusterSetup {
+  /** From 1. Each change raises it by one. */
+  readonly version: number;
+  readonly settings: ClusterSettings;
+  readonly clients: StoredAuthority;
+  readonly members: StoredAuthority;
+}
+
+export const TOKEN_ROLES = ['voter', 'agent'] as const;
+export type TokenRole = (typeof TOKEN_ROLES)[number];
+
+export interface StoredToken {
+  readonly id: string;
+  readonly secretHash: string;
+  readonly role: TokenRole;
+  /** The roles that its agents get. */
+  readonly grants: readonly string[];
+  /** Since 1970. */
+  readonly expiresMs: number;
+}
+
+export type SetupCommand = { readonly module: 'setup' } & (
+  | { readonly kind: 'replaceSetup'; readonly setup: ClusterSetup }
+  | { readonly kind: 'addToken'; readonly token: StoredToken }
+  /** Also deletes the users of its agents. */
+  | { readonly kind: 'revokeToken'; readonly id: string }
+  | { readonly kind: 'expireToken'; readonly id: string; readonly expiresMs: number }
+);
+
+export interface SetupResult {
+  readonly kind: 'setupChanged';
+  /** False: the setup has another version, or the token is unknown, or its id is in use. */
+  readonly isDone: boolean;
+  readonly revision: Revision;
+}
+
+const SETUP_TABLE = 70;
+const TOKENS_TABLE = 71;
+const SETUP_KEY = latin1Encode('setup');
+
+const PAIRS = listOf(fieldsOf<{ name: string; value: string }>({ name: TEXT, value: TEXT }));
+const AUTHORITY = fieldsOf<StoredAuthority>({
+  trusted: listOf(TEXT),
+  sealedKey: TEXT,
+  bridges: listOf(TEXT),
+});
+const SETUP = fieldsOf<ClusterSetup>({
+  version: COUNT,
+  settings: {
+    write: (writer, settings) =>
+      PAIRS.write(
+        writer,
+        Object.entries(settings).map(([name, value]) => ({ name, value })),
+      ),
+    read: (reader) => Object.fromEntries(PAIRS.read(reader).map(({ name, value }) => [name, value])),
+  },
+  clients: AUTHORITY,
+  members: AUTHORITY,
+});
+const TOKEN = fieldsOf<StoredToken>({
+  id: LATIN1,
+  secretHash: LATIN1,
+  role: oneOf(...TOKEN_ROLES),
+  grants: listOf(TEXT),
+  expiresMs: COUNT,
+});
+const SETUP_ROW = rowOf(1, SETUP);
+const TOKEN_ROW = rowOf(1, TOKEN);
+
+export const setupModule: StateModule<SetupCommand, SetupResult, SetupState> = {
+  ...commandTable<SetupCommand>('setup', {
+    replaceSetup: [250, { setup: SETUP }],
+    addToken: [251, { token: TOKEN }],
+    revokeToken: [252, { id: LATIN1 }],
+    expireToken: [253, { id: LATIN1, expiresMs: COUNT }],
+  }),
+  tables: [
+    { number: SETUP_TABLE, inNewCluster: 'kept' },
+    { number: TOKENS_TABLE, inNewCluster: 'kept' },
+  ],
+  since: 6,
+  // A full store must still take a higher quota, and a member with a larger disk.
+  spaceOf: () => 0,
+  changesKeys: () => false,
+  open: ({ backend, state }) => new SetupState(backend, state(authModule)),
+};
+
+/** Undefined: the cluster is not managed. */
+export function setupIn(backend: Pick<Backend, 'get'>): ClusterSetup | undefined {
+  const row = backend.get(SETUP_TABLE, SETUP_KEY);
+  return row && SETUP_ROW.decode(row);
+}
+
+/** The role that marks the users of a token's agents. */
+export function roleOfToken(id: string): string {
+  return `agent-token-${id}`;
+}
+
+export class SetupState implements ModuleState<SetupCommand, SetupResult> {
+  private readonly backend: Backend;
+  private readonly auth: AuthState;
+  private stored: ClusterSetup | undefined;
+
+  constructor(backend: Backend, auth: AuthState) {
+    this.backend = backend;
+    this.auth = auth;
+  }
+
+  /** The same object until it changes. */
+  get setup(): ClusterSetup | undefined {
+    return this.stored;
+  }
+
+  token(id: string): StoredToken | undefined {
+    return this.tokens().find((token) => token.id === id);
+  }
+
+  tokens(): StoredToken[] {
+    return Array.from(this.backend.scan(TOKENS_TABLE, {}), ({ value }) => TOKEN_ROW.decode(value));
+  }
+
+  usersOfToken(id: string): string[] {
+    return this.auth.userNames().filter((name) => this.auth.user(name)!.roles.includes(roleOfToken(id)));
+  }
+
+  load(): void {
+    this.stored = setupIn(this.backend);
+  }
+
+  apply(entry: EntryInProgress, command: SetupCommand): SetupResult {
+    return { kind: 'setupChanged', isDone: this.change(entry, command), revision: entry.current };
+  }
+
+  refusal(caller: Caller | undefined): Refusal | undefined {
+    return this.auth.rights.refusalOfRoot(caller);
+  }
+
+  private change(entry: EntryInProgress, command: SetupCommand): boolean {
+    const { auth, backend } = this;
+    switch (command.kind) {
+      case 'replaceSetup':
+        if (command.setup.version !== (this.stored?.version ?? 0) + 1) return false;
+        backend.put(SETUP_TABLE, SETUP_KEY, SETUP_ROW.encode(command.setup));
+        this.stored = command.setup;
+        return true;
+      case 'addToken': {
+        const { id, role } = command.token;
+        if (this.token(id) !== undefined) return false;
+        if (role === 'agent') auth.apply(entry, { module: 'auth', kind: 'addRole', role: roleOfToken(id) });
+        this.keep(command.token);
+        return true;
+      }
+      case 'revokeToken':
+        if (this.token(command.id) === undefined) return false;
+        for (const user of this.usersOfToken(command.id))
+          auth.apply(entry, { module: 'auth', kind: 'deleteUser', user });
+        auth.apply(entry, { module: 'auth', kind: 'deleteRole', role: roleOfToken(command.id) });
+        backend.remove(TOKENS_TABLE, latin1Encode(command.id));
+        return true;
+      case 'expireToken': {
+        const token = this.token(command.id);
+        if (token !== undefined)
+          this.keep({ ...token, expiresMs: Math.min(token.expiresMs, command.expiresMs) });
+        return token !== undefined;
+      }
+      default:
+        return unreachable(command);
+    }
+  }
+
+  private keep(token: StoredToken): void {
+    this.backend.put(TOKENS_TABLE, latin1Encode(token.id), TOKEN_ROW.encode(token));
+  }
+}
