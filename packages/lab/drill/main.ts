@@ -50,7 +50,7 @@ const byDefault = plant === undefined ? Object.keys(DRILLS) : [DRILL_BUGS[plant]
 const names = short ? ['short'] : command.args.length > 0 ? command.args : byDefault;
 const prefix = succeeds([...ISOLATED, 'true']) ? ISOLATED : [];
 
-installBundle();
+await installBundle();
 if (names.includes('fill-disk')) installDebianPackages([[isOnPath('psql'), 'postgresql-client']]);
 let isInterrupted = false;
 const results: string[] = [];

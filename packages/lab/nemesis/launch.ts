@@ -24,7 +24,7 @@ export async function launch(
   installNpmClients('etcd3', 'consul', 'node-zookeeper-client');
   const plan = { ...PLAN_DEFAULTS, ...wanted };
   if (plan.everything) {
-    installBundle();
+    await installBundle();
     // The earlier release would not find the bundle by itself.
     const { directory } = await findPrograms({ binDirectory: 'npm', systemUser: undefined });
     plan.memberFlags = [`--postgres-bin=${directory}`, ...plan.memberFlags];

@@ -11,7 +11,7 @@ import type { Cancellable } from './requests.ts';
 
 /** What `connect()` takes beside endpoints. */
 export interface ConnectOptions extends Cancellable {
-  /** Endpoints of one or more members, as `http://host:2379` or `host:2379`. Default: a member on this machine. */
+  /** Endpoints of one or more members, as `http://host:2379` or `host:2379`. Default: those of a sourced file of credentials, or a member on this machine. */
   readonly endpoints?: string | readonly string[];
   /** For clusters with authentication. */
   readonly user?: { readonly name: string; readonly password: string };
@@ -65,7 +65,7 @@ const OPTIONS: OptionNames<ConnectOptions> = {
 
 /** @internal @throws InvalidError */
 export function settingsOf(given: readonly unknown[]): ConnectionSettings {
-  const options = optionsOf(given);
+  const options = withCredentials(optionsOf(given));
   const { user, timeoutMs = TIMEOUT_MS, signal, prefix, waitMs, onConnection } = options;
   if (waitMs !== 0 && waitMs !== Number.POSITIVE_INFINITY) checkMilliseconds('waitMs', waitMs);
   if (onConnection !== undefined && typeof onConnection !== 'function')
@@ -83,6 +83,23 @@ export function checkPrefix(prefix: unknown = ''): void {
     `\`prefix\` is ${typeof prefix === 'string' ? JSON.stringify(prefix) : `of type ${typeof prefix}`}`,
     "Give a name with a separator at its end, as in 'shop/'. Letters, digits and -_./: are allowed.",
   );
+}
+
+/** Adds what `admin.env` or a file of `synod user credentials` has set. Its secret goes only to the endpoints that it names. */
+function withCredentials(options: ConnectOptions): ConnectOptions {
+  const {
+    SYNOD_ENDPOINTS: endpoints,
+    SYNOD_USER: name,
+    SYNOD_PASSWORD: password,
+    SYNOD_CACERT: ca,
+  } = process.env;
+  if (!endpoints || !name || !password || !ca) return options;
+  const addressOf = ({ text }: Endpoint): string => text.replace('https://', '');
+  const named = endpointsOf(endpoints).map(addressOf);
+  const isOfCluster =
+    !('endpoints' in options) ||
+    endpointsOf(options.endpoints).every((one) => named.includes(addressOf(one)));
+  return isOfCluster ? { endpoints, user: { name, password }, tls: { ca }, ...options } : options;
 }
 
 /** Refuses names that are no options, because a misspelt `endpoints` must not lead to the default endpoint either. */

@@ -7,11 +7,14 @@ import './compile-cache.js';
 
 const [command, ...rest] = process.argv.slice(2);
 /** The member's commands that are not client commands, and flags that ask for help or the version. */
-const NOT_CLIENT = /^(dev|sim|check|rebuild|help|version|-h|--help|-v|-V|--?version)$/;
+const NOT_CLIENT = /^(init|join|service|dev|sim|check|rebuild|help|version|-h|--help|-v|-V|--?version)$/;
 
 if (command === 'start') {
   const { start } = await import('./cli/start.ts');
   await start(rest);
+} else if ((command === 'init' || command === 'join') && !rest.some((word) => /^(-h|--help)$/.test(word))) {
+  const { runManaged } = await import('./cli/managed/run-managed.ts');
+  await runManaged(command, rest);
 } else if (command === undefined || NOT_CLIENT.test(command)) {
   const { runCommandLine } = await import('./cli/command-line.ts');
   await runCommandLine(process.argv);

@@ -40,8 +40,8 @@ const SET_UP = `
   grant select on app to reader;
   grant all on app to owner`;
 
-describe('authority', { skip }, () => {
-  if (POSTGRES_BIN === 'npm') installBundle();
+describe('authority', { skip }, async () => {
+  if (POSTGRES_BIN === 'npm') await installBundle();
   const member = new GuardedMember([
     '--listen-postgres-urls=tls://127.0.0.1:0',
     '--listen-postgres-read-urls=tls://127.0.0.1:0',

@@ -103,7 +103,7 @@ export class PostgresCluster {
   static async prepare(
     options: ClusterOptions & { readonly isCuttable?: boolean } = {},
   ): Promise<PostgresCluster> {
-    if (POSTGRES_BIN === 'npm') installBundle();
+    if (POSTGRES_BIN === 'npm') await installBundle();
     const cluster = new PostgresCluster(await Cluster.prepare(options));
     for (const plain of [...cluster.members]) {
       const member = await cluster.equip(plain);

@@ -32,7 +32,7 @@ const postgres: CapabilityClient = {
   read: async (member, name) => assert.deepEqual(await query(member, `table "${name}"`), [[name]]),
 };
 
-test('the contract of capabilities', (t) => {
-  installBundle();
+test('the contract of capabilities', async (t) => {
+  await installBundle();
   return checkContract(t, target.name === 'synod-paxos' ? 'paxos' : 'raft', { postgres });
 });

@@ -1,15 +1,17 @@
 /** The calls behind `synod access-key add`, `list` and `delete`. All need the root role. */
 
 import { randomBytes } from 'node:crypto';
+import type { Caller } from '@synod/coordination';
 import {
   type AccessKeyCommand,
   type AccessKeyResult,
   accessKeysModule,
 } from '@synod/coordination/access-keys/access-keys-module.ts';
-import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { type OwnCall, OwnCallError } from '../host/own-calls.ts';
+import { answered, type OwnCall, OwnCallError, textIn } from '../host/own-calls.ts';
 import { read, submit } from '../host/service-calls.ts';
+import { loginKeyId } from './login-keys.ts';
 import { sealSecret } from './secret-seal.ts';
 
 /** An id has 20 characters and a secret 40, as those of AWS, which some tools check. */
@@ -32,40 +34,42 @@ export async function answerAccessKeyCall(
     throw new OwnCallError(STATUS.permissionDenied, 'permission denied: access keys need the root role');
   switch (call.action) {
     case 'add':
-      return await add(service, passphrases, call);
+      return await addAccessKey(service, passphrases, { user: textIn(call, 'user') }, call.caller);
     case 'list':
       return await list(service);
     case 'delete':
-      await change(service, { module: 'accessKeys', kind: 'deleteAccessKey', id: textOf(call, 'id') }, call);
+      await change(
+        service,
+        { module: 'accessKeys', kind: 'deleteAccessKey', id: textIn(call, 'id') },
+        call.caller,
+      );
       return {};
     default:
       throw new OwnCallError(STATUS.unimplemented, 'the actions for access keys are add, list and delete');
   }
 }
 
-async function add(
+export async function addAccessKey(
   service: CoordinationService,
   [passphrase]: readonly string[],
-  call: OwnCall,
-): Promise<object> {
+  { user, isLogin = false }: { readonly user: string; readonly isLogin?: boolean },
+  caller: Caller | undefined,
+): Promise<Record<'id' | 'user' | 'secret', string>> {
   if (passphrase === undefined)
     throw new OwnCallError(
       STATUS.failedPrecondition,
       'this member cannot encrypt a secret: write `openssl rand -hex 32` to a file, and give it to all members with --access-key-file',
     );
-  const owner = {
-    id: ID_PREFIX + randomBytes(ID_BYTES).toString('hex').toUpperCase(),
-    user: textOf(call, 'user'),
-  };
   const secret = randomBytes(SECRET_BYTES).toString('hex');
+  const id = isLogin ? loginKeyId(secret) : ID_PREFIX + randomBytes(ID_BYTES).toString('hex').toUpperCase();
+  const owner = { id, user };
   const key = { ...owner, sealedSecret: sealSecret(passphrase, owner, secret), createdMs: Date.now() };
-  await change(service, { module: 'accessKeys', kind: 'addAccessKey', key }, call);
+  await change(service, { module: 'accessKeys', kind: 'addAccessKey', key }, caller);
   return { ...owner, secret };
 }
 
 async function list(service: CoordinationService): Promise<object> {
-  const keys = await read(service, accessKeysModule, true, ({ byId }) => [...byId.values()]);
-  if (!Array.isArray(keys)) throw unanswered(keys);
+  const keys = answered(await read(service, accessKeysModule, true, ({ byId }) => [...byId.values()]));
   keys.sort((one, other) => one.createdMs - other.createdMs);
   return {
     keys: keys.map(({ id, user, createdMs }) => ({ id, user, created: new Date(createdMs).toISOString() })),
@@ -75,28 +79,8 @@ async function list(service: CoordinationService): Promise<object> {
 async function change(
   service: CoordinationService,
   command: AccessKeyCommand,
-  { caller }: OwnCall,
+  caller: Caller | undefined,
 ): Promise<void> {
-  const result = await submit(service, accessKeysModule, command, caller);
-  if (result.kind === 'serviceFailure') throw unanswered(result);
-  if (result.kind === 'failure')
-    throw new OwnCallError(
-      STATUS.failedPrecondition,
-      `the cluster refused the change (${result.reason.code}): see \`synod endpoint status\``,
-    );
-  if (result.outcome !== 'done') throw new OwnCallError(STATUS.failedPrecondition, REFUSALS[result.outcome]);
-}
-
-function unanswered({ code }: ServiceFailure): OwnCallError {
-  return new OwnCallError(
-    STATUS.unavailable,
-    `the cluster did not answer (${code}): see \`synod endpoint status\``,
-  );
-}
-
-function textOf({ input }: OwnCall, name: string): string {
-  const value = (input as Record<string, unknown> | null)?.[name];
-  if (typeof value !== 'string')
-    throw new OwnCallError(STATUS.invalidArgument, `the call needs a text as \`${name}\``);
-  return value;
+  const { outcome } = answered(await submit(service, accessKeysModule, command, caller));
+  if (outcome !== 'done') throw new OwnCallError(STATUS.failedPrecondition, REFUSALS[outcome]);
 }

@@ -24,7 +24,10 @@ export function sealSecret(passphrase: string, owner: Owner, secret: string): st
 }
 
 /** Undefined: none of the passphrases sealed it. */
-export function openSecret(passphrases: readonly string[], key: AccessKey): string | undefined {
+export function openSecret(
+  passphrases: readonly string[],
+  key: Omit<AccessKey, 'createdMs'>,
+): string | undefined {
   const [format, ...parts] = key.sealedSecret.split('.');
   const [nonce, sealed, tag] = parts.map((part) => Buffer.from(part, 'base64url'));
   if (format !== FORMAT || nonce === undefined || sealed === undefined || tag === undefined) return undefined;

@@ -10,6 +10,7 @@ import { withoutPasswords } from '../log/without-passwords.ts';
 import type { CommandTable } from './command-table.ts';
 import type { DevOptions } from './dev/dev-options.ts';
 import { DEV_CHOICES, devPortLines } from './dev/dev-ports.ts';
+import { addManagedCommands } from './managed/managed-help.ts';
 import { EXIT_OK, EXIT_USAGE } from './process/exit-codes.ts';
 import { definitions, HELP_COLUMNS } from './process/help-layout.ts';
 import type { RebuildOptions } from './rebuild.ts';
@@ -40,6 +41,7 @@ function memberProgram(): Command {
       outputError: (text, write) => write(withoutPasswords(text)),
     })
     .showHelpAfterError("See 'synod --help'.");
+  addManagedCommands(program);
   addStart(program);
   addDev(program);
   addSim(program);
@@ -81,6 +83,7 @@ ${definitions(
 Examples:
   synod dev                        run three members on this machine, to try things out
   synod dev --members 5 --verbose
+  synod init                       found a cluster for production; it prints what to do next
   synod start --name m1 --data-dir /var/lib/synod
   synod version --json
   synod put greeting hello

@@ -104,6 +104,12 @@ const CLIENT_COMMANDS = {
     'user grant-role': ['userGrantRole', 'give a role to a user'],
     'user revoke-role': ['userRevokeRole', 'take a role from a user'],
   }),
+  ...commandsOf(() => import('./managed/access-commands.ts'), {
+    'user credentials': ['userCredentials', 'write one file with which an application connects'],
+    'token create': ['tokenCreate', 'make a token with which members or agents join'],
+    'token list': ['tokenList', 'list the tokens'],
+    'token revoke': ['tokenRevoke', 'end a token'],
+  }),
   ...commandsOf(() => import('./client/commands/role.ts'), {
     'role add': ['roleAdd', 'add a role'],
     'role get': ['roleGet', 'show the permissions of a role'],
@@ -116,6 +122,16 @@ const CLIENT_COMMANDS = {
     'access-key add': ['accessKeyAdd', 'make credentials with which a user signs requests'],
     'access-key list': ['accessKeyList', 'list the access keys'],
     'access-key delete': ['accessKeyDelete', 'delete an access key'],
+  }),
+  ...commandsOf(() => import('./managed/config-commands.ts'), {
+    enable: ['enable', 'switch a capability on for the whole cluster'],
+    disable: ['disable', 'close the ports of a capability'],
+    'config list': ['configList', 'show the settings of the cluster'],
+    'config set': ['configSet', 'change a setting at all members'],
+    'config unset': ['configUnset', 'give a setting its default'],
+    'authority list': ['authorityList', 'list the certificate authorities'],
+    'authority rotate': ['authorityRotate', 'let a new authority sign all certificates'],
+    'authority retire': ['authorityRetire', 'stop trusting the old authorities'],
   }),
   ...commandsOf(() => import('./client/commands/import-etcd.ts'), {
     'import-etcd': ['importEtcd', 'copy the keys of a running etcd with their revisions, and verify them'],
@@ -132,7 +148,18 @@ const CLIENT_COMMANDS = {
 };
 
 /** They have their own --help. */
-const OTHER_COMMANDS = ['start', 'dev', 'sim', 'check', 'rebuild', 'version', 'help'];
+const OTHER_COMMANDS = [
+  'init',
+  'join',
+  'service',
+  'start',
+  'dev',
+  'sim',
+  'check',
+  'rebuild',
+  'version',
+  'help',
+];
 
 export const MEMBER_COMMANDS = new CommandTable(CLIENT_COMMANDS, OTHER_COMMANDS);
 

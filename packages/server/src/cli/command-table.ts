@@ -1,6 +1,11 @@
 /** Finds commands by their words, which may be abbreviated as in etcdctl: `mem li` is `member list`. */
 import type { ListedCommands } from './client/client-command.ts';
 
+/** In etcdctl, no other command begins with these letters. */
+const KEPT_ABBREVIATIONS = new Map(
+  Object.entries({ p: 'put', t: 'txn', en: 'endpoint', au: 'auth', aut: 'auth' }),
+);
+
 export class CommandTable {
   readonly clientCommands: ListedCommands;
   /** The names of the commands that are not client commands. */
@@ -17,8 +22,7 @@ export class CommandTable {
 
   /** The first word of the client command that `given` abbreviates. */
   clientWord(given: string): string | undefined {
-    // In etcdctl, no other commands begin with the same letters as these.
-    const word = ['put', 'txn'].find((name) => name[0] === given) ?? wholeWord(given, this.firstWords);
+    const word = KEPT_ABBREVIATIONS.get(given) ?? wholeWord(given, this.firstWords);
     return word !== undefined && this.others.includes(word) ? undefined : word;
   }
 

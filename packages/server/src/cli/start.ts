@@ -1,21 +1,11 @@
 /** `synod start`: runs one member in this process. */
-import { readFileSync } from 'node:fs';
-import { flushCompileCache } from 'node:module';
+import { existsSync } from 'node:fs';
 import { SYSTEM_DNS } from '@synod/network/dns/dns.ts';
-import { defaultHost } from '@synod/network/sockets/default-host.ts';
 import { readDiscoveredConfig } from '../config/discovered-cluster.ts';
-import type { ConfigProblem } from '../flags/config-problem.ts';
-import type { MemberConfig } from '../host/member-config.ts';
-import type { Log } from '../log/log.ts';
-import { openLog } from '../log/open-log.ts';
-import { hasIdentityFile } from '../member/identity-file.ts';
-import type { RunningMember } from '../member/running-member.ts';
-import { ConfigurationFault, StartFailure } from '../member/start-failure.ts';
-import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from './process/exit-codes.ts';
-import { READY_MESSAGE, REMOVED_MESSAGE, tellSystemd } from './process/notify-parent.ts';
+import { homeFiles } from '../managed/member-home.ts';
+import { processSources, runMember } from './member/run-member.ts';
+import { EXIT_USAGE } from './process/exit-codes.ts';
 import { sayOnStderr } from './process/say-on-stderr.ts';
-import { keepHeapSmall } from './process/small-heap.ts';
-import { stopAsked } from './process/stop-asked.ts';
 
 export async function start(givenArguments: readonly string[]): Promise<void> {
   if (givenArguments.some((argument) => /^--?(h|help)$/.test(argument))) {
@@ -28,97 +18,18 @@ export async function start(givenArguments: readonly string[]): Promise<void> {
     process.stdout.write(versionText());
     return;
   }
-  const sources = {
-    arguments: givenArguments,
-    environment: process.env,
-    readFile: (path: string) => readFileSync(path),
-    workingDirectory: process.cwd(),
-    hasData: hasIdentityFile,
-    defaultHost,
-  };
-  const result = await readDiscoveredConfig(sources, SYSTEM_DNS);
-  if (!result.ok) refuseConfig(result.problem);
-  const { config, warnings } = result;
-  process.title = `synod ${config.name}`;
-  const log = openLogOrEnd(config);
-  for (const warning of warnings) log.warn(warning);
-  await run(config, log);
-}
-
-async function run(config: MemberConfig, log: Log): Promise<void> {
-  // A bug. Log it and end the process; do not try to continue.
-  process.on('uncaughtException', (error) => {
-    log.error(`ended by a fault of its own: ${error.message}`, { stack: error.stack });
-    process.exit(EXIT_FAILED);
-  });
-  // Node's own handler writes to stderr synchronously, which blocks if the reader is slow.
-  process.removeAllListeners('warning');
-  process.on('warning', ({ name, message }) => log.warn(`${name}: ${message}`));
-  await import('lmdb').catch(({ message }: Error) =>
-    end(
-      log,
-      `could not start: the store's library, lmdb, does not load on ${process.platform}-${process.arch} (${message.split('\n')[0]}). Install Synod on this system itself, with its optional dependencies, or use the container image.`,
-    ),
-  );
-  const { startMember } = await import('../member/start-member.ts');
-  const stopping = new AbortController();
-  const stopped = stopAsked({
-    onFirst: (why) => {
-      log.info(`asked to stop: ${why}`);
-      stopping.abort();
-    },
-    // Safe: acknowledged writes are durable already.
-    onSecond: (why) => end(log, `${why} again: stopped at once`),
-  });
-  let member: RunningMember;
-  try {
-    member = await startMember(config, log, { stopping: stopping.signal });
-  } catch (error) {
-    if (!(error instanceof StartFailure)) throw error;
-    if (stopping.signal.aborted) {
-      log.info(`stopped: ${error.message}`);
-      process.exit(EXIT_OK);
-    }
-    const code = error instanceof ConfigurationFault ? EXIT_USAGE : EXIT_FAILED;
-    end(log, `could not start: ${error.message}`, code);
-  }
-  // The capabilities are loaded now. Node writes the cache only on exit, which a killed process never reaches.
-  flushCompileCache();
-  // A parent process with a channel learns the state without parsing the log.
-  const tell = (message: string): void => {
-    if (process.connected) process.send?.(message);
-  };
-  member.ready.then(() => {
-    // Not earlier: after V8's flags change, it refuses the compile cache.
-    keepHeapSmall();
-    tell(READY_MESSAGE);
-    tellSystemd('READY=1', log.warn);
-  });
-  member.removed.then(() => tell(REMOVED_MESSAGE));
-  member.failed.then((reason) => end(log, `cannot go on: ${reason}`));
-  const why = await Promise.race([stopped, member.removed]);
-  if (why !== undefined) log.error(why);
-  tellSystemd('STOPPING=1', log.warn);
-  await member.stop();
-  process.exit(EXIT_OK);
-}
-
-function openLogOrEnd(config: MemberConfig): Log {
-  try {
-    return openLog(config.log);
-  } catch (error) {
-    sayOnStderr(`synod: cannot open the log (--log-outputs): ${(error as Error).message}`);
+  const result = await readDiscoveredConfig(processSources(givenArguments), SYSTEM_DNS);
+  if (!result.ok) {
+    sayOnStderr(`synod: ${result.problem.message}`);
     process.exit(EXIT_USAGE);
   }
-}
-
-function refuseConfig(problem: ConfigProblem): never {
-  sayOnStderr(`synod: ${problem.message}`);
-  process.exit(EXIT_USAGE);
-}
-
-/** Logs the last line and exits. The level is `error`, since the cluster goes on without this member. */
-function end(log: Log, message: string, code: number = EXIT_FAILED): never {
-  log.error(message);
-  process.exit(code);
+  const { config, warnings } = result;
+  // By its flags alone, a managed member would start without TLS.
+  if (existsSync(homeFiles(config.dataDirectory).record)) {
+    const { runManaged } = await import('./managed/run-managed.ts');
+    return await runManaged('join', [`--data-dir=${config.dataDirectory}`, ...givenArguments]);
+  }
+  await runMember(config, warnings, async (log, tuning) =>
+    (await import('../member/start-member.ts')).startMember(config, log, tuning),
+  );
 }

@@ -36,9 +36,7 @@ export function readConfig(sources: ConfigSources): ConfigResult {
     warnings.push(message);
   };
   try {
-    const given = givenConfig(sources, warn);
-    for (const warning of warningsOf(given.flags)) warn(warning);
-    return { ok: true, config: memberConfig(given, sources, warn), warnings };
+    return { ok: true, config: configOfFlags(givenConfig(sources, warn), sources, warn), warnings };
   } catch (error) {
     if (error instanceof ConfigFailure) return { ok: false, problem: error };
     throw error;
@@ -90,6 +88,16 @@ function refuseGoneFlags(given: GivenFlags, hasData: boolean, warn: (message: st
     if (!hasData) refuse(problem);
     warn(`ignored, because this member has data: ${problem}`);
   }
+}
+
+/** @throws ConfigFailure */
+export function configOfFlags(
+  given: GivenConfig,
+  sources: ConfigSources,
+  warn: (message: string) => void,
+): MemberConfig {
+  for (const warning of warningsOf(given.flags)) warn(warning);
+  return memberConfig(given, sources, warn);
 }
 
 function memberConfig(

@@ -11,6 +11,7 @@ import type { FlagReader, FlagTable } from '../flags/flag-table.ts';
 import type { HealthFinding } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import type { BackupShare, BackupUnderWay, RestoredPart, RestoreSite } from './backup.ts';
+import type { ManagedSupport } from './managed.ts';
 import type { StartSimulated } from './simulation.ts';
 
 /** Every member and many commands load this object, so its file imports little. The rest loads on demand. */
@@ -33,6 +34,7 @@ export interface Capability<Settings = unknown> {
     load(): Promise<(program: Command) => void>;
   };
   readonly dev: DevSupport;
+  readonly managed?: ManagedSupport<Settings>;
   /** Loaded when a browser first asks, also at a member where the capability is off. */
   dashboard?(host: Host, settings: Settings | undefined): Promise<DashboardPart>;
   /** Loads what it runs in the members of `synod/testing`. Undefined: it is not there. */

@@ -19,3 +19,8 @@ export function pathWithHome(path: string): string {
     refuse(`${path} begins with ~, and this user has no home directory. Give the whole path.`);
   }
 }
+
+/** Of a managed member or an agent. It does not depend on the working directory, so that the same command finds it again. */
+export function usualDirectory(name: 'data' | 'agent'): string {
+  return process.getuid?.() === 0 ? `/var/lib/synod/${name}` : pathWithHome(`~/.local/state/synod/${name}`);
+}

@@ -91,7 +91,7 @@ export class HealthDesk implements ClusterHealth {
     return this.refreshing;
   }
 
-  private async judge(without: readonly string[]): Promise<HealthVerdict> {
+  async judge(without: readonly string[]): Promise<HealthVerdict> {
     const verdict = await (await import('./judge.ts')).judge(this.sources(), without);
     if (without.length === 0) this.last = { verdict, atMs: performance.now() };
     return verdict;

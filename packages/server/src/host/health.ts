@@ -22,6 +22,8 @@ export class HealthChecks {
 }
 
 export interface ClusterHealth {
+  /** A new verdict, as if the members with these names or ids were down. */
+  judge(without: readonly string[]): Promise<HealthVerdict>;
   /** For pages that ask often: the last verdict, if it is only some seconds old. */
   recent(): Promise<HealthVerdict>;
   /** Why this member's disk counts as failing, if it does. */

@@ -42,6 +42,8 @@ export interface MemberConfig {
   readonly zone?: string;
   /** It votes in every group, and serves no clients. */
   readonly isWitness?: true;
+  /** Its cluster was made by `synod init`. */
+  readonly isManaged?: true;
   /** An absolute path. */
   readonly dataDirectory: string;
   /** An absolute path; undefined: inside the data directory. */

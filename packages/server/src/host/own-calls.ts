@@ -2,12 +2,24 @@
  * What one part of a member offers to the clients of another: actions with JSON, which the SDK and the command line call
  * on the addresses for clients, and keys that are computed instead of stored.
  */
-import type { Caller, CommandResult, RangeQuery, RangeResult, TransactionCommand } from '@synod/coordination';
+import type {
+  Caller,
+  CommandResult,
+  Failure,
+  RangeQuery,
+  RangeResult,
+  TransactionCommand,
+} from '@synod/coordination';
 import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 
 /** Root may call these also at a member without a leader. For that, the client calls with `isLocal: true`. */
 export const LOCAL_SERVICES: ReadonlySet<string> = new Set(['health', 'backup', 'recover']);
+
+/** These need no user. Each of their actions checks a token instead, with `admitByToken`. */
+export function takesTokens(service: string): boolean {
+  return service === 'join' || service.startsWith('join-');
+}
 
 export interface OwnCall {
   readonly service: string;
@@ -46,6 +58,33 @@ export class StaleCaller extends OwnCallError {
   constructor() {
     super(STATUS.unauthenticated, 'users or roles have changed: sign in again');
   }
+}
+
+export function fieldIn({ input }: OwnCall, name: string): unknown {
+  return (input as Record<string, unknown> | null)?.[name];
+}
+
+/** @throws OwnCallError */
+export function textIn(call: OwnCall, name: string): string {
+  const value = fieldIn(call, name);
+  if (typeof value === 'string') return value;
+  throw new OwnCallError(STATUS.invalidArgument, `the call needs a text as \`${name}\``);
+}
+
+/** The result of a read or a command. @throws OwnCallError if it failed */
+export function answered<Result>(result: Result): Exclude<Result, Failure | ServiceFailure> {
+  const failed = result as Failure | ServiceFailure | undefined;
+  if (failed?.kind === 'serviceFailure')
+    throw new OwnCallError(
+      STATUS.unavailable,
+      `the cluster did not answer (${failed.detail ?? failed.code}): see \`synod health\``,
+    );
+  if (failed?.kind !== 'failure') return result as Exclude<Result, Failure | ServiceFailure>;
+  if (failed.reason.code === 'authRevisionOld') throw new StaleCaller();
+  throw new OwnCallError(
+    STATUS.failedPrecondition,
+    `the cluster refused the change (${failed.reason.code}): see \`synod health\``,
+  );
 }
 
 /** Only requests that name the prefix see these keys. Both methods reject with OwnCallError. */

@@ -51,4 +51,6 @@ export interface MemberTuning {
   readonly onRefused?: (peer: string, refusal: ConnectionRefusal) => void;
   /** Gets the host before any capability does. */
   readonly onHost?: (host: Host) => void;
+  /** Called when the member has caught up. Clients wait until it resolves, and a rejection ends the member. */
+  readonly beforeServing?: () => Promise<void>;
 }

@@ -11,6 +11,8 @@ import {
   DEFAULT_LEADER_RANK,
   SHIPPED_PACES,
 } from '@synod/coordination';
+import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
+import { isLoginSecret } from '../access-keys/login-keys.ts';
 import { MemberBackups } from '../backup/taking/member-backups.ts';
 import type { RunningCapability } from '../contract/capability.ts';
 import type { DiskFloor } from '../disk/disk-floor.ts';
@@ -141,7 +143,7 @@ export class ServingMember {
       },
     });
     this.groups = hostGroups({ ...parts, disk: this.disk }, this.member, settings);
-    this.passwords = new PasswordHasher({ cost: config.auth.bcryptCost });
+    this.passwords = passwordHasher(parts);
     this.listeners = new Listeners({
       log: parts.log,
       tls: config.clientTls,
@@ -274,10 +276,16 @@ export class ServingMember {
    */
   publish(done: () => void): void {
     const { name, advertisePeerUrls: peerUrls, advertiseClientUrls: clientUrls } = this.parts.config;
-    this.member.publish({ name, peerUrls, clientUrls }, () => {
+    const serve = (): void => {
+      if (this.stopped.signal.aborted) return;
       this.serving.resolve();
       for (const protocol of this.protocols) protocol.serve?.();
       done();
+    };
+    this.member.publish({ name, peerUrls, clientUrls }, () => {
+      const { beforeServing } = this.parts.tuning;
+      if (beforeServing === undefined) serve();
+      else beforeServing().then(serve, ({ message }: Error) => this.parts.failed(message));
     });
   }
 
@@ -377,6 +385,14 @@ export class ServingMember {
       return status.role === 'leader' ? !status.transferring : status.leader !== undefined;
     });
   }
+}
+
+function passwordHasher({ config, machine }: ServingMemberParts): PasswordHasher {
+  return new PasswordHasher({
+    cost: config.auth.bcryptCost,
+    isLoginSecret: (user, text) =>
+      isLoginSecret(machine.state(accessKeysModule), config.accessKeyPassphrases, user, text),
+  });
 }
 
 /** Waits until a condition holds, or for this long. */

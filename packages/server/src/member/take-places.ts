@@ -26,7 +26,14 @@ type Places = Pick<
 export async function takePlaces(places: Places): Promise<TakenDirectories> {
   const directories = takeDirectories(places);
   try {
-    await tryAddresses(places);
+    const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, listenExtraUrls = [] } = places;
+    const clientUrls = [
+      ...listenClientUrls,
+      ...listenClientHttpUrls,
+      ...listenMetricsUrls,
+      ...listenExtraUrls,
+    ];
+    await tryAddresses(places.listenPeerUrls, clientUrls);
     return directories;
   } catch (error) {
     directories.release();
@@ -34,10 +41,11 @@ export async function takePlaces(places: Places): Promise<TakenDirectories> {
   }
 }
 
-async function tryAddresses(places: Places): Promise<void> {
-  const { listenPeerUrls, listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = places;
-  const { listenExtraUrls = [] } = places;
-  const clientUrls = [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls, ...listenExtraUrls];
+/** @throws StartFailure (as a rejection) */
+export async function tryAddresses(
+  listenPeerUrls: readonly string[],
+  clientUrls: readonly string[],
+): Promise<void> {
   const servers: Server[] = [];
   try {
     // All are open at the same time, which finds an address that is in both lists.

@@ -27,9 +27,12 @@ export interface PasswordHasherOptions {
   readonly cost: number;
   readonly workersMax?: number;
   readonly waitingMax?: number;
+  readonly isLoginSecret?: PasswordHasher['isLoginSecret'];
 }
 
 export class PasswordHasher {
+  /** Whether the text is the secret of one of the user's login keys, in this member's current state. */
+  readonly isLoginSecret: (user: string, text: string) => boolean;
   private readonly cost: number;
   private readonly workersMax: number;
   private readonly waitingMax: number;
@@ -45,6 +48,7 @@ export class PasswordHasher {
 
   constructor(options: PasswordHasherOptions) {
     this.cost = options.cost;
+    this.isLoginSecret = options.isLoginSecret ?? (() => false);
     this.workersMax =
       options.workersMax ?? Math.max(1, Math.min(PASSWORD_WORKERS_MAX, availableParallelism() - 1));
     this.waitingMax = options.waitingMax ?? PASSWORDS_WAITING_MAX;
@@ -59,9 +63,10 @@ export class PasswordHasher {
   /**
    * Whether the password matches; undefined: too many wait to be compared. Without a hash the answer is no, after the same time:
    * the response time must not reveal which users exist. A right password is remembered, because some clients send theirs with
-   * every request. A new password has a new hash, so the old one stops working at once.
+   * every request. A new password has a new hash, so the old one stops working at once. With `user`, a login key matches too.
    */
-  async verify(password: string, hash: string | undefined): Promise<boolean | undefined> {
+  async verify(password: string, hash: string | undefined, user?: string): Promise<boolean | undefined> {
+    if (user !== undefined && this.isLoginSecret(user, password)) return true;
     const digest = createHmac('sha256', this.digestKey).update(`${hash}:${password}`).digest('base64');
     if (this.verified.has(digest)) return true;
     const answer = await new Promise<TaskAnswer | undefined>((done) =>

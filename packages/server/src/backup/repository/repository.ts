@@ -38,7 +38,7 @@ export class BackupRepository {
   static async open(
     target: BackupTarget,
     passphrases: readonly string[],
-    { creates = false } = {},
+    { creates = false, mayBePlain = false } = {},
   ): Promise<BackupRepository> {
     const { address } = target;
     const seals = passphrases.map((passphrase) => new BackupSeal(passphrase));
@@ -53,9 +53,10 @@ export class BackupRepository {
       return new BackupRepository(target, first);
     }
     const keyCheck = keyCheckIn(target, text);
-    if (keyCheck === null && seals.length > 0)
+    if (keyCheck === null && seals.length > 0 && !mayBePlain)
       throw new BackupProblem(`${address} is not encrypted. Leave the key file out, or use a new target`);
-    const seal = keyCheck === null ? first : seals.find((one) => one.keyCheck === keyCheck);
+    const seal =
+      keyCheck === null ? new BackupSeal(undefined) : seals.find((one) => one.keyCheck === keyCheck);
     if (seal !== undefined) return new BackupRepository(target, seal);
     throw new BackupProblem(
       seals.length === 0

@@ -32,6 +32,15 @@ export const consul: Capability<ConsulSettings> = {
     // The services are on this machine too.
     prepare: async () => ['--consul-check-targets=network,127.0.0.0/8,::1'],
   },
+  managed: {
+    // Agents need it.
+    isOnByDefault: true,
+    variables: ({ addresses, authorityFile, user, secret }) => ({
+      CONSUL_HTTP_ADDR: `https://${addresses('consul')[0]}`,
+      CONSUL_HTTP_TOKEN: `${user}:${secret}`,
+      CONSUL_CACERT: authorityFile,
+    }),
+  },
   dashboard: async () => (await import('./dashboard-calls.ts')).DASHBOARD_PART,
   restore: async (_, site) => site.rewriteMain((await import('./restore-nodes.ts')).handOverNodes(site)),
   async load(settings) {

@@ -2,6 +2,7 @@
 
 import { commandsOf } from '../../cli/client/client-command.ts';
 import type { Capability } from '../../contract/capability.ts';
+import { signingVariables } from '../../contract/managed.ts';
 import type { FileSettings } from './doors/door-config.ts';
 import { configureFiles, FILE_FLAGS } from './flags.ts';
 
@@ -44,6 +45,14 @@ export const files: Capability<FileSettings> = {
         tryIt: ([endpoint]) => `curl -X MKCOL http://${endpoint}/team`,
       },
     ],
+  },
+  managed: {
+    isPermanent: true,
+    variables: (given) => ({
+      ...signingVariables(given, given.settings['s3-region'] || FILE_FLAGS['s3-region'].default),
+      AWS_ENDPOINT_URL_S3: `https://${given.addresses('s3')[0]}`,
+      WEBDAV_URL: `https://${given.addresses('webdav')[0]}`,
+    }),
   },
   dashboard: async (host, settings) =>
     (await import('./dashboard-calls.ts')).dashboardPart(host, settings !== undefined),

@@ -9,7 +9,7 @@ import { LOCAL_TOKEN_PREFIX } from '@synod/client/sign-in.ts';
 import type { Caller } from '@synod/coordination';
 import type { AccessLevel } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { LOCAL_SERVICES } from '../../host/own-calls.ts';
+import { LOCAL_SERVICES, takesTokens } from '../../host/own-calls.ts';
 import type { Tokens } from '../../tokens/tokens.ts';
 import { ETCD_ERRORS } from './calls/error-table.ts';
 import type { EtcdContext } from './calls/etcd-context.ts';
@@ -144,7 +144,9 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
           return;
         }
         identifyCaller(call, (identity) => {
-          const level = accessOf(path, access, context, call.message);
+          const isJoining =
+            identity === ANYBODY && path === OWN_CALL.path && takesTokens(serviceOf(context, call.message));
+          const level = isJoining ? 'anybody' : accessOf(path, access, context, call.message);
           const caller = admitted(context, refusable(path, call), identity, level);
           if (caller !== 'refused') handler(call, caller);
         });
@@ -178,10 +180,12 @@ function localIdentity(
   message: Uint8Array | undefined,
 ): Identity {
   const isLocal =
-    path === OWN_CALL.path
-      ? LOCAL_SERVICES.has(context.tryDecode(message!, OWN_CALL.request.decode)?.service ?? '')
-      : LOCAL_CALLS.has(path);
+    path === OWN_CALL.path ? LOCAL_SERVICES.has(serviceOf(context, message!)) : LOCAL_CALLS.has(path);
   return { caller: () => (isLocal ? context.localTokens.find(token) : undefined) ?? 'invalidAuthToken' };
+}
+
+function serviceOf(context: EtcdContext, message: Uint8Array): string {
+  return context.tryDecode(message, OWN_CALL.request.decode)?.service ?? '';
 }
 
 function refusable(path: string, call: FailingCall): FailingCall {

@@ -10,6 +10,17 @@ export const keys: Capability<object> = {
   clientCertificates: { etcd: 'usual', metrics: 'usual' },
   configure: () => ({ settings: {}, urls: [] }),
   dev: { ports: [] },
+  managed: {
+    isOnByDefault: true,
+    isPermanent: true,
+    variables: ({ addresses, authorityFile, user, secret }) => ({
+      ETCDCTL_ENDPOINTS: addresses()
+        .map((address) => `https://${address}`)
+        .join(),
+      ETCDCTL_CACERT: authorityFile,
+      ETCDCTL_USER: `${user}:${secret}`,
+    }),
+  },
   refuseDirectory: (directory) =>
     existsSync(join(directory, 'member', 'snap'))
       ? `${directory} holds data of etcd, which Synod cannot read. Give another --data-dir; docs/operate/migration-from-etcd.md says how keys are brought over.`

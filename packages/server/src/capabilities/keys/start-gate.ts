@@ -4,7 +4,7 @@
  * serves no client before that either.
  *
  * Without a leader the gate opens after three election timeouts. So a member of a cluster that lost its majority still answers
- * serializable reads and can be backed up.
+ * serializable reads and can be backed up. A managed member whose state does not have authentication yet stays closed (M8).
  */
 import type { CoordinationService, LeaderListener } from '@synod/coordination/service/service-api.ts';
 import { SYSTEM_CLOCK, type Timer, type TimerClock } from '@synod/network/timers/timer-clock.ts';
@@ -15,11 +15,15 @@ import { WaitingStream } from './waiting-stream.ts';
 /** These tell how far a start has come. */
 const ALWAYS_ANSWERED = /^\/(grpc\.health\.v1\.Health\/|etcdserverpb\.Maintenance\/Status$)/;
 
-type Leaders = Pick<CoordinationService, 'hasLeader' | 'addLeaderListener' | 'removeLeaderListener'>;
+type Leaders = Pick<
+  CoordinationService,
+  'hasLeader' | 'authEnabled' | 'addLeaderListener' | 'removeLeaderListener'
+>;
 
 export class StartGate implements LeaderListener {
   private readonly service: Leaders;
   private readonly timeoutMs: number;
+  private readonly isManaged: boolean;
   /** Monotonic. */
   private isOpen = false;
   private waiting: (() => void)[] = [];
@@ -29,9 +33,10 @@ export class StartGate implements LeaderListener {
 
   constructor(
     service: Leaders,
-    options: { readonly electionTimeoutMs: number; readonly clock?: TimerClock },
+    options: { readonly electionTimeoutMs: number; readonly isManaged?: true; readonly clock?: TimerClock },
   ) {
     this.service = service;
+    this.isManaged = options.isManaged === true;
     this.clock = options.clock ?? SYSTEM_CLOCK;
     this.timeoutMs = ELECTION_TIMEOUTS_WITHOUT_LEADER * options.electionTimeoutMs;
     service.addLeaderListener(this);
@@ -57,7 +62,9 @@ export class StartGate implements LeaderListener {
 
   leaderKnown(known: boolean): void {
     this.clock.clear(this.timer);
-    this.timer = known ? undefined : this.clock.setTimeout(() => this.open(), this.timeoutMs);
+    const giveUp = (): void =>
+      this.isManaged && !this.service.authEnabled ? this.leaderKnown(false) : this.open();
+    this.timer = known ? undefined : this.clock.setTimeout(giveUp, this.timeoutMs);
     this.timer?.unref();
   }
 

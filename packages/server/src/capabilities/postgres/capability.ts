@@ -28,6 +28,27 @@ export const postgres: Capability<PostgresSettings> = {
     prepare: async (options, endpoints) =>
       (await import('./commands/prepare-dev.ts')).prepareDev(options, endpoints),
   },
+  managed: {
+    isPermanent: true,
+    flags: (secretFile) => ({ 'postgres-password-file': secretFile }),
+    equip: async (settings) => (await import('./commands/install.ts')).equip(settings),
+    variables({ addresses, authorityFile, user, secret, rootSecret }) {
+      const urls = addresses('postgres').map((address) => new URL(`postgres://${address}`));
+      const [role, password] = rootSecret === undefined ? [user, secret] : ['postgres', rootSecret];
+      return {
+        PGHOST: urls.map(({ hostname }) => hostname.replace(/[[\]]/g, '')).join(),
+        PGPORT: urls.map(({ port }) => port).join(),
+        PGUSER: role,
+        PGPASSWORD: password,
+        PGDATABASE: role,
+        PGSSLMODE: 'verify-full',
+        PGSSLROOTCERT: authorityFile,
+        PGCONNECT_TIMEOUT: '20',
+        // Most drivers take only one host in a URL.
+        DATABASE_URL: `postgres://${encodeURIComponent(role)}:${password}@${urls[0]?.host}/${encodeURIComponent(role)}?sslmode=verify-full`,
+      };
+    },
+  },
   dashboard: async (host, settings) =>
     settings === undefined ? {} : (await import('./dashboard-calls.ts')).dashboardPart(host),
   restore: async (parts, site) => (await import('./backup/restore-archive.ts')).restoreArchive(parts, site),

@@ -2,6 +2,7 @@
 
 import { commandsOf } from '../../cli/client/client-command.ts';
 import type { Capability } from '../../contract/capability.ts';
+import { signingVariables } from '../../contract/managed.ts';
 import { configureQueues, QUEUE_FLAGS } from './flags.ts';
 import type { SqsSettings } from './model/settings.ts';
 
@@ -55,6 +56,13 @@ export const queues: Capability<SqsSettings> = {
         tryIt: ([endpoint]) => `curl -d 'Action=CreateQueue&QueueName=mail' http://${endpoint}`,
       },
     ],
+  },
+  managed: {
+    variables: (given) => ({
+      ...signingVariables(given, given.settings['sqs-region'] || QUEUE_FLAGS['sqs-region'].default),
+      AWS_ENDPOINT_URL_SQS: `https://${given.addresses('queues')[0]}`,
+      AWS_ENDPOINT_URL_SNS: `https://${given.addresses('queues')[0]}`,
+    }),
   },
   dashboard: async (host) => (await import('./dashboard-calls.ts')).dashboardPart(host),
   simulated: async () => (await import('./simulated.ts')).startSimulated,

@@ -19,6 +19,10 @@ export const zookeeper: Capability<ZooKeeperSettings> = {
       },
     ],
   },
+  managed: {
+    flags: () => ({ 'zookeeper-require-auth': 'true' }),
+    variables: ({ addresses }) => ({ ZOOKEEPER_HOSTS: addresses('zookeeper').join() }),
+  },
   dashboard: async (_, settings) => (await import('./dashboard-calls.ts')).dashboardPart(settings),
   async load(settings) {
     const { ZooKeeper } = await import('./zookeeper.ts');

@@ -58,7 +58,7 @@ const OTHER_VARIABLES = new Set(['ETCDCTL_API', 'ETCDCTL_WATCH_KEY', 'ETCDCTL_WA
 export interface EnvironmentReading {
   readonly given: ReadonlyMap<string, string | number | boolean>;
   readonly warnings: readonly string[];
-  /** A variable whose flag is on the command line too, which is an error as in etcdctl. */
+  /** A variable whose flag is on the command line too, which is an error as in etcdctl. Over a file of credentials, the flag wins. */
   readonly conflict: string | undefined;
 }
 
@@ -79,8 +79,8 @@ export function readEnvironment(
     const flag = names.get(variable);
     if (flag === undefined) {
       if (!OTHER_VARIABLES.has(variable)) warnings.push(`unrecognized environment variable ${variable}`);
-    } else if (onCommandLine.has(flag)) conflict ??= variable;
-    else given.set(flag, readValue(flag, flags[flag]!, text));
+    } else if (!onCommandLine.has(flag)) given.set(flag, readValue(flag, flags[flag]!, text));
+    else if (environment['SYNOD_CACERT'] === undefined) conflict ??= variable;
   }
   return { given, warnings, conflict };
 }

@@ -26,9 +26,14 @@ const TOKEN_HEADER = 'synod-token';
 
 interface SignIn {
   readonly name: string;
-  readonly passwordHash: string;
+  /** Whether the password or the login key is still valid. */
+  readonly holds: (auth: AuthState) => boolean;
   readonly beganMs: number;
   usedMs: number;
+}
+
+function hasHash(name: string, passwordHash: string | undefined): SignIn['holds'] {
+  return (auth) => auth.user(name)?.passwordHash === passwordHash;
 }
 
 export class SignIns {
@@ -63,7 +68,9 @@ export class SignIns {
     const source = hash('sha256', `${address} ${name}`);
     this.forgetExpired();
     this.admitTry(source);
-    if (!(await this.matches(password, passwordHash)) || passwordHash === undefined) {
+    const isLoginSecret = (): boolean => this.host.passwords.isLoginSecret(name, password);
+    const hasKey = isLoginSecret();
+    if (!hasKey && (!(await this.matches(password, passwordHash)) || passwordHash === undefined)) {
       this.host.log.warn('a sign-in to the dashboard failed', { 'remote-addr': address });
       throw new PageRefusal(403, 'The name or the password is wrong.');
     }
@@ -71,7 +78,8 @@ export class SignIns {
     const own = [...this.open].filter(([, signIn]) => signIn.name === name);
     if (own.length >= SIGN_INS_PER_USER_MAX) this.open.delete(own[0]![0]);
     const token = randomBytes(32).toString('base64url');
-    this.open.set(token, { name, passwordHash, beganMs: this.nowMs(), usedMs: this.nowMs() });
+    const holds = hasKey ? isLoginSecret : hasHash(name, passwordHash);
+    this.open.set(token, { name, holds, beganMs: this.nowMs(), usedMs: this.nowMs() });
     return token;
   }
 
@@ -99,7 +107,7 @@ export class SignIns {
   private userOf(token: string, auth: AuthState): string | undefined {
     const signIn = this.open.get(token);
     if (signIn === undefined || this.hasExpired(signIn)) return undefined;
-    if (auth.user(signIn.name)?.passwordHash !== signIn.passwordHash) return undefined;
+    if (!signIn.holds(auth)) return undefined;
     signIn.usedMs = this.nowMs();
     return signIn.name;
   }

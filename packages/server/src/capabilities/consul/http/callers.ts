@@ -71,7 +71,11 @@ export class CallerFinder {
     const name = token.slice(0, colon);
     const facts = await this.accounts(linearizable);
     const authRevision = facts.revision;
-    const matches = await this.parts.passwords.verify(token.slice(colon + 1), facts.user(name)?.passwordHash);
+    const matches = await this.parts.passwords.verify(
+      token.slice(colon + 1),
+      facts.user(name)?.passwordHash,
+      name,
+    );
     if (matches === undefined) throw new ConsulError(429, 'too many passwords wait to be compared');
     return matches ? { kind: 'user', name, authRevision } : undefined;
   }

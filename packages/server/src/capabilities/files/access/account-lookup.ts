@@ -65,7 +65,7 @@ export class AccountLookup {
     { name, password }: { readonly name: string; readonly password: string },
   ): Promise<FileAccount> {
     const account = accountOf(auth, name, undefined);
-    const matches = await this.host.passwords.verify(password, auth.user(name)?.passwordHash);
+    const matches = await this.host.passwords.verify(password, auth.user(name)?.passwordHash, name);
     if (matches === undefined) return UNAVAILABLE;
     return matches ? account : UNKNOWN;
   }

@@ -61,12 +61,17 @@ export class Authentication {
   private comparePassword(facts: AuthKnown['facts']): void {
     const { context, passwords } = this.parts;
     const { revision } = facts;
-    const account = facts.user(this.request.name);
-    if (account !== undefined && account.passwordHash === undefined) {
+    const { name, password } = this.request;
+    const account = facts.user(name);
+    if (
+      account !== undefined &&
+      account.passwordHash === undefined &&
+      !passwords.isLoginSecret(name, password)
+    ) {
       context.fail(this.call, 'userHasNoPassword');
       return;
     }
-    void passwords.verify(this.request.password, account?.passwordHash).then((matches) => {
+    void passwords.verify(password, account?.passwordHash, name).then((matches) => {
       if (matches === undefined) context.fail(this.call, 'tooManyRequests');
       else if (matches) this.issueToken(revision);
       else context.fail(this.call, 'authenticationFailed');

@@ -15,7 +15,7 @@ export async function prepareDev(
   endpoints: readonly string[],
 ): Promise<string[]> {
   if (postgresBin === BUNDLED || (postgresBin === undefined && !(await isInstalledFor(dataDir))))
-    installBundle();
+    await installBundle();
   const file = devPasswordFile(dataDir);
   makeDirectory(dataDir);
   if (!existsSync(file)) writeWhole(file, `${randomBytes(12).toString('hex')}\n`);

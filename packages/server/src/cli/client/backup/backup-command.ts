@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { BackupProblem } from '../../../backup/backup-problem.ts';
-import type { BackupSummary } from '../../../backup/repository/manifest.ts';
+import type { BackupManifest, BackupSummary } from '../../../backup/repository/manifest.ts';
+import { listBackups } from '../../../backup/repository/prune.ts';
 import { BackupRepository } from '../../../backup/repository/repository.ts';
 import { openTarget } from '../../../backup/targets/open-target.ts';
 import { passphrasesIn } from '../../../config/passphrase-file.ts';
@@ -49,7 +50,25 @@ export async function withRepository(
   }
 }
 
-function progressOn(terminal: Terminal): ShowProgress {
+/** The backup whose id begins so, or the newest. @throws BackupProblem */
+export async function backupToRestore(
+  repository: BackupRepository,
+  given: string,
+  terminal: Pick<Terminal, 'error'>,
+): Promise<BackupManifest> {
+  const manifest = await repository.manifest(await repository.find(given));
+  if (given !== '') return manifest;
+  const { id, gaps, clusterId } = manifest;
+  if (gaps.length > 0)
+    throw new BackupProblem(
+      `the newest backup lacks ${gaps.join('; ')}. Choose it with --backup ${id}, or an older one from \`synod backup list\``,
+    );
+  if ((await listBackups(repository)).backups.some((other) => other.clusterId !== clusterId))
+    terminal.error(`Warning: the target has backups of several clusters. The newest is of ${clusterId}.\n`);
+  return manifest;
+}
+
+export function progressOn(terminal: Pick<Terminal, 'error' | 'progress'>): ShowProgress {
   const isWatched = process.stderr.isTTY === true;
   let shownMs = performance.now();
   return (share, detail) => {
@@ -62,7 +81,10 @@ function progressOn(terminal: Terminal): ShowProgress {
 }
 
 /** Warns of what a backup may lack. */
-export function warnOfGaps(terminal: Terminal, { gaps, withoutQuorum, member }: BackupSummary): void {
+export function warnOfGaps(
+  terminal: Pick<Terminal, 'error'>,
+  { gaps, withoutQuorum, member }: BackupSummary,
+): void {
   for (const gap of gaps) terminal.error(`Warning: the backup lacks ${gap}.\n`);
   if (withoutQuorum.length > 0)
     terminal.error(

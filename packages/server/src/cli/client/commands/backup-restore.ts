@@ -1,10 +1,8 @@
 /** `synod backup restore`: creates the data directory of a new cluster's member from a backup. Needs no server. */
 
-import { BackupProblem } from '../../../backup/backup-problem.ts';
 import { summaryOf } from '../../../backup/repository/manifest.ts';
-import { listBackups } from '../../../backup/repository/prune.ts';
 import { restoreCluster } from '../../../member/restore-cluster.ts';
-import { KEY_FLAG, warnOfGaps, withRepository } from '../backup/backup-command.ts';
+import { backupToRestore, KEY_FLAG, warnOfGaps, withRepository } from '../backup/backup-command.ts';
 import { RESTORE_FLAGS, restoredMemberOf } from '../backup/restore-flags.ts';
 import { clientCommand } from '../client-command.ts';
 import { booleanFlag } from '../flags.ts';
@@ -33,25 +31,13 @@ start the members with the same flags, and with those of the capabilities that t
     withRepository(context, {}, async (repository, progress) => {
       const { flags, terminal } = context;
       const member = restoredMemberOf(flags);
-      const manifest = await repository.manifest(await repository.find(flags.backup));
-      const { id } = manifest;
-      if (flags.backup === '' && manifest.gaps.length > 0)
-        throw new BackupProblem(
-          `the newest backup lacks ${manifest.gaps.join('; ')}. Choose it with --backup ${id}, or an older one from \`synod backup list\``,
-        );
-      if (
-        flags.backup === '' &&
-        (await listBackups(repository)).backups.some((other) => other.clusterId !== manifest.clusterId)
-      )
-        terminal.error(
-          `Warning: the target has backups of several clusters. The newest is of ${manifest.clusterId}.\n`,
-        );
+      const manifest = await backupToRestore(repository, flags.backup, terminal);
       const { interrupted } = terminal;
       const { revision } = await restoreCluster({ ...member, repository, manifest, progress, interrupted });
       warnOfGaps(terminal, manifest);
       const { dataDirectory } = member;
       return report(context, { backup: summaryOf(manifest), dataDirectory, revision }, [
-        `Restored backup ${id} into ${dataDirectory}, at revision ${revision}`,
+        `Restored backup ${manifest.id} into ${dataDirectory}, at revision ${revision}`,
         `It has ${manifest.parts.map(({ name }) => name).join(', ')}`,
       ]);
     }),

@@ -1,0 +1,79 @@
+/** Calls of a managed cluster, and the wait until its members have taken a change. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { CallFailure } from '@synod/client/call-failure.ts';
+import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import type { CLUSTER_ACTIONS } from '../../managed/cluster-calls.ts';
+import { QUESTION_TIMEOUT_MS, TRIAL_TIMEOUT_MS } from '../../managed/limits.ts';
+import type { CommandContext } from '../client/client-command.ts';
+import { CommandFailure } from '../client/command-failure.ts';
+import { checkFormat, type OwnContext, report } from '../client/own-commands.ts';
+import { EXIT_FAILED } from '../process/exit-codes.ts';
+
+type Actions = typeof CLUSTER_ACTIONS;
+type Context = OwnContext & Pick<CommandContext, 'terminal'>;
+
+const POLL_MS = 300;
+/** How long to wait for the next member. */
+const STANDSTILL_MS_MAX = 90_000;
+
+export async function callCluster<Action extends keyof Actions>(
+  context: OwnContext,
+  action: Action,
+  input: object = {},
+): Promise<Awaited<ReturnType<Actions[Action]>>> {
+  checkFormat(context);
+  const isRepeatable = action === 'show' || action === 'listTokens';
+  const request = { service: 'cluster', action, input: JSON.stringify(input) };
+  try {
+    const waitMs = isRepeatable ? QUESTION_TIMEOUT_MS : TRIAL_TIMEOUT_MS;
+    return JSON.parse((await context.client.call({ ...OWN_CALL, isRepeatable }, request, { waitMs })).output);
+  } catch (error) {
+    if (!(error instanceof CallFailure && error.status.code === STATUS.unimplemented)) throw error;
+    throw new CommandFailure(
+      EXIT_FAILED,
+      'this command needs a cluster that `synod init` made. Members of `synod start` take flags instead: see docs/operate/cluster.md',
+    );
+  }
+}
+
+/** Makes a change, and waits until the members that run have taken it. @returns the exit code */
+export async function changeCluster(
+  context: Context,
+  action: 'set' | 'unset' | 'enable' | 'disable' | 'rotateAuthority' | 'retireAuthority',
+  input: object,
+  done: string,
+): Promise<number> {
+  const { terminal } = context;
+  const { members: before } = await callCluster(context, 'show');
+  const { version } = await callCluster(context, action, input);
+  const waiting = new Map(
+    before.filter(({ standing }) => standing !== undefined).map(({ id, name }) => [id, name || id]),
+  );
+  for (const { id, name } of before)
+    if (!waiting.has(id))
+      terminal.error(`Warning: ${name || id} does not answer. It takes the change when it is back.\n`);
+  for (let progressMs = performance.now(); waiting.size > 0; ) {
+    if (performance.now() - progressMs > STANDSTILL_MS_MAX)
+      throw new CommandFailure(
+        EXIT_FAILED,
+        `the change is stored, but is not in force at ${[...waiting.values()].join(', ')}. A member restarts only when the others can do without it: see \`synod health\``,
+      );
+    await delay(POLL_MS);
+    // The only endpoint may be the member that restarts.
+    const { members } = await callCluster(context, 'show').catch(() => ({ members: [] }));
+    for (const { id, name, standing } of members) {
+      if (standing === undefined || standing.version < version || standing.isRestarting) continue;
+      if (standing.failure !== undefined)
+        throw new CommandFailure(
+          EXIT_FAILED,
+          `${name} cannot start with the change, and keeps its former settings. Correct it, or take it back: ${standing.failure}`,
+        );
+      if (standing.isBehind || !waiting.delete(id)) continue;
+      progressMs = performance.now();
+      terminal.error(`${name} has taken the change.\n`);
+      for (const conflict of standing.conflicts) terminal.error(`Warning: ${name}: ${conflict}\n`);
+    }
+  }
+  return report(context, { version }, [done]);
+}

@@ -1,0 +1,119 @@
+/** `synod config`, `enable`, `disable` and `authority`: what all members of a managed cluster share. */
+import { clientCommand } from '../client/client-command.ts';
+import { badArguments } from '../client/command-failure.ts';
+import { columns, firstWord, type OwnContext, report } from '../client/own-commands.ts';
+import { callCluster, changeCluster } from './cluster-call.ts';
+
+const NO_WORDS = { min: 0, max: 0 };
+const RESTARTS = 'The members restart within their processes, one at a time. The command waits for them.';
+
+export const configList = clientCommand({
+  usage: '',
+  description: 'A setting that is not listed has the default of `synod start --help`.',
+  flags: {},
+  examples: ['synod config list'],
+  async run(context) {
+    firstWord(context, 'no argument', NO_WORDS);
+    const { settings, members } = await callCluster(context, 'show');
+    for (const { name, standing } of members)
+      for (const conflict of standing?.conflicts ?? [])
+        context.terminal.error(`Warning: ${name}: ${conflict}\n`);
+    return report(context, settings, columns(context, ['Setting', 'Value'], Object.entries(settings).sort()));
+  },
+});
+
+export const configSet = clientCommand({
+  usage: '<name> <value> | <name>=<value>...',
+  description: `A setting has the name of a flag of \`synod start\`. ${RESTARTS}`,
+  flags: {},
+  examples: [
+    'synod config set quota-backend-bytes 8589934592',
+    'synod config set backup-target=/mnt/backups backup-interval=6h',
+  ],
+  run(context) {
+    const { words } = context;
+    const settings = words.length === 2 && !words[0]!.includes('=') ? [words.join('=')] : words;
+    if (settings.length === 0 || !settings.every((pair) => pair.includes('=')))
+      throw badArguments('this command needs a name and a value, or several NAME=VALUE');
+    return changeCluster(context, 'set', { settings }, 'The setting is changed');
+  },
+});
+
+export const configUnset = clientCommand({
+  usage: '<name>...',
+  description: RESTARTS,
+  flags: {},
+  examples: ['synod config unset backup-interval'],
+  run: (context) =>
+    changeCluster(context, 'unset', namesIn(context, 'a setting'), 'The setting has its default'),
+});
+
+export const enable = switchCommand('enable', 'on');
+export const disable = switchCommand('disable', 'off');
+
+export const authorityList = clientCommand({
+  usage: '',
+  description: '',
+  flags: {},
+  examples: ['synod authority list'],
+  async run(context) {
+    firstWord(context, 'no argument', NO_WORDS);
+    const { authorities } = await callCluster(context, 'show');
+    const rows = authorities.map(({ pin, expires }, at) => [
+      pin,
+      expires,
+      at === 0 ? 'signs' : 'still trusted',
+    ]);
+    return report(context, { authorities }, columns(context, ['SHA-256', 'Expires', 'State'], rows));
+  },
+});
+
+export const authorityRotate = clientCommand({
+  usage: '',
+  description:
+    'Makes new authorities for clients and for members. No member restarts, and all clients keep working.',
+  flags: {},
+  examples: ['synod authority rotate'],
+  run(context) {
+    firstWord(context, 'no argument', NO_WORDS);
+    return changeCluster(
+      context,
+      'rotateAuthority',
+      {},
+      'The new authority signs. Give the applications new credentials, and then run `synod authority retire`',
+    );
+  },
+});
+
+export const authorityRetire = clientCommand({
+  usage: '',
+  description:
+    'Client certificates and tokens from before the last rotation stop working. All members must run.',
+  flags: {},
+  examples: ['synod authority retire'],
+  run(context) {
+    firstWord(context, 'no argument', NO_WORDS);
+    return changeCluster(context, 'retireAuthority', {}, 'The members trust only the newest authority');
+  },
+});
+
+function switchCommand(action: 'enable' | 'disable', state: string) {
+  return clientCommand({
+    usage: '<capability>...',
+    description: RESTARTS,
+    flags: {},
+    examples: [`synod ${action} queues`],
+    run: (context) =>
+      changeCluster(
+        context,
+        action,
+        namesIn(context, 'a capability'),
+        `It is ${state}. Source admin.env again for its variables`,
+      ),
+  });
+}
+
+function namesIn(context: OwnContext, what: string): { names: string[] } {
+  firstWord(context, `the name of ${what}`, { max: Number.POSITIVE_INFINITY });
+  return { names: context.words.join().match(/[^,]+/g) ?? [''] };
+}

@@ -1,0 +1,131 @@
+/** Makes the data directory of a managed member: by founding, restoring or joining a cluster. Every check comes before the first write. */
+import { randomBytes, randomUUID } from 'node:crypto';
+import { accessSync, constants, existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { SHIPPED_MODULES } from '@synod/coordination';
+import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
+import { hostOf } from '@synod/network/sockets/socket-url.ts';
+import { CAPABILITIES } from '../../capabilities/list.ts';
+import { passphrasesIn } from '../../config/passphrase-file.ts';
+import { Values } from '../../config/values.ts';
+import { refuse } from '../../flags/config-problem.ts';
+import type { MemberConfig } from '../../host/member-config.ts';
+import { JoinRefusal, newTokenAdvice, parseJoinToken } from '../../joining/join-token.ts';
+import { callWithToken } from '../../joining/token-call.ts';
+import { newAuthority } from '../../managed/authority.ts';
+import { checkSetting, FIRST_SETTINGS, SETTING_NAMES, switched } from '../../managed/cluster-settings.ts';
+import type { JoinOffer, JoinWelcome } from '../../managed/join-calls.ts';
+import { equipMachine, isLoopbackHost, managedConfig } from '../../managed/managed-config.ts';
+import { MemberHome } from '../../managed/member-home.ts';
+import { hasIdentityFile } from '../../member/identity-file.ts';
+import { tryAddresses } from '../../member/take-places.ts';
+import { takeDirectories } from '../../member/taken-directories.ts';
+import type { ManagedLine } from './managed-line.ts';
+import { addressTowards, placeOf } from './member-place.ts';
+
+export async function foundCluster(line: ManagedLine): Promise<MemberHome> {
+  const { options, directory } = line;
+  checkDirectory(directory);
+  const isRestored = options['restore'] !== undefined;
+  for (const name of ['backup', 'cluster-key'])
+    if (!isRestored && name in options) refuse(`--${name} needs --restore`);
+  const given = passphrasesIn({ text: options['cluster-key'] ?? '', origin: '--cluster-key' }, line.sources);
+  const passphrases = given.length > 0 ? given : [newPassphrase()];
+  const home = new MemberHome(directory, passphrases, {
+    ...placeOf(line),
+    consensus: new Values(line.flags).choice('consensus', ['raft', 'paxos']),
+    firstStart: { 'initial-cluster-token': randomUUID() },
+    restoredFrom: options['restore'],
+    ownFlags: [],
+    setup: {
+      version: 1,
+      settings: settingsOf(line, FIRST_SETTINGS),
+      clients: newAuthority(passphrases),
+      members: newAuthority(passphrases),
+    },
+  });
+  const config = await checkMachine(home, line);
+  if (isRestored) {
+    const { restoreSetup } = await import('./restore-setup.ts');
+    const setup = await restoreSetup(line, config, { fresh: home.record.setup, passphrases: given });
+    home.record = { ...home.record, setup: { ...setup, settings: settingsOf(line, setup.settings) } };
+  }
+  return created(home);
+}
+
+export async function joinCluster(line: ManagedLine): Promise<MemberHome> {
+  const { directory } = line;
+  checkDirectory(directory);
+  if (line.token === undefined)
+    refuse(
+      `there is no member in ${directory}, so it needs a token. ${newTokenAdvice('voter')} If a member was there, mount its disk.`,
+    );
+  const token = parseJoinToken(line.token, 'voter');
+  const { consensus, setup, clusterVersion } = (await callWithToken(token, 'join', 'show', {}))
+    .output as JoinOffer;
+  if (clusterVersion > SHIPPED_MODULES.version)
+    throw new JoinRefusal('the cluster runs a newer release of Synod. Install that release on this machine.');
+  const place = placeOf(line, await addressTowards(token.endpoints[0]!));
+  if (isLoopbackHost(place.address) && !token.endpoints.some((url) => isLoopbackHost(hostOf(url))))
+    refuse(`the other members cannot reach ${place.address}. Give this machine’s address with --address.`);
+  const record = { ...place, consensus, setup, pin: token.pin, firstStart: {}, ownFlags: [] };
+  const { advertisePeerUrls } = await checkMachine(
+    new MemberHome(directory, [newPassphrase()], record),
+    line,
+  );
+  const request = { name: place.name, peerUrls: advertisePeerUrls.join() };
+  const welcome = (await callWithToken(token, 'join', 'enter', request)).output as JoinWelcome;
+  const firstStart = { 'initial-cluster-state': 'existing', 'initial-cluster': welcome.members };
+  return created(
+    new MemberHome(directory, welcome.passphrases, { ...record, setup: welcome.setup, firstStart }),
+  );
+}
+
+/** `base`, and over it what the line of `synod init` says. @throws ConfigFailure */
+export function settingsOf({ options, flags }: ManagedLine, base: ClusterSettings): ClusterSettings {
+  const given = [...Object.entries(options), ...[...flags].map(([name, { text }]) => [name, text] as const)];
+  const shared = given.filter(([name]) => SETTING_NAMES.includes(name));
+  for (const [name, text] of shared) checkSetting(name, text);
+  return switched({ ...base, ...Object.fromEntries(shared) }, options['with']?.match(/[^\s,]+/g) ?? [], true);
+}
+
+function checkDirectory(directory: string): void {
+  if (hasIdentityFile(directory))
+    refuse(
+      `${directory} has a member of \`synod start\`. Start it with that command and its flags, or give another --data-dir.`,
+    );
+  const foreign = CAPABILITIES.map(({ refuseDirectory }) => refuseDirectory?.(directory)).find(Boolean);
+  if (foreign !== undefined) refuse(foreign);
+  let existing = directory;
+  while (!existsSync(existing)) existing = dirname(existing);
+  try {
+    accessSync(`${existing}/.`, constants.W_OK);
+  } catch {
+    refuse(`${existing} is not a directory that this user may write to. Give another --data-dir.`);
+  }
+}
+
+async function checkMachine(home: MemberHome, line: ManagedLine): Promise<MemberConfig> {
+  const config = managedConfig(home, home.record.setup.settings, line);
+  await tryAddresses(config.listenPeerUrls, [
+    ...config.listenClientUrls,
+    ...(config.listenExtraUrls ?? []),
+  ]).catch(({ message }: Error) => refuse(`${message} --base-port moves all ports of a member.`));
+  await equipMachine(config);
+  return config;
+}
+
+function created(home: MemberHome): MemberHome {
+  const lock = takeDirectories({ dataDirectory: home.directory });
+  try {
+    if (existsSync(home.files.record)) refuse(`another command has just made a member in ${home.directory}`);
+    home.create();
+    return home;
+  } finally {
+    lock.release();
+  }
+}
+
+function newPassphrase(): string {
+  return randomBytes(32).toString('hex');
+}

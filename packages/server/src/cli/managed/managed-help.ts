@@ -1,0 +1,68 @@
+/** The options of `synod init` and `synod join`, and their place in the help. main.ts runs both itself. */
+import type { Command } from 'commander';
+import { CAPABILITIES } from '../../capabilities/list.ts';
+import { usualDirectory } from '../../flags/home-path.ts';
+import { CERTIFICATE_SETTINGS } from '../../managed/cluster-settings.ts';
+
+const PLACE_OPTIONS = {
+  address: ['host', 'how other machines reach this one (default: its IP address)'],
+  'base-port': ['port', 'the first of its ten ports (default: 2379)'],
+  'data-dir': ['directory', `(default: ${usualDirectory('data')})`],
+  name: ['name', 'of this member (default: from its address)'],
+};
+
+export const MANAGED_OPTIONS = {
+  init: {
+    with: [
+      'capabilities',
+      `also serve these: ${CAPABILITIES.filter(({ managed }) => !managed?.isOnByDefault).map(({ name }) => name)}`,
+    ],
+    ...PLACE_OPTIONS,
+    consensus: ['protocol', 'raft or paxos (default: raft)'],
+    ...Object.fromEntries(
+      Object.entries(CERTIFICATE_SETTINGS).map(([name, { kind, help }]) => [name, [kind, help]]),
+    ),
+    restore: ['target', 'begin with the data of a backup in this directory or s3:// address'],
+    backup: ['id', 'the backup to restore (default: the newest)'],
+    'cluster-key': ['file', 'for --restore: the cluster.key of the lost cluster'],
+  },
+  join: PLACE_OPTIONS,
+};
+
+export type ManagedCommand = keyof typeof MANAGED_OPTIONS;
+
+const HELP_END = `
+The same command starts the member again, and \`synod service install\` lets systemd do that.
+Flags of \`synod start\` work too. See docs/operate/cluster.md.
+
+Exit codes: 0 stopped on request, 1 refused or could not go on, 2 invalid command line.
+`;
+
+export function addManagedCommands(program: Command): void {
+  const commands = {
+    init: program.command('init').description('found a secure cluster, and run its first member'),
+    join: program
+      .command('join')
+      .description('add this machine to a cluster of synod init, and run its member')
+      .argument('[token]', 'from `synod token create`, or in SYNOD_TOKEN; only for the first start'),
+  };
+  for (const name of ['init', 'join'] as const) {
+    for (const [option, [value, help]] of Object.entries(MANAGED_OPTIONS[name]))
+      commands[name].option(`--${option} <${value}>`, help);
+    commands[name]
+      .addHelpText('after', HELP_END)
+      .action(() => program.error(`error: ${name} must be the first word`));
+  }
+  program
+    .command('service')
+    .description('let systemd run the member or the agent of this machine')
+    .command('install')
+    .description('write a unit for a directory that synod init, join or agent has made')
+    .argument('[flags...]', 'after --: further flags for the member or the agent')
+    .option('--data-dir <directory>', 'default: the usual one of a member, or else of an agent')
+    .option('--unit-dir <directory>', 'where to write the unit', '/etc/systemd/system')
+    .option('--print', 'print the unit instead')
+    .action(async (flags: string[], options) => {
+      process.exitCode = (await import('./service-unit.ts')).installService(flags, options);
+    });
+}

@@ -1,0 +1,69 @@
+/** Reads the command lines of `synod init` and `synod join`: their own options, and any flag of `synod start`. */
+import { resolve } from 'node:path';
+import { closestWord } from '../../config/closest-word.ts';
+import { type ConfigSources, givenConfig } from '../../config/config-sources.ts';
+import { flagNamed, isBoolean } from '../../config/flags.ts';
+import { closestFlag } from '../../config/given-flags.ts';
+import { refuse } from '../../flags/config-problem.ts';
+import { pathWithHome, usualDirectory } from '../../flags/home-path.ts';
+import type { ManagedStart } from '../../managed/managed-config.ts';
+import { MANAGED_OPTIONS, type ManagedCommand } from './managed-help.ts';
+
+export interface ManagedLine extends ManagedStart {
+  readonly options: Readonly<Record<string, string>>;
+  readonly token: string | undefined;
+  /** Absolute. */
+  readonly directory: string;
+}
+
+/** @throws ConfigFailure */
+export function readManagedLine(
+  command: ManagedCommand,
+  sources: ConfigSources,
+  warn: (message: string) => void,
+): ManagedLine {
+  const options: Record<string, string> = {};
+  const startFlags: string[] = [];
+  const words: string[] = [];
+  const rest = [...sources.arguments];
+  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
+    const [, name, inline] = /^--?([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
+    if (name === undefined) {
+      words.push(word);
+      continue;
+    }
+    const flag = flagNamed(name);
+    if (flag === undefined) refuseUnlessOption(command, name);
+    const value =
+      inline ??
+      (flag !== undefined && isBoolean(flag) ? 'true' : rest.shift()) ??
+      refuse(`flag needs an argument: --${name}`);
+    if (flag !== undefined) startFlags.push(`--${name}=${value}`);
+    else options[name] = name === 'with' && name in options ? `${options[name]},${value}` : value;
+  }
+  if (command === 'init' && words.length > 0)
+    refuse(
+      'synod init takes only flags. Separate capabilities by commas without spaces, and give a token to `synod join`.',
+    );
+  const { flags } = givenConfig({ ...sources, arguments: startFlags }, warn);
+  const directory = resolve(pathWithHome(flags.get('data-dir')?.text || usualDirectory('data')));
+  return {
+    options,
+    token: words.join('') || sources.environment['SYNOD_TOKEN'] || undefined,
+    flags,
+    sources,
+    directory,
+  };
+}
+
+function refuseUnlessOption(command: ManagedCommand, name: string): void {
+  if (Object.hasOwn(MANAGED_OPTIONS[command], name)) return;
+  if (Object.hasOwn(MANAGED_OPTIONS.init, name))
+    refuse(
+      `--${name} is an option of synod init. A member that joins gets data and settings from its cluster.`,
+    );
+  const close = closestWord(name, Object.keys(MANAGED_OPTIONS[command])) ?? closestFlag(name);
+  refuse(
+    `unknown flag --${name}.${close === undefined ? '' : ` Did you mean --${close}?`} See 'synod ${command} --help'.`,
+  );
+}

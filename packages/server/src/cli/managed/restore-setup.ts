@@ -1,0 +1,60 @@
+/** `synod init --restore`: fills the data directory from a backup, and finds the setup that the new cluster goes on with. */
+import { type ClusterSetup, setupIn } from '@synod/coordination/setup/setup-module.ts';
+import { BackupRepository } from '../../backup/repository/repository.ts';
+import { openTarget } from '../../backup/targets/open-target.ts';
+import { passphrasesIn } from '../../config/passphrase-file.ts';
+import { Values } from '../../config/values.ts';
+import type { MemberConfig } from '../../host/member-config.ts';
+import { canOpen } from '../../managed/authority.ts';
+import { switched } from '../../managed/cluster-settings.ts';
+import { restoreCluster } from '../../member/restore-cluster.ts';
+import { openBackend } from '../../member/storage.ts';
+import { backupToRestore, progressOn, warnOfGaps } from '../client/backup/backup-command.ts';
+import type { ManagedLine } from './managed-line.ts';
+
+/** Clients may have seen revisions from after the backup. None of those is used again. */
+const REVISION_CHANGE = { bump: 1_000_000_000, marksCompacted: true };
+
+/** `fresh` stands in for what the backup lacks, or the passphrases cannot open. @throws BackupProblem, ConfigFailure, StartFailure */
+export async function restoreSetup(
+  { options, flags, sources }: ManagedLine,
+  { dataDirectory, journalDirectory, protocol, clusterId, founders }: MemberConfig,
+  { fresh, passphrases }: { readonly fresh: ClusterSetup; readonly passphrases: readonly string[] },
+): Promise<ClusterSetup> {
+  const terminal = {
+    error: (text: string) => void process.stderr.write(text),
+    progress: (text: string) => void process.stderr.write(`${text}\r`),
+  };
+  const keys = [...passphrases, ...passphrasesIn(new Values(flags).of('backup-key-file'), sources)];
+  const repository = await BackupRepository.open(openTarget(options['restore']!, sources.environment), keys, {
+    mayBePlain: true,
+  });
+  const manifest = await backupToRestore(repository, options['backup'] ?? '', terminal);
+  const interruption = new AbortController();
+  const interrupt = (): void => interruption.abort();
+  process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
+  await restoreCluster({
+    ...{ dataDirectory, journalDirectory, protocol, repository, manifest },
+    cluster: { clusterId, founders, self: founders[0]! },
+    change: REVISION_CHANGE,
+    progress: progressOn(terminal),
+    interrupted: interruption.signal,
+  });
+  process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+  warnOfGaps(terminal, manifest);
+  terminal.error(`Restored backup ${manifest.id}.\n`);
+  const backend = openBackend({ directory: dataDirectory }, () => {});
+  const stored = setupIn(backend);
+  await backend.close();
+  const isOpened = stored !== undefined && canOpen(stored.clients, passphrases);
+  if (stored !== undefined && !isOpened)
+    terminal.error(
+      'Warning: without the lost cluster’s key in --cluster-key, its authorities and access keys cannot be used. All applications and agents need new credentials.\n',
+    );
+  const withData = manifest.parts.slice(1).flatMap(({ capability }) => capability ?? []);
+  return {
+    ...(isOpened ? stored : fresh),
+    version: (stored?.version ?? 0) + 1,
+    settings: stored?.settings ?? switched(fresh.settings, withData, true),
+  };
+}

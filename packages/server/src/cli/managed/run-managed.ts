@@ -1,0 +1,156 @@
+/** `synod init` and `synod join`: make a managed member's directory at the first start, and run the member. */
+import { resolve } from 'node:path';
+import { MEMBER_CALLER } from '@synod/coordination';
+import { BackupProblem } from '../../backup/backup-problem.ts';
+import { ConfigFailure, refuse } from '../../flags/config-problem.ts';
+import { pathWithHome } from '../../flags/home-path.ts';
+import { membersOf } from '../../host/health.ts';
+import type { Host } from '../../host/host.ts';
+import { JoinRefusal, parseJoinToken, pinOf } from '../../joining/join-token.ts';
+import { CERTIFICATE_SETTINGS } from '../../managed/cluster-settings.ts';
+import { shellWord } from '../../managed/credentials.ts';
+import { SLOW_JOIN_MS, TOKEN_TTL_MS } from '../../managed/limits.ts';
+import {
+  conflictsOf,
+  DASHBOARD_OFFSET,
+  equipMachine,
+  hostAndPort,
+  isLoopbackHost,
+  managedConfig,
+} from '../../managed/managed-config.ts';
+import { MemberHome } from '../../managed/member-home.ts';
+import { createToken } from '../../managed/token-calls.ts';
+import { StartFailure } from '../../member/start-failure.ts';
+import { processSources, runMember } from '../member/run-member.ts';
+import { EXIT_FAILED, EXIT_USAGE } from '../process/exit-codes.ts';
+import { sayOnStderr } from '../process/say-on-stderr.ts';
+import { foundCluster, joinCluster, settingsOf } from './first-start.ts';
+import type { ManagedCommand } from './managed-help.ts';
+import { type ManagedLine, readManagedLine } from './managed-line.ts';
+import { placeOf } from './member-place.ts';
+
+/** The directory knows these, or they are for one start. */
+const NOT_FOR_UNITS =
+  /^(data-dir|name|consensus|force-new-cluster|give-up-groups|update-peer-urls|initial-cluster)$/;
+
+export async function runManaged(command: ManagedCommand, givenArguments: readonly string[]): Promise<void> {
+  // This also hides the token from the list of processes.
+  process.title = `synod ${command}`;
+  const warnings: string[] = [];
+  const { line, home, config } = await prepare(
+    command,
+    givenArguments,
+    (text) => void warnings.push(text),
+  ).catch((error: Error) => {
+    if (![ConfigFailure, JoinRefusal, StartFailure, BackupProblem].some((kind) => error instanceof kind))
+      throw error;
+    sayOnStderr(`synod ${command}: ${error.message}`);
+    process.exit(error instanceof ConfigFailure ? EXIT_USAGE : EXIT_FAILED);
+  });
+  await runMember(config, warnings, async (log, tuning) => {
+    const { ManagedMember } = await import('../../managed/managed-member.ts');
+    const member = new ManagedMember({ home, given: line, log, tuning });
+    await member.start();
+    const hint = `not ready yet. Unless it copies data, check that a majority runs, and reaches this member at ${config.advertisePeerUrls}`;
+    const slow = setTimeout(() => log.warn(hint), SLOW_JOIN_MS).unref();
+    void member.ready.then(async () => {
+      clearTimeout(slow);
+      // A reader that has gone must not end the member.
+      process.stdout.on('error', () => {}).write(await nextSteps(command, home, member.host));
+    });
+    return member;
+  });
+}
+
+async function prepare(
+  command: ManagedCommand,
+  givenArguments: readonly string[],
+  warn: (message: string) => void,
+) {
+  const line = readManagedLine(command, processSources(givenArguments), warn);
+  const existing = MemberHome.open(line.directory);
+  if (existing !== undefined) checkLaterStart(existing, line, warn);
+  const home = existing ?? (await (command === 'init' ? foundCluster : joinCluster)(line));
+  const { settings } = home.record.setup;
+  const ownFlags = [...line.flags]
+    .filter(([name, { text }]) => !NOT_FOR_UNITS.test(name) && settings[name] !== text)
+    .map(
+      ([name, { text }]) =>
+        `--${name}=${text !== '' && /-(dir|file)$/.test(name) ? resolve(pathWithHome(text)) : text}`,
+    );
+  home.record = { ...home.record, ...placeOf(line, home.record), ownFlags };
+  const config = managedConfig(home, settings, line, warn);
+  for (const { problem, remedy } of conflictsOf(line.flags, settings)) warn(`${problem} ${remedy}`);
+  await equipMachine(config);
+  return { line, home, config };
+}
+
+/** Refuses a line that describes another member, and warns of options that count only at the first start. */
+function checkLaterStart(
+  { record, directory }: MemberHome,
+  line: ManagedLine,
+  warn: (message: string) => void,
+): void {
+  const { name, address, basePort } = placeOf(line, record);
+  const has = `${directory} has the member ${record.name} at ${hostAndPort(record.address, record.basePort)}`;
+  if (name !== record.name) refuse(`${has}. Leave --name out, or give another --data-dir.`);
+  if ((address !== record.address || basePort !== record.basePort) && !line.flags.has('update-peer-urls'))
+    refuse(
+      `${has}. For another member, give another --data-dir. To move this one, see "Change an address" in docs/operate/cluster.md.`,
+    );
+  const pins = [record.pin, ...record.setup.clients.trusted.map(pinOf)];
+  if (line.token !== undefined && !pins.includes(parseJoinToken(line.token, 'voter').pin))
+    throw new JoinRefusal(
+      `${has}, and the token is for another cluster. Leave the token out, or give another --data-dir.`,
+    );
+  if ('restore' in line.options) {
+    if (line.options['restore'] !== record.restoredFrom)
+      refuse(`${has}, and a restore needs an empty directory. Move this one away.`);
+    warn(`nothing is restored again, because ${has}`);
+  }
+  const { settings } = record.setup;
+  const wanted = settingsOf({ ...line, flags: new Map() }, settings);
+  for (const option of ['with', ...Object.keys(CERTIFICATE_SETTINGS)].filter(
+    (one) => wanted[one] !== settings[one],
+  ))
+    warn(
+      `--${option} conflicts with the cluster, and counts only at its founding. Run \`synod ${option === 'with' ? 'enable' : 'config set'}\`.`,
+    );
+}
+
+async function nextSteps(
+  command: ManagedCommand,
+  { record, files, directory }: MemberHome,
+  host: Host,
+): Promise<string> {
+  const { name, address, basePort, setup } = record;
+  const steps = [
+    `${name} is ready, with TLS and authentication. The cluster has: ${setup.settings['with']?.replaceAll(',', ', ')}.`,
+  ];
+  if (command === 'init' && (await membersOf(host.service)).length === 1) {
+    const token = await createToken(
+      host,
+      { role: 'voter', grants: [], ttlMs: TOKEN_TTL_MS },
+      MEMBER_CALLER,
+    ).then(
+      (made) => made.token,
+      () => 'TOKEN     # from: synod token create',
+    );
+    const where = isLoopbackHost(address)
+      ? 'twice on this machine, each with its own --base-port and --data-dir'
+      : 'on two more machines';
+    steps.push(`Run this ${where}. The token is secret, and lasts a day:\n\n  synod join ${token}`);
+  }
+  steps.push(`Use the cluster as root:\n\n  . ${shellWord(files.admin)}\n  synod health`);
+  if (!host.config.isWitness)
+    steps.push(
+      `The dashboard is at https://${hostAndPort(address, basePort + DASHBOARD_OFFSET)}, for root with $SYNOD_PASSWORD.`,
+    );
+  if (!setup.settings['backup-target'])
+    steps.push(
+      `Schedule backups, and keep a copy of ${files.clusterKey} elsewhere. A restore needs it:\n\n  synod config set backup-target /mnt/backups`,
+    );
+  if (process.env['NOTIFY_SOCKET'] === undefined)
+    steps.push(`Let systemd run this member:\n\n  synod service install --data-dir ${shellWord(directory)}`);
+  return `\n${steps.join('\n\n')}\n\n`;
+}

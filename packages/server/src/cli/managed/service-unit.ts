@@ -1,0 +1,115 @@
+/** `synod service install`: writes the unit of systemd for a managed member or an agent. */
+import { existsSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { ConfigFailure, refuse } from '../../flags/config-problem.ts';
+import { pathWithHome, usualDirectory } from '../../flags/home-path.ts';
+import { MemberHome } from '../../managed/member-home.ts';
+import { EXIT_FAILED, EXIT_OK } from '../process/exit-codes.ts';
+import { sayOnStderr } from '../process/say-on-stderr.ts';
+
+interface ServiceOptions {
+  readonly dataDir?: string;
+  readonly unitDir: string;
+  readonly print?: boolean;
+}
+
+const MARK =
+  '# Written by `synod service install`. Make changes with `systemctl edit`, so that they outlast the next run.';
+
+/** @returns the exit code */
+export function installService(
+  flags: readonly string[],
+  { dataDir, unitDir, print }: ServiceOptions,
+): number {
+  try {
+    const { name, text } = unitFor(
+      dataDir === undefined
+        ? [usualDirectory('data'), usualDirectory('agent')]
+        : [resolve(pathWithHome(dataDir))],
+      flags,
+    );
+    if (print) process.stdout.write(text);
+    else {
+      const path = join(unitDir, `${name}.service`);
+      if (existsSync(path) && !readFileSync(path, 'utf8').startsWith(MARK))
+        refuse(`${path} exists, and was not written by this command. Move it away, or use --print.`);
+      writeFileSync(path, text, { mode: 0o644 });
+      process.stdout.write(
+        `Wrote ${path}. Stop the process that you started by hand, and run:\n\n  systemctl daemon-reload && systemctl enable --now ${name}\n`,
+      );
+    }
+    return EXIT_OK;
+  } catch (error) {
+    const { message, syscall } = error as NodeJS.ErrnoException;
+    if (!(error instanceof ConfigFailure) && syscall === undefined) throw error;
+    sayOnStderr(
+      `synod service install: ${message}${syscall === undefined ? '' : '. Run it as root and name --data-dir, or use --print.'}`,
+    );
+    return EXIT_FAILED;
+  }
+}
+
+function unitFor(directories: readonly string[], flags: readonly string[]): { name: string; text: string } {
+  for (const directory of directories) {
+    const home = MemberHome.open(directory);
+    // Without a token, `join` refuses an empty directory. `init` would found a new cluster on a disk that is not mounted.
+    if (home !== undefined)
+      return { name: 'synod', text: unitText('join', directory, [...home.record.ownFlags, ...flags]) };
+    if (existsSync(join(directory, 'agent.json')))
+      return { name: 'synod-agent', text: unitText('agent', directory, flags) };
+  }
+  refuse(
+    `there is no member or agent in ${directories.join(' or ')}. Run synod init, join or agent first, or name its --data-dir.`,
+  );
+}
+
+function unitText(command: 'join' | 'agent', directory: string, flags: readonly string[]): string {
+  const { uid, gid } = statSync(directory);
+  const program = [
+    process.execPath,
+    realpathSync(process.argv[1]!),
+    command,
+    `--data-dir=${directory}`,
+    ...flags,
+  ];
+  return `${MARK}
+
+[Unit]
+Description=${command === 'agent' ? 'An agent' : 'A member'} of a Synod cluster
+Wants=network-online.target
+After=network-online.target
+RequiresMountsFor=${unitWord(directory)}
+StartLimitIntervalSec=0
+
+[Service]
+Type=notify
+NotifyAccess=all
+TimeoutStartSec=infinity
+User=${uid}
+Group=${gid}
+# For variables such as the credentials of a target for backups.
+EnvironmentFile=-/etc/synod/environment
+ExecStart=${program.map((word) => unitWord(word).replaceAll('$', '$$$$')).join(' ')}
+${command === 'agent' ? 'ExecReload=/bin/kill -HUP $MAINPID\n' : ''}Restart=on-failure
+RestartSec=5
+RestartPreventExitStatus=2
+TimeoutStopSec=30
+KillMode=mixed
+OOMPolicy=continue
+LimitNOFILE=65536
+UMask=0077
+NoNewPrivileges=yes
+ProtectClock=yes
+ProtectControlGroups=yes
+ProtectKernelModules=yes
+ProtectKernelTunables=yes
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+/** systemd takes JSON's escapes in quotation marks, and gives % a meaning of its own. */
+function unitWord(text: string): string {
+  return /^[\w./=:,@+-]+$/.test(text) ? text : JSON.stringify(text).replaceAll('%', '%%');
+}

@@ -1,0 +1,188 @@
+/** Root's calls in a managed cluster: settings, authorities, tokens and credentials. */
+import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
+import {
+  type ClusterSettings,
+  type ClusterSetup,
+  type StoredAuthority,
+  setupModule,
+  TOKEN_ROLES,
+} from '@synod/coordination/setup/setup-module.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { addAccessKey } from '../access-keys/access-key-calls.ts';
+import { refuse } from '../flags/config-problem.ts';
+import { choiceOf } from '../flags/flag-values.ts';
+import { membersOf } from '../host/health.ts';
+import type { Host } from '../host/host.ts';
+import { answered, fieldIn, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
+import { read } from '../host/service-calls.ts';
+import { pinOf } from '../joining/join-token.ts';
+import { expiryOf, issue, newAuthority } from './authority.ts';
+import { checkSetting, needsRestart, switched } from './cluster-settings.ts';
+import { clientUrlsOf, credentialsText } from './credentials.ts';
+import { AUTHORITY_LIFETIME_MS, BRIDGES_MAX, TRIAL_TIMEOUT_MS } from './limits.ts';
+import { capabilitySecret } from './managed-config.ts';
+import type { MemberHome } from './member-home.ts';
+import { MANAGED_QUESTION, standingsOf } from './standings.ts';
+import { changeSetup, createToken, listTokens, revokeToken } from './token-calls.ts';
+
+interface ClusterCall extends OwnCall {
+  readonly host: Host;
+  readonly home: MemberHome;
+  readonly setup: ClusterSetup;
+}
+
+/** Each rejects with OwnCallError or ConfigFailure. */
+export const CLUSTER_ACTIONS = {
+  show: async ({ host, setup }) => ({
+    version: setup.version,
+    settings: setup.settings,
+    authorities: setup.clients.trusted.map((one) => ({
+      pin: pinOf(one),
+      expires: expiryOf(one).toISOString(),
+    })),
+    members: await standingsOf(host),
+  }),
+  set(call) {
+    const pairs = listIn(call, 'settings').map((pair) => pair.split(/=(.*)/s));
+    for (const [name = '', text = ''] of pairs) checkSetting(name, text);
+    return changeSettings(call, {
+      ...call.setup.settings,
+      ...Object.fromEntries(pairs.map(([name, text = '']) => [name, text])),
+    });
+  },
+  unset(call) {
+    const names = listIn(call, 'names');
+    for (const name of names) checkSetting(name, '');
+    return changeSettings(
+      call,
+      Object.fromEntries(Object.entries(call.setup.settings).filter(([name]) => !names.includes(name))),
+    );
+  },
+  enable: (call) => changeSettings(call, switched(call.setup.settings, listIn(call, 'names'), true)),
+  disable: (call) => changeSettings(call, switched(call.setup.settings, listIn(call, 'names'), false)),
+  rotateAuthority,
+  retireAuthority,
+  createToken(call) {
+    const role = choiceOf({ text: textIn(call, 'role'), origin: '--role' }, TOKEN_ROLES);
+    return createToken(
+      call.host,
+      { role, grants: listIn(call, 'grants'), ttlMs: Number(fieldIn(call, 'ttlMs')) },
+      call.caller,
+    );
+  },
+  listTokens: async ({ host }) => ({ tokens: await listTokens(host) }),
+  revokeToken: (call) =>
+    revokeToken(call.host, textIn(call, 'id'), fieldIn(call, 'keepsAgents') === true, call.caller),
+  createCredentials,
+} satisfies Record<string, (call: ClusterCall) => Promise<object>>;
+
+export async function answerClusterCall(host: Host, home: MemberHome, call: OwnCall): Promise<object> {
+  // First, so that the rights are checked against a current state.
+  const setup = answered(await read(host.service, setupModule, true, (state) => state.setup!));
+  const refusal = host.service.accessRefusal(call.caller, 'root');
+  if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
+  if (refusal !== undefined)
+    throw new OwnCallError(
+      STATUS.permissionDenied,
+      'permission denied: this needs the root role. Source the admin.env of a member',
+    );
+  if (!Object.hasOwn(CLUSTER_ACTIONS, call.action))
+    throw new OwnCallError(
+      STATUS.unimplemented,
+      `the actions of a cluster are ${Object.keys(CLUSTER_ACTIONS).join(', ')}`,
+    );
+  return await CLUSTER_ACTIONS[call.action as keyof typeof CLUSTER_ACTIONS]({ ...call, host, home, setup });
+}
+
+/** Every member that runs must agree that it could start with them. */
+async function changeSettings(call: ClusterCall, settings: ClusterSettings): Promise<{ version: number }> {
+  const { host, setup } = call;
+  const asked = needsRestart(setup.settings, settings) ? await standingsOf(host) : [];
+  await Promise.all(
+    asked
+      .filter(({ standing }) => standing !== undefined)
+      .map(({ id, name }) =>
+        host.members
+          .ask(id, MANAGED_QUESTION.trial, settings, TRIAL_TIMEOUT_MS)
+          .catch(({ message }: Error) =>
+            refuse(`nothing was changed, because ${name || id} refuses: ${message}`),
+          ),
+      ),
+  );
+  return await replaceSetup(call, { settings });
+}
+
+function rotateAuthority(call: ClusterCall): Promise<{ version: number }> {
+  const { clients, members } = call.setup;
+  const { passphrases } = call.home;
+  if (members.trusted.length > BRIDGES_MAX)
+    refuse('too many old authorities are trusted: run `synod authority retire` first');
+  return replaceSetup(call, {
+    clients: newAuthority(passphrases, clients),
+    members: newAuthority(passphrases, members),
+  });
+}
+
+/** A member with a certificate of a retired authority could never connect again (M4). */
+async function retireAuthority(call: ClusterCall): Promise<{ version: number }> {
+  const { clients, members } = call.setup;
+  const late = (await standingsOf(call.host)).find(
+    ({ standing }) => standing?.pin !== pinOf(clients.trusted[0]!),
+  );
+  if (late !== undefined)
+    refuse(
+      `${late.name || late.id} may still use an old authority. Start it and try again, or run \`synod member remove ${late.id}\``,
+    );
+  const newest = (authority: StoredAuthority) => ({ ...authority, trusted: authority.trusted.slice(0, 1) });
+  return await replaceSetup(call, { clients: newest(clients), members: { ...newest(members), bridges: [] } });
+}
+
+async function replaceSetup(
+  { host, setup, caller }: ClusterCall,
+  change: Partial<ClusterSetup>,
+): Promise<{ version: number }> {
+  const version = setup.version + 1;
+  if (
+    await changeSetup(
+      host,
+      { module: 'setup', kind: 'replaceSetup', setup: { ...setup, ...change, version } },
+      caller,
+    )
+  )
+    return { version };
+  throw new OwnCallError(STATUS.aborted, 'somebody else changed the cluster at the same time: try again');
+}
+
+async function createCredentials(
+  call: ClusterCall,
+): Promise<{ keyId: string; text: string; certificate: string | undefined }> {
+  const {
+    host: { service },
+    home,
+    setup,
+  } = call;
+  const [user, authorityFile] = [textIn(call, 'user'), textIn(call, 'path')];
+  const lifetimeMs = Math.min(Number(fieldIn(call, 'certificateMs')), AUTHORITY_LIFETIME_MS);
+  const { id: keyId, secret } = await addAccessKey(
+    service,
+    home.passphrases,
+    { user, isLogin: true },
+    call.caller,
+  );
+  const clientUrls = clientUrlsOf(await membersOf(service), service.memberId);
+  const secretOf = user === ROOT ? (name: string) => capabilitySecret(home, name) : undefined;
+  return {
+    keyId,
+    text: credentialsText({ user, keyId, secret, authorityFile, setup, clientUrls, secretOf }),
+    certificate:
+      lifetimeMs > 0
+        ? issue(setup.clients, home.passphrases, { commonName: user, lifetimeMs, hosts: [], use: 'client' })
+        : undefined,
+  };
+}
+
+function listIn(call: OwnCall, name: string): string[] {
+  const list = fieldIn(call, name);
+  if (Array.isArray(list) && list.every((item) => typeof item === 'string')) return list;
+  throw new OwnCallError(STATUS.invalidArgument, `the call needs a list of texts as \`${name}\``);
+}

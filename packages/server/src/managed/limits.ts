@@ -1,0 +1,30 @@
+/** The times and limits of a managed cluster. */
+
+export const DAY_MS = 24 * 3_600_000;
+
+/** How often a member looks at its certificates and at the cluster's setup. */
+export const UPKEEP_MS = 500;
+/** For a question that another member answers from its memory. */
+export const QUESTION_TIMEOUT_MS = 3_000;
+/** A member may have to download programs before it agrees to new settings. */
+export const TRIAL_TIMEOUT_MS = 300_000;
+/** A member tries settings again that it could not start with. Each try is a restart. */
+export const SETTINGS_RETRY_MS = 600_000;
+/** A new member says why it may still wait. */
+export const SLOW_JOIN_MS = 20_000;
+
+export const AUTHORITY_LIFETIME_MS = 3_650 * DAY_MS;
+/** `synod health` asks for a rotation this early, because all applications need new files. */
+export const AUTHORITY_WARNING_MS = 365 * DAY_MS;
+/** Java refuses a chain of more than ten certificates. */
+export const BRIDGES_MAX = 6;
+export const CERTIFICATE_LIFETIME_MS_MIN = 10_000;
+/** A certificate is valid from this long before it was made, for clocks that are behind. */
+export const BACKDATING_MS_MAX = DAY_MS;
+
+export const TOKEN_TTL_MS = DAY_MS;
+/** An expired token without agents stays this long, so that its refusal can say that it expired. */
+export const EXPIRED_TOKEN_KEPT_MS = 7 * DAY_MS;
+
+/** A member uses this many ports, from its base port on. */
+export const PORT_COUNT = 10;

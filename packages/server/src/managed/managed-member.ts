@@ -1,0 +1,305 @@
+/**
+ * Runs a member of a managed cluster, and keeps it in step with the cluster's setup: it renews the certificates, writes
+ * `admin.env`, asks for its vote, and restarts within its process when the settings change.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { AssertionFailure } from '@synod/consensus';
+import { MEMBER_CALLER } from '@synod/coordination';
+import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
+import {
+  type ClusterSettings,
+  type ClusterSetup,
+  setupModule,
+} from '@synod/coordination/setup/setup-module.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { sendText } from '@synod/network/http1/text-answers.ts';
+import { ConfigFailure } from '../flags/config-problem.ts';
+import { degraded, type HealthFinding, membersOf, warning } from '../host/health.ts';
+import type { Host } from '../host/host.ts';
+import { answered, OwnCallError } from '../host/own-calls.ts';
+import { read } from '../host/service-calls.ts';
+import { AUTHORITY_PATH, pinOf } from '../joining/join-token.ts';
+import type { Log } from '../log/log.ts';
+import type { MemberTuning, RunningMember } from '../member/running-member.ts';
+import { StartFailure } from '../member/start-failure.ts';
+import { startMember } from '../member/start-member.ts';
+import { tryAddresses } from '../member/take-places.ts';
+import { takeDirectories } from '../member/taken-directories.ts';
+import { expiryOf } from './authority.ts';
+import { answerClusterCall } from './cluster-calls.ts';
+import { needsRestart } from './cluster-settings.ts';
+import { clientUrlsOf, credentialsText } from './credentials.ts';
+import { answerJoinCall } from './join-calls.ts';
+import { AUTHORITY_WARNING_MS, SETTINGS_RETRY_MS, UPKEEP_MS } from './limits.ts';
+import {
+  capabilitySecret,
+  conflictsOf,
+  equipMachine,
+  type ManagedStart,
+  managedConfig,
+} from './managed-config.ts';
+import { type MemberHome, writeIfChanged } from './member-home.ts';
+import { OwnCertificates } from './own-certificates.ts';
+import { isTurnToRestart } from './restart-turn.ts';
+import { adminKey, secureCluster } from './root-account.ts';
+import { MANAGED_QUESTION, type ManagedStanding } from './standings.ts';
+
+export interface ManagedMemberParts {
+  readonly home: MemberHome;
+  readonly given: ManagedStart;
+  readonly log: Log;
+  readonly tuning: MemberTuning;
+}
+
+const REJOIN = 'move its data directory away, and run `synod join` with a new token.';
+
+export class ManagedMember {
+  private readonly parts: ManagedMemberParts;
+  private readonly certificates: OwnCertificates;
+  private readonly readiness = Promise.withResolvers<void>();
+  private readonly failure = Promise.withResolvers<string>();
+  private readonly removal = Promise.withResolvers<string>();
+  /** Resolves when the member serves, votes, and has written `admin.env`. */
+  readonly ready = this.readiness.promise;
+  readonly failed = this.failure.promise;
+  readonly removed = this.removal.promise;
+  /** Of the latest start. Defined once the member is ready. */
+  host!: Host;
+  private member!: RunningMember;
+  private isServing = false;
+  private wantsTurn = false;
+  private isStopped = false;
+  private restarting: Promise<void> | undefined;
+  /** The newest setup that this member has seen in its state. */
+  private seen: ClusterSetup | undefined;
+  /** The setup with whose settings it could not start. */
+  private unusable: { readonly version: number; readonly reason: string; readonly atMs: number } | undefined;
+  /** By task: why its last run failed. */
+  private readonly troubles = new Map<string, string>();
+
+  constructor(parts: ManagedMemberParts) {
+    this.parts = parts;
+    this.certificates = new OwnCertificates(parts.home);
+  }
+
+  /** @throws StartFailure (as a rejection) */
+  async start(): Promise<void> {
+    const { home, log } = this.parts;
+    const lock = takeDirectories({ dataDirectory: home.directory });
+    try {
+      home.update({});
+      this.certificates.renewIfDue();
+    } catch (error) {
+      throw new StartFailure(`its certificates could not be made: ${(error as Error).message}`);
+    } finally {
+      lock.release();
+    }
+    await this.startWith(home.record.setup.settings);
+    void this.repeat('renew its certificates', () => {
+      if (this.certificates.renewIfDue()) log.info('renewed its certificates');
+    });
+    void this.repeat('follow the setup of the cluster', () => this.isServing && this.follow());
+  }
+
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    await this.restarting;
+    await this.member.stop();
+  }
+
+  private async startWith(settings: ClusterSettings): Promise<void> {
+    const { home, given, log, tuning } = this.parts;
+    const config = managedConfig(home, settings, given);
+    const forceNewCluster = config.forceNewCluster && this.member === undefined;
+    this.member = await startMember({ ...config, forceNewCluster, isManaged: true }, log, {
+      ...tuning,
+      onHost: (host) => this.attach(host),
+      beforeServing: () => secureCluster(this.host, home.record.setup),
+    });
+    void this.member.removed.then(() =>
+      this.removal.resolve(`this member has been removed from the cluster. To let it in again, ${REJOIN}`),
+    );
+    void this.member.failed.then((reason) =>
+      this.failure.resolve(
+        reason.includes('synod member add') ? `${reason} In a managed cluster, instead ${REJOIN}` : reason,
+      ),
+    );
+  }
+
+  /** For each start, also that after a repair. */
+  private attach(host: Host): void {
+    const { home } = this.parts;
+    this.host = host;
+    this.isServing = false;
+    void host.serving.then(() => {
+      this.isServing = true;
+    });
+    host.routes.add({
+      method: 'GET',
+      path: AUTHORITY_PATH,
+      handler: (_, response) => sendText(response, 200, home.record.setup.clients.trusted.join('')),
+    });
+    host.calls.serve('cluster', (call) => answerClusterCall(host, home, call).catch(refuseCall));
+    host.calls.serve('join', (call) => answerJoinCall(host, call).catch(refuseCall));
+    host.members.serve(MANAGED_QUESTION.standing, () => this.standing());
+    host.members.serve<ClusterSettings>(MANAGED_QUESTION.trial, (settings) => this.trial(settings));
+    host.checks.ofMember.push(() => [...this.findings()]);
+  }
+
+  private async repeat(task: string, work: () => unknown): Promise<void> {
+    while (!this.isStopped) {
+      try {
+        await work();
+        this.troubles.delete(task);
+      } catch (error) {
+        if (error instanceof AssertionFailure) throw error;
+        const { message } = error as Error;
+        if (!this.isStopped && this.troubles.get(task) !== message)
+          this.parts.log.warn(`could not ${task}: ${message}`);
+        this.troubles.set(task, message);
+      }
+      // The random part separates two members that want the same turn.
+      await delay(UPKEEP_MS * (1 + Math.random()), undefined, { ref: false });
+    }
+  }
+
+  private async follow(): Promise<void> {
+    const { service } = this.host;
+    const setup = answered(await read(service, setupModule, false, (state) => state.setup!));
+    const { settings } = this.parts.home.record.setup;
+    const isBehind = needsRestart(settings, setup.settings);
+    if (setup !== this.seen) this.adopt(isBehind ? { ...setup, settings } : setup);
+    this.seen = setup;
+    // The leader refuses until the learner has caught up.
+    if (service.isLearner)
+      await new Promise((complete) => service.promoteMember(service.memberId, { complete }, MEMBER_CALLER));
+    if (service.isLearner) return;
+    if (await this.writeAdminFile(setup)) this.readiness.resolve();
+    const { unusable } = this;
+    if (
+      isBehind &&
+      (unusable?.version !== setup.version || performance.now() > unusable.atMs + SETTINGS_RETRY_MS)
+    )
+      await this.restartInTurn(setup);
+  }
+
+  private adopt(setup: ClusterSetup): void {
+    const { home } = this.parts;
+    if (!isDeepStrictEqual(setup, home.record.setup)) home.update({ setup });
+  }
+
+  /** Resolves to false while root has no key. */
+  private async writeAdminFile(setup: ClusterSetup): Promise<boolean> {
+    const { home } = this.parts;
+    const { service } = this.host;
+    const key = await adminKey(this.host);
+    if (key === undefined) return false;
+    const text = credentialsText({
+      user: ROOT,
+      keyId: key.id,
+      secret: key.secret,
+      authorityFile: home.files.clients.authority,
+      setup,
+      clientUrls: clientUrlsOf(await membersOf(service), service.memberId),
+      secretOf: (name) => capabilitySecret(home, name),
+    });
+    writeIfChanged(home.files.admin, text);
+    return true;
+  }
+
+  private async restartInTurn(setup: ClusterSetup): Promise<void> {
+    this.wantsTurn = true;
+    try {
+      if (!(await isTurnToRestart(this.host)) || this.isStopped) return;
+      this.restarting = this.restart(setup).catch(({ message }: Error) => this.failure.resolve(message));
+      await this.restarting;
+    } finally {
+      this.wantsTurn = false;
+    }
+  }
+
+  /** Goes back to its former settings if it cannot start with the new ones (M7). */
+  private async restart(setup: ClusterSetup): Promise<void> {
+    const { home, log } = this.parts;
+    log.info('restarting with the new settings of the cluster');
+    this.isServing = false;
+    await this.member.stop();
+    try {
+      await equipMachine(managedConfig(home, setup.settings, this.parts.given));
+      await this.startWith(setup.settings);
+    } catch (error) {
+      if (!(error instanceof StartFailure || error instanceof ConfigFailure)) throw error;
+      this.unusable = { version: setup.version, reason: error.message, atMs: performance.now() };
+      log.error(`keeps its former settings, because it cannot start with the new ones: ${error.message}`);
+      return await this.startWith(home.record.setup.settings);
+    }
+    this.unusable = undefined;
+    this.adopt(setup);
+  }
+
+  /** Rejects if this member can tell, while it runs, that it could not start with these settings. */
+  private async trial(settings: ClusterSettings): Promise<object> {
+    const config = managedConfig(this.parts.home, settings, this.parts.given);
+    const open = this.host.config.listenExtraUrls ?? [];
+    await tryAddresses([], config.listenExtraUrls?.filter((url) => !open.includes(url)) ?? []);
+    await equipMachine(config);
+    return {};
+  }
+
+  private get isBehind(): boolean {
+    return this.seen !== undefined && needsRestart(this.parts.home.record.setup.settings, this.seen.settings);
+  }
+
+  private get failureOfSettings(): string | undefined {
+    return this.unusable?.version === this.seen?.version ? this.unusable?.reason : undefined;
+  }
+
+  private async standing(): Promise<ManagedStanding> {
+    const { host } = this;
+    const members = await membersOf(host.service);
+    const { version, clients } = this.certificates.setup!;
+    return {
+      version,
+      isBehind: this.isBehind,
+      pin: pinOf(clients.trusted[0]!),
+      isRestarting: this.wantsTurn || !this.isServing,
+      failure: this.failureOfSettings,
+      conflicts: this.conflicts().map(({ problem, remedy }) => `${problem} ${remedy}`),
+      reaches: members.map(({ id }) => id).filter((id) => host.reaches(id)),
+    };
+  }
+
+  private conflicts(): HealthFinding[] {
+    const { given, home } = this.parts;
+    return conflictsOf(given.flags, (this.seen ?? home.record.setup).settings);
+  }
+
+  private *findings(): Generator<HealthFinding> {
+    yield* this.conflicts();
+    for (const [task, reason] of this.troubles)
+      yield degraded(`It cannot ${task}: ${reason}.`, 'Remove the cause. It tries again by itself.');
+    if (this.host.service.isLearner)
+      yield degraded('It has joined, and does not vote yet.', '`synod health --wait` waits for it.');
+    if (this.failureOfSettings !== undefined)
+      yield degraded(
+        `It cannot start with the cluster’s settings: ${this.failureOfSettings}`,
+        'Correct them with `synod config set`, or mend the machine and restart the member.',
+      );
+    else if (this.isBehind)
+      yield degraded(
+        'It has not taken the new settings yet.',
+        'It restarts as soon as the others can do without it.',
+      );
+    const expiry = expiryOf(this.parts.home.record.setup.clients.trusted[0]!);
+    if (expiry.getTime() < Date.now() + AUTHORITY_WARNING_MS)
+      yield warning(
+        `Its authority expires at ${expiry.toISOString()}.`,
+        'Run `synod authority rotate`, and give the applications new credentials.',
+      );
+  }
+}
+
+function refuseCall(error: unknown): never {
+  throw error instanceof ConfigFailure ? new OwnCallError(STATUS.failedPrecondition, error.message) : error;
+}

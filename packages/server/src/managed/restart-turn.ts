@@ -1,0 +1,29 @@
+/** Decides whether a member may restart now, so that new settings reach one member at a time (M5). */
+import { majoritySize } from '@synod/consensus';
+import type { Host } from '../host/host.ts';
+import { failuresIn, standingsOf } from './standings.ts';
+
+/** With fewer voters, every restart is a pause. */
+const VOTERS_WITH_SPARE = 3;
+
+/** The member must report `isRestarting` before it asks. Then at least one of two that ask at once sees the other. */
+export async function isTurnToRestart(host: Host): Promise<boolean> {
+  const self = host.service.memberId;
+  const members = await standingsOf(host);
+  if (members.some(({ id, isLearner, standing }) => id !== self && !isLearner && standing?.isRestarting))
+    return false;
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const others = voters.filter(({ id, standing }) => id !== self && standing !== undefined);
+  if (voters.length < VOTERS_WITH_SPARE) return others.length >= voters.length - 1;
+  if (others.length < majoritySize(voters.length)) return false;
+  if ((await host.health.judge([self])).isOk) return true;
+  // The new settings may be the cure for what fails already. Then it is enough that no group loses its majority.
+  const now = await host.health.judge([]);
+  const { name } = host.config;
+  return (
+    failuresIn(now).length > 0 &&
+    !now.groups.some(
+      ({ voting, voterCount }) => voting.includes(name) && voting.length === majoritySize(voterCount),
+    )
+  );
+}
