@@ -59,8 +59,8 @@ export interface SetupResult {
   readonly revision: Revision;
 }
 
-const SETUP_TABLE = 70;
-const TOKENS_TABLE = 71;
+const SETUP_TABLE = 62;
+const TOKENS_TABLE = 63;
 const SETUP_KEY = latin1Encode('setup');
 
 const PAIRS = listOf(fieldsOf<{ name: string; value: string }>({ name: TEXT, value: TEXT }));
