@@ -45,10 +45,18 @@ describe('authority', { skip }, async () => {
   const member = new GuardedMember([
     '--listen-postgres-urls=tls://127.0.0.1:0',
     '--listen-postgres-read-urls=tls://127.0.0.1:0',
+    '--audit-log=audit',
     '--postgres-password-file=password',
     `--postgres-bin=${POSTGRES_BIN}`,
   ]);
   checkTable('PostgreSQL', member, postgresSurface);
+  test("the audit log has the operator's requests and failed sign-ins", () => {
+    const lines = member.audited.all
+      .filter(({ protocol }) => protocol === 'postgres')
+      .map(({ user = '-', address, action, outcome }) => `${user} ${address} ${action} ${outcome}`);
+    for (const line of ['- 127.0.0.1 signIn denied', 'postgres 127.0.0.1 handOver ok'])
+      assert.ok(lines.includes(line), lines.join());
+  });
   test('T3: both addresses use a replaced certificate and authority at the next connection', async () => {
     const sender = { ...member.root, tls: member.rotate() };
     for (const call of ['select', 'select (read address)'])

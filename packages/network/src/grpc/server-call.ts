@@ -89,6 +89,10 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
     return this.headers.get(key);
   }
 
+  get peerAddress(): string | undefined {
+    return this.stream.peerAddress;
+  }
+
   /** From the client's certificate, if it showed one and it was verified. */
   get peerCommonName(): string | undefined {
     return this.stream.peerCommonName;

@@ -66,6 +66,7 @@ type ConnectionState = 'open' | 'draining' | 'ended';
 export class Http2Connection implements Http2StreamOwner {
   readonly role: ConnectionRole;
   readonly peerCommonName: string | undefined;
+  readonly peerAddress: string | undefined;
   readonly host: ConnectionHost;
   readonly limits: Http2Limits;
   readonly output: ConnectionOutput;
@@ -100,6 +101,7 @@ export class Http2Connection implements Http2StreamOwner {
     this.socket = socket;
     this.role = role;
     this.peerCommonName = options.peerCommonName;
+    this.peerAddress = (socket as { remoteAddress?: string }).remoteAddress;
     this.host = options.host;
     this.limits = limits;
     this.clock = clock;

@@ -31,6 +31,7 @@ export type WriteInto = (into: Buffer, offset: number) => number;
 export interface Http2StreamOwner {
   /** From the peer's certificate, if it showed one and it was verified. */
   readonly peerCommonName: string | undefined;
+  readonly peerAddress: string | undefined;
   /** Whether the connection may make another request now. Called once for each request. */
   takeRequest(): boolean;
   readonly gate: Pick<ReadGate, 'spendTurn'>;
@@ -103,6 +104,10 @@ export class Http2Stream {
   /** If the peer is behind with reading, returns true and calls `answer` when it has caught up. */
   postpone(answer: () => void): boolean {
     return this.owner.pace.postpone(this.id, answer);
+  }
+
+  get peerAddress(): string | undefined {
+    return this.owner.peerAddress;
   }
 
   get peerCommonName(): string | undefined {

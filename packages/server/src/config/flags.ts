@@ -256,6 +256,7 @@ export const FLAGS = {
   'log-format': works('string', 'json', 'json or console; if not set, a terminal gets text', {
     choices: ['json', 'console'],
   }),
+  'audit-log': works('string', '', 'file, stdout or stderr for a line about each change; empty: none'),
   'log-outputs': works('list', 'default', 'default (stderr), stdout, stderr or files, separated by commas'),
   'config-file': works(
     'string',

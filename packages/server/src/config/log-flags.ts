@@ -1,5 +1,6 @@
 /** The flags for the log. */
 
+import { resolve } from 'node:path';
 import { refuse } from '../flags/config-problem.ts';
 import { choiceOf, listOf } from '../flags/flag-values.ts';
 import type { LogConfig } from '../log/open-log.ts';
@@ -7,7 +8,18 @@ import type { Values } from './values.ts';
 
 const JOURNAL = 'systemd/journal';
 
-export function logConfig(values: Values, warn: (message: string) => void): LogConfig {
+export function logConfigs(
+  values: Values,
+  workingDirectory: string,
+  warn: (message: string) => void,
+): { log: LogConfig; auditLog?: string } {
+  const log = logConfig(values, warn);
+  const { text } = values.of('audit-log');
+  if (text === '') return { log };
+  return { log, auditLog: text === 'stdout' || text === 'stderr' ? text : resolve(workingDirectory, text) };
+}
+
+function logConfig(values: Values, warn: (message: string) => void): LogConfig {
   values.choice('logger', ['zap']);
   const given = [...new Set(listOf(values.of('log-outputs')))];
   if (given.length > 1 && given.includes('default'))

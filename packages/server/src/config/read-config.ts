@@ -17,7 +17,7 @@ import { featureGatesOf } from './feature-gates.ts';
 import { FLAGS, type StartFlag, type WorkingFlagName } from './flags.ts';
 import { type Founding, foundingOf } from './founding.ts';
 import type { GivenFlags } from './given-flags.ts';
-import { logConfig } from './log-flags.ts';
+import { logConfigs } from './log-flags.ts';
 import { memberUrls } from './member-urls.ts';
 import { passphrasesIn } from './passphrase-file.ts';
 import { siteFlags } from './site-flags.ts';
@@ -176,7 +176,7 @@ function memberConfig(
       applyMs: durationMsOf(values.of('warning-apply-duration')),
       requestMs: durationMsOf(values.of('warning-unary-request-duration')),
     },
-    log: logConfig(values, warn),
+    ...logConfigs(values, workingDirectory, warn),
   };
 }
 

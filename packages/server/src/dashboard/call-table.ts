@@ -5,7 +5,7 @@ import { escaped } from '@synod/dashboard/text/byte-text.ts';
 import type { DashboardPart } from '../contract/capability.ts';
 import type { Host } from '../host/host.ts';
 import type { DashboardSettings } from '../host/member-config.ts';
-import { editsOf, requireAllowed } from './calls/allowed-actions.ts';
+import { asEdit, editsOf, type PageHandler, requireAllowed } from './calls/allowed-actions.ts';
 import { actionsOf } from './calls/own-action.ts';
 import type { PageCall, PageCallTable } from './calls/page-call.ts';
 import type { RevisionClock } from './history/revision-clock.ts';
@@ -36,7 +36,7 @@ export interface DashboardParts {
 }
 
 /** The dashboard's own calls, and those of the capabilities. */
-export function callTable(parts: DashboardParts): ReadonlyMap<string, (call: PageCall) => unknown> {
+export function callTable(parts: DashboardParts): ReadonlyMap<string, PageHandler> {
   const tables = [ownCalls(parts), ...parts.capabilities.map(({ calls = {} }) => calls)];
   return new Map(tables.flatMap((calls) => Object.entries(calls)));
 }
@@ -45,13 +45,15 @@ function ownCalls({ host, settings, capabilities, clock, reports, backups }: Das
   const { config } = host;
   const { allowed } = settings;
   const schedules = new ScheduleViews();
-  const edit = (message: string, change: (call: PageCall) => Promise<void>) => async (call: PageCall) => {
-    requireAllowed(host, 'edit');
-    const user = call.visitor.caller?.name ?? '';
-    await change(call);
-    host.log.info(message, { user, key: escaped(call.fields.key()) });
-    return {};
-  };
+  const keyOf = ({ fields }: PageCall) => ({ key: escaped(fields.key()) });
+  const edit = (message: string, change: (call: PageCall) => Promise<void>) =>
+    asEdit(keyOf, async (call) => {
+      requireAllowed(host, 'edit');
+      const user = call.visitor.caller?.name ?? '';
+      await change(call);
+      host.log.info(message, { user, ...keyOf(call) });
+      return {};
+    });
   return {
     visit: ({ visitor }) => ({
       memberName: config.name,

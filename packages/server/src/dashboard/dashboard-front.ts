@@ -4,7 +4,9 @@ import type { AuthKnown } from '@synod/coordination/service/service-api.ts';
 import { API_PATH } from '@synod/dashboard/api/calls.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { requestTarget } from '../host/http/request-target.ts';
+import { type Audit, type AuditOutcome, outcomeOfHttp, SIGN_IN } from '../log/audit-entry.ts';
 import { callTable, type DashboardParts, LEADERLESS_CALLS } from './call-table.ts';
+import type { PageHandler } from './calls/allowed-actions.ts';
 import { CallFields } from './calls/call-fields.ts';
 import { JSON_BYTES_PER_BYTE, REQUEST_BYTES_MAX } from './calls/limits.ts';
 import { PageCall } from './calls/page-call.ts';
@@ -67,17 +69,52 @@ export class DashboardFront {
     const answer = this.calls.get(name);
     if (answer === undefined)
       throw new PageRefusal(404, 'This member does not know the call. Reload the page.');
+    const { audit } = this.parts.host;
+    if (audit !== undefined && answer.targetOf !== undefined)
+      return sendJson(response, await this.auditedEdit(audit, name, request, answer));
     const call = await this.admit(name, request);
     sendJson(response, await answer(call), call.workMs);
   }
 
+  private auditedEdit(
+    audit: Audit,
+    action: string,
+    request: IncomingMessage,
+    answer: PageHandler,
+  ): Promise<unknown> {
+    const line = { protocol: 'dashboard', address: request.socket.remoteAddress };
+    const observe = async <Result>(name: string, work: Promise<Result>): Promise<Result> => {
+      const outcome = await work.then(() => outcomeOfHttp(200), outcomeOfRefusal);
+      audit({ ...line, action: name, ...outcome });
+      return work;
+    };
+    const edit = async (): Promise<unknown> => {
+      const call = await this.admit(action, request);
+      Object.assign(line, { user: call.visitor.caller?.name, target: answer.targetOf?.(call) });
+      const result = (await answer(call)) as { readonly ticket?: string } | undefined;
+      if (result?.ticket !== undefined)
+        this.tickets.observeUse(result.ticket, (used) => observe('transfer', used));
+      return result;
+    };
+    return observe(action, edit());
+  }
+
   private async signIn(request: IncomingMessage): Promise<string> {
     const fields = await CallFields.read(request, this.arriving, REQUEST_BYTES_MAX);
-    return this.signIns.begin({
-      name: fields.text('name'),
-      password: fields.text('password'),
-      address: request.socket.remoteAddress ?? '',
-    });
+    const name = fields.text('name');
+    const address = request.socket.remoteAddress ?? '';
+    return this.signIns
+      .begin({ name, password: fields.text('password'), address })
+      .catch((error: unknown) => {
+        this.parts.host.audit?.({
+          protocol: 'dashboard',
+          address,
+          action: SIGN_IN,
+          target: { user: name },
+          ...outcomeOfRefusal(error),
+        });
+        throw error;
+      });
   }
 
   private async admit(name: string, request: IncomingMessage): Promise<PageCall> {
@@ -95,6 +132,10 @@ export class DashboardFront {
     }
     return new PageCall(service, visitor, fields, this.tickets);
   }
+}
+
+function outcomeOfRefusal(error: unknown): AuditOutcome {
+  return outcomeOfHttp(error instanceof PageRefusal ? error.status : 500);
 }
 
 function sendJson(response: ServerResponse, answer: unknown, workMs = 0): void {

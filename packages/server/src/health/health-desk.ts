@@ -30,6 +30,7 @@ export class HealthDesk implements ClusterHealth {
 
   constructor(host: Pick<Host, 'calls' | 'members' | 'metrics'>, sources: () => HealthSources) {
     this.sources = sources;
+    host.calls.auditAs('health', { reads: /^judge$/ });
     host.calls.serve('health', async ({ input }) => this.judge(namesIn(input)));
     host.members.serve(QUESTION.report, async () => (await import('./judge.ts')).reportOf(sources()));
     host.members.serve<{ name: string; without: string[] }>(

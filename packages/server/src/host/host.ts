@@ -5,6 +5,7 @@ import type { CoordinationMember, RangeQuery } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { HostDisk } from '../disk/disk-api.ts';
 import type { Groups, MemberStreams } from '../groups/groups-api.ts';
+import type { Audit } from '../log/audit-entry.ts';
 import type { Log } from '../log/log.ts';
 import type { MetricFamilies } from '../metrics/families.ts';
 import type { MetricsPage } from '../metrics/metrics-page.ts';
@@ -41,6 +42,8 @@ export interface Host {
   readonly disk: HostDisk;
   readonly health: ClusterHealth;
   readonly log: Log;
+  /** Takes each change that a client has asked for, and each failed sign-in. Undefined: there is no audit log. */
+  readonly audit: Audit | undefined;
   /** For the capability's own metrics, which appear on the member's metrics page. */
   readonly metrics: MetricFamilies;
   readonly metricsPage: MetricsPage;

@@ -12,6 +12,12 @@ export function parseJsonInput(text: string): Record<string, unknown> | undefine
   return typeof parsed === 'string' ? undefined : parsed;
 }
 
+/** As `parseJsonInput`, but also for a list. */
+export function parseJsonValue(text: string): unknown {
+  const parsed = valueOrFault(text);
+  return typeof parsed === 'string' ? undefined : parsed;
+}
+
 /** For a document that people write, such as a policy. Throws what `refusal` makes of the reason. */
 export function parseJsonDocument(text: string, refusal: (reason: string) => Error): Record<string, unknown> {
   const parsed = objectOrFault(withoutByteOrderMark(text));
@@ -24,7 +30,10 @@ export function withoutByteOrderMark(text: string): string {
 }
 
 function objectOrFault(text: string): Record<string, unknown> | string {
-  if (!/^\s*\{/.test(text)) return 'it does not begin with {';
+  return /^\s*\{/.test(text) ? valueOrFault(text) : 'it does not begin with {';
+}
+
+function valueOrFault(text: string): Record<string, unknown> | string {
   if (text.length > UNCOUNTED_LENGTH_MAX && hasTooManyValues(text))
     return `it has more than ${VALUES_MAX} values`;
   try {

@@ -144,6 +144,8 @@ export interface MemberConfig {
   readonly timesCalls: boolean;
   readonly slowRequests: SlowRequestBounds;
   readonly log: LogConfig;
+  /** An absolute path, `stdout` or `stderr`. Undefined: there is no audit log. */
+  readonly auditLog?: string;
 }
 
 export interface AuthConfig {

@@ -98,9 +98,33 @@ export interface ComputedKeys {
   ): Promise<CommandResult | ServiceFailure> | undefined;
 }
 
+/** What the audit log says about the calls of a service. */
+export interface AuditRules {
+  /** The actions that get no line. */
+  readonly reads: RegExp;
+  /** The fields of an input that name its target, and the fields that contain those. None may hold a value or a secret. */
+  readonly fields: RegExp;
+  /** For an action that may find nothing to change. */
+  readonly wasIdle?: (action: string, output: () => object | undefined) => boolean;
+}
+
+const DEFAULT_AUDIT_RULES: AuditRules = {
+  reads: /^(list|show|get)/,
+  fields: /^(names?|user|role|member|peerUrls)$/,
+};
+
 export class OwnCalls {
   keys: ComputedKeys | undefined;
   private readonly services = new Map<string, (call: OwnCall) => Promise<object>>();
+  private readonly auditRules = new Map<string, AuditRules>();
+
+  auditAs(service: string, rules: Partial<AuditRules>): void {
+    this.auditRules.set(service, { ...DEFAULT_AUDIT_RULES, ...rules });
+  }
+
+  auditRulesOf(service: string): AuditRules {
+    return this.auditRules.get(service) ?? DEFAULT_AUDIT_RULES;
+  }
 
   serve(service: string, answer: (call: OwnCall) => Promise<object>): void {
     this.services.set(service, answer);

@@ -1,6 +1,6 @@
 /** Writes lines to a regular file in the thread pool, so that a slow or broken disk does not block the process. */
 import { fstatSync, write, writeSync } from 'node:fs';
-import { BATCH_BYTES_MAX, LAST_LINES_IDLE_MS } from './limits.ts';
+import { FILE_BATCH_BYTES_MAX, LAST_LINES_IDLE_MS } from './limits.ts';
 import type { WaitingLines } from './waiting-lines.ts';
 import { pause } from './waiting-lines.ts';
 
@@ -27,7 +27,7 @@ export class FileOutput {
     const { batch } = this;
     if (batch !== undefined) this.awaitSize(this.size + batch.length);
     try {
-      while (!this.waiting.isEmpty) writeSync(this.descriptor, this.waiting.take(BATCH_BYTES_MAX));
+      while (!this.waiting.isEmpty) writeSync(this.descriptor, this.waiting.take(FILE_BATCH_BYTES_MAX));
     } catch {
       // The disk is full or broken, and there is no place left to report it.
     }
@@ -35,7 +35,7 @@ export class FileOutput {
 
   private writeNext(): void {
     if (this.waiting.isEmpty) return;
-    this.writeBatch(this.waiting.take(BATCH_BYTES_MAX));
+    this.writeBatch(this.waiting.take(FILE_BATCH_BYTES_MAX));
   }
 
   private writeBatch(batch: Buffer): void {

@@ -3,7 +3,16 @@
 /** Bytes of waiting lines for each output. Beyond that the oldest are dropped. */
 export const WAITING_BYTES_MAX = 1024 * 1024;
 
-/** Bytes passed to the operating system at once. */
+export const AUDIT_WAITING_BYTES_MAX = 16 * 1024 * 1024;
+
+/** Characters of one name in the audit log, and of all names in a line. */
+export const AUDIT_NAME_LENGTH_MAX = 1024;
+export const AUDIT_TARGET_LENGTH_MAX = 256 * 1024;
+
+/** A file gets one write in a turn of the event loop, which must hold the lines of all requests of a turn. */
+export const FILE_BATCH_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Bytes passed to a pipe, a socket or a terminal at once. */
 export const BATCH_BYTES_MAX = 64 * 1024;
 
 /** The delay before writing again to a pipe, a socket or a terminal that was full. */

@@ -21,7 +21,18 @@ export interface LineOutputOptions {
   readonly noticeOf: (dropped: number) => string;
   /** Called when the reader has closed its end. Later lines are dropped. */
   readonly onGone?: () => void;
+  /** Called for all lines that are dropped, also if no notice can tell of them. */
+  readonly onLost?: (count: number) => void;
+  readonly waitingBytesMax?: number;
 }
+
+export const DESCRIPTORS: Readonly<Record<string, 1 | 2>> = {
+  default: 2,
+  stderr: 2,
+  '/dev/stderr': 2,
+  stdout: 1,
+  '/dev/stdout': 1,
+};
 
 const { O_APPEND, O_CREAT, O_NOCTTY, O_NONBLOCK, O_RDWR, O_WRONLY } = constants;
 
@@ -34,7 +45,11 @@ const opened: { finish(): void }[] = [];
  */
 export function openLineOutput(place: string | 1 | 2, options: LineOutputOptions): LineOutput {
   const descriptor = typeof place === 'string' ? openPath(place) : place;
-  const waiting = new WaitingLines(WAITING_BYTES_MAX, options.noticeOf);
+  const waiting = new WaitingLines(
+    options.waitingBytesMax ?? WAITING_BYTES_MAX,
+    options.noticeOf,
+    options.onLost,
+  );
   const output = fstatSync(descriptor).isFile()
     ? new FileOutput(descriptor, waiting)
     : new StreamOutput(typeof place === 'string' ? descriptor : unblocked(place), waiting, options.onGone);

@@ -5,7 +5,7 @@
 import { createRequire } from 'node:module';
 import pino from 'pino';
 import type { PrettyOptions } from 'pino-pretty';
-import { openLineOutput } from './line-output.ts';
+import { DESCRIPTORS, openLineOutput } from './line-output.ts';
 import type { Log } from './log.ts';
 import { withoutPasswords } from './without-passwords.ts';
 
@@ -58,14 +58,6 @@ function withoutPasswordsIn(facts: Record<string, unknown>): Record<string, unkn
   };
   return Object.fromEntries(Object.entries(facts).map(([name, value]) => [name, hidden(value)]));
 }
-
-const DESCRIPTORS: Readonly<Record<string, 1 | 2>> = {
-  default: 2,
-  stderr: 2,
-  '/dev/stderr': 2,
-  stdout: 1,
-  '/dev/stdout': 1,
-};
 
 function openOutput(name: string, format: LogConfig['format']): pino.DestinationStream {
   let textOf = (line: string): string => line;

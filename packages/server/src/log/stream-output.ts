@@ -28,9 +28,9 @@ export class StreamOutput {
   }
 
   write(line: string): void {
-    if (this.isGone) return;
     this.waiting.add(line);
-    if (this.retry === undefined) this.writeOrRetry();
+    if (this.isGone) this.waiting.dropAll();
+    else if (this.retry === undefined) this.writeOrRetry();
   }
 
   /** Writes what is left, as long as the reader reads. */
@@ -64,6 +64,8 @@ export class StreamOutput {
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return false;
         this.isGone = true;
+        this.waiting.lostTaken();
+        this.waiting.dropAll();
         this.onGone?.();
       }
     }

@@ -5,17 +5,20 @@
 export class WaitingLines {
   private readonly bytesMax: number;
   private readonly noticeOf: (dropped: number) => string;
+  private readonly onLost: ((count: number) => void) | undefined;
   private lines: Buffer[] = [];
   /** The position in `lines` of the oldest waiting line. */
   private first = 0;
   private bytes = 0;
   /** Lines dropped since the last notice. */
   private dropped = 0;
-  /** The number of lines in the last `take`, including those that its notice reported as missing. */
+  /** The number of lines in the last `take`, and of those that its notice reported as missing. */
   private taken = 0;
+  private noticed = 0;
 
   /** `noticeOf`: makes the notice that this many lines are missing here. */
-  constructor(bytesMax: number, noticeOf: (dropped: number) => string) {
+  constructor(bytesMax: number, noticeOf: (dropped: number) => string, onLost?: (count: number) => void) {
+    this.onLost = onLost;
     this.bytesMax = bytesMax;
     this.noticeOf = noticeOf;
   }
@@ -32,19 +35,27 @@ export class WaitingLines {
     while (this.bytes > this.bytesMax && this.first < this.lines.length - 1) {
       this.bytes -= this.shift().length;
       this.dropped++;
+      this.onLost?.(1);
     }
   }
 
   /** The lines taken last could not be written. */
   lostTaken(): void {
-    this.dropped += this.taken;
+    this.dropped += this.noticed + this.taken;
+    this.onLost?.(this.taken);
+  }
+
+  dropAll(): void {
+    this.take(Number.POSITIVE_INFINITY);
+    this.lostTaken();
   }
 
   /** Takes the next complete lines, up to `bytesMax` together, or one longer line. */
   take(bytesMax: number): Buffer {
     const taken: Buffer[] = [];
     let length = 0;
-    this.taken = this.dropped;
+    this.taken = 0;
+    this.noticed = this.dropped;
     if (this.dropped > 0) {
       const notice = Buffer.from(this.noticeOf(this.dropped));
       this.dropped = 0;

@@ -49,6 +49,7 @@ import {
 } from './limits.ts';
 import type { LoadedProtocols } from './load-protocols.ts';
 import { diskFindings, openDiskFloor } from './member-disk.ts';
+import { openAudit } from './open-audit.ts';
 import type { PeerBook } from './peer-book.ts';
 import type { MemberTuning } from './running-member.ts';
 import { StartFailure } from './start-failure.ts';
@@ -184,6 +185,8 @@ export class ServingMember {
       const { answerAccessKeyCall } = await import('../access-keys/access-key-calls.ts');
       return await answerAccessKeyCall(service, config.accessKeyPassphrases, call);
     });
+    calls.auditAs('access-keys', { fields: /^(user|id)$/ });
+    calls.auditAs('imports', { fields: /^(keys|name)$/ });
     calls.serve('imports', async (call) => {
       const { answerImportCall } = await import('../imports/import-calls.ts');
       return await answerImportCall(service, call);
@@ -204,6 +207,7 @@ export class ServingMember {
       checks: new HealthChecks(),
       health: this.health,
       log,
+      audit: openAudit(config, log, metrics.families),
       disk: this.disk,
       metrics: metrics.families,
       metricsPage: metrics.page,

@@ -38,6 +38,7 @@ import type { MemberIdentity } from './identity-file.ts';
 import { type LoadedProtocols, loadProtocols } from './load-protocols.ts';
 import { DISK_GROUP } from './member-disk.ts';
 import { OldCopyCheck, REPORTS_GROUP } from './old-copy-check.ts';
+import { auditOutput } from './open-audit.ts';
 import { type OpenedReplica, openMemberReplica } from './open-member-replica.ts';
 import { failStart, openRecovery, recoverAtStart } from './open-recovery.ts';
 import { PeerBook } from './peer-book.ts';
@@ -97,6 +98,8 @@ async function startLife(
   let member: Member | undefined;
   try {
     makeCertificates(config, log);
+    // A wrong path must end the start before the member joins.
+    if (config.auditLog !== undefined) auditOutput(config.auditLog, log);
     const identity = await settleIdentity(config, storage, log, {
       joinPaces: tuning.joinPaces,
       discovery: { paces: tuning.discoveryPaces, signal: tuning.stopping },

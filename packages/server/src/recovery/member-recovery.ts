@@ -72,6 +72,7 @@ export class MemberRecovery {
     this.cluster = running.cluster;
     new Survivor({ ...running, copies, file, log: this.parts.log });
     const coordinator = new RecoveryCoordinator({ ...running, rules: copies.rules });
+    calls.auditAs(RECOVER_SERVICE, { reads: /^(plan|progress)$/, fields: /^(givenUp|survivors|name)$/ });
     calls.serve(RECOVER_SERVICE, (call) => coordinator.answer(call));
   }
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { before, describe, test } from 'node:test';
+import { auditedCount, auditFault } from './audit-lines.ts';
 import { BAD_CERTIFICATES, type GuardedMember, SECRET } from './guarded-member.ts';
 import type { Reply, Sender } from './secure-requests.ts';
 
@@ -17,6 +18,8 @@ export interface Surface {
   send(call: string, sender: Sender, form: string): Promise<Reply>;
   /** Creates what a call needs. Runs before its first request, and again after each change. */
   prepare?(call: string): Promise<unknown>;
+  /** `send` itself changes something, to give the caller its rights. */
+  readonly writesToSend?: true;
   /** Everything that the calls could change. */
   state?(): unknown;
 }
@@ -97,14 +100,17 @@ async function wrongCells(
 ): Promise<string[]> {
   const stateNow = async () => JSON.stringify([await surface.state?.()]);
   const wrong: string[] = [];
+  const rowHas = (mark: string): boolean => cells.some(([, cell]) => cell.endsWith(` ${mark}`));
   let prepared: string | undefined;
   const observe = async (name: string, certificate: string, form: string) => {
     if (prepared === undefined) await surface.prepare?.(call);
     prepared ??= await stateNow();
+    const from = await auditedCount(member);
     const reply = await surface.send(call, member.sender(name, certificate), form).catch(asClosed);
     if ((await stateNow()) !== prepared) prepared = undefined;
     return {
       ...reply,
+      from,
       cell: `${reply.status}${reveals(reply) ? ' R' : ''}${prepared === undefined ? ' W' : ''}`,
     };
   };
@@ -115,7 +121,13 @@ async function wrongCells(
   );
   for (const [at, form] of (surface.forms?.(call) ?? ['']).entries())
     for (const { name, certificate, expected } of requests) {
-      const { cell, text } = await observe(name, certificate, form);
+      const { cell, text, from } = await observe(name, certificate, form);
+      const hasWritten = rowHas('W') ? cell.endsWith('W') : undefined;
+      // Some requests end before they name a call.
+      const isAudited =
+        (rowHas('W') || (rowHas('R') && !surface.writesToSend)) && !/^(closed|expired|404)$/.test(cell);
+      const fault = isAudited && (await auditFault(member, { call, column: name, hasWritten, from }));
+      if (fault) wrong.push(`${call} ${form} × ${name}: ${fault}`);
       if (cell !== (expected.split(' / ')[at] ?? expected))
         wrong.push(
           `${call} ${form} × ${name}, ${certificate} certificate: expected ${expected}, got ${cell}: ${text.slice(0, 200)}`,

@@ -89,6 +89,7 @@ export async function dnsSurface(member: GuardedMember): Promise<Surface> {
   await seedCatalogue(member);
   await putConsul(member, 'catalog/register', { Node: 'app', Address: '192.0.2.2', NodeMeta: { a: SECRET } });
   return {
+    writesToSend: true,
     served: () => namesInSource('capabilities/consul/dns/dns-name.ts', /readonly kind: '(\w+)'/g),
     async send(call, { user }) {
       const [name, type] = questions[call]!;

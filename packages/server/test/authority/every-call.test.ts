@@ -12,7 +12,7 @@ import { peerSurface } from './peer-requests.ts';
 import { queueSurface, topicSurface } from './queue-requests.ts';
 import { wordSurface, zookeeperSurface } from './zookeeper-requests.ts';
 
-const member = new GuardedMember();
+const member = new GuardedMember(['--audit-log=audit']);
 
 test('a member has no kind of address without a table', () => {
   const kinds = Object.keys(FLAGS).flatMap((flag) => /^listen-(.*)-urls$/.exec(flag)?.[1] ?? []);

@@ -18,6 +18,7 @@ import { readConfig } from '../../src/config/read-config.ts';
 import { SignIns } from '../../src/dashboard/http/sign-ins.ts';
 import type { Host } from '../../src/host/host.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
+import type { AuditEntry } from '../../src/log/audit-entry.ts';
 import type { RunningMember } from '../../src/member/running-member.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import type { Credentials } from '../capabilities/files/door-client.ts';
@@ -73,6 +74,8 @@ export class GuardedMember {
   private readonly credentials = new Map<string, Omit<Sender, 'name' | 'tls'>>();
   private readonly cleanUps: (() => unknown)[] = [];
   readonly log = new RecordedEvents<string>();
+  /** What the member has given to its audit log, if it has one. */
+  readonly audited = new RecordedEvents<AuditEntry>();
   private readonly folder = new CertificateFolder({ after: (job) => this.cleanUps.push(job) });
   private nameCount = 0;
 
@@ -237,6 +240,12 @@ export class GuardedMember {
 
   private observe(host: Host): void {
     this.host = host;
+    const { audit } = host;
+    if (audit !== undefined)
+      Reflect.set(host, 'audit', (entry: AuditEntry) => {
+        audit(entry);
+        this.audited.push(entry);
+      });
     const open = host.groups.openState.bind(host.groups);
     host.groups.openState = async (asked) => {
       const group = await open(asked);

@@ -55,6 +55,8 @@ const REFUSALS = {
 export class SecureClient {
   readonly certificateName: string;
   readonly secureContext: SecureContext;
+  /** The port of each answered HTTP request whose method is not one for reading. */
+  readonly writtenPorts: number[] = [];
   private readonly agent: Agent;
   private readonly sessions = new Map<number, ClientHttp2Session>();
 
@@ -94,6 +96,7 @@ export class SecureClient {
     const sent = request({ agent: this.agent, host: HOST, port, method, path, headers });
     sent.on('error', () => {}).end(typeof body === 'string' ? body : JSON.stringify(body));
     const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    if (!/^(GET|HEAD|OPTIONS|PROPFIND) /.test(line)) this.writtenPorts.push(port);
     let text = '';
     for await (const chunk of response) {
       text += chunk;

@@ -97,6 +97,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'give-up-groups',
       'update-peer-urls',
       'auto-repair',
+      'audit-log',
       'leader-rank',
       'backup-target',
       'backup-interval',

@@ -32,6 +32,7 @@ export class MemberBackups implements Protocol {
     this.schedule =
       backups.schedule &&
       new BackupSchedule(host, backups.schedule, history, (action, input) => this.act(action, input));
+    host.calls.auditAs('backup', { reads: /^(prepare|history|groups|next|renew|end)$/ });
     host.calls.serve('backup', (call) => this.answer(call));
     host.members.serve(SESSION_QUESTION, async (call: SessionCall) => (await this.load()).answer(call));
     host.checks.ofCluster.push(() => backupFindings(history.events, backups, Date.now()));

@@ -109,6 +109,7 @@ export class Consul implements RunningCapability {
       callers: new CallerFinder({ ...host, commonNameIsUser: config.clientTls?.commonNameIsUser === true }),
       contact: this.contact,
       webAccess: config.webAccess,
+      audit: host.audit,
       serving: host.serving,
       ended: (route, milliseconds) => metrics.requestEnded(route, milliseconds),
     });

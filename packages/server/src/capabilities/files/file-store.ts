@@ -52,6 +52,7 @@ export class FileStoreServer implements RunningCapability {
     const config = {
       ...settings,
       tls: clientTls,
+      isAudited: host.audit !== undefined,
       connections: { connectionsMax, connectionsPerAddressMax },
       passphrases: accessKeyPassphrases,
     };
@@ -68,6 +69,10 @@ export class FileStoreServer implements RunningCapability {
       region: settings.region,
     });
     this.served = { member, doors: doorCalls(host, config, this.s3Calls(member)) };
+    host.calls.auditAs('files', {
+      reads: /^(list|read|trash|snapshots|buckets|find|health)$/,
+      fields: /^(bucket|key|prefix|name|from|to)$/,
+    });
     host.calls.serve('files', (call) => this.administer(call));
     addStoreMetrics(host.metrics, host.service.memberId, () => this.report);
   }

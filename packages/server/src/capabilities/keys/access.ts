@@ -144,6 +144,7 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
           return;
         }
         identifyCaller(call, (identity) => {
+          call.identified?.(identity);
           const isJoining =
             identity === ANYBODY && path === OWN_CALL.path && takesTokens(serviceOf(context, call.message));
           const level = isJoining ? 'anybody' : accessOf(path, access, context, call.message);

@@ -8,6 +8,7 @@ import type { RunningCapability } from '../../contract/capability.ts';
 import { readPeerUrls } from '../../flags/urls.ts';
 import type { Host } from '../../host/host.ts';
 import { HttpRoutes } from '../../host/http/http-routes.ts';
+import { audited } from './audit.ts';
 import { ETCD_DEFAULTS } from './calls/limits.ts';
 import type { RpcTable } from './calls/rpc.ts';
 import { type ClientListener, listenForClients } from './client-listener.ts';
@@ -63,10 +64,12 @@ export class Etcd implements RunningCapability {
         this.stopping.signal,
       ),
     );
+    host.calls.auditAs('services', { reads: /^healthy$/ });
     this.calls = etcdCalls(host.service, options, host);
     callMetrics.serves([...this.calls.methods.keys()].filter((path) => path !== OWN_CALL.path));
     this.startGate = new StartGate(host.service, config);
-    this.methods = this.startGate.guard(this.calls.methods);
+    const methods = this.startGate.guard(this.calls.methods);
+    this.methods = host.audit === undefined ? methods : audited(methods, host.audit, host.calls);
     host.routes.add(
       host.health.route,
       ...etcdRoutes(host.service, {

@@ -222,7 +222,7 @@ export class Postgres implements RunningCapability {
       changes,
     });
     const router = new PrimaryRouter(supervisor);
-    this.running = { group, router, desk: new OperatorDesk(router, host.service) };
+    this.running = { group, router, desk: new OperatorDesk(router, host.service, host.audit) };
     this.ended = this.afterClose(group, supervisor);
     changes.notify();
     await this.ended;

@@ -91,7 +91,7 @@ export class QueueServer implements SqsFrontParts {
 
   async listen(host: Host): Promise<void> {
     const { listeners, config } = host;
-    const front = new SqsFront(this, config.webAccess);
+    const front = new SqsFront(this, config.webAccess, host.audit);
     await listeners.http('sqs', this.settings.listenUrls, (request, response) => {
       const { method = '', url = '' } = request;
       if (HEALTH_REQUEST.test(`${method} ${url}`)) void this.tellHealth(host, response);

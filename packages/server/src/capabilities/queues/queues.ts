@@ -8,6 +8,7 @@ import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import type { Host } from '../../host/host.ts';
+import { QUEUE_AUDIT_RULES } from './model/audit-rules.ts';
 import type { SqsSettings } from './model/settings.ts';
 import { QueueBackup } from './queue-backup.ts';
 import type { QueueServer } from './queue-server.ts';
@@ -22,6 +23,7 @@ export class QueuesOnDemand implements RunningCapability {
   constructor(host: Host, settings: SqsSettings) {
     this.host = host;
     this.settings = settings;
+    host.calls.auditAs('queues', QUEUE_AUDIT_RULES);
     host.calls.serve('queues', async (call) => (await this.load()).answer(call));
   }
 

@@ -67,6 +67,7 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
       watches,
       settings,
       users: new LoginUsers(host, settings),
+      audit: host.audit,
       flusher: new TurnFlusher(),
       traffic,
       answerTimes,

@@ -18,6 +18,12 @@ export class PageTickets {
     return { ticket };
   }
 
+  /** Shows the use of a ticket to `observe`, whose result replaces it. */
+  observeUse(ticket: string, observe: (used: Promise<void>) => Promise<void>): void {
+    const use = this.open.get(ticket);
+    if (use !== undefined) this.open.set(ticket, (response, request) => observe(use(response, request)));
+  }
+
   async redeem(ticket: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const use = this.open.get(ticket);
     this.open.delete(ticket);

@@ -10,6 +10,7 @@ import { STALL_MS } from '@synod/network/http1/limits.ts';
 import { sendWhole, TEXT_TYPE } from '@synod/network/http1/text-answers.ts';
 import { answersForAccess, type WebAccess } from '@synod/network/http1/web-access.ts';
 import { type ArrivingBodies, receiveWholeBody } from '../../../host/http/whole-body.ts';
+import type { Audit } from '../../../log/audit-entry.ts';
 import type { ConsulAnswer } from '../calls/answer.ts';
 import { ConsulCall } from '../calls/consul-call.ts';
 import { badRequest, ConsulError, permissionDenied } from '../calls/consul-error.ts';
@@ -19,6 +20,7 @@ import { BODY_BYTES_MAX, CALLER_TRIES_MAX } from '../calls/limits.ts';
 import { queryOptionsOf } from '../calls/query-options.ts';
 import { CallerOutdated } from '../calls/refusal-error.ts';
 import type { ConsulRoute } from '../calls/route.ts';
+import { AuditedRequest } from './audited-request.ts';
 import type { CallerFinder } from './callers.ts';
 import type { LeaderContact } from './leader-contact.ts';
 import type { RouteTable } from './route-table.ts';
@@ -29,6 +31,7 @@ export interface FrontParts {
   readonly callers: CallerFinder;
   readonly contact: LeaderContact;
   readonly webAccess: WebAccess;
+  readonly audit?: Audit | undefined;
   /** Resolves when the member serves clients. */
   readonly serving: Promise<void>;
   readonly ended: (route: ConsulRoute, milliseconds: number) => void;
@@ -87,7 +90,10 @@ export class ConsulFront {
     }
     const { route, parameters } = routes.find(request.method ?? '', path);
     const startedMs = performance.now();
-    const answer = await this.call({ request, response, query, route, parameters });
+    const audited =
+      this.parts.audit && new AuditedRequest(this.parts.audit, { request, query, route, parameters });
+    const answering = this.call({ request, response, query, route, parameters, audited });
+    const answer = await (audited?.observe(answering) ?? answering);
     this.send(response, answer, query);
     this.parts.ended(route, performance.now() - startedMs);
   }
@@ -98,7 +104,9 @@ export class ConsulFront {
     query,
     route,
     parameters,
+    audited,
   }: {
+    readonly audited: AuditedRequest | undefined;
     readonly request: IncomingMessage;
     readonly response: ServerResponse;
     readonly query: URLSearchParams;
@@ -135,6 +143,7 @@ export class ConsulFront {
     for (let tries = 1; ; tries++) {
       const caller =
         route.access === 'public' ? undefined : await callers.find(request, query, options.mode !== 'stale');
+      audited?.identified(caller, body);
       this.admit(route, caller);
       const blocking = options.index > 0 ? 1 : 0;
       this.blockingCount += blocking;

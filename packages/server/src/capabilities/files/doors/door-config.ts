@@ -18,6 +18,7 @@ export interface FileSettings {
 /** With what the thread needs of the member's configuration. */
 export interface DoorConfig extends FileSettings {
   readonly tls: ClientTls | undefined;
+  readonly isAudited: boolean;
   readonly connections: ConnectionLimits;
   /** Secret. They decrypt access keys. */
   readonly passphrases: readonly string[];

@@ -3,6 +3,7 @@
 import { openFilesLimit } from '@synod/network/sockets/connection-budget.ts';
 import type { HttpHandler } from '../../../host/http/http-routes.ts';
 import { Listeners } from '../../../host/listeners.ts';
+import { outcomeOfHttp, SIGN_IN } from '../../../log/audit-entry.ts';
 import { DoorAdmission } from '../access/admission.ts';
 import type { DoorHost, OpenDoors } from '../api/door-api.ts';
 import { type Door, DoorExchange } from '../exchange/door-exchange.ts';
@@ -13,6 +14,7 @@ import type { DoorCalls } from './door-calls.ts';
 import type { DoorConfig } from './door-config.ts';
 import { countRequest, emptyCounts } from './door-metrics.ts';
 
+const READING_METHODS = ['GET', 'HEAD', 'OPTIONS', 'PROPFIND'];
 const REPORT_DELAY_MS = 500;
 /** The doors' connections may take this share of the process's file descriptors. Each may have blobs open too. */
 const DESCRIPTOR_SHARE = 0.25;
@@ -27,6 +29,7 @@ class ListeningDoors implements OpenDoors {
   private readonly doors: Readonly<Record<'s3' | 'webdav', readonly [Door, urls: readonly string[]]>>;
   private readonly listeners: Listeners;
   private readonly openRequests = new Set<Promise<void>>();
+  private readonly isAudited: boolean;
   private reportTimer: NodeJS.Timeout | undefined;
 
   constructor(host: DoorHost<DoorCalls>, config: DoorConfig) {
@@ -35,6 +38,7 @@ class ListeningDoors implements OpenDoors {
     const sweeps = new LifecycleSweeps(host);
     const onHiddenName = (): number => this.counts.hiddenNames++;
     this.host = host;
+    this.isAudited = config.isAudited;
     this.doors = {
       s3: [new S3Door({ files, admission, sweeps, member: host.member, settings: config }), config.s3Urls],
       webdav: [new WebdavDoor({ files, admission, onHiddenName }), config.webdavUrls],
@@ -51,9 +55,10 @@ class ListeningDoors implements OpenDoors {
   async listen(name: 's3' | 'webdav'): Promise<readonly number[]> {
     const [door, urls] = this.doors[name];
     const handler: HttpHandler = (request, response) => {
-      const served = this.serve(door, new DoorExchange(request, response)).finally(() =>
-        this.openRequests.delete(served),
-      );
+      const exchange = new DoorExchange(request, response);
+      const served = (
+        this.isAudited ? this.serveAudited(door, exchange) : this.serve(door, exchange)
+      ).finally(() => this.openRequests.delete(served));
       this.openRequests.add(served);
     };
     await this.listeners.http(name, urls, handler, { defersContinue: true });
@@ -63,6 +68,20 @@ class ListeningDoors implements OpenDoors {
   async shutDown(): Promise<void> {
     this.listeners.shutDown();
     await Promise.all(this.openRequests);
+  }
+
+  private async serveAudited(door: Door, exchange: DoorExchange): Promise<void> {
+    const address = exchange.request.socket.remoteAddress;
+    const inBody = {};
+    exchange.noteNames = (names) => Object.assign(inBody, names);
+    await this.serve(door, exchange);
+    const { user, method, response } = exchange;
+    const { action, target, hasCredentials } = door.describe(exchange);
+    const line = { user, address, protocol: door.name, ...outcomeOfHttp(response.statusCode) };
+    if (!READING_METHODS.includes(method))
+      await this.host.member.audit({ ...line, action, target: { ...target, ...inBody } });
+    else if (hasCredentials && user === undefined && line.outcome === 'denied')
+      await this.host.member.audit({ ...line, action: SIGN_IN, target });
   }
 
   private async serve(door: Door, exchange: DoorExchange): Promise<void> {

@@ -9,6 +9,12 @@ export interface Door {
   answer(exchange: DoorExchange): Promise<void>;
   /** Answers with what `answer` has thrown. An unexpected error gets status 500. */
   refuse(exchange: DoorExchange, error: unknown): void;
+  /** For the audit log, after the answer. */
+  describe(exchange: DoorExchange): {
+    readonly action: string;
+    readonly target: object;
+    readonly hasCredentials: boolean;
+  };
 }
 
 export class DoorExchange {
@@ -19,6 +25,10 @@ export class DoorExchange {
   readonly url: string;
   /** For the metrics. The door sets it to one of its own names. */
   operation = 'unknown';
+  /** Set once the credentials have passed. */
+  user: string | undefined;
+  /** Only with an audit log: takes the names that are in the body. */
+  noteNames: ((names: object) => void) | undefined;
 
   constructor(request: IncomingMessage, response: ServerResponse) {
     this.request = request;

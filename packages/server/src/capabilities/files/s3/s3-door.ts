@@ -9,7 +9,7 @@ import { parseXml } from '../exchange/xml-reader.ts';
 import { toXml, XML_DECLARATION, XML_HEADERS } from '../exchange/xml-writer.ts';
 import { postObject } from './operations/form-uploads.ts';
 import { answerProbe } from './operations/health-probes.ts';
-import { operationOf } from './operations/operation-list.ts';
+import { findOperation, operationOf } from './operations/operation-list.ts';
 import { answerPublicly } from './operations/public-reads.ts';
 import type { S3Parts } from './operations/s3-call.ts';
 import { corsHeaders, readCorsRules } from './rules/cors-rules.ts';
@@ -59,12 +59,31 @@ export class S3Door implements Door {
   private async answerSigned(request: S3Request, isPageInvited: boolean): Promise<void> {
     const { exchange } = request;
     const signer = await this.signers.find(request, isPageInvited);
+    exchange.user = signer.visitor.user;
     const operation = operationOf(request);
     exchange.operation = operation.name;
     if (!operation.readsPast) requirePresent(request.place);
     if (operation.right !== 'own') await signer.visitor.require(operation.right, request.place);
     refuseUnsupportedHeaders(request);
     await operation.run({ ...this.parts, ...signer, request, exchange, place: request.place });
+  }
+
+  describe(exchange: DoorExchange): ReturnType<Door['describe']> {
+    const request = this.requests.get(exchange);
+    if (request === undefined) return { action: exchange.method, target: {}, hasCredentials: false };
+    const { bucketName: bucket, place, headers } = request;
+    const action = findOperation(request)?.name ?? exchange.operation;
+    const source = headers.get(action === 'RenameObject' ? 'x-amz-rename-source' : 'x-amz-copy-source');
+    return {
+      action,
+      target: {
+        bucket,
+        key: place.key,
+        versionId: request.parameter('versionId'),
+        from: source?.split('?')[0],
+      },
+      hasCredentials: request.isSigned,
+    };
   }
 
   refuse(exchange: DoorExchange, thrown: unknown): void {

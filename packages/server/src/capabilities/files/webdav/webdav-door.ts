@@ -1,5 +1,6 @@
 /** One WebDAV request from its head to its answer: user, resource, conditions, method (RFC 4918, class 2). */
 import { isUtf8 } from 'node:buffer';
+import { requestTarget } from '../../../host/http/request-target.ts';
 import type { AccountClaim } from '../access/account-lookup.ts';
 import type { DoorVisitor } from '../access/admission.ts';
 import type { Door, DoorExchange } from '../exchange/door-exchange.ts';
@@ -64,6 +65,7 @@ export class WebdavDoor implements Door {
         401,
         "Sign in with a user's name and password, or with an access key's id and secret.",
       );
+    exchange.user = visitor.user;
     const method = METHODS[exchange.method];
     if (method === undefined) throw new DavError(405, `The methods are ${ALLOW}.`);
     const resource = await this.findVisible(visitor, exchange.url);
@@ -74,6 +76,17 @@ export class WebdavDoor implements Door {
       resource,
       ...(await this.checkConditions(exchange, visitor, resource)),
     });
+  }
+
+  describe(exchange: DoorExchange): ReturnType<Door['describe']> {
+    const [path, to] = [exchange.url, exchange.header('destination')].map(
+      (url) => url && requestTarget(Buffer.from(url, 'latin1').toString())?.path,
+    );
+    return {
+      action: exchange.method,
+      target: { path, to },
+      hasCredentials: claimOf(exchange).kind !== 'none',
+    };
   }
 
   refuse(exchange: DoorExchange, thrown: unknown): void {

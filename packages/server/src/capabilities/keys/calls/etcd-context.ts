@@ -111,15 +111,7 @@ export class EtcdContext {
 
   /** Decodes bytes that may be anything. Returns undefined if they are no such message. */
   tryDecode<Message>(bytes: Uint8Array, decoder: (reader: ProtobufReader) => Message): Message | undefined {
-    this.reader.open(bytes);
-    try {
-      return decoder(this.reader);
-    } catch (error) {
-      if (!(error instanceof MalformedBytes)) throw error;
-      return undefined;
-    } finally {
-      this.reader.close();
-    }
+    return tryDecodeWith(this.reader, bytes, decoder);
   }
 
   private decodeOr<Message>(
@@ -202,4 +194,21 @@ export function skipMessage(reader: ProtobufReader): true {
 /** True if the client wants the call refused, and its stream ended, while no leader is known. */
 export function requiresLeader(call: CallMetadata): boolean {
   return call.metadata('hasleader') === 'true';
+}
+
+/** Undefined: the bytes are malformed. */
+export function tryDecodeWith<Message>(
+  reader: ProtobufReader,
+  bytes: Uint8Array,
+  decoder: (reader: ProtobufReader) => Message,
+): Message | undefined {
+  reader.open(bytes);
+  try {
+    return decoder(reader);
+  } catch (error) {
+    if (!(error instanceof MalformedBytes)) throw error;
+    return undefined;
+  } finally {
+    reader.close();
+  }
 }

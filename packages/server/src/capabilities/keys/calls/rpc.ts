@@ -12,6 +12,7 @@ export interface CallMetadata {
   metadata(name: string): string | undefined;
   /** From the client's verified certificate; undefined if it showed none. */
   readonly peerCommonName?: string | undefined;
+  readonly peerAddress?: string | undefined;
 }
 
 export interface FailingCall {
@@ -22,6 +23,8 @@ export interface FailingCall {
 export interface UnaryCall extends CallMetadata, FailingCall {
   /** The request. Views on its bytes may be kept. */
   readonly message: Uint8Array;
+  /** Hears who calls, before the call is served or refused. */
+  identified?(identity: Identity): void;
   /** Set by a handler that waits. Called at most once, if the call ends before it was answered. */
   onCancel: ((reason: CancelReason) => void) | undefined;
   /** If the client is behind with reading, returns true and calls `answer` later, unless the call ends first. */

@@ -38,6 +38,10 @@ abstract class GatewayCall {
     exchange.response.on('close', () => this.cancel('cancelledByClient', STATUS.cancelled));
   }
 
+  get peerAddress(): string | undefined {
+    return this.exchange.request.socket.remoteAddress;
+  }
+
   metadata(name: string): string | undefined {
     return metadataOf(this.exchange.request, name);
   }

@@ -1,8 +1,11 @@
 /** Answers `synod postgres`. The member's own PostgreSQL checks the password, so the status needs no quorum. */
+
+import type { Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type MemberId, memberId } from '@synod/consensus';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import { type Audit, namesIn, SIGN_IN } from '../../../log/audit-entry.ts';
 import { continuedImage, resumeLsn, wholeImage } from '../log/archive-image.ts';
 import { foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { lsnText } from '../log/positions.ts';
@@ -47,8 +50,10 @@ const NEEDS_SUPERUSER = new SqlFailure(
 export class OperatorDesk {
   private readonly router: PrimaryRouter;
   private readonly service: CoordinationService;
+  private readonly audit: Audit | undefined;
 
-  constructor(router: PrimaryRouter, service: CoordinationService) {
+  constructor(router: PrimaryRouter, service: CoordinationService, audit: Audit | undefined) {
+    this.audit = audit;
     this.router = router;
     this.service = service;
   }
@@ -57,13 +62,27 @@ export class OperatorDesk {
   async serve(client: MessageStream, { parameters }: StartupRequest): Promise<void> {
     if (parameters[OPERATOR_PARAMETER] !== OPERATOR_VERSION)
       throw new SqlFailure(SQL_STATE.notSupported, 'this command needs a newer member');
-    await this.logIn(client, parameters['user'] ?? '');
+    const user = parameters['user'] ?? '';
+    const from = { protocol: 'postgres', address: (client.stream as Socket).remoteAddress };
+    await this.logIn(client, user).catch((error: unknown) => {
+      const code = error instanceof SqlFailure ? error.code : undefined;
+      this.audit?.({ ...from, action: SIGN_IN, target: { user }, outcome: code ? 'denied' : 'failed', code });
+      throw error;
+    });
+    const answerAudited = async (request: OperatorRequest, work: Promise<unknown>): Promise<void> => {
+      const outcome = await work.then(
+        () => 'ok' as const,
+        () => 'failed' as const,
+      );
+      this.audit?.({ ...from, user, action: request.kind, target: namesIn(request, /^to$/), outcome });
+      client.sendJson(await work);
+    };
     await client.send(READY);
     for (;;) {
       const request = await client.nextJson<OperatorRequest>();
       if (request.kind === 'status') client.sendJson(await this.status());
-      else if (request.kind === 'handOver') client.sendJson(await this.handOver(request.to));
-      else if (request.kind === 'backup') client.sendJson(await this.backUp(client, request.since));
+      else if (request.kind === 'handOver') await answerAudited(request, this.handOver(request.to));
+      else if (request.kind === 'backup') await answerAudited(request, this.backUp(client, request.since));
       else throw new SqlFailure(SQL_STATE.notSupported, 'this member does not know the request');
     }
   }

@@ -5,10 +5,12 @@ import { TLSSocket } from 'node:tls';
 import { answersForAccess, type WebAccess } from '@synod/network/http1/web-access.ts';
 import { type ArrivingBodies, type BodyProblem, receiveWholeBody } from '../../../host/http/whole-body.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
+import type { Audit } from '../../../log/audit-entry.ts';
 import type { ActionCall, QueueMember } from '../actions/action-call.ts';
 import { REQUEST_BYTES_MAX, TRACE_HEADER_LENGTH_MAX } from '../model/limits.ts';
 import { RequestParameters } from '../model/parameters.ts';
 import { SqsError } from '../model/sqs-error.ts';
+import { AuditedAction } from './audited-action.ts';
 import { JSON_FORM, TARGET_HEADER } from './json-form.ts';
 import type { Signers } from './signers.ts';
 import { asksForSns, SNS_FORM } from './sns-form.ts';
@@ -31,9 +33,11 @@ export interface SqsFrontParts {
 export class SqsFront {
   private readonly parts: SqsFrontParts;
   private readonly webAccess: WebAccess;
+  private readonly audit: Audit | undefined;
   private readonly arriving: ArrivingBodies = { bytes: 0 };
 
-  constructor(parts: SqsFrontParts, webAccess: WebAccess) {
+  constructor(parts: SqsFrontParts, webAccess: WebAccess, audit: Audit | undefined) {
+    this.audit = audit;
     this.parts = parts;
     this.webAccess = webAccess;
   }
@@ -53,17 +57,20 @@ export class SqsFront {
       };
       response.writeHead(status, headers).end(text);
     };
+    const audited = this.audit && new AuditedAction(this.audit, request.socket.remoteAddress);
     try {
       const body = await receiveWholeBody(request, this.arriving, {
         bytesMax: REQUEST_BYTES_MAX,
         errorOf: errorOfBody,
       });
       if (form === XML_FORM && asksForSns(request, body)) form = SNS_FORM;
-      const { action, output } = await this.answer(request, body, form, client);
+      const { action, output } = await this.answer(request, body, form, client, audited);
+      audited?.answered(form, output);
       send(200, form.writeAnswer(action, output, requestId));
     } catch (thrown) {
       const failure = this.parts.failed(thrown);
       const error = form === SNS_FORM ? failure.forTopics() : failure;
+      audited?.failed(form, error);
       response.setHeader('x-amzn-query-error', `${error.code};${error.fault}`);
       // The client's next attempt may then reach another member.
       if (error.name === 'ServiceUnavailable') response.setHeader('connection', 'close');
@@ -76,10 +83,12 @@ export class SqsFront {
     body: Buffer,
     form: WireForm,
     client: WaitingClient,
+    audited: AuditedAction | undefined,
   ): Promise<{ action: string; output: object | undefined }> {
     const { member, signers } = await this.parts.served();
     const { user, sender } = await signers.find(request, body, form.service);
     const { action, input } = form.read(request, body);
+    audited?.asked(user, action, input);
     const { headers } = request;
     const invocation = headers['amz-sdk-invocation-id'] as string | undefined;
     const isSecure = request.socket instanceof TLSSocket || headers['x-forwarded-proto'] === 'https';

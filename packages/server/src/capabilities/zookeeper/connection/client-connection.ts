@@ -9,6 +9,7 @@ import type { ConnectedSession } from '@synod/coordination/tree/session-connecti
 import { NO_SESSION, type ZkIdentity, type ZkSessionId } from '@synod/coordination/tree/znode.ts';
 import type { TurnFlusher } from '@synod/network/http2/connection-output.ts';
 import { ANSWER_BYTES_A_REQUEST, SYSTEM_TURNS, TurnShare } from '@synod/network/sockets/fair-turns.ts';
+import { type Audit, SIGN_IN } from '../../../log/audit-entry.ts';
 import type { RefusalLog } from '../../../log/refusal-log.ts';
 import { ERROR } from '../records/error-codes.ts';
 import { JuteReader, UndecodableRecord } from '../records/jute.ts';
@@ -21,6 +22,7 @@ import {
   REQUEST_HEADER,
   REQUESTS,
 } from '../records/records.ts';
+import { auditedWrites, type ConnectionAudit } from '../requests/audited-writes.ts';
 import { type ClientRequest, isUpdate, RequestHandler } from '../requests/request-handler.ts';
 import type { Requester } from '../requests/requester.ts';
 import type { TreeAccess } from '../requests/tree-access.ts';
@@ -48,6 +50,7 @@ export interface ClientConnectionHost {
   readonly watches: WatchTable<Requester>;
   readonly settings: ZooKeeperSettings;
   readonly users: LoginUsers;
+  readonly audit: Audit | undefined;
   readonly flusher: TurnFlusher;
   /** Of all connections together. */
   readonly traffic: FrameTraffic;
@@ -76,6 +79,7 @@ export class ClientConnection implements Requester {
   private readonly output: FrameOutput;
   readonly traffic = new FrameTraffic();
   readonly establishedMs = Date.now();
+  private readonly audit: ConnectionAudit | undefined;
   private readonly login: ClientLogin;
   session: ZkSessionId = NO_SESSION;
   sessionTimeoutMs = 0;
@@ -97,11 +101,13 @@ export class ClientConnection implements Requester {
   constructor(socket: Socket, host: ClientConnectionHost) {
     this.socket = socket;
     this.host = host;
-    const { settings, users } = host;
+    const { settings, users, audit } = host;
+    const address = socket.remoteAddress;
+    this.audit = audit && ((entry) => audit({ ...entry, address, protocol: 'zookeeper' }));
     this.login = new ClientLogin(firstIdentities(socket, settings), {
       settings,
       users,
-      onFailed: (reason) => this.loginFailed(reason),
+      onFailed: (reason, user) => this.loginFailed(reason, user),
     });
     this.output = new FrameOutput(socket, host.flusher, () => this.proceed());
     this.splitter = new FrameSplitter(host.settings.frameBytesMax, {
@@ -284,7 +290,9 @@ export class ClientConnection implements Requester {
     const { tree, watches, settings } = this.host;
     this.connected = connected;
     this.isReadOnly = connected === undefined;
+    const writes = tree.openRequests();
     this.requests = new RequestHandler({
+      writes: this.audit ? auditedWrites(writes, this.audit, settings.digestAlgorithm) : writes,
       tree,
       watches,
       settings,
@@ -369,7 +377,8 @@ export class ClientConnection implements Requester {
       );
   }
 
-  private loginFailed(reason: string): void {
+  private loginFailed(reason: string, user?: string): void {
+    this.audit?.({ action: SIGN_IN, target: { user }, outcome: 'denied' });
     this.host.authFailed();
     this.host.refusals.report(this.socket.remoteAddress ?? '', { kind: 'login', reason });
   }

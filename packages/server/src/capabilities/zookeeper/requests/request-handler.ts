@@ -5,6 +5,7 @@ import {
   type TreeCommand,
   type TreeResult,
   type WriteOrigin,
+  type ZnodeOutcome,
 } from '@synod/coordination/tree/tree-commands.ts';
 import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
 import { hasValidNumbers } from '@synod/coordination/tree/tree-imports.ts';
@@ -33,6 +34,7 @@ export interface AnswerOutput {
 
 export interface RequestHandlerOptions {
   readonly tree: TreeAccess;
+  readonly writes: TreeRequests;
   readonly watches: WatchTable<Requester>;
   readonly settings: ZooKeeperSettings;
   readonly requester: Requester;
@@ -71,7 +73,7 @@ export class RequestHandler {
 
   constructor(options: RequestHandlerOptions) {
     this.options = options;
-    this.writes = options.tree.openRequests();
+    this.writes = options.writes;
     this.lastZxid = options.zxid;
   }
 
@@ -303,7 +305,7 @@ export function isUpdate(opcode: number): boolean {
 }
 
 /** Commands that certainly had no effect. */
-const KNOWN_FAILURES: Readonly<Record<string, number>> = {
+export const KNOWN_FAILURES: Readonly<Record<string, number>> = {
   noSpace: ERROR.quotaExceeded,
   tooManyRequests: ERROR.throttled,
   requestTooLarge: ERROR.badArguments,
@@ -315,11 +317,14 @@ const OLD_KNOWN_FAILURES: typeof KNOWN_FAILURES = {
   tooManyRequests: ERROR.system,
 };
 
+export function outcomesOf(answer: TreeAnswer | undefined): readonly ZnodeOutcome[] {
+  if (answer?.kind === 'written') return [answer.outcome];
+  return answer?.kind === 'multiWritten' ? answer.outcomes : [];
+}
+
 /** The session ended, or another connection took it over. */
 function hasLostSession(answer: TreeAnswer): boolean {
-  const outcomes =
-    answer.kind === 'written' ? [answer.outcome] : answer.kind === 'multiWritten' ? answer.outcomes : [];
-  return outcomes.some(
+  return outcomesOf(answer).some(
     (outcome) =>
       outcome.kind === 'refused' &&
       (outcome.error === TREE_ERROR.sessionExpired || outcome.error === TREE_ERROR.sessionMoved),

@@ -42,6 +42,10 @@ export async function deleteObjects(call: S3Call): Promise<void> {
       Code: 'AccessDenied',
       Message: 'The user may not write this key.',
     }));
+  call.exchange.noteNames?.({
+    keys: permitted.map(({ key }) => key),
+    deniedKeys: errors.map(({ Key }) => Key),
+  });
   const outcomes = await call.files.change('remove', { bucket, files: permitted });
   for (const [at, removed] of outcomes.entries()) {
     const name = nameOf(present(permitted[at], 'each outcome belongs to a removal'));

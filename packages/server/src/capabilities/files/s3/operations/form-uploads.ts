@@ -46,8 +46,10 @@ export async function postObject(
 
 async function storeForm(call: S3Call, form: FormBody): Promise<void> {
   const { files, request } = call;
+  call.exchange.user = call.visitor.user;
   requirePresent(call.place);
   const fields = filledFields(form, call.place.bucket);
+  call.exchange.noteNames?.({ key: fields.get('key') });
   const sizes = checkFormPolicy(fields, Date.now());
   const target = placeOfPath(`/${call.place.bucket}/${fields.get('key')}`);
   await call.visitor.require('write', target);
