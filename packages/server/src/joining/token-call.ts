@@ -1,4 +1,4 @@
-/** Calls a cluster with a token. The secret goes only to a server whose certificate comes from the pinned authority (M1). */
+/** Calls a cluster with a token. The secret goes only to a server whose certificate comes from the pinned authority (MC1). */
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';

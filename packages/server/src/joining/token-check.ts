@@ -12,7 +12,7 @@ export function hashOfSecret(secret: string): string {
   return hash('sha256', secret);
 }
 
-/** Sees every revocation that was acknowledged before (M2). Resolves to the roles of an agent. Rejects with OwnCallError. */
+/** Sees every revocation that was acknowledged before (MC2). Resolves to the roles of an agent. Rejects with OwnCallError. */
 export async function admitByToken(
   { service }: Pick<Host, 'service'>,
   call: OwnCall,

@@ -43,12 +43,10 @@ export const CLUSTER_ACTIONS = {
     members: await standingsOf(host),
   }),
   set(call) {
-    const pairs = listIn(call, 'settings').map((pair) => pair.split(/=(.*)/s));
-    for (const [name = '', text = ''] of pairs) checkSetting(name, text);
-    return changeSettings(call, {
-      ...call.setup.settings,
-      ...Object.fromEntries(pairs.map(([name, text = '']) => [name, text])),
-    });
+    const values = listIn(call, 'values');
+    const pairs = listIn(call, 'names').map((name, at) => [name, values[at] ?? ''] as const);
+    for (const [name, text] of pairs) checkSetting(name, text);
+    return changeSettings(call, { ...call.setup.settings, ...Object.fromEntries(pairs) });
   },
   unset(call) {
     const names = listIn(call, 'names');
@@ -123,7 +121,7 @@ function rotateAuthority(call: ClusterCall): Promise<{ version: number }> {
   });
 }
 
-/** A member with a certificate of a retired authority could never connect again (M4). */
+/** A member with a certificate of a retired authority could never connect again (MC4). */
 async function retireAuthority(call: ClusterCall): Promise<{ version: number }> {
   const { clients, members } = call.setup;
   const late = (await standingsOf(call.host)).find(

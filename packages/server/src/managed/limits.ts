@@ -8,8 +8,6 @@ export const UPKEEP_MS = 500;
 export const QUESTION_TIMEOUT_MS = 3_000;
 /** A member may have to download programs before it agrees to new settings. */
 export const TRIAL_TIMEOUT_MS = 300_000;
-/** A member tries settings again that it could not start with. Each try is a restart. */
-export const SETTINGS_RETRY_MS = 600_000;
 /** A new member says why it may still wait. */
 export const SLOW_JOIN_MS = 20_000;
 

@@ -34,6 +34,9 @@ export function managedConfig(
   warn: (message: string) => void = () => {},
 ): MemberConfig {
   const isWitness = booleanOf(new Values(own).of('witness'));
+  const { consensus } = home.record;
+  if ((own.get('consensus')?.text ?? consensus) !== consensus)
+    refuse(`the cluster runs ${consensus}. Leave --consensus out.`);
   const secrets = new Map([[home.files.clusterKey, home.passphrases.join('\n')]]);
   const flags = new Map<FlagName, GivenValue>();
   const add = (texts: Readonly<Record<string, string>>, prefix = '--'): void => {
@@ -56,7 +59,10 @@ export function managedConfig(
       );
     // Agents and files of credentials rely on the usual ports, so these stay open.
     const usual = name.startsWith('listen-') ? flags.get(name)?.text : undefined;
-    flags.set(name, { ...given, text: [...new Set([usual ?? [], given.text].flat())].join() });
+    flags.set(
+      name,
+      usual === undefined || usual === given.text ? given : { ...given, text: `${usual},${given.text}` },
+    );
   }
   if (flags.get('backup-key-file')?.text === 'cluster.key') add({ 'backup-key-file': home.files.clusterKey });
   const readFile = (path: string) => secrets.get(path) ?? sources.readFile(path);

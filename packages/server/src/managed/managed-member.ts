@@ -31,7 +31,7 @@ import { answerClusterCall } from './cluster-calls.ts';
 import { needsRestart } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
 import { answerJoinCall } from './join-calls.ts';
-import { AUTHORITY_WARNING_MS, SETTINGS_RETRY_MS, UPKEEP_MS } from './limits.ts';
+import { AUTHORITY_WARNING_MS, UPKEEP_MS } from './limits.ts';
 import {
   capabilitySecret,
   conflictsOf,
@@ -74,7 +74,7 @@ export class ManagedMember {
   /** The newest setup that this member has seen in its state. */
   private seen: ClusterSetup | undefined;
   /** The setup with whose settings it could not start. */
-  private unusable: { readonly version: number; readonly reason: string; readonly atMs: number } | undefined;
+  private unusable: { readonly version: number; readonly reason: string } | undefined;
   /** By task: why its last run failed. */
   private readonly troubles = new Map<string, string>();
 
@@ -140,6 +140,8 @@ export class ManagedMember {
       path: AUTHORITY_PATH,
       handler: (_, response) => sendText(response, 200, home.record.setup.clients.trusted.join('')),
     });
+    host.calls.auditAs('cluster', { fields: /^(names|user|role|grants|id)$/ });
+    host.calls.auditAs('join', { reads: /^$/, fields: /^(name|peerUrls|tokenId)$/ });
     host.calls.serve('cluster', (call) => answerClusterCall(host, home, call).catch(refuseCall));
     host.calls.serve('join', (call) => answerJoinCall(host, call).catch(refuseCall));
     host.members.serve(MANAGED_QUESTION.standing, () => this.standing());
@@ -176,16 +178,12 @@ export class ManagedMember {
       await new Promise((complete) => service.promoteMember(service.memberId, { complete }, MEMBER_CALLER));
     if (service.isLearner) return;
     if (await this.writeAdminFile(setup)) this.readiness.resolve();
-    const { unusable } = this;
-    if (
-      isBehind &&
-      (unusable?.version !== setup.version || performance.now() > unusable.atMs + SETTINGS_RETRY_MS)
-    )
-      await this.restartInTurn(setup);
+    if (isBehind && this.unusable?.version !== setup.version) await this.restartInTurn(setup);
   }
 
   private adopt(setup: ClusterSetup): void {
     const { home } = this.parts;
+    if (home.record.isFounding) home.update({ isFounding: false });
     if (!isDeepStrictEqual(setup, home.record.setup)) home.update({ setup });
   }
 
@@ -219,7 +217,7 @@ export class ManagedMember {
     }
   }
 
-  /** Goes back to its former settings if it cannot start with the new ones (M7). */
+  /** Goes back to its former settings if it cannot start with the new ones (MC7). */
   private async restart(setup: ClusterSetup): Promise<void> {
     const { home, log } = this.parts;
     log.info('restarting with the new settings of the cluster');
@@ -230,7 +228,7 @@ export class ManagedMember {
       await this.startWith(setup.settings);
     } catch (error) {
       if (!(error instanceof StartFailure || error instanceof ConfigFailure)) throw error;
-      this.unusable = { version: setup.version, reason: error.message, atMs: performance.now() };
+      this.unusable = { version: setup.version, reason: error.message };
       log.error(`keeps its former settings, because it cannot start with the new ones: ${error.message}`);
       return await this.startWith(home.record.setup.settings);
     }
@@ -277,6 +275,11 @@ export class ManagedMember {
 
   private *findings(): Generator<HealthFinding> {
     yield* this.conflicts();
+    if (this.isServing && !this.host.service.authEnabled)
+      yield warning(
+        'Authentication is off, so anyone who reaches it can read all data and join.',
+        'Run `synod auth enable`.',
+      );
     for (const [task, reason] of this.troubles)
       yield degraded(`It cannot ${task}: ${reason}.`, 'Remove the cause. It tries again by itself.');
     if (this.host.service.isLearner)

@@ -20,6 +20,8 @@ export interface HomeRecord extends MemberPlace {
   readonly firstStart: Readonly<Record<string, string>>;
   /** Of the token with which it joined. */
   readonly pin?: string;
+  /** The founder has never served, so another `synod init` may still correct the settings. */
+  readonly isFounding?: boolean;
   /** The `--restore` of its first start. */
   readonly restoredFrom?: string | undefined;
   /** Of the last start, for `synod service install`. */

@@ -1,5 +1,5 @@
 /**
- * Keeps a member's two certificates valid. The member signs them itself, so it needs no quorum for it, however long it was off (M3).
+ * Keeps a member's two certificates valid. The member signs them itself, so it needs no quorum for it, however long it was off (MC3).
  * Every port reads the files again at its next connection.
  */
 import { dirname } from 'node:path';

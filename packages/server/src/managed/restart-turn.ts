@@ -1,4 +1,4 @@
-/** Decides whether a member may restart now, so that new settings reach one member at a time (M5). */
+/** Decides whether a member may restart now, so that new settings reach one member at a time (MC5). */
 import { majoritySize } from '@synod/consensus';
 import type { Host } from '../host/host.ts';
 import { failuresIn, standingsOf } from './standings.ts';

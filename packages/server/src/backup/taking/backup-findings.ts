@@ -7,6 +7,7 @@ export function backupFindings(
   events: readonly BackupEvent[],
   { schedule, ageMsMax }: BackupSettings,
   nowMs: number,
+  isManaged = false,
 ): HealthFinding[] {
   const findings: HealthFinding[] = [];
   const scheduled = events.find(({ isScheduled }) => isScheduled);
@@ -20,7 +21,7 @@ export function backupFindings(
   const last = lastWhole(events);
   const remedy =
     schedule === undefined
-      ? 'Run `synod backup create TARGET`, or start the members with `--backup-target`.'
+      ? `Run \`synod backup create TARGET\`, or ${isManaged ? '`synod config set backup-target TARGET`' : 'start the members with `--backup-target`'}.`
       : 'Give every member the same `--backup-target`, and see the log of the leader.';
   if (ageMsMax === undefined) return findings;
   if (last === undefined) findings.push(warning('The cluster has no backup.', remedy));

@@ -1,8 +1,10 @@
 /** The backups that the leader of group 0 takes by itself. A thread hashes, compresses and writes them. */
 import { randomUUID } from 'node:crypto';
 import { extname } from 'node:path';
+import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import type { Host } from '../../host/host.ts';
 import type { BackupPlan } from '../../host/member-config.ts';
+import { BackupProblem, OWN_STORE_PROBLEM } from '../backup-problem.ts';
 import type { BackupEvent, BackupHistory } from './backup-history.ts';
 import type { BackupThreadData, FromBackupThread, ToBackupThread } from './backup-worker.ts';
 import { CLEAN_UP_MS, FAILURE_PAUSE_FIRST_MS, FAILURE_PAUSE_LAST_MS, SCHEDULE_POLL_MS } from './limits.ts';
@@ -50,6 +52,12 @@ export class BackupSchedule {
     const { name: member } = host.config;
     history.running = { member, doing: 'beginning', share: 0, bytes: 0, writtenBytes: 0 };
     try {
+      // The member was started in a shell that had sourced `admin.env`.
+      if (
+        /^s3:/i.test(plan.target) &&
+        host.passwords.isLoginSecret(ROOT, plan.variables['AWS_SECRET_ACCESS_KEY'] ?? '')
+      )
+        throw new BackupProblem(OWN_STORE_PROBLEM);
       await this.runThread();
       if (history.events.find(({ isScheduled }) => isScheduled)?.problem !== undefined) this.failures++;
     } catch (error) {

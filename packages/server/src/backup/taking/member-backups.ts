@@ -35,7 +35,9 @@ export class MemberBackups implements Protocol {
     host.calls.auditAs('backup', { reads: /^(prepare|history|groups|next|renew|end)$/ });
     host.calls.serve('backup', (call) => this.answer(call));
     host.members.serve(SESSION_QUESTION, async (call: SessionCall) => (await this.load()).answer(call));
-    host.checks.ofCluster.push(() => backupFindings(history.events, backups, Date.now()));
+    host.checks.ofCluster.push(() =>
+      backupFindings(history.events, backups, Date.now(), host.config.isManaged),
+    );
     host.metrics.gauge(
       'synod_backup_last_success_timestamp_seconds',
       'When the newest whole backup of the cluster was begun; 0: there was none.',

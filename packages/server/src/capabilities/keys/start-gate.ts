@@ -4,7 +4,7 @@
  * serves no client before that either.
  *
  * Without a leader the gate opens after three election timeouts. So a member of a cluster that lost its majority still answers
- * serializable reads and can be backed up. A managed member whose state does not have authentication yet stays closed (M8).
+ * serializable reads and can be backed up. A managed member whose state does not have authentication yet stays closed (MC8).
  */
 import type { CoordinationService, LeaderListener } from '@synod/coordination/service/service-api.ts';
 import { SYSTEM_CLOCK, type Timer, type TimerClock } from '@synod/network/timers/timer-clock.ts';

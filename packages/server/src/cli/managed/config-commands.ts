@@ -35,7 +35,9 @@ export const configSet = clientCommand({
     const settings = words.length === 2 && !words[0]!.includes('=') ? [words.join('=')] : words;
     if (settings.length === 0 || !settings.every((pair) => pair.includes('=')))
       throw badArguments('this command needs a name and a value, or several NAME=VALUE');
-    return changeCluster(context, 'set', { settings }, 'The setting is changed');
+    const pairs = settings.map((pair) => pair.split(/=(.*)/s));
+    const input = { names: pairs.map(([name]) => name), values: pairs.map(([, value]) => value) };
+    return changeCluster(context, 'set', input, 'The setting is changed');
   },
 });
 

@@ -35,6 +35,7 @@ export async function foundCluster(line: ManagedLine): Promise<MemberHome> {
     ...placeOf(line),
     consensus: new Values(line.flags).choice('consensus', ['raft', 'paxos']),
     firstStart: { 'initial-cluster-token': randomUUID() },
+    isFounding: true,
     restoredFrom: options['restore'],
     ownFlags: [],
     setup: {
@@ -51,6 +52,13 @@ export async function foundCluster(line: ManagedLine): Promise<MemberHome> {
     home.record = { ...home.record, setup: { ...setup, settings: settingsOf(line, setup.settings) } };
   }
   return created(home);
+}
+
+/** For a founder whose first start has failed. */
+export function correctSettings(home: MemberHome, line: ManagedLine): void {
+  const { setup, restoredFrom } = home.record;
+  const settings = settingsOf(line, restoredFrom === undefined ? FIRST_SETTINGS : setup.settings);
+  home.record = { ...home.record, setup: { ...setup, settings } };
 }
 
 export async function joinCluster(line: ManagedLine): Promise<MemberHome> {

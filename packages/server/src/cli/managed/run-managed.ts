@@ -24,7 +24,7 @@ import { StartFailure } from '../../member/start-failure.ts';
 import { processSources, runMember } from '../member/run-member.ts';
 import { EXIT_FAILED, EXIT_USAGE } from '../process/exit-codes.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
-import { foundCluster, joinCluster, settingsOf } from './first-start.ts';
+import { correctSettings, foundCluster, joinCluster, settingsOf } from './first-start.ts';
 import type { ManagedCommand } from './managed-help.ts';
 import { type ManagedLine, readManagedLine } from './managed-line.ts';
 import { placeOf } from './member-place.ts';
@@ -69,6 +69,7 @@ async function prepare(
 ) {
   const line = readManagedLine(command, processSources(givenArguments), warn);
   const existing = MemberHome.open(line.directory);
+  if (existing?.record.isFounding && command === 'init') correctSettings(existing, line);
   if (existing !== undefined) checkLaterStart(existing, line, warn);
   const home = existing ?? (await (command === 'init' ? foundCluster : joinCluster)(line));
   const { settings } = home.record.setup;

@@ -10,7 +10,7 @@ const RANGE = '/etcdserverpb.KV/Range';
 const WATCH = '/etcdserverpb.Watch/Watch';
 const STATUS = '/etcdserverpb.Maintenance/Status';
 
-function starting() {
+function starting(options = {}) {
   const told: string[] = [];
   const listener: StreamListener = {
     onMessage: (bytes) => told.push(`message ${bytes[0]}`),
@@ -21,7 +21,7 @@ function starting() {
   const answers = (path: string): RpcMethod => ({ kind: 'unary', handler: () => told.push(path) });
   const service = new FakeService();
   service.hasLeader = false;
-  const gate = new StartGate(service, { electionTimeoutMs: 1_000 });
+  const gate = new StartGate(service, { electionTimeoutMs: 1_000, ...options });
   const methods = gate.guard(
     new Map<string, RpcMethod>([
       [RANGE, answers('range')],
@@ -86,4 +86,15 @@ test('without a leader for three election timeouts, calls are served with the pr
   context.mock.timers.tick(1);
   assert.deepEqual(told, ['range']);
   assert.equal(service.listeners.size, 0);
+});
+
+test('MC8: a managed member without a leader stays closed until its state has authentication', (context) => {
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  const { told, service, call } = starting({ isManaged: true });
+  call(RANGE);
+  context.mock.timers.tick(3_000);
+  assert.deepEqual(told, []);
+  Object.defineProperty(service, 'authEnabled', { value: true });
+  context.mock.timers.tick(3_000);
+  assert.deepEqual(told, ['range']);
 });

@@ -6,13 +6,14 @@ import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { BackupProblem } from '../../../backup/backup-problem.ts';
+import { BackupProblem, OWN_STORE_PROBLEM } from '../../../backup/backup-problem.ts';
 import { actionsOver, type BackupActions } from '../../../backup/repository/backup-feed.ts';
 import { createBackup } from '../../../backup/repository/create-backup.ts';
 import { pruneAfter } from '../../../backup/repository/prune.ts';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.ts';
 import { KEY_FLAG, warnOfGaps, withRepository } from '../backup/backup-command.ts';
 import { clientCommand } from '../client-command.ts';
+import { badArguments } from '../command-failure.ts';
 import { booleanFlag } from '../flags.ts';
 import { report } from '../own-commands.ts';
 import { sizeText } from '../writers/go-formats.ts';
@@ -38,6 +39,10 @@ target lacks is written. A member without a quorum gives what it has.`,
   run(context) {
     const { flags, terminal } = context;
     const retention = retentionOf(flags.keep);
+    // A file of credentials has one secret for both.
+    const secret = context.environment['AWS_SECRET_ACCESS_KEY'];
+    if (/^s3:/i.test(context.words[0] ?? '') && secret && secret === context.client.options.user?.password)
+      throw badArguments(OWN_STORE_PROBLEM);
     return withRepository(context, { creates: true }, async (repository, progress) => {
       const client = await bestMember(context.client);
       try {

@@ -76,7 +76,7 @@ export const recover = clientCommand({
     }
     await untilServed(context, plan.survivors);
     if (hasWork && context.globals['write-out'] !== 'json')
-      context.say('Recovered. Take a backup, and add new members with `synod member add`.\n');
+      context.say('Recovered. Take a backup, and add new members with `synod join` or `synod member add`.\n');
     return EXIT_OK;
   },
 });

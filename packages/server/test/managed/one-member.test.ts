@@ -1,0 +1,178 @@
+/** Credentials, certificates, the unit and a restore, at a managed cluster of one. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFileSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { request } from 'node:https';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { type TestContext, test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
+import { run, SynodProcess } from '../cli/synod-process.ts';
+import { ManagedMachine, variablesIn } from './machines.ts';
+
+test('a managed cluster of one', async (t) => {
+  const machine = new ManagedMachine(t, 'm1');
+  // A wrong setting of a start that failed must not become the cluster's.
+  assert.match(
+    (await machine.spawn('init', `--audit-log=${machine.root}/no/audit`).ended).stderr,
+    /cannot open/,
+  );
+  await machine.start(
+    'init',
+    '--with=files',
+    '--certificate-lifetime=10s',
+    '--zone=a',
+    `--audit-log=${machine.root}/audit`,
+  );
+  for (const line of [
+    'role add shop',
+    'role grant-permission shop readwrite --prefix shop/',
+    'user add shop --no-password',
+    'user grant-role shop shop',
+  ])
+    await machine.synod(line);
+  await t.test('a file of credentials has the rights of its user, and ends alone', () =>
+    credentials(machine),
+  );
+  await t.test('only root may make the calls of the cluster', () => rights(machine));
+  await t.test('MC4: old files outlast a rotation, and old certificates end with the retirement', () =>
+    rotation(machine),
+  );
+  await t.test('the unit and synod start run the same member', () => laterStarts(t, machine));
+  await t.test('a restore keeps settings and credentials', () => restore(machine));
+});
+
+async function post(machine: ManagedMachine, offset: number, path: string, body: object, headers = {}) {
+  const ca = readFileSync(machine.admin['SYNOD_CACERT']!);
+  const sent = request({
+    host: machine.address,
+    port: machine.port + offset,
+    path,
+    ca,
+    agent: false,
+    method: 'POST',
+    headers: { 'content-type': 'application/json', ...headers },
+  });
+  const [response] = await once(sent.end(JSON.stringify(body)), 'response');
+  return { status: response.statusCode, ...JSON.parse(await text(response)) };
+}
+
+async function fileOfShop(machine: ManagedMachine, name: string, flags = '') {
+  await machine.synod(`user credentials shop --file=${machine.root}/${name}.env${flags}`);
+  return variablesIn(`${machine.root}/${name}.env`);
+}
+
+async function credentials(machine: ManagedMachine): Promise<void> {
+  const one = await fileOfShop(machine, 'one');
+  await fileOfShop(machine, 'two');
+  assert.equal(statSync(one['SYNOD_CACERT']!).mode & 0o777, 0o600);
+  await machine.synod('put shop/a 1', one);
+  assert.match(await machine.refusal('put other 1', one), /permission denied/);
+  assert.match(await machine.refusal('get shop/a', { ...one, ETCDCTL_USER: '' }), /user name is empty/);
+  assert.match(await machine.refusal(`get a --user=root:${one['SYNOD_PASSWORD']}`), /authentication failed/);
+  const plain = JSON.parse(await machine.synod('access-key add root -w json'));
+  assert.match(await machine.refusal(`get a --user=root:${plain.secret}`), /authentication failed/);
+
+  const user = { name: 'shop', password: one['SYNOD_PASSWORD'] };
+  const [atEtcd, atPage] = [
+    await post(machine, 0, '/v3/auth/authenticate', user),
+    await post(machine, 5, '/api/v1/signIn', user),
+  ];
+  const statuses = async () => [
+    (await post(machine, 0, '/v3/kv/range', { key: btoa('shop/a') }, { authorization: atEtcd.token })).status,
+    (await post(machine, 5, '/api/v1/visit', {}, { 'synod-token': atPage.token })).status,
+  ];
+  assert.deepEqual(await statuses(), [200, 200]);
+  await machine.synod(`access-key delete ${one['AWS_ACCESS_KEY_ID']}`);
+  assert.deepEqual(await statuses(), [401, 401]);
+  assert.match(await machine.refusal('get shop/a', one), /authentication failed/);
+
+  const moved = join(machine.root, "it's moved");
+  renameSync(join(machine.root, 'two.env'), moved);
+  const program = `const synod = await (await import('@synod/sdk')).connect(); console.log(await synod.get('shop/a')); await synod.close()`;
+  assert.equal(
+    String(execFileSync('bash', ['-euc', '. "$1"; "$2" -e "$3"', '-', moved, process.execPath, program])),
+    '1\n',
+  );
+
+  const { AWS_ACCESS_KEY_ID: adminKey } = machine.admin;
+  await machine.synod(`access-key delete ${adminKey}`);
+  await until(() => machine.admin['AWS_ACCESS_KEY_ID'] !== adminKey);
+  assert.match(await machine.refusal('backup create s3://backups/synod'), /own file store/);
+}
+
+async function rights(machine: ManagedMachine): Promise<void> {
+  const shop = await fileOfShop(machine, 'rights');
+  for (const line of [
+    'config list',
+    'token list',
+    'token create',
+    `user credentials root --file=${machine.root}/no.env`,
+  ]) {
+    assert.match(await machine.refusal(line, shop), /needs the root role/);
+    assert.match(await machine.refusal(line, { ...shop, ETCDCTL_USER: '' }), /user name is empty/);
+  }
+}
+
+async function rotation(machine: ManagedMachine): Promise<void> {
+  const file = await fileOfShop(machine, 'old', ' --certificate=1h');
+  const pem = join(machine.root, 'old.pem');
+  const byCertificate = { ...file, ETCDCTL_USER: '', ETCDCTL_CERT: pem, ETCDCTL_KEY: pem };
+  const ca = readFileSync(file['SYNOD_CACERT']!);
+  const first = await machine.certificate(ca, 8);
+  await until(async () => (await machine.certificate(ca, 8)).serialNumber !== first.serialNumber, {
+    everyMs: 200,
+  });
+  await machine.synod('authority rotate');
+  assert.notEqual((await machine.certificate(ca)).issuer, first.issuer);
+  await machine.synod('put shop/b 1', byCertificate);
+  await machine.synod('authority retire');
+  await machine.synod('put shop/b 2', file);
+  assert.match(await machine.refusal('put shop/b 3', byCertificate), /certificate/);
+  await machine.synod('config set certificate-hosts=synod.example.com certificate-lifetime=1h');
+  assert.ok((await machine.certificate(ca)).checkHost('synod.example.com'));
+  assert.doesNotMatch(machine.process.said, /restarting/);
+  assert.match(
+    readFileSync(`${machine.root}/audit`, 'utf8'),
+    /"user":"root".*"cluster set","target":{"names":\["certificate-hosts","certificate-lifetime"\]}/,
+  );
+}
+
+async function laterStarts(t: TestContext, machine: ManagedMachine): Promise<void> {
+  await machine.kill();
+  assert.match((await machine.spawn('init', '--address=127.0.0.1').ended).stderr, /has the member m1 at/);
+  assert.match(
+    (await machine.spawn('init', '--peer-client-cert-auth=false').ended).stderr,
+    /conflicts with a managed/,
+  );
+  await run(t, ['service', 'install', '--data-dir', machine.directory, '--unit-dir', machine.root]);
+  const [, command] = /^ExecStart=\S+ \S+ (.*)/m.exec(
+    readFileSync(join(machine.root, 'synod.service'), 'utf8'),
+  )!;
+  assert.equal(command, `join --data-dir=${machine.directory} --zone=a`);
+  for (const words of [command!.split(' '), ['start', '--data-dir', machine.directory]]) {
+    await machine.kill();
+    machine.process = new SynodProcess(t, words);
+    await machine.process.line(/m1 is ready/);
+    assert.equal(await machine.synod('get shop/b --print-value-only'), '2');
+  }
+}
+
+async function restore(machine: ManagedMachine): Promise<void> {
+  const [target, key] = [join(machine.root, 'backups'), join(machine.root, 'saved.key')];
+  const file = await fileOfShop(machine, 'restored');
+  copyFileSync(join(machine.directory, 'cluster.key'), key);
+  await machine.synod(`backup create ${target}`);
+  for (const flags of [[`--cluster-key=${key}`], []]) {
+    await machine.kill();
+    rmSync(machine.directory, { recursive: true });
+    await machine.start('init', `--restore=${target}`, ...flags);
+    assert.equal(/need new credentials/.test(machine.process.said), flags.length === 0);
+    assert.equal(
+      await machine.synod('get shop/b --print-value-only', flags.length > 0 ? file : machine.admin),
+      '2',
+    );
+    assert.match(await machine.synod('config list'), /synod\.example\.com[\s\S]*files/);
+  }
+}

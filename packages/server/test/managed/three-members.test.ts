@@ -1,0 +1,104 @@
+/** Settings, rotations and replacements at a managed cluster of three. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
+import { loopbackAddress, ManagedMachine } from './machines.ts';
+
+type Machines = [ManagedMachine, ManagedMachine, ManagedMachine];
+
+test('a managed cluster of three', async (t) => {
+  const machines = ['m1', 'm2', 'm3'].map((name) => new ManagedMachine(t, name)) as Machines;
+  const [first, second, third] = machines;
+  await first.start('init', '--consensus=paxos');
+  const [, token] = /synod join (\S+)/.exec(first.process.said)!;
+  await Promise.all([second.start('join', token!), third.start('join', token!, '--max-txn-ops=7')]);
+  await first.synod('health --wait');
+  await first.synod('put kept yes');
+  await t.test('MC5: members take a setting one at a time, and a flag wins and is told', () =>
+    settings(machines),
+  );
+  await t.test('MC3, MC4, MC7: a member that was away finds its way back', () => absence(machines));
+  await t.test('MC6: a machine takes the place of the dead founder', () => replacement(machines));
+  await t.test('a member moves to another address', () => move(machines));
+});
+
+async function settings(machines: Machines): Promise<void> {
+  const [first] = machines;
+  for (const [line, refusal] of [
+    ['config set quota-backend-bytes lots', /nothing was changed.*"lots"/],
+    ['config set quota-backend-byte 1', /Did you mean quota-backend-bytes/],
+    ['config set zone a', /belongs to one member/],
+    ['config set backup-target here', /must be absolute/],
+    ['enable kafka', /no capability "kafka"/],
+  ] as const)
+    assert.match(await first.refusal(line), refusal);
+  const { code, stderr } = await first.attempt('config set quota-backend-bytes=123456789 max-txn-ops=9');
+  assert.equal(code, 0, stderr);
+  assert.match(stderr, /m3: It runs with --max-txn-ops=7, which conflicts/);
+  assert.match(await first.synod('health --wait'), /`--max-txn-ops` is .*7 at m3/);
+  assert.equal((await first.synod('endpoint status --cluster -w json')).match(/123456789/g)?.length, 3);
+  const events = machines.flatMap(({ process }) =>
+    process.said.match(/"ts".*"(restarting|ready to serve)/g)!.slice(1),
+  );
+  assert.deepEqual(
+    events.sort().map((line) => line.endsWith('restarting')),
+    [true, false, true, false, true, false],
+  );
+}
+
+async function absence([first, second, third]: Machines): Promise<void> {
+  const squatter = createServer().unref();
+  await once(squatter.listen(third.port + 7, third.address), 'listening');
+  assert.match(await first.refusal('enable queues'), /nothing was changed, because m3 refuses.*is taken/);
+  await third.kill();
+  rmSync(join(third.directory, 'tls'), { recursive: true });
+  await until(async () => (await first.attempt('put awake yes')).code === 0);
+  await first.synod('authority rotate');
+  assert.match(await first.refusal('authority retire'), /m3 may still use an old authority/);
+  const enabled = first.attempt('enable queues');
+  await until(async () =>
+    /m2: It has not taken the new settings/.test((await first.attempt('health')).stdout),
+  );
+  for (const { process } of [first, second]) assert.equal(process.said.match(/restarting/g)?.length, 1);
+  third.spawn('join');
+  await third.says(/keeps its former settings/);
+  await enabled;
+  await until(async () => /m3: It cannot start with .*is taken/.test((await first.attempt('health')).stdout));
+  squatter.close();
+  await third.kill();
+  await third.start('join');
+  await first.synod('health --wait');
+  await first.synod('authority retire');
+  await third.certificate(readFileSync(first.admin['SYNOD_CACERT']!), 7);
+}
+
+async function replacement([first, second]: Machines): Promise<void> {
+  const token = await second.synod('token create');
+  const before = await idOf(first, second);
+  await first.kill();
+  rmSync(first.directory, { recursive: true });
+  assert.match((await first.spawn('join', token, '--name=m4').ended).stderr, /join with --name m1/);
+  await first.start('join', token);
+  assert.match(await first.synod('health --wait'), /3 of 3: m1 m2 m3/);
+  assert.notEqual(await idOf(first, second), before);
+  assert.equal(await first.synod('get kept --print-value-only'), 'yes');
+}
+
+async function move([first, second]: Machines): Promise<void> {
+  second.address = loopbackAddress();
+  await first.synod(
+    `member update ${await idOf(second, first)} --peer-urls=https://${second.address}:${second.port + 1}`,
+  );
+  await second.kill();
+  await second.start('join', '--update-peer-urls');
+  await first.synod('health --wait');
+  await until(() => first.admin['SYNOD_ENDPOINTS']!.includes(second.address));
+}
+
+async function idOf({ name }: ManagedMachine, asked: ManagedMachine): Promise<string> {
+  return new RegExp(`^(\\w+), started, ${name},`, 'm').exec(await asked.synod('member list'))![1]!;
+}
