@@ -22,7 +22,7 @@ export type CatalogueStep =
     }
   /** Removes the node with everything on it. */
   | { readonly kind: 'removeNode'; readonly node: string; readonly index?: number | undefined }
-  /** Removes the node if nothing is on it but the check of its reachability. */
+  /** Removes the node if nothing is on it but the check of its reachability, and it has neither an agent nor a session. */
   | { readonly kind: 'releaseNode'; readonly node: string }
   /** Removes the service with its checks. */
   | {

@@ -1,4 +1,5 @@
 /** The catalogue as a module of the state, and its commands as bytes in the log. */
+
 import { type ByteReader, type ByteWriter, MalformedBytes, unreachable } from '@synod/consensus';
 import { authModule } from '../auth/auth-module.ts';
 import { membersModule } from '../members/members-module.ts';
@@ -14,6 +15,8 @@ import {
   TEXT,
 } from '../state/field-codec.ts';
 import type { StateModule } from '../state/state-module.ts';
+import { versionsModule } from '../versions/versions-module.ts';
+import { AGENTS_SINCE } from './agent-nodes.ts';
 import { Catalogue } from './catalogue.ts';
 import type {
   CatalogueCommand,
@@ -47,6 +50,7 @@ export const catalogueModule: StateModule<CatalogueCommand, CatalogueResult, Cat
   tables: [{ number: CATALOGUE_TABLE, inNewCluster: catalogueRowOfNewCluster }],
   tags: Object.values(TAG),
   since: 2,
+  revisedIn: AGENTS_SINCE,
   write: writeCommand,
   read: readCommand,
   // Results of checks go through while the store is full, or clients would be sent to dead services.
@@ -54,7 +58,8 @@ export const catalogueModule: StateModule<CatalogueCommand, CatalogueResult, Cat
   changesKeys: () => false,
   open: ({ backend, state }) =>
     new Catalogue(backend, {
-      rights: state(authModule).rights,
+      auth: state(authModule),
+      cluster: state(versionsModule),
       members: state(membersModule),
       sessions: state(sessionsModule),
     }),

@@ -62,7 +62,7 @@ export interface CatalogueService {
 
 /** How a check gets its results. Without it, clients report them. */
 export interface CheckRun {
-  /** The member that took the registration. */
+  /** The member that took the registration. Empty: the node's agent did. */
   readonly home: string;
   /** Whether another member may run the check while its home is silent. */
   readonly isMovable: boolean;

@@ -46,6 +46,12 @@ export function namesWritten(records: Records, step: CatalogueStep): readonly Gu
   }
 }
 
+export function nodeOfStep(step: CatalogueStep): string {
+  if (step.kind === 'setService') return step.service.node;
+  if (step.kind === 'setCheck') return step.check.node;
+  return typeof step.node === 'string' ? step.node : step.node.name;
+}
+
 export function namesRead(records: Records, found: FoundRecord): readonly GuardedName[] {
   return found.kind === 'check'
     ? ownerOfCheck(records, found.record.facts)

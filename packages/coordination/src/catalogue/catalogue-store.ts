@@ -98,6 +98,10 @@ export class CatalogueStore {
     return this.serviceIndexes.get(plain(name))?.index ?? this.counters.lostService;
   }
 
+  serviceNames(): string[] {
+    return [...this.serviceIndexes.keys()];
+  }
+
   /** Creates or replaces a record. Does nothing if it has these facts already. */
   set<Kind extends RecordKind>(kind: Kind, facts: FactsOf[Kind]): void {
     const key = keyOf(kind, facts);

@@ -2,8 +2,9 @@
  * The catalogue as part of the replicated state: which services run where, and how healthy they are. Members run the checks and report
  * what has changed (docs/use/consul.md). Only commands from the log change it.
  */
+
 import { crc32c, latin1Encode, unreachable } from '@synod/consensus';
-import type { Rights } from '../auth/rights.ts';
+import type { Rights, RightsSource } from '../auth/rights.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
 import {
@@ -17,6 +18,8 @@ import type { Sessions } from '../sessions/sessions.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { ChangeWaiters } from '../state/change-waiters.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
+import type { ClusterVersion } from '../versions/versions-module.ts';
+import { AGENTS_SINCE, CLIENT_NODE_PREFIX, nodeOfAgent } from './agent-nodes.ts';
 import type {
   CatalogueCommand,
   CatalogueEvent,
@@ -33,9 +36,9 @@ import type {
   StepFailure,
 } from './catalogue-commands.ts';
 import type { CatalogueCheck, CatalogueNode, CatalogueService } from './catalogue-records.ts';
-import { namesRead, namesWritten, ownerOfStored } from './catalogue-rights.ts';
+import { namesRead, namesWritten, nodeOfStep, ownerOfStored } from './catalogue-rights.ts';
 import { CatalogueStore } from './catalogue-store.ts';
-import { expiredOutput, reachability } from './check-texts.ts';
+import { expiredOutput, reachability, UNREACHABLE } from './check-texts.ts';
 import { onNode, plain, type Stored } from './record-table.ts';
 
 /** Events that members keep. The oldest goes first. */
@@ -43,9 +46,10 @@ const EVENTS_MAX = 256;
 
 /** The other modules' states that the catalogue works with. */
 export interface CatalogueNeeds {
-  readonly rights: Rights;
+  readonly auth: Pick<RightsSource, 'user'> & { readonly rights: Rights };
+  readonly cluster: Pick<ClusterVersion, 'current'>;
   readonly members: Pick<MemberDirectory, 'member' | 'list'>;
-  readonly sessions: Pick<Sessions, 'endOfNode' | 'endOfCheck' | 'useChecks'>;
+  readonly sessions: Pick<Sessions, 'endOfNode' | 'endOfCheck' | 'useChecks' | 'hasAnyOn'>;
 }
 
 export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>, NodeChecks {
@@ -60,13 +64,17 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   private readonly store: CatalogueStore;
   readonly rights: Rights;
   private readonly members: Pick<MemberDirectory, 'member' | 'list'>;
-  private readonly sessions: Pick<Sessions, 'endOfNode' | 'endOfCheck'>;
+  private readonly sessions: CatalogueNeeds['sessions'];
+  private readonly auth: CatalogueNeeds['auth'];
+  private readonly cluster: CatalogueNeeds['cluster'];
   /** A member is a node before it has described its machine. */
   private readonly memberNodes: NodeChecks;
 
-  constructor(backend: Backend, { rights, members, sessions }: CatalogueNeeds) {
+  constructor(backend: Backend, { auth, cluster, members, sessions }: CatalogueNeeds) {
     this.store = new CatalogueStore(backend, this.waiters);
-    this.rights = rights;
+    this.rights = auth.rights;
+    this.auth = auth;
+    this.cluster = cluster;
     this.members = members;
     this.sessions = sessions;
     this.memberNodes = new MembersAsNodes(members);
@@ -87,6 +95,38 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   /** The index of reads of one service. */
   serviceIndex(name: string): number {
     return this.store.serviceIndex(name);
+  }
+
+  /** Those with instances, in lower case and arbitrary order. */
+  serviceNames(): readonly string[] {
+    return this.store.serviceNames();
+  }
+
+  /** Whether the rules of `AGENTS_SINCE` hold. */
+  get knowsAgents(): boolean {
+    return this.cluster.current >= AGENTS_SINCE;
+  }
+
+  /** Alive or not. */
+  hasAgent(node: string): boolean {
+    return this.knowsAgents && this.check(node, NODE_ALIVE)?.facts.run?.home === '' && !this.isOfMember(node);
+  }
+
+  agents(): readonly { readonly node: CatalogueNode; readonly isAlive: boolean }[] {
+    return this.nodes()
+      .filter(({ facts }) => this.hasAgent(facts.name))
+      .map(({ facts }) => ({ node: facts, isAlive: this.statusOf(facts.name, NODE_ALIVE) !== 'critical' }));
+  }
+
+  /** Also before the member has described its machine. */
+  isOfMember(node: string): boolean {
+    return this.members.list().some(({ name }) => plain(name) === plain(node));
+  }
+
+  /** Whether the node was made for a client without an agent, which has no service, check or session on it any more. */
+  isAbandoned({ name, member, meta }: CatalogueNode): boolean {
+    const isOfClient = name.startsWith(CLIENT_NODE_PREFIX) && member === '' && meta === undefined;
+    return this.knowsAgents && isOfClient && this.check(name, NODE_ALIVE) !== undefined && this.isIdle(name);
   }
 
   /** By name or id. */
@@ -248,16 +288,25 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
     const { rights } = this;
     switch (command.kind) {
       case 'change':
-        return rights.refusalOfNames(
-          caller,
-          command.steps.flatMap((step) => namesWritten(this, step)),
-          'write',
+        return (
+          this.refusalOfAgent(caller, command.steps.map(nodeOfStep)) ??
+          rights.refusalOfNames(
+            caller,
+            command.steps.flatMap((step) => namesWritten(this, step)),
+            'write',
+          )
         );
       case 'report':
-        return rights.refusalOfNames(
-          caller,
-          command.reports.flatMap((one) => ownerOfStored(this, one)),
-          'write',
+        return (
+          this.refusalOfAgent(
+            caller,
+            command.reports.map(({ node }) => node),
+          ) ??
+          rights.refusalOfNames(
+            caller,
+            command.reports.flatMap((one) => ownerOfStored(this, one)),
+            'write',
+          )
         );
       case 'announce':
         return rights.refusalOfNames(caller, [{ kind: 'event', name: command.event.name }], 'write');
@@ -272,10 +321,22 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
 
   /** A caller may see the record that its own step has written. */
   refusalOfOperation(caller: Caller | undefined, { step, read }: CatalogueOperation): Refusal | undefined {
+    const refusal = step && this.refusalOfAgent(caller, [nodeOfStep(step)]);
+    if (refusal !== undefined) return refusal;
     const written = step === undefined ? [] : namesWritten(this, step);
     if (written.length > 0) return this.rights.refusalOfNames(caller, written, 'write');
     const found = read === undefined ? undefined : this.find(read);
     return this.rights.refusalOfNames(caller, found === undefined ? [] : namesRead(this, found), 'read');
+  }
+
+  /** An agent may write services of any name, but only on its own node. */
+  private refusalOfAgent(caller: Caller | undefined, nodes: readonly string[]): Refusal | undefined {
+    if (caller?.kind !== 'user' || !this.knowsAgents) return undefined;
+    const own = nodeOfAgent(this.auth.user(caller.name)?.roles);
+    if (own === undefined) return undefined;
+    return this.isOfMember(own) || nodes.some((node) => plain(node) !== own)
+      ? { code: 'permissionDenied' }
+      : undefined;
   }
 
   private find({ kind, node, id }: RecordName): FoundRecord | undefined {
@@ -390,6 +451,8 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
     if (!this.isNode(node)) return { code: 'nodeNotFound', node };
     if (serviceId !== '' && this.service(node, serviceId) === undefined)
       return { code: 'serviceNotFound', node, id: serviceId };
+    // Without its TTL, the node of a dead host would stay alive.
+    if (this.isLiveness(step.check) && step.index === undefined) return undefined;
     const before = this.check(node, id);
     this.checkListener?.(step.check, 'registered');
     const kept =
@@ -403,10 +466,16 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
     return this.store.nodes.get(plain(node)) !== undefined;
   }
 
+  private isLiveness({ node, id }: CatalogueCheck): boolean {
+    return plain(id) === plain(NODE_ALIVE) && this.hasAgent(node);
+  }
+
   private isIdle(node: string): boolean {
     return (
       !this.store.services.hasGroup(`node ${plain(node)}`) &&
-      this.checksOn(node).every(({ facts }) => facts.id === NODE_ALIVE)
+      this.checksOn(node).every(({ facts }) => facts.id === NODE_ALIVE) &&
+      !this.hasAgent(node) &&
+      !(this.knowsAgents && this.sessions.hasAnyOn(node))
     );
   }
 
@@ -452,12 +521,15 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   }
 
   private expire(checks: readonly CheckAtIndex[]): void {
-    for (const { facts } of this.unchanged(checks))
-      this.store.set('checks', { ...facts, status: 'critical', output: expiredOutput(facts.output) });
+    for (const { facts } of this.unchanged(checks)) {
+      const output = this.isLiveness(facts) ? UNREACHABLE : expiredOutput(facts.output);
+      this.store.set('checks', { ...facts, status: 'critical', output });
+    }
   }
 
   private reap(checks: readonly CheckAtIndex[]): void {
     for (const { facts } of this.unchanged(checks)) {
+      if (this.isLiveness(facts)) this.removeNode(facts.node);
       if (facts.serviceId === '') continue;
       this.removeService({ node: facts.node, id: facts.serviceId });
       // A node that was made for a client goes with its last service, as when the client deregisters.

@@ -3,18 +3,22 @@
  * removes services whose checks have been critical for too long. Every clock starts anew with a leadership, so a new leader never ends
  * anything early.
  */
+import { NODE_ALIVE } from '../sessions/node-checks.ts';
 import type { LeaderHost, LeaderWork } from '../state/state-module.ts';
 import type { Catalogue } from './catalogue.ts';
 import type { CatalogueCommand, CheckAtIndex } from './catalogue-commands.ts';
 import type { CatalogueCheck } from './catalogue-records.ts';
 import { type CheckRenewal, decodeCheckRenewal, encodeCheckRenewalAnswer } from './check-renewal.ts';
-import { isExpired } from './check-texts.ts';
+import { isExpired, UNREACHABLE } from './check-texts.ts';
 import { onNode, type Stored } from './record-table.ts';
 
 /** A member counts as silent when the leader has had no link to it for so long. */
 export const SILENT_AFTER_MS = 10_000;
 /** How often the clocks of all checks are read. */
 const ROUND_MS = 500;
+/** How often the nodes of clients that have gone are removed, and how many at a time. */
+const SWEEP_MS = 60_000;
+const SWEPT_NODES_MAX = 500;
 /** A command ends with the check whose names reach this length. The rest follows in the next round. */
 const COMMAND_CHARACTERS = 32 * 1024;
 
@@ -41,6 +45,7 @@ class CheckSupervision implements LeaderWork {
   /** The log has an entry of this leadership, so that nothing of an earlier leader ends a check any more. */
   private isAnnounced = false;
   private nextRoundMs = 0;
+  private nextSweepMs = 0;
   /** By member, since when there is no link. */
   private readonly unlinkedSinceMs = new Map<string, number>();
   private times = new Map<string, CheckTimes>();
@@ -70,6 +75,7 @@ class CheckSupervision implements LeaderWork {
     if (members.length === 0 && timed.length === 0 && this.renewals.length === 0) return;
     this.superviseMembers(members, nowMs);
     if (this.isAnnounced) this.superviseTimes(timed, nowMs);
+    if (nowMs >= this.nextSweepMs) this.sweep(nowMs);
   }
 
   hear(bytes: Uint8Array, answer: WaitingRenewal['answer']): void {
@@ -120,6 +126,16 @@ class CheckSupervision implements LeaderWork {
         kind: 'change',
         steps: gone.map((node) => ({ kind: 'removeNode', node })),
       });
+  }
+
+  private sweep(nowMs: number): void {
+    this.nextSweepMs = nowMs + SWEEP_MS;
+    const steps = this.catalogue
+      .nodes()
+      .filter(({ facts }) => this.catalogue.isAbandoned(facts))
+      .slice(0, SWEPT_NODES_MAX)
+      .map(({ facts }) => ({ kind: 'releaseNode', node: facts.name }) as const);
+    if (steps.length > 0) this.submit({ module: 'catalogue', kind: 'change', steps });
   }
 
   private superviseTimes(timed: readonly Stored<CatalogueCheck>[], nowMs: number): void {
@@ -175,15 +191,16 @@ function forOneCommand(checks: readonly CheckAtIndex[]): readonly CheckAtIndex[]
 
 function isLate({ run, status, output }: CatalogueCheck, { reportedMs }: CheckTimes, nowMs: number): boolean {
   if (run === undefined || run.ttlMs === 0 || nowMs - reportedMs < run.ttlMs) return false;
-  return status !== 'critical' || !isExpired(output);
+  return status !== 'critical' || !(isExpired(output) || output === UNREACHABLE);
 }
 
-/** Never a check of a node: without it, the services there would count as healthy. */
+/** Never a check of a node: without it, the services there would count as healthy. An agent's liveness goes with its node. */
 function isHopeless(
-  { run, serviceId }: CatalogueCheck,
+  { id, run, serviceId }: CatalogueCheck,
   { criticalSinceMs }: CheckTimes,
   nowMs: number,
 ): boolean {
-  if (run === undefined || run.deregisterAfterMs === 0 || serviceId === '') return false;
+  if (run === undefined || run.deregisterAfterMs === 0) return false;
+  if (serviceId === '' && (id !== NODE_ALIVE || run.home !== '')) return false;
   return criticalSinceMs !== undefined && nowMs - criticalSinceMs >= run.deregisterAfterMs;
 }

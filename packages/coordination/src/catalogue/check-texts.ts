@@ -2,7 +2,9 @@
 import { NODE_ALIVE } from '../sessions/node-checks.ts';
 import type { CatalogueCheck } from './catalogue-records.ts';
 
-/** The check that says whether the member on a node's machine can be reached. */
+export const UNREACHABLE = 'Agent not live or unreachable';
+
+/** The check that says whether the member or agent on a node's machine can be reached. */
 export function reachability(node: string, isReachable: boolean): CatalogueCheck {
   return {
     node,
@@ -10,7 +12,7 @@ export function reachability(node: string, isReachable: boolean): CatalogueCheck
     name: 'Serf Health Status',
     status: isReachable ? 'passing' : 'critical',
     notes: '',
-    output: isReachable ? 'Agent alive and reachable' : 'Agent not live or unreachable',
+    output: isReachable ? 'Agent alive and reachable' : UNREACHABLE,
     serviceId: '',
     type: '',
     interval: '',

@@ -154,6 +154,10 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
     return this.sessions.get(id)?.facts;
   }
 
+  hasAnyOn(node: string): boolean {
+    return [...this.list()].some((session) => isOn(session, node));
+  }
+
   keysLockedBy(id: SessionId): Iterable<Key> {
     return this.sessions.get(id)?.keys ?? [];
   }

@@ -1,11 +1,7 @@
 /** What operators rely on: reads without a quorum, and the nodes of clients on other machines. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ConsulMember } from '../../../src/capabilities/consul/calls/consul-member.ts';
-import { JsonFields } from '../../../src/capabilities/consul/calls/json.ts';
 import { queryOptionsOf } from '../../../src/capabilities/consul/calls/query-options.ts';
-import { agentNodeOf } from '../../../src/capabilities/consul/catalogue/agent-node.ts';
-import { newSession } from '../../../src/capabilities/consul/sessions/new-session.ts';
 import { clientOf, consulCluster } from './consul-client.ts';
 
 const LIMIT = { timeout: 120_000 };
@@ -36,12 +32,4 @@ test('a client says how old an answer may be', () => {
       mode,
       `${query} ${cacheControl}`,
     );
-});
-
-test('clients on other machines have nodes with different ids, and sessions with their own checks', () => {
-  const member = { agent: { hasNodesForClients: true } } as ConsulMember;
-  assert.notEqual(agentNodeOf(member, '198.51.100.1').facts.id, agentNodeOf(member, '198.51.100.2').facts.id);
-  const nodeOf = (body: object): string =>
-    newSession(new JsonFields(body), { member: 'm', client: 'c' }).node;
-  assert.deepEqual([nodeOf({}), nodeOf({ ServiceChecks: [{ ID: 'service:web' }] })], ['m', 'c']);
 });

@@ -36,6 +36,12 @@ export interface StateReading {
   readonly topics: readonly string[];
 }
 
+/** The node of the `synod agent` that has sent a request or passed it on. */
+export interface CallingAgent {
+  readonly name: string;
+  readonly id: string;
+}
+
 export interface ConsulCallParts {
   readonly member: ConsulMember;
   readonly parameters: Readonly<Record<string, string>>;
@@ -46,6 +52,7 @@ export interface ConsulCallParts {
   readonly bodyStream: AsyncIterable<Uint8Array>;
   readonly caller: Caller | undefined;
   readonly remoteAddress: string;
+  readonly agent: CallingAgent | undefined;
   /** Aborted when the client has gone or the member stops. */
   readonly ended: AbortSignal;
 }
@@ -65,6 +72,7 @@ export class ConsulCall {
   /** Pass it with every command and read. Undefined: nobody, who has no rights while authentication is enabled. */
   readonly caller: Caller | undefined;
   readonly remoteAddress: string;
+  readonly agent: CallingAgent | undefined;
   readonly ended: AbortSignal;
 
   constructor(parts: ConsulCallParts) {
@@ -77,6 +85,7 @@ export class ConsulCall {
     this.bodyStream = parts.bodyStream;
     this.caller = parts.caller;
     this.remoteAddress = parts.remoteAddress;
+    this.agent = parts.agent;
     this.ended = parts.ended;
   }
 

@@ -1,6 +1,11 @@
 /** Where a request has its token. */
 import type { IncomingHttpHeaders } from 'node:http';
 
+/** `synod agent` adds its own secret to every request. It names the node, and is the token of a request that has none. */
+export const AGENT_HEADER = 'x-synod-agent';
+/** Marks the answer to a secret that is no agent's. */
+export const AGENT_REFUSED_HEADER = 'x-synod-agent-refused';
+
 const BEARER = /^bearer /i;
 
 /** In Consul's order: the parameter, then its own header, then the standard one. Empty: there is none. */

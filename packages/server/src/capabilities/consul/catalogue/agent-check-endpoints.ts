@@ -1,24 +1,15 @@
 /** /v1/agent/check: health checks at their agent, and what clients say about those with a TTL. */
-import {
-  type CatalogueCheck,
-  type CatalogueStep,
-  type CheckStatus,
-  catalogueModule,
-  decodeCheckRenewalAnswer,
-  encodeCheckRenewal,
-} from '@synod/coordination';
-import type { LeaderToldAnswer } from '@synod/coordination/service/service-api.ts';
+import type { CatalogueCheck, CatalogueStep, CheckStatus } from '@synod/coordination';
 import { type ConsulAnswer, empty, json } from '../calls/answer.ts';
-import { type ConsulCall, promised } from '../calls/consul-call.ts';
+import type { ConsulCall } from '../calls/consul-call.ts';
 import { badRequest, ConsulError } from '../calls/consul-error.ts';
-import { refusalError } from '../calls/refusal-error.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 import { limitedOutput } from '../checks/check-output.ts';
-import { stepsForNode } from './agent-node.ts';
-import { checkHere, checksAt, nodeOfCall, permitAliases, readNow } from './agent-state.ts';
+import { nodeOfCall, stepsForNode } from './agent-node.ts';
+import { checkContextOf, checkHere, checksAt, permitAliases, readNow } from './agent-state.ts';
 import { filterOf, required, seesOwner } from './catalogue-reading.ts';
-import { changeCatalogue } from './changes.ts';
-import { checkOf, STATUSES } from './check-definition.ts';
+import { changeCatalogue, renewCheck, reportChecks } from './changes.ts';
+import { STATUSES, singleCheckOf } from './check-definition.ts';
 import { answerIn } from './health-endpoints.ts';
 import { enableOf, maintenanceCheck } from './maintenance.ts';
 import { CHECK } from './shapes.ts';
@@ -63,26 +54,14 @@ async function checks(call: ConsulCall): Promise<ConsulAnswer> {
 }
 
 async function register(call: ConsulCall): Promise<ConsulAnswer> {
-  const fields = call.fields();
   const node = nodeOfCall(call);
-  const serviceId = fields.text('ServiceID') ?? '';
-  if ((fields.text('Name') ?? '') === '') throw badRequest('Missing check name');
-  const status = fields.text('Status') ?? '';
-  if (status !== '' && !(STATUSES as readonly string[]).includes(status))
-    throw badRequest('Bad check status');
-  const { agent, service } = call.member;
-  const context = {
-    node: node.facts.name,
-    serviceId,
-    home: service.memberId,
-    allowsScripts: agent.allowsScripts,
-  };
-  const check = checkOf(fields, context, { name: '', id: '' });
+  const check = singleCheckOf(call.fields(), await checkContextOf(call));
+  const { serviceId } = check;
   await permitAliases(call, [check]);
   if (serviceId !== '') {
     const isThere = await readNow(
       call,
-      (catalogue) => catalogue.service(context.node, serviceId) !== undefined,
+      (catalogue) => catalogue.service(check.node, serviceId) !== undefined,
     );
     if (!isThere) throw new ConsulError(404, `ServiceID ${JSON.stringify(serviceId)} does not exist`);
   }
@@ -98,7 +77,7 @@ async function deregister(call: ConsulCall): Promise<ConsulAnswer> {
 
 function removal(call: ConsulCall, { node, id }: CatalogueCheck): readonly CatalogueStep[] {
   const steps: CatalogueStep[] = [{ kind: 'removeCheck', node, id }];
-  if (nodeOfCall(call).isOfClient) steps.push({ kind: 'releaseNode', node });
+  if (nodeOfCall(call).owner === 'client') steps.push({ kind: 'releaseNode', node });
   return steps;
 }
 
@@ -120,31 +99,13 @@ async function tell(call: ConsulCall, status: CheckStatus, note: string): Promis
   if (facts.run === undefined || facts.run.ttlMs === 0)
     throw new ConsulError(500, `CheckID ${JSON.stringify(facts.id)} does not have associated TTL`);
   const output = limitedOutput(note, OUTPUT_BYTES_MAX);
-  const told = await promised<LeaderToldAnswer>((completion) =>
-    call.service.tellLeader(
-      catalogueModule,
-      encodeCheckRenewal({ node: facts.node, id: facts.id, status }),
-      completion,
-    ),
-  );
-  const isChange = decodeCheckRenewalAnswer(told.content) === 'reportNeeded';
-  if (isChange || call.member.agent.outputs.mayTell(facts, output))
-    await report(call, facts, { status, output });
+  const { node, id } = facts;
+  if (
+    (await renewCheck(call, { node, id, status })) === 'reportNeeded' ||
+    call.member.agent.outputs.mayTell(facts, output)
+  )
+    await reportChecks(call, [{ node, id, status, output }]);
   return empty();
-}
-
-async function report(
-  call: ConsulCall,
-  { node, id }: CatalogueCheck,
-  { status, output }: { readonly status: CheckStatus; readonly output: string },
-): Promise<void> {
-  const result = await call.submit(catalogueModule, {
-    module: 'catalogue',
-    kind: 'report',
-    assignment: 0,
-    reports: [{ node, id, status, output }],
-  });
-  if (result.kind === 'failure') throw refusalError(result.reason.code);
 }
 
 async function nodeMaintenance(call: ConsulCall): Promise<ConsulAnswer> {

@@ -1,14 +1,20 @@
-/** /v1/agent: the member that answers, and the other ones. */
-import { type CatalogueStep, catalogueModule, type MemberFacts } from '@synod/coordination';
+/** /v1/agent: the caller's node, the members and the agents. */
+import {
+  type CatalogueNode,
+  type CatalogueStep,
+  catalogueModule,
+  type MemberFacts,
+  NODE_ALIVE,
+} from '@synod/coordination';
 import type { MemberList } from '@synod/coordination/service/service-api.ts';
 import { type ConsulAnswer, empty, json } from '../calls/answer.ts';
 import { type ConsulCall, promised } from '../calls/consul-call.ts';
 import { ConsulError } from '../calls/consul-error.ts';
 import { CONSUL_VERSION } from '../calls/consul-member.ts';
 import type { ConsulRoute } from '../calls/route.ts';
-import { memberNode, nodeAddress, nodeIdOf, SERVER_PORT, serverAddress } from './agent-node.ts';
+import { nodeAddress, nodeIdOf, nodeOfCall, SERVER_PORT, serverAddress } from './agent-node.ts';
 import { readNow } from './agent-state.ts';
-import { type Json, objectOf } from './answers.ts';
+import { objectOf } from './answers.ts';
 import { required } from './catalogue-reading.ts';
 import { changeCatalogue } from './changes.ts';
 
@@ -50,29 +56,35 @@ async function self(call: ConsulCall): Promise<ConsulAnswer> {
   const { leader, term, commitIndex, appliedIndex } = service.status();
   const own = cluster.members.find(({ id }) => id === service.memberId);
   const leading = cluster.members.find(({ id }) => id === leader);
+  const { facts, owner } = nodeOfCall(call);
+  const isServer = owner === 'member';
+  const node = isServer
+    ? facts
+    : await call.read(catalogueModule, (catalogue) => catalogue.node(facts.name)?.facts ?? facts, false);
+  const asMember = own === undefined ? null : memberAnswer(call, own, cluster);
   return json({
     Config: {
       Datacenter: member.datacenter,
       PrimaryDatacenter: member.datacenter,
-      NodeName: member.nodeName,
-      NodeID: member.nodeId,
+      NodeName: node.name,
+      NodeID: node.id,
       Revision: '',
-      Server: true,
+      Server: isServer,
       Version: CONSUL_VERSION,
       BuildDate: BUILD_DATE,
     },
     DebugConfig: { SessionTTLMin: '10s' },
     Coord: null,
-    Member: own === undefined ? null : memberAnswer(call, own, cluster),
+    Member: isServer ? asMember : hostAnswer(call, node, true),
     Stats: {
       consul: {
-        server: 'true',
-        leader: String(leader === service.memberId),
+        server: String(isServer),
+        leader: String(isServer && leader === service.memberId),
         leader_addr: leading === undefined ? '' : serverAddress(leading),
       },
       raft: { term: String(term), commit_index: String(commitIndex), applied_index: String(appliedIndex) },
     },
-    Meta: objectOf(memberNode(member).meta),
+    Meta: objectOf(node.meta ?? []),
     xDS: { SupportedProxies: {}, Port: -1, Ports: { Plaintext: -1, TLS: -1 } },
   });
 }
@@ -82,34 +94,34 @@ async function members(call: ConsulCall): Promise<ConsulAnswer> {
   const isWide = call.query.has('wan');
   const seen = await call.read(
     catalogueModule,
-    (_, permits) => cluster.members.filter(({ name }) => permits.sees('node', name)),
+    (catalogue, permits) =>
+      [
+        ...cluster.members.map((one) => memberAnswer(call, one, cluster)),
+        ...(isWide ? [] : catalogue.agents()).map(({ node, isAlive }) => hostAnswer(call, node, isAlive)),
+      ].filter(({ Name }) => permits.sees('node', Name)),
     false,
   );
-  return json(
-    seen.map((one) => {
-      const answer = memberAnswer(call, one, cluster);
-      return isWide ? { ...answer, Name: `${one.name}.${call.member.datacenter}` } : answer;
-    }),
-  );
+  return json(isWide ? seen.map((one) => ({ ...one, Name: `${one.Name}.${call.member.datacenter}` })) : seen);
 }
 
-function memberAnswer({ member }: ConsulCall, facts: MemberFacts, { members: all, silent }: Cluster): Json {
+function memberAnswer(call: ConsulCall, facts: MemberFacts, { members: all, silent }: Cluster) {
+  const node = { name: facts.name, id: nodeIdOf(facts.id), address: addressOf(facts) };
+  const host = hostAnswer(call, node, !silent.includes(facts.id));
+  const tags = { role: 'consul', port: String(SERVER_PORT), expect: String(all.length), raft_vsn: '3' };
+  return { ...host, Tags: { ...host.Tags, ...tags } };
+}
+
+function hostAnswer(
+  { member }: ConsulCall,
+  { name, id, address }: Pick<CatalogueNode, 'name' | 'id' | 'address'>,
+  isAlive: boolean,
+) {
   return {
-    Name: facts.name,
-    Addr: addressOf(facts),
+    Name: name,
+    Addr: address,
     Port: SERF_PORT,
-    Tags: {
-      role: 'consul',
-      dc: member.datacenter,
-      id: nodeIdOf(facts.id),
-      port: String(SERVER_PORT),
-      build: CONSUL_VERSION,
-      expect: String(all.length),
-      raft_vsn: '3',
-      vsn: '2',
-      segment: '',
-    },
-    Status: silent.includes(facts.id) ? FAILED : ALIVE,
+    Tags: { role: 'node', dc: member.datacenter, id, build: CONSUL_VERSION, vsn: '2', segment: '' },
+    Status: isAlive ? ALIVE : FAILED,
     ProtocolMin: 1,
     ProtocolMax: 5,
     ProtocolCur: 2,
@@ -135,12 +147,13 @@ async function join(call: ConsulCall): Promise<ConsulAnswer> {
   );
 }
 
-/** Removes the node of a member that cannot be reached. */
+/** Removes the node of a member or agent that cannot be reached. */
 async function forceLeave(call: ConsulCall): Promise<ConsulAnswer> {
   const name = required(call, 'node', 'node name');
   const found = await readNow(call, (catalogue) => {
     const node = catalogue.node(name)?.facts;
-    return node === undefined ? undefined : { node, isSilent: catalogue.silentMembers.includes(node.member) };
+    const hasFailed = catalogue.hasAgent(name) && catalogue.statusOf(name, NODE_ALIVE) === 'critical';
+    return node && { node, isSilent: hasFailed || catalogue.silentMembers.includes(node.member) };
   });
   if (found === undefined) throw new ConsulError(500, `agent: No node found with name '${name}'`);
   const steps: CatalogueStep[] = found.isSilent ? [{ kind: 'removeNode', node: found.node.name }] : [];

@@ -1,10 +1,12 @@
 /** /v1/agent/health: the health of services at this agent as an HTTP status, for load balancers. */
+
 import type { Catalogue, CatalogueService, Stored } from '@synod/coordination';
 import { type ConsulAnswer, json, text } from '../calls/answer.ts';
 import type { ConsulCall } from '../calls/consul-call.ts';
 import type { Permits } from '../calls/permits.ts';
 import type { ConsulRoute } from '../calls/route.ts';
-import { checksAt, nodeOfCall, readNow, servicesAt } from './agent-state.ts';
+import { nodeOfCall } from './agent-node.ts';
+import { checksAt, readNow, servicesAt } from './agent-state.ts';
 import { agentServiceAnswer, type Json } from './answers.ts';
 import { required, seesOwner } from './catalogue-reading.ts';
 import { answerIn } from './health-endpoints.ts';

@@ -1,15 +1,19 @@
 /**
  * The node that a client of an agent means. In Consul, an agent runs beside the services that register with it. A member serves services
  * on other machines too, and these must not die with it. So a client on another machine gets a node of its own, named by its address.
+ * A request that comes through `synod agent` means that agent's node.
  */
+
 import { isIPv4, isIPv6 } from 'node:net';
 import type { CatalogueNode, CatalogueService, CatalogueStep, MemberFacts, Pairs } from '@synod/coordination';
 import { reachability } from '@synod/coordination';
+import { CLIENT_NODE_PREFIX } from '@synod/coordination/catalogue/agent-nodes.ts';
 import { knownInterfaces } from '@synod/network/sockets/default-host.ts';
 import { hostOf } from '@synod/network/sockets/socket-url.ts';
+import type { ConsulCall } from '../calls/consul-call.ts';
 import { CONSUL_VERSION, type ConsulMember } from '../calls/consul-member.ts';
 import { uuidFrom, uuidOf } from '../calls/uuid.ts';
-import { isLoopback } from './check-definition.ts';
+import { isLoopback } from '../checks/target-rules.ts';
 
 /** The service that members register themselves as, and the port that clients expect there. */
 export const SERVER_SERVICE = 'consul';
@@ -17,28 +21,39 @@ export const SERVER_PORT = 8300;
 
 export interface AgentNode {
   readonly facts: CatalogueNode;
-  /** It was made for a client, so it goes when nothing is on it any more. */
-  readonly isOfClient: boolean;
+  /** `client`: it was made for a client without an agent, so it goes when nothing is on it any more. */
+  readonly owner: 'member' | 'client' | 'agent';
 }
 
-export function agentNodeOf(member: ConsulMember, remoteAddress: string): AgentNode {
+export function nodeOfCall({
+  member,
+  remoteAddress,
+  agent,
+}: Pick<ConsulCall, 'member' | 'remoteAddress' | 'agent'>): AgentNode {
   const address = plainAddress(remoteAddress);
-  const isHere = isLoopback(address) || address === '' || ownAddresses().has(address);
-  if (isHere || !member.agent.hasNodesForClients) return { facts: memberNode(member), isOfClient: false };
-  const facts: CatalogueNode = {
-    name: `ip-${address.replace(/[^\da-f]+/gi, '-').replace(/^-|-$/g, '')}`,
-    // Traefik tells instances apart by the ids of their nodes.
-    id: uuidFrom(`node ${address}`),
-    address,
-    taggedAddresses: taggedAddressesOf(address),
-    meta: undefined,
-    member: '',
-  };
-  return { facts, isOfClient: true };
+  if (agent !== undefined) return { facts: hostNode({ ...agent, address }), owner: 'agent' };
+  if (!member.agent.hasNodesForClients || isThisMachine(address))
+    return { facts: memberNode(member), owner: 'member' };
+  const name = CLIENT_NODE_PREFIX + address.replace(/[^\da-f]+/gi, '-').replace(/^-|-$/g, '');
+  // Traefik tells instances apart by the ids of their nodes.
+  return { facts: hostNode({ name, id: uuidFrom(`node ${address}`), address }), owner: 'client' };
 }
 
-/** What makes sure that the node is there. */
-export function stepsForNode({ facts }: AgentNode): readonly CatalogueStep[] {
+export function hostNode(
+  { name, id, address }: Pick<CatalogueNode, 'name' | 'id' | 'address'>,
+  meta?: Pairs,
+): CatalogueNode {
+  return { name, id, address, taggedAddresses: taggedAddressesOf(address), meta, member: '' };
+}
+
+export function isThisMachine(remoteAddress: string): boolean {
+  const address = plainAddress(remoteAddress);
+  return isLoopback(address) || address === '' || ownAddresses().has(address);
+}
+
+/** What makes sure that the node is there. An agent's heartbeats do that for its node. */
+export function stepsForNode({ facts, owner }: AgentNode): readonly CatalogueStep[] {
+  if (owner === 'agent') return [];
   return [
     { kind: 'ensureNode', node: facts },
     { kind: 'setCheck', check: reachability(facts.name, true), keepsStatus: true },

@@ -1,24 +1,18 @@
 /** /v1/agent/service: services that run beside their agent, or on the machine of the client. */
 import { createHash } from 'node:crypto';
-import { isIP } from 'node:net';
-import {
-  type CatalogueService,
-  type CatalogueStep,
-  catalogueModule,
-  serviceTopic,
-} from '@synod/coordination';
+import { type CatalogueStep, catalogueModule, serviceTopic } from '@synod/coordination';
 import { type ConsulAnswer, empty, type IndexedAnswer, json } from '../calls/answer.ts';
 import { readWhenAbove } from '../calls/blocking-read.ts';
 import type { ConsulCall } from '../calls/consul-call.ts';
-import { badRequest, ConsulError } from '../calls/consul-error.ts';
+import { ConsulError } from '../calls/consul-error.ts';
 import type { ConsulRoute } from '../calls/route.ts';
-import { stepsForNode } from './agent-node.ts';
-import { nodeOfCall, permitAliases, readNow, serviceHere, servicesAt } from './agent-state.ts';
+import { nodeOfCall, stepsForNode } from './agent-node.ts';
+import { checkContextOf, permitAliases, readNow, serviceHere, servicesAt } from './agent-state.ts';
 import { agentServiceAnswer } from './answers.ts';
 import { filterOf, required } from './catalogue-reading.ts';
 import { changeCatalogue } from './changes.ts';
 import { enableOf, maintenanceCheck } from './maintenance.ts';
-import { checkMeta, checksOf, isAnyAddress, serviceOf } from './service-definition.ts';
+import { registrationOf, replacesChecks } from './service-definition.ts';
 import { SERVICE } from './shapes.ts';
 
 export const AGENT_SERVICE_ROUTES: readonly ConsulRoute[] = [
@@ -91,27 +85,15 @@ function readService(call: ConsulCall, { node, id, known, linearizable, wake }: 
 }
 
 async function register(call: ConsulCall): Promise<ConsulAnswer> {
-  const fields = call.fields();
   const node = nodeOfCall(call);
-  const name = fields.identifier('Name');
-  if (name === '') throw badRequest('Missing service name');
-  const given = serviceOf(fields, node.facts.name, name);
-  if (isAnyAddress(given.address)) throw badRequest('Invalid service address');
-  checkMeta(given.meta ?? []);
-  const { agent, service: cluster } = call.member;
-  const checks = checksOf(fields, given, {
-    node: node.facts.name,
-    serviceId: given.id,
-    home: cluster.memberId,
-    allowsScripts: agent.allowsScripts,
-  });
+  const { service: given, checks } = registrationOf(call.fields(), await checkContextOf(call));
   await permitAliases(call, checks);
   const steps: CatalogueStep[] = [
     ...stepsForNode(node),
-    { kind: 'setService', service: withDefaults(given) },
+    { kind: 'setService', service: given },
     ...checks.map((check): CatalogueStep => ({ kind: 'setCheck', check, keepsStatus: true })),
   ];
-  if (/^(true|1|)$/i.test(call.query.get('replace-existing-checks') ?? 'false'))
+  if (replacesChecks(call.query))
     steps.push({
       kind: 'keepChecks',
       node: node.facts.name,
@@ -122,20 +104,10 @@ async function register(call: ConsulCall): Promise<ConsulAnswer> {
   return empty();
 }
 
-/** What an agent adds to a definition. */
-function withDefaults(service: CatalogueService): CatalogueService {
-  const { address, port, taggedAddresses } = service;
-  const version = isIP(address);
-  const added = (version === 0 ? [] : [`lan_ipv${version}`, `wan_ipv${version}`])
-    .filter((name) => taggedAddresses.every((given) => given.name !== name))
-    .map((name) => ({ name, address, port }));
-  return { ...service, meta: service.meta ?? [], taggedAddresses: [...taggedAddresses, ...added] };
-}
-
 async function deregister(call: ConsulCall): Promise<ConsulAnswer> {
   const { facts } = await serviceHere(call, required(call, 'id', 'service ID'));
   const steps: CatalogueStep[] = [{ kind: 'removeService', node: facts.node, id: facts.id }];
-  if (nodeOfCall(call).isOfClient) steps.push({ kind: 'releaseNode', node: facts.node });
+  if (nodeOfCall(call).owner === 'client') steps.push({ kind: 'releaseNode', node: facts.node });
   await changeCatalogue(call, steps);
   return empty();
 }

@@ -1,4 +1,5 @@
 /** What all requests to an agent do: find something that was registered there, and read its lists. */
+
 import {
   type Catalogue,
   type CatalogueCheck,
@@ -9,13 +10,30 @@ import {
   type Stored,
 } from '@synod/coordination';
 import type { ConsulCall } from '../calls/consul-call.ts';
-import { ConsulError } from '../calls/consul-error.ts';
+import { badRequest, ConsulError } from '../calls/consul-error.ts';
 import type { Permits } from '../calls/permits.ts';
 import { readPlan } from '../checks/check-plan.ts';
-import { type AgentNode, agentNodeOf, SERVER_SERVICE } from './agent-node.ts';
+import { isThisMachine, nodeOfCall, SERVER_SERVICE } from './agent-node.ts';
+import type { CheckContext } from './check-definition.ts';
 
-export function nodeOfCall(call: ConsulCall): AgentNode {
-  return agentNodeOf(call.member, call.remoteAddress);
+/** Where the checks of a registration are, and who runs them. @throws ConsulError */
+export async function checkContextOf(call: ConsulCall): Promise<CheckContext> {
+  const { facts, owner } = nodeOfCall(call);
+  const node = facts.name;
+  // The agent decides about scripts, because it runs them.
+  if (owner === 'agent') return { node, home: '', scriptRefusal: undefined, localhost: 'runner' };
+  // An agent may have the name that this client's address gives. It would remove what it has not registered.
+  if (owner === 'client' && (await readNow(call, (catalogue) => catalogue.hasAgent(node))))
+    throw badRequest(`the node ${node} has an agent: register there, at localhost:8500`);
+  const context = {
+    node,
+    home: call.service.memberId,
+    scriptRefusal: call.member.agent.allowsScripts
+      ? undefined
+      : 'to enable, start the member with --consul-script-checks',
+  };
+  if (owner === 'client') return { ...context, localhost: 'client' };
+  return { ...context, localhost: isThisMachine(call.remoteAddress) ? 'runner' : 'unknown' };
 }
 
 /** Reads the catalogue as it is after all registrations that were answered before. */
@@ -73,7 +91,7 @@ export async function checkHere(call: ConsulCall, id: string): Promise<Stored<Ca
     if (check !== undefined) permits.require('write', ...ownerOfCheck(catalogue, check.facts));
     return check;
   });
-  if (found === undefined)
+  if (found === undefined || found.facts.id === NODE_ALIVE)
     throw new ConsulError(
       404,
       `Unknown check ID ${JSON.stringify(id)}. Ensure that the check ID is passed, not the check name.`,

@@ -14,7 +14,7 @@ import type { ConsulCall } from '../calls/consul-call.ts';
 import { badRequest, ConsulError } from '../calls/consul-error.ts';
 import type { Permits } from '../calls/permits.ts';
 import { type RecordFilter, recordFilter, type Shape } from '../filter/record-filter.ts';
-import { agentNodeOf } from './agent-node.ts';
+import { nodeOfCall } from './agent-node.ts';
 
 export interface CatalogueView {
   readonly value: unknown;
@@ -102,9 +102,7 @@ export function nearestFirst<Item>(
 ): readonly Item[] {
   const near = call.query.get('near') ?? '';
   if (near === '') return items;
-  const name = (
-    near === '_agent' ? agentNodeOf(call.member, call.remoteAddress).facts.name : near
-  ).toLowerCase();
+  const name = (near === '_agent' ? nodeOfCall(call).facts.name : near).toLowerCase();
   const isNear = (item: Item): boolean => nodeOf(item).toLowerCase() === name;
   return [...items.filter(isNear), ...items.filter((item) => !isNear(item))];
 }

@@ -1,6 +1,16 @@
 /** Sends changes of the catalogue to the log, and tells clients why one was refused. */
-import { type CatalogueStep, catalogueModule, type StepFailure } from '@synod/coordination';
-import type { ConsulCall } from '../calls/consul-call.ts';
+import {
+  type CatalogueStep,
+  type CheckRenewal,
+  type CheckRenewalAnswer,
+  type CheckReport,
+  catalogueModule,
+  decodeCheckRenewalAnswer,
+  encodeCheckRenewal,
+  type StepFailure,
+} from '@synod/coordination';
+import type { LeaderToldAnswer } from '@synod/coordination/service/service-api.ts';
+import { type ConsulCall, promised } from '../calls/consul-call.ts';
 import { ConsulError } from '../calls/consul-error.ts';
 import { refusalError } from '../calls/refusal-error.ts';
 
@@ -9,6 +19,27 @@ export async function changeCatalogue(call: ConsulCall, steps: readonly Catalogu
   const result = await call.submit(catalogueModule, { module: 'catalogue', kind: 'change', steps });
   if (result.kind === 'failure') throw refusalError(result.reason.code);
   if (result.kind === 'catalogueRefused') throw new ConsulError(500, textOf(result.reason));
+}
+
+/** Starts a check's TTL again at the leader's clock, without an entry in the log. */
+export async function renewCheck(
+  { service }: ConsulCall,
+  renewal: CheckRenewal,
+): Promise<CheckRenewalAnswer> {
+  const told = await promised<LeaderToldAnswer>((completion) =>
+    service.tellLeader(catalogueModule, encodeCheckRenewal(renewal), completion),
+  );
+  return decodeCheckRenewalAnswer(told.content);
+}
+
+export async function reportChecks(call: ConsulCall, reports: readonly CheckReport[]): Promise<void> {
+  const result = await call.submit(catalogueModule, {
+    module: 'catalogue',
+    kind: 'report',
+    assignment: 0,
+    reports,
+  });
+  if (result.kind === 'failure') throw refusalError(result.reason.code);
 }
 
 export function textOf(failure: StepFailure): string {

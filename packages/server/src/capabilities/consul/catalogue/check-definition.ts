@@ -1,5 +1,5 @@
 /** Reads a check as clients register it at an agent. */
-import { isIP } from 'node:net';
+
 import type { CatalogueCheck, CheckRun, CheckStatus } from '@synod/coordination';
 import { parseDuration } from '../../../go-values/durations.ts';
 import { badRequest } from '../calls/consul-error.ts';
@@ -12,6 +12,7 @@ import {
   placeOf,
   writePlan,
 } from '../checks/check-plan.ts';
+import { isLoopback } from '../checks/target-rules.ts';
 
 /** A shorter interval counts as this. */
 const INTERVAL_MIN_MS = 1_000;
@@ -25,33 +26,43 @@ const DURATION_MAX_MS = 2 ** 63 / 1e6;
 
 export interface CheckContext {
   readonly node: string;
-  /** Empty: a check of the node. */
-  readonly serviceId: string;
-  /** The member that takes the registration. */
+  /** The member that takes the registration. Empty: the node's agent runs the check. */
   readonly home: string;
-  readonly allowsScripts: boolean;
+  /** How to allow scripts. Undefined: they are allowed. */
+  readonly scriptRefusal: string | undefined;
+  /** The machine that `localhost` means: that which runs the check, that of a client elsewhere, or one behind a proxy. */
+  readonly localhost: 'runner' | 'client' | 'unknown';
 }
 
 export const STATUSES: readonly CheckStatus[] = ['passing', 'warning', 'critical'];
 
+/** A check that is registered by itself. @throws ConsulError */
+export function singleCheckOf(fields: JsonFields, context: CheckContext): CatalogueCheck {
+  const serviceId = fields.text('ServiceID') ?? '';
+  if ((fields.text('Name') ?? '') === '') throw badRequest('Missing check name');
+  if (!['', ...STATUSES].includes(fields.text('Status') ?? '')) throw badRequest('Bad check status');
+  return checkOf(fields, context, { name: '', id: '', serviceId });
+}
+
 /** `name`, `id`: if the definition has none. @throws ConsulError */
 export function checkOf(
   fields: JsonFields,
-  { node, serviceId, home, allowsScripts }: CheckContext,
-  names: { readonly name: string; readonly id: string },
+  context: CheckContext,
+  names: { readonly name: string; readonly id: string; readonly serviceId: string },
 ): CatalogueCheck {
+  const { node, home } = context;
   const status = (fields.text('Status') || 'critical') as CheckStatus;
   if (!STATUSES.includes(status)) throw badRequest("Status for checks must 'passing', 'warning', 'critical'");
   const name = fields.identifier('Name') || names.name;
   const ttlMs = durationOf(fields, 'TTL');
   const task = taskOf(fields, node);
   const intervalMs = durationOf(fields, 'Interval');
-  const problem = problemOf(task, { ttlMs, intervalMs, allowsScripts });
+  const problem = problemOf(task, { ttlMs, intervalMs }) ?? (task && refusalOf(task, context));
   if (problem !== undefined) throw badRequest(`Invalid check: ${problem}`);
   const deregisterAfterMs = durationOf(fields, 'DeregisterCriticalServiceAfter');
   const run: CheckRun = {
     home,
-    isMovable: task !== undefined && isMovable(task),
+    isMovable: task !== undefined && isMovable(task, context),
     ttlMs: Math.ceil(ttlMs),
     deregisterAfterMs:
       deregisterAfterMs === 0 ? 0 : Math.round(Math.max(deregisterAfterMs, DEREGISTER_MIN_MS)),
@@ -63,7 +74,7 @@ export function checkOf(
     status,
     notes: fields.text('Notes') ?? '',
     output: fields.text('Output') ?? '',
-    serviceId,
+    serviceId: names.serviceId,
     type: task?.kind ?? 'ttl',
     interval: shownDuration(fields, 'Interval'),
     timeout: shownDuration(fields, 'Timeout'),
@@ -157,32 +168,29 @@ function given(text: string): Place {
 
 function problemOf(
   task: CheckTask | undefined,
-  {
-    ttlMs,
-    intervalMs,
-    allowsScripts,
-  }: { readonly ttlMs: number; readonly intervalMs: number; readonly allowsScripts: boolean },
+  { ttlMs, intervalMs }: { readonly ttlMs: number; readonly intervalMs: number },
 ): string | undefined {
   if (ttlMs > 0 && intervalMs > 0) return 'Interval and TTL cannot both be specified';
   if (task === undefined) return ttlMs > 0 ? undefined : 'TTL must be > 0 for TTL checks';
   if (ttlMs > 0) return `TTL must be not be set for ${task.kind} checks`;
   if (task.kind === 'alias') return intervalMs > 0 ? 'Interval cannot be set for Alias checks' : undefined;
-  if (intervalMs <= 0) return 'Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or GRPC checks';
-  return task.kind === 'script' && !allowsScripts
-    ? 'Scripts are disabled on this agent; to enable, start the member with --consul-script-checks'
+  return intervalMs > 0
+    ? undefined
+    : 'Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or GRPC checks';
+}
+
+function refusalOf(task: CheckTask, { scriptRefusal, localhost }: CheckContext): string | undefined {
+  if (task.kind === 'script') return scriptRefusal && `Scripts are disabled on this agent; ${scriptRefusal}`;
+  return localhost === 'unknown' && isLoopback(placeOf(task)?.host ?? '')
+    ? "localhost would be the member's machine, not yours: name your host's address, use a TTL, or run `synod agent` there"
     : undefined;
 }
 
-/** Another member reaches another machine at a loopback address, and has no scripts. */
-function isMovable(task: CheckTask): boolean {
+/** Another member reaches another machine at a loopback address, and has no scripts. An alias is computed from the catalogue. */
+function isMovable(task: CheckTask, { home, localhost }: CheckContext): boolean {
   if (task.kind === 'alias') return true;
   const host = placeOf(task)?.host;
-  return host !== undefined && !isLoopback(host);
-}
-
-export function isLoopback(host: string): boolean {
-  const plain = host.replace(/^::ffff:/i, '');
-  return isIP(plain) === 0 ? /^(.+\.)?localhost\.?$/i.test(host) : /^127\.|^::1$/.test(plain);
+  return home !== '' && host !== undefined && (localhost === 'client' || !isLoopback(host));
 }
 
 /** Milliseconds; 0 if there is none. A number counts nanoseconds. @throws ConsulError */

@@ -15,7 +15,7 @@ import { refusalError } from '../calls/refusal-error.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 import { uuidOf } from '../calls/uuid.ts';
 import { RegularExpression } from '../filter/regular-expression.ts';
-import { nodeOfCall } from './agent-state.ts';
+import { nodeOfCall } from './agent-node.ts';
 import type { Json } from './answers.ts';
 import { required } from './catalogue-reading.ts';
 

@@ -7,7 +7,7 @@ const NODE = '_node_maintenance';
 const SERVICE = '_service_maintenance:';
 
 /** `?enable=`. @throws ConsulError */
-export function enableOf({ query }: ConsulCall): boolean {
+export function enableOf({ query }: Pick<ConsulCall, 'query'>): boolean {
   const given = query.get('enable');
   if (given === null || given === '') throw badRequest('Missing value for enable');
   if (/^(1|t|true)$/i.test(given)) return true;

@@ -1,4 +1,5 @@
 /** Reads services as clients register them, at an agent or in the catalogue. */
+import { isIP } from 'node:net';
 import type { CatalogueCheck, CatalogueService, Pairs, TaggedAddress } from '@synod/coordination';
 import { badRequest } from '../calls/consul-error.ts';
 import { decodeFailed, JsonFields } from '../calls/json.ts';
@@ -10,6 +11,33 @@ const META_PAIRS_MAX = 64;
 const META_NAME_BYTES_MAX = 128;
 const META_VALUE_BYTES_MAX = 512;
 const WEIGHT_MAX = 65_535;
+
+/** A service with its checks, as an agent takes it. @throws ConsulError */
+export function registrationOf(
+  fields: JsonFields,
+  context: CheckContext,
+): { readonly service: CatalogueService; readonly checks: readonly CatalogueCheck[] } {
+  const name = fields.identifier('Name');
+  if (name === '') throw badRequest('Missing service name');
+  const service = serviceOf(fields, context.node, name);
+  if (isAnyAddress(service.address)) throw badRequest('Invalid service address');
+  checkMeta(service.meta ?? []);
+  return { service: withDefaults(service), checks: checksOf(fields, service, context) };
+}
+
+export function replacesChecks(query: URLSearchParams): boolean {
+  return /^(true|1|)$/i.test(query.get('replace-existing-checks') ?? 'false');
+}
+
+/** What an agent adds to a definition. */
+function withDefaults(service: CatalogueService): CatalogueService {
+  const { address, port, taggedAddresses } = service;
+  const version = isIP(address);
+  const added = (version === 0 ? [] : [`lan_ipv${version}`, `wan_ipv${version}`])
+    .filter((name) => taggedAddresses.every((given) => given.name !== name))
+    .map((name) => ({ name, address, port }));
+  return { ...service, meta: service.meta ?? [], taggedAddresses: [...taggedAddresses, ...added] };
+}
 
 /** `name`: the field with the service's name. @throws ConsulError */
 export function serviceOf(fields: JsonFields, node: string, name: string): CatalogueService {
@@ -45,15 +73,12 @@ function weightsOf(fields: JsonFields): Pick<CatalogueService, 'passingWeight' |
 }
 
 /** The checks of a new service, from both fields. @throws ConsulError */
-export function checksOf(
-  fields: JsonFields,
-  service: CatalogueService,
-  context: CheckContext,
-): CatalogueCheck[] {
+function checksOf(fields: JsonFields, service: CatalogueService, context: CheckContext): CatalogueCheck[] {
   const given = checksIn(fields).filter(({ isBlank }) => !isBlank);
   return given.map((check, at) =>
     checkOf(check, context, {
       id: given.length === 1 ? `service:${service.id}` : `service:${service.id}:${at + 1}`,
+      serviceId: service.id,
       name: `Service '${service.name}' check`,
     }),
   );

@@ -1,6 +1,8 @@
 /** The outputs of checks: their length, and how often a new one is worth an entry in the log. */
 import type { CatalogueCheck } from '@synod/coordination';
 
+/** A whole output, with the target or error in front of the page. */
+export const WHOLE_OUTPUT_BYTES_MAX = 8_192;
 /** How often the output of a check is written while its status stays the same. */
 const OUTPUT_INTERVAL_MS = 5 * 60 * 1000;
 /** Checks whose last output is remembered. Past it, the oldest may be written once more. */

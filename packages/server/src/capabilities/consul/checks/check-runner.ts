@@ -6,6 +6,7 @@
 import {
   type Catalogue,
   type CatalogueCheck,
+  type CatalogueNode,
   type CheckReport,
   catalogueModule,
   MEMBER_CALLER,
@@ -15,12 +16,13 @@ import {
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { Follow } from '../../../host/service-calls.ts';
 import { checkAlias } from './alias-check.ts';
-import { limitedOutput, type OutputPace } from './check-output.ts';
-import { type CheckPlan, readPlan } from './check-plan.ts';
+import { limitedOutput, type OutputPace, WHOLE_OUTPUT_BYTES_MAX } from './check-output.ts';
+import { type CheckPlan, placeOf, readPlan } from './check-plan.ts';
 import type { CheckResult } from './check-result.ts';
 import type { GuardedDialer } from './guarded-dialer.ts';
-import { type RunnablePlan, runCheck, TIMER_MAX_MS } from './run-check.ts';
-import { SteadyStatus } from './steady-status.ts';
+import { repeatCheck } from './repeat-check.ts';
+import { type RunnablePlan, runCheck } from './run-check.ts';
+import { isLoopback } from './target-rules.ts';
 
 export interface CheckRunnerParts {
   readonly service: Pick<CoordinationService, 'memberId' | 'ask' | 'submitTo'>;
@@ -41,8 +43,6 @@ const STATUS_PAUSE_MS = 100;
 const OUTPUT_PAUSE_MS = 10_000;
 /** An entry ends with the report that reaches this size, far below the limit for requests. */
 const ENTRY_BYTES = 64 * 1024;
-/** A whole output, with the target or error in front of the page. */
-const OUTPUT_BYTES_MAX = 8_192;
 
 const SCRIPTS_FORBIDDEN: CheckResult = {
   status: 'critical',
@@ -56,10 +56,8 @@ interface OwnCheck {
   readonly createIndex: number;
   readonly definition: string;
   readonly plan: CheckPlan;
-  readonly steady: SteadyStatus;
-  timer: NodeJS.Timeout | undefined;
-  /** Ends the run that is under way. */
-  ending: AbortController | undefined;
+  /** Ends its runs. */
+  stop?: () => void;
 }
 
 export class CheckRunner {
@@ -127,30 +125,29 @@ export class CheckRunner {
       const key = onNode(facts.node, facts.id);
       mine.add(key);
       const known = this.own.get(key);
-      if (known?.definition !== facts.definition || known.createIndex !== createIndex) this.begin(key, check);
+      if (known?.definition !== facts.definition || known.createIndex !== createIndex)
+        this.begin(key, check, catalogue.node(facts.node)!.facts);
     }
     for (const key of this.own.keys()) if (!mine.has(key)) this.drop(key);
   }
 
-  private begin(key: string, { facts, createIndex }: Stored<CatalogueCheck>): void {
+  private begin(key: string, { facts, createIndex }: Stored<CatalogueCheck>, machine: CatalogueNode): void {
     this.drop(key);
     const { node, id, definition } = facts;
     const plan = readPlan(definition);
-    const steady = new SteadyStatus(plan, facts.status === 'critical' && facts.output === '');
-    const own: OwnCheck = {
-      node,
-      id,
-      createIndex,
-      definition,
-      plan,
-      steady,
-      timer: undefined,
-      ending: undefined,
-    };
+    const own: OwnCheck = { node, id, createIndex, definition, plan };
     this.own.set(key, own);
     if (plan.task.kind === 'alias') this.aliases.add(own);
-    // Checks that were registered together should not run together.
-    else this.plan(key, own, Math.random() * plan.intervalMs);
+    else
+      own.stop = repeatCheck(plan, {
+        isNew: facts.status === 'critical' && facts.output === '',
+        firstWithinMs: plan.intervalMs,
+        run: (ending) => this.run(plan as RunnablePlan, machine, ending),
+        take: (result) =>
+          this.read((catalogue) => {
+            if (this.own.get(key) === own) this.note(catalogue, own, result);
+          }),
+      });
   }
 
   private drop(key: string): void {
@@ -159,37 +156,30 @@ export class CheckRunner {
     this.own.delete(key);
     this.aliases.delete(own);
     this.results.delete(own);
-    clearTimeout(own.timer);
-    own.ending?.abort();
+    own.stop?.();
   }
 
-  private plan(key: string, own: OwnCheck, delayMs: number): void {
-    own.timer = setTimeout(() => void this.run(key, own), Math.min(delayMs, TIMER_MAX_MS));
-  }
-
-  private async run(key: string, own: OwnCheck): Promise<void> {
+  private async run(
+    plan: RunnablePlan,
+    { member, address }: CatalogueNode,
+    ending: AbortController,
+  ): Promise<CheckResult> {
     const { dialer, allowsScripts } = this.parts;
-    const startedMs = performance.now();
-    own.ending = new AbortController();
-    const isForbidden = own.plan.task.kind === 'script' && !allowsScripts;
-    const result = isForbidden
-      ? SCRIPTS_FORBIDDEN
-      : await runCheck(own.plan as RunnablePlan, dialer, own.ending);
-    own.ending = undefined;
-    if (this.own.get(key) !== own) return;
-    const status = own.steady.take(result.status);
-    if (status !== undefined)
-      this.read((catalogue) => {
-        if (this.own.get(key) === own) this.note(catalogue, own, { ...result, status });
-      });
-    this.plan(key, own, Math.max(0, own.plan.intervalMs - (performance.now() - startedMs)));
+    if (plan.task.kind === 'script' && !allowsScripts) return SCRIPTS_FORBIDDEN;
+    if (member !== '') return runCheck(plan, dialer, ending);
+    const { status, output } = await runCheck(plan, dialer.onBehalfOf(address), ending);
+    if (status !== 'critical' || !isLoopback(placeOf(plan.task)?.host ?? '')) return { status, output };
+    return {
+      status,
+      output: `${output} (a member tried ${address} for localhost: to check loopback itself, run \`synod agent\` on that host)`,
+    };
   }
 
   /** Keeps a result that differs from what the catalogue has, or that replaces a waiting one. */
   private note(catalogue: Catalogue, own: OwnCheck, { status, output: whole }: CheckResult): void {
     const check = catalogue.check(own.node, own.id)?.facts;
     if (check === undefined) return;
-    const output = limitedOutput(whole, OUTPUT_BYTES_MAX);
+    const output = limitedOutput(whole, WHOLE_OUTPUT_BYTES_MAX);
     const isUrgent = status !== check.status || (check.output === '' && output !== '');
     if (!isUrgent && !this.results.has(own) && !this.parts.outputs.mayTell(check, output)) return;
     this.results.set(own, { status, output });

@@ -10,7 +10,7 @@ import {
   unlessAborted,
 } from '@synod/network/sockets/open-socket.ts';
 import type { CheckTls, Place } from './check-plan.ts';
-import type { TargetRules } from './target-rules.ts';
+import { isLoopback, type TargetRules } from './target-rules.ts';
 
 const SYSTEM: HostResolution = {
   addressesOf: (host) => addressesOf(host),
@@ -28,17 +28,28 @@ export class GuardedDialer {
   private readonly rules: TargetRules;
   private readonly system: HostResolution;
   /** By host. The system's resolver has few threads, so a slow name must not take another one at every run. */
-  private readonly lookups = new Map<string, Promise<readonly LookupAddress[]>>();
+  private lookups = new Map<string, Promise<readonly LookupAddress[]>>();
+  /** What stands for loopback addresses. Undefined: they mean this machine. */
+  private localhost: LookupAddress | undefined;
 
   constructor(rules: TargetRules, system: HostResolution = SYSTEM) {
     this.rules = rules;
     this.system = system;
   }
 
+  /** For the checks of another machine: whatever leads to loopback, by a name or a redirect too, leads to its address. */
+  onBehalfOf(address: string): GuardedDialer {
+    const dialer = new GuardedDialer(this.rules, this.system);
+    dialer.lookups = this.lookups;
+    dialer.localhost = { address, family: isIP(address) };
+    return dialer;
+  }
+
   /** The addresses of a host that checks may connect to. Rejects if there are none. */
   async resolve(host: string, signal: AbortSignal): Promise<readonly LookupAddress[]> {
     const family = isIP(host);
-    const all = family === 0 ? await unlessAborted(this.lookUp(host), signal) : [{ address: host, family }];
+    const found = family === 0 ? await unlessAborted(this.lookUp(host), signal) : [{ address: host, family }];
+    const all = [...new Set(found.map((one) => (isLoopback(one.address) ? (this.localhost ?? one) : one)))];
     const allowed = all.filter(({ address }) => this.rules.refusal(address) === undefined);
     if (allowed.length > 0) return allowed;
     throw new Error(all[0] === undefined ? `${host} has no address` : this.rules.refusal(all[0].address));

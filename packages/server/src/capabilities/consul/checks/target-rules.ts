@@ -48,6 +48,12 @@ export class TargetRules {
   }
 }
 
+/** Whether a connection to this name or address stays on the machine that makes it. */
+export function isLoopback(host: string): boolean {
+  if (isIP(host) === 0) return /^(.+\.)?localhost\.?$/i.test(host);
+  return /^127\.|^0\.0\.0\.0$|^[0:]+1?$/.test(plainAddress(host));
+}
+
 function isListed(list: BlockList, address: string): boolean {
   return list.check(address, isIPv4(address) ? 'ipv4' : 'ipv6');
 }

@@ -2,17 +2,19 @@
  * Finds out who sends a request. A token is one that /v1/acl or etcd's API issued, or `name:password` of a user. So Consul's clients have
  * the rights that the user's roles give, and no others. Does not decide what the caller may do.
  */
+
 import type { IncomingMessage } from 'node:http';
 import type { AuthFacts, Caller } from '@synod/coordination';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
+import { nodeOfAgent } from '@synod/coordination/catalogue/agent-nodes.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { certificateUser } from '../../../host/http/certificate-user.ts';
 import type { PasswordHasher } from '../../../passwords/password-hasher.ts';
 import type { Tokens } from '../../../tokens/tokens.ts';
 import { ANONYMOUS, accessorOf, userOfToken } from '../acl/token-users.ts';
-import { readModule } from '../calls/consul-call.ts';
+import { type CallingAgent, readModule } from '../calls/consul-call.ts';
 import { ConsulError } from '../calls/consul-error.ts';
-import { tokenOf } from '../calls/request-token.ts';
+import { AGENT_HEADER, AGENT_REFUSED_HEADER, tokenOf } from '../calls/request-token.ts';
 import { isUuid } from '../calls/uuid.ts';
 
 export interface CallerFinderParts {
@@ -37,7 +39,7 @@ export class CallerFinder {
   ): Promise<Caller | undefined> {
     const { service, commonNameIsUser } = this.parts;
     if (!service.authEnabled) return undefined;
-    const token = tokenOf(request.headers, query);
+    const token = tokenOf(request.headers, query) || String(request.headers[AGENT_HEADER] ?? '');
     if (token === '') {
       const certified = commonNameIsUser ? callerOfCertificate(request, service.authRevision) : undefined;
       return certified ?? this.callerOfAccessor(ANONYMOUS, linearizable);
@@ -47,6 +49,21 @@ export class CallerFinder {
       : ((await this.callerOfPassword(token, linearizable)) ?? (await this.callerOfToken(token)));
     if (caller === undefined) throw new ConsulError(403, 'ACL not found');
     return caller;
+  }
+
+  /** Undefined: the request came without an agent. @throws ConsulError if the cluster does not know the agent */
+  async agentOf({ headers }: IncomingMessage): Promise<CallingAgent | undefined> {
+    const secret = headers[AGENT_HEADER];
+    if (secret === undefined) return undefined;
+    const id = accessorOf(String(secret));
+    // A refusal ends the agent, so it must not come from a member that lags.
+    for (const linearizable of [false, true]) {
+      const name = nodeOfAgent((await this.accounts(linearizable)).user(userOfToken(id))?.roles);
+      if (name !== undefined) return { name, id };
+    }
+    throw new ConsulError(403, 'ACL not found: the credential of this agent was revoked', {
+      [AGENT_REFUSED_HEADER]: 'true',
+    });
   }
 
   private accounts(linearizable: boolean): Promise<AuthFacts> {

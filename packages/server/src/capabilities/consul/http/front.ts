@@ -138,6 +138,7 @@ export class ConsulFront {
       body,
       bodyStream: streamOf(request),
       remoteAddress,
+      agent: await callers.agentOf(request),
       ended: ended.signal,
     };
     for (let tries = 1; ; tries++) {

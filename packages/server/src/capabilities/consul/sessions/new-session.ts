@@ -15,24 +15,16 @@ import {
 /** A number below this counts seconds, because that is what users mean; others count nanoseconds. */
 const SECONDS_BELOW = 1000;
 
-/** The nodes of a session that names none. They differ for a client on another machine. */
-export interface DefaultNodes {
-  readonly member: string;
-  /** Where the client's own checks are. */
-  readonly client: string;
-}
-
-/** @throws ConsulError */
-export function newSession(fields: JsonFields, nodes: DefaultNodes): NewSession {
+/** `node`: if the body names none. @throws ConsulError */
+export function newSession(fields: JsonFields, node: string): NewSession {
   const ttl = fields.text('TTL') ?? '';
   const lists = [fields.texts('NodeChecks'), fields.texts('Checks')].filter((list) => list !== undefined);
   const nodeChecks = lists.length === 0 ? [NODE_ALIVE] : [...new Set(lists.flat())];
   const serviceChecks = fields.objects('ServiceChecks').map((check) => check.text('ID') ?? '');
-  const hasOwnChecks = [...nodeChecks, ...serviceChecks].some((id) => id !== NODE_ALIVE);
   return {
     id: sessionId(randomUUID().replaceAll('-', '')),
     name: fields.text('Name') ?? '',
-    node: fields.identifier('Node') || (hasOwnChecks ? nodes.client : nodes.member),
+    node: fields.identifier('Node') || node,
     nodeChecks,
     serviceChecks,
     atEnd: endOf(fields.text('Behavior') ?? ''),

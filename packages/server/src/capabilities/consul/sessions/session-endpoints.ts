@@ -14,8 +14,7 @@ import { badRequest, ConsulError } from '../calls/consul-error.ts';
 import { refusalError } from '../calls/refusal-error.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 import { sessionOfUuid, uuidOf } from '../calls/uuid.ts';
-import { nodeOfCall } from '../catalogue/agent-state.ts';
-import { newSession } from './new-session.ts';
+import { placeSession } from './session-place.ts';
 
 export const SESSION_ROUTES: readonly ConsulRoute[] = [
   { method: 'PUT', path: '/v1/session/create', access: 'user', handler: create },
@@ -43,20 +42,19 @@ export const SESSION_ROUTES: readonly ConsulRoute[] = [
   { method: 'GET', path: '/v1/session/list', access: 'user', handler: (call) => list(call, () => true) },
 ];
 
-/** How often a random id may be taken. */
-const ID_TRIES_MAX = 3;
+/** How often a random id may be taken, or a client's empty node removed just before its session is made. */
+const TRIES_MAX = 3;
 
 async function create(call: ConsulCall): Promise<ConsulAnswer> {
   for (let tries = 1; ; tries++) {
-    const session = newSession(call.fields(), {
-      member: call.member.nodeName,
-      client: nodeOfCall(call).facts.name,
-    });
+    const { session, isOnClientNode } = await placeSession(call);
     const result = await call.submit(sessionsModule, { module: 'sessions', kind: 'create', ...session });
     if (result.kind === 'sessionCreated') return json({ ID: uuidOf(session.id) });
     if (result.kind === 'failure') throw refusalError(result.reason.code);
     if (result.kind !== 'sessionRefused') throw new Error(`a new session was answered with ${result.kind}`);
-    if (result.reason.code !== 'sessionExists' || tries === ID_TRIES_MAX) throw refused(result.reason);
+    const { code } = result.reason;
+    const isBadLuck = code === 'sessionExists' || (code === 'nodeNotRegistered' && isOnClientNode);
+    if (!isBadLuck || tries === TRIES_MAX) throw refused(result.reason);
   }
 }
 
