@@ -45,6 +45,8 @@ export interface DashboardCalls {
   leases(request: { filter: ByteString }): ShownRows<ShownLease>;
   locks(request: { filter: ByteString }): ShownRows<ShownLock>;
   services(request: { filter: string }): ShownRows<ShownService>;
+  /** Those of members and agents, the least healthy first. */
+  nodes(request: { filter: string }): ShownRows<ShownNode>;
   /** `digest`: USER:PASSWORD for the access lists, or empty. */
   znodes(request: { prefix: ByteString; from: ByteString; digest: string }): TreeLevel;
   znode(request: { path: ByteString; digest: string }): ShownZnode;
@@ -214,6 +216,11 @@ export interface ShownService {
   readonly instanceCount: number;
   /** The least healthy first. */
   readonly instances: ShownRows<ShownInstance>;
+}
+
+export interface ShownNode extends Pick<ShownInstance, 'address' | 'health' | 'checks'> {
+  readonly name: string;
+  readonly runs: 'member' | 'agent';
 }
 
 export interface ShownInstance {

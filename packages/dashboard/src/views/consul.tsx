@@ -1,5 +1,5 @@
-/** Services with their instances and health checks. */
-import type { ShownInstance } from '../api/calls.ts';
+/** Services with their instances and health checks, and the nodes of members and agents. */
+import type { ShownInstance, ShownNode } from '../api/calls.ts';
 import { useAnswer } from '../page/live-answer.ts';
 import type { ViewProps } from '../page/live-overview.ts';
 import { Badge, Card, Heading } from '../parts/blocks.tsx';
@@ -25,8 +25,17 @@ const COLUMNS: readonly PageColumn<ShownInstance>[] = [
   { title: 'Checks', kind: 'wide', cell: (instance) => <Checks {...instance} /> },
 ];
 
+const NODE_COLUMNS: readonly PageColumn<ShownNode>[] = [
+  { title: 'Health', cell: ({ health }) => <Badge tone={TONES[health]}>{health}</Badge> },
+  { title: 'Address', cell: ({ address }) => <code>{address}</code> },
+  { title: 'Node', cell: ({ name }) => name },
+  { title: 'Runs', cell: ({ runs }) => runs },
+  { title: 'Checks', kind: 'wide', cell: ({ checks, name }) => <Checks checks={checks} node={name} /> },
+];
+
 export function Services({ query }: ViewProps) {
   const services = useAnswer('services', { filter: filterOf(query) });
+  const nodes = useAnswer('nodes', { filter: filterOf(query) }).answer;
   return (
     <>
       <Heading title="Services" about="Registered instances, the least healthy first.">
@@ -56,11 +65,17 @@ export function Services({ query }: ViewProps) {
           ))
         }
       </FilteredList>
+      {nodes !== undefined && nodes.total > 0 && (
+        <Card title="Nodes">
+          <Table isAligned rows={nodes.rows} columns={NODE_COLUMNS} />
+          <Remainder of={nodes} />
+        </Card>
+      )}
     </>
   );
 }
 
-function Checks({ checks, node }: ShownInstance) {
+function Checks({ checks, node }: Pick<ShownInstance, 'checks' | 'node'>) {
   if (checks.length === 0)
     return <span class="muted">{node === '' ? 'The instance checks itself' : 'No checks'}</span>;
   const failing = checks.filter(({ status }) => status !== 'passing');

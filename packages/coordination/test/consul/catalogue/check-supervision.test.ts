@@ -1,4 +1,5 @@
 /** What the leader does for the catalogue by its clock, with time, links and the log controlled by the test. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -7,8 +8,18 @@ import {
   decodeCheckRenewalAnswer,
   encodeCheckRenewal,
   type LeaderWork,
+  NODE_ALIVE,
+  reachability,
+  sessionId,
 } from '@synod/coordination';
+import {
+  AGENT_FORGOTTEN_AFTER_MS,
+  AGENT_SILENT_AFTER_MS,
+  AGENTS_SINCE,
+  agentLiveness,
+} from '../../../src/catalogue/agent-nodes.ts';
 import { SILENT_AFTER_MS, superviseChecks } from '../../../src/catalogue/check-supervision.ts';
+import { sessionsModule } from '../../../src/sessions/sessions-module.ts';
 import { setCheck, setNode, setService } from './catalogue-facts.ts';
 import { CatalogueUnderTest } from './catalogue-under-test.ts';
 
@@ -237,4 +248,77 @@ test('Q3 a critical check of a node stays, and the node of a client goes with it
   world.advance(5_000);
   assert.deepEqual([world.statusOf('disk'), world.subject.catalogue.node('client')], ['critical', undefined]);
   assert.equal(world.kinds.filter((kind) => kind === 'reap').length, 1);
+});
+
+const SESSION = sessionId('1'.repeat(32));
+
+/** A host with a session that depends on its liveness. */
+function withHost(node: string, liveness = agentLiveness(node), version = AGENTS_SINCE) {
+  const world = new SupervisionWorld();
+  const { subject } = world.subject;
+  subject.run({ module: 'versions', kind: 'raise', version });
+  world.subject.change(setNode('m', { member: A }), setNode(node), { kind: 'setCheck', check: liveness });
+  const checks = { nodeChecks: [NODE_ALIVE], serviceChecks: [] };
+  const life = { atEnd: 'unlock', lockDelayNs: 0, ttl: '', leaseSeconds: 0 } as const;
+  subject.run({ module: 'sessions', kind: 'create', id: SESSION, name: '', node, ...checks, ...life });
+  world.lead(1);
+  world.advance(1_000);
+  return { world, hasSession: () => subject.machine.state(sessionsModule).has(SESSION) };
+}
+
+/** `disturb` runs while the agent lives. */
+function liveAndDie(disturb: (world: SupervisionWorld) => void, version = AGENTS_SINCE): SupervisionWorld {
+  const { world, hasSession } = withHost('n1', undefined, version);
+  disturb(world);
+  world.kinds.length = 0;
+  for (let beats = 0; beats < 50; beats++) {
+    world.advance(2_000);
+    world.tell({ node: 'n1', id: NODE_ALIVE, status: 'passing' });
+  }
+  assert.deepEqual(world.kinds, [], 'heartbeats write no entry');
+  world.advance(AGENT_SILENT_AFTER_MS - 500);
+  world.lead(2);
+  world.advance(AGENT_SILENT_AFTER_MS);
+  assert.ok(hasSession(), 'a live host keeps its session');
+  world.advance(1_000);
+  assert.ok(!hasSession(), 'a dead host loses its session');
+  return world;
+}
+
+test('N1, N2: an agent lives without entries and through a new leader; a silent one fails once, and goes after three days', () => {
+  const world = liveAndDie(() => {});
+  world.kinds.length = 0;
+  world.advance(120_000);
+  assert.deepEqual([world.kinds, world.statusOf(NODE_ALIVE)], [[], 'critical']);
+  world.nowMs += AGENT_FORGOTTEN_AFTER_MS;
+  world.advance(500);
+  assert.equal(world.subject.catalogue.node('n1'), undefined);
+});
+
+// The rules of the version before are the planted bugs.
+for (const [what, step, bug] of [
+  ['the release of its empty node', { kind: 'releaseNode', node: 'n1' }, /a live host keeps/],
+  [
+    'a check without a TTL in its place',
+    { kind: 'setCheck', check: reachability('n1', true), keepsStatus: true },
+    /a dead host loses/,
+  ],
+] as const)
+  test(`N3: the liveness of an agent survives ${what}`, () => {
+    const disturb = (world: SupervisionWorld): void => void world.subject.change(step);
+    liveAndDie(disturb);
+    assert.throws(() => liveAndDie(disturb, AGENTS_SINCE - 1), bug);
+  });
+
+test('N3: the node of a client without an agent stays as long as its session', () => {
+  const { world, hasSession } = withHost('ip-1', reachability('ip-1', true));
+  world.subject.change({ kind: 'releaseNode', node: 'ip-1' }, setNode('ip-external'));
+  world.advance(60_000);
+  assert.ok(hasSession());
+  world.subject.subject.run({ module: 'sessions', kind: 'end', id: SESSION });
+  world.advance(60_000);
+  assert.deepEqual(
+    world.subject.catalogue.nodes().map(({ facts }) => facts.name),
+    ['ip-external', 'm'],
+  );
 });

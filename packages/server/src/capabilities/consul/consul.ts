@@ -1,4 +1,5 @@
 /** Consul's HTTP API and DNS as a member serves them, on addresses of their own. */
+
 import type { RunningCapability } from '../../contract/capability.ts';
 import type { Host } from '../../host/host.ts';
 import { aclRoutes } from './acl/acl-routes.ts';
@@ -9,6 +10,7 @@ import { SdkInstances } from './catalogue/sdk-instances.ts';
 import { OutputPace } from './checks/check-output.ts';
 import { TargetRules } from './checks/target-rules.ts';
 import { ConsulDns, type DnsConfig } from './dns/consul-dns.ts';
+import { hostRoutes } from './hosts/host-endpoints.ts';
 import { CallerFinder } from './http/callers.ts';
 import { ConsulFront } from './http/front.ts';
 import { LeaderContact } from './http/leader-contact.ts';
@@ -102,6 +104,7 @@ export class Consul implements RunningCapability {
       routes: new RouteTable([
         ...kv.routes,
         ...CONSUL_ROUTES,
+        ...hostRoutes(),
         ...operatorRoutes(host.metricsPage),
         ...movingRoutes(new KvNames(settings.kvPrefix), config, settings.valueBytesMax),
         ...aclRoutes(settings.kvPrefix),

@@ -4,9 +4,15 @@ import { unescapedName } from '@synod/client/key-names.ts';
 import { addressOfInstance, isCopyOfKey, SERVICE_KEYS } from '@synod/client/service-records.ts';
 import { byBytes, catalogueModule, type KeyRecord } from '@synod/coordination';
 import type { Catalogue } from '@synod/coordination/catalogue/catalogue.ts';
-import type { CatalogueService } from '@synod/coordination/catalogue/catalogue-records.ts';
+import type { CatalogueCheck, CatalogueService } from '@synod/coordination/catalogue/catalogue-records.ts';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
-import type { ShownHealth, ShownInstance, ShownRows, ShownService } from '@synod/dashboard/api/calls.ts';
+import type {
+  ShownHealth,
+  ShownInstance,
+  ShownNode,
+  ShownRows,
+  ShownService,
+} from '@synod/dashboard/api/calls.ts';
 import type { DashboardPart } from '../../contract/capability.ts';
 import { INNER_ROWS_MAX, ROWS_MAX } from '../../dashboard/calls/limits.ts';
 import type { PageCall, PageCallTable } from '../../dashboard/calls/page-call.ts';
@@ -18,7 +24,9 @@ interface NamedInstance extends ShownInstance {
   readonly service: string;
 }
 
-export const DASHBOARD_PART: DashboardPart = { calls: { services: listServices } satisfies PageCallTable };
+export const DASHBOARD_PART: DashboardPart = {
+  calls: { services: listServices, nodes: listNodes } satisfies PageCallTable,
+};
 
 async function listServices(call: PageCall): Promise<ShownRows<ShownService>> {
   const filter = call.fields.text('filter').toLowerCase();
@@ -40,6 +48,41 @@ async function listServices(call: PageCall): Promise<ShownRows<ShownService>> {
   );
 }
 
+async function listNodes(call: PageCall): Promise<ShownRows<ShownNode>> {
+  const filter = call.fields.text('filter').toLowerCase();
+  const all = await call.read(catalogueModule, (catalogue) => catalogue.nodes());
+  const nodes = await call.scan(
+    catalogueModule,
+    all,
+    (catalogue, { facts: { name, address, member } }): ShownNode[] => {
+      const isWatched = member !== '' || catalogue.hasAgent(name);
+      const isWanted = [name, address].some((text) => text.toLowerCase().includes(filter));
+      if (!isWatched || !isWanted || !call.visitor.maySee({ kind: 'node', name })) return [];
+      return [
+        {
+          name,
+          address,
+          runs: member === '' ? 'agent' : 'member',
+          ...healthOf(catalogue.checksOf(name, '')),
+        },
+      ];
+    },
+  );
+  return firstRows(nodes.toSorted(byHealth), ROWS_MAX);
+}
+
+function healthOf(all: readonly { readonly facts: CatalogueCheck }[]): Pick<ShownNode, 'health' | 'checks'> {
+  const checks = all.map(({ facts }) => ({
+    name: facts.name || facts.id,
+    status: facts.status,
+    output: facts.status === 'passing' ? '' : shortened(facts.output),
+  }));
+  return {
+    checks,
+    health: WORST_FIRST.find((worst) => checks.some(({ status }) => status === worst)) ?? 'passing',
+  };
+}
+
 function byHealth(a: { readonly health: ShownHealth }, b: { readonly health: ShownHealth }): number {
   return WORST_FIRST.indexOf(a.health) - WORST_FIRST.indexOf(b.health);
 }
@@ -58,21 +101,14 @@ function checkedInstance(
   catalogue: Catalogue,
   { name, id, node, address, port, tags }: CatalogueService,
 ): NamedInstance {
-  const checks = [...catalogue.checksOf(node, ''), ...catalogue.checksOf(node, id)].map(({ facts }) => ({
-    name: facts.name || facts.id,
-    status: facts.status,
-    output: facts.status === 'passing' ? '' : shortened(facts.output),
-  }));
   const host = address || (catalogue.node(node)?.facts.address ?? '');
-  const health = WORST_FIRST.find((worst) => checks.some(({ status }) => status === worst)) ?? 'passing';
   return {
     service: name,
     id: id === name ? '' : id,
     address: addressOfInstance(host, port),
     node,
     tags,
-    health,
-    checks,
+    ...healthOf([...catalogue.checksOf(node, ''), ...catalogue.checksOf(node, id)]),
   };
 }
 

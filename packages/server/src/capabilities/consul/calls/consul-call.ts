@@ -24,7 +24,7 @@ import { asFiltered, type ConsulAnswer, type IndexedAnswer } from './answer.ts';
 import { type BlockingSource, readWhenAbove } from './blocking-read.ts';
 import { serviceError } from './consul-error.ts';
 import type { ConsulMember } from './consul-member.ts';
-import { decodeFailed, fromJson, JsonFields } from './json.ts';
+import { bodyAsJson, JsonFields } from './json.ts';
 import { Permits } from './permits.ts';
 import type { QueryOptions } from './query-options.ts';
 
@@ -95,13 +95,7 @@ export class ConsulCall {
 
   /** Parses the body. @throws ConsulError if it is no JSON */
   json(): unknown {
-    if (this.body.length === 0) throw decodeFailed('EOF');
-    try {
-      return fromJson(Buffer.from(this.body).toString());
-    } catch (error) {
-      if (error instanceof SyntaxError) throw decodeFailed(error.message);
-      throw error;
-    }
+    return bodyAsJson(this.body);
   }
 
   /** The object in the body; without a body an empty one. */
@@ -192,7 +186,7 @@ export async function promised<Result>(
   return served(await new Promise<Result | ServiceFailure>((complete) => call({ complete })));
 }
 
-function served<Result>(result: Result | ServiceFailure): Result {
+export function served<Result>(result: Result | ServiceFailure): Result {
   if (isServiceFailure(result)) throw serviceError(result.code, result.detail);
   return result;
 }

@@ -30,6 +30,17 @@ export function fromJson(text: string): unknown {
   );
 }
 
+/** @throws ConsulError if the body of a request is no JSON */
+export function bodyAsJson(body: Uint8Array): unknown {
+  if (body.length === 0) throw decodeFailed('EOF');
+  try {
+    return fromJson(Buffer.from(body).toString());
+  } catch (error) {
+    if (error instanceof SyntaxError) throw decodeFailed(error.message);
+    throw error;
+  }
+}
+
 function isTooDeep(text: string): boolean {
   let depth = 0;
   let isInString = false;
@@ -143,7 +154,7 @@ export function decodeFailed(detail: string): Error {
   return badRequest(`Request decode failed: ${detail}`);
 }
 
-function plainName(name: string): string {
+export function plainName(name: string): string {
   return name.toLowerCase().replaceAll('_', '');
 }
 

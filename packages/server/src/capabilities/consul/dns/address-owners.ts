@@ -18,15 +18,23 @@ export class AddressOwners {
       this.byAddress = undefined;
       stopWaiting();
     });
-    const byAddress = new Map<string, GuardedName[]>();
-    const add = (address: string, owner: GuardedName): void => {
+    return ownersByAddress({
+      node: catalogue.nodes().map(({ facts }) => facts),
+      service: catalogue.services().map(({ facts }) => facts),
+    });
+  }
+}
+
+export function ownersByAddress(
+  all: Record<'node' | 'service', Iterable<{ readonly name: string; readonly address: string }>>,
+): Map<string, GuardedName[]> {
+  const byAddress = new Map<string, GuardedName[]>();
+  for (const kind of ['node', 'service'] as const)
+    for (const { name, address } of all[kind]) {
       const key = isIPv6(address) ? plainIpv6(address) : address;
       const owners = byAddress.get(key);
-      if (owners === undefined) byAddress.set(key, [owner]);
-      else owners.push(owner);
-    };
-    for (const { facts } of catalogue.nodes()) add(facts.address, { kind: 'node', name: facts.name });
-    for (const { facts } of catalogue.services()) add(facts.address, { kind: 'service', name: facts.name });
-    return byAddress;
-  }
+      if (owners === undefined) byAddress.set(key, [{ kind, name }]);
+      else owners.push({ kind, name });
+    }
+  return byAddress;
 }

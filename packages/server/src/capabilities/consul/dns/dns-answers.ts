@@ -1,6 +1,5 @@
 /** Answers DNS questions from the catalogue: only healthy instances, in random order. Knows no socket. */
 import { isIP, isIPv4, isIPv6 } from 'node:net';
-import type { Caller, Catalogue, CatalogueNode, CatalogueService, GuardedName } from '@synod/coordination';
 import type { DnsRequest } from '@synod/network/dns/dns-listener.ts';
 import {
   DNS_TYPES,
@@ -10,8 +9,8 @@ import {
   type DnsRecord,
   UDP_BYTES_MIN,
 } from '@synod/network/dns/dns-message.ts';
-import type { AddressOwners } from './address-owners.ts';
-import { type DnsPlace, hexOfAddress, isDnsName, reversedAddress, topicOf } from './dns-name.ts';
+import { type DnsPlace, domainOf, hexOfAddress, isDnsName, reversedAddress, topicOf } from './dns-name.ts';
+import type { HealthyInstance, NamedNode, NameSource } from './name-source.ts';
 
 export interface DnsSettings extends DnsPlace {
   readonly nodeTtlSeconds: number;
@@ -29,13 +28,10 @@ export interface DnsSettings extends DnsPlace {
   readonly addressesMax: number;
 }
 
-export interface CatalogueNamesParts {
+interface CatalogueNamesParts {
   readonly settings: DnsSettings;
   /** That of the question, which the names in the answer get too. */
   readonly domain: string;
-  /** What this caller may not read does not exist. */
-  readonly caller: Caller;
-  readonly owners: AddressOwners;
   readonly nowSeconds: number;
 }
 
@@ -50,21 +46,31 @@ const TEXT_BYTES_MAX = 255;
 const AXFR = 252;
 
 interface Instance {
-  readonly service: CatalogueService;
-  readonly node: CatalogueNode;
-  readonly hasWarning: boolean;
+  readonly service: HealthyInstance;
+  readonly node: NamedNode;
 }
 
 type Kind = 'A' | 'AAAA' | 'SRV' | 'TXT' | 'CNAME' | 'ANY' | 'other';
 
+export function answerFrom(
+  source: NameSource,
+  settings: DnsSettings,
+  question: DnsQuestion,
+  request: DnsRequest,
+): CatalogueAnswer {
+  const domain = domainOf(question.name, settings) ?? settings.domain;
+  const nowSeconds = Math.floor(Date.now() / 1000);
+  return new CatalogueNames(source, { settings, domain, nowSeconds }).answer(question, request);
+}
+
 /** Answers one question. */
-export class CatalogueNames {
-  private readonly catalogue: Catalogue;
+class CatalogueNames {
+  private readonly source: NameSource;
   private readonly settings: DnsSettings;
   private readonly parts: CatalogueNamesParts;
 
-  constructor(catalogue: Catalogue, parts: CatalogueNamesParts) {
-    this.catalogue = catalogue;
+  constructor(source: NameSource, parts: CatalogueNamesParts) {
+    this.source = source;
     this.settings = parts.settings;
     this.parts = parts;
   }
@@ -108,10 +114,6 @@ export class CatalogueNames {
       case 'service':
         return { ...this.ofService(name, topic, kind), mayBeShortened: true };
     }
-  }
-
-  private sees(name: GuardedName): boolean {
-    return this.catalogue.rights.refusalOfNames(this.parts.caller, [name], 'read') === undefined;
   }
 
   private get soa(): DnsRecord {
@@ -163,8 +165,8 @@ export class CatalogueNames {
   }
 
   private ofNode(name: string, wanted: string, kind: Kind): DnsAnswer {
-    const node = this.catalogue.node(wanted)?.facts;
-    if (node === undefined || !this.sees({ kind: 'node', name: node.name })) return this.noSuchName();
+    const node = this.source.node(wanted);
+    if (node === undefined) return this.noSuchName();
     const texts = this.texts(name, node);
     if (kind === 'TXT') return { answers: texts };
     const answers = this.addresses(name, node.address, kind);
@@ -198,11 +200,10 @@ export class CatalogueNames {
   private locations(name: string, instances: readonly Instance[], ttlSeconds: number): DnsAnswer {
     const answers = new Map<string, DnsRecord>();
     const additionals = new Map<string, DnsRecord>();
-    for (const { service, node, hasWarning } of instances) {
+    for (const { service, node } of instances) {
       const target = this.targetOf(service, node);
       if (!isDnsName(target)) continue;
-      const { port } = service;
-      const weight = hasWarning ? service.warningWeight : service.passingWeight;
+      const { port, weight } = service;
       answers.set(`${target} ${port}`, { type: 'SRV', name, ttlSeconds, priority: 1, weight, port, target });
       const [record] = this.addresses(target, service.address || node.address, 'ANY');
       if (record !== undefined && record.type !== 'CNAME') additionals.set(target, { ...record, ttlSeconds });
@@ -211,14 +212,14 @@ export class CatalogueNames {
     return { answers: [...answers.values()], additionals: [...additionals.values()] };
   }
 
-  private targetOf({ address }: CatalogueService, node: CatalogueNode): string {
+  private targetOf({ address }: HealthyInstance, node: NamedNode): string {
     const place = address || node.address;
     if (isIP(place) === 0) return place.replace(/\.$/, '');
     const nodeName = this.nodeName(node);
     return address === '' && isDnsName(nodeName) ? nodeName : this.fullName(`${hexOfAddress(place)}.addr`);
   }
 
-  private nodeName({ name }: CatalogueNode): string {
+  private nodeName({ name }: NamedNode): string {
     return this.fullName(`${name}.node`);
   }
 
@@ -228,19 +229,12 @@ export class CatalogueNames {
 
   /** Instances without a critical check, in random order, so that clients that take the first one spread. */
   private instances(name: string, tag: string): readonly Instance[] {
-    const { catalogue } = this;
-    if (!this.sees({ kind: 'service', name })) return [];
-    const found = catalogue.instancesOf(name).flatMap(({ facts: service }): readonly Instance[] => {
+    const found = this.source.instances(name).flatMap((service): readonly Instance[] => {
       if (tag !== '' && !service.tags.some((one) => one.toLowerCase() === tag)) return [];
-      if (!this.sees({ kind: 'node', name: service.node })) return [];
-      const checks = [
-        ...catalogue.checksOf(service.node, ''),
-        ...catalogue.checksOf(service.node, service.id),
-      ];
-      if (checks.some(({ facts }) => facts.status === 'critical')) return [];
-      const hasWarning = checks.some(({ facts }) => facts.status === 'warning');
-      if (hasWarning && this.settings.onlyPassing) return [];
-      return [{ service, node: catalogue.node(service.node)!.facts, hasWarning }];
+      const node = this.source.node(service.node);
+      return node === undefined || (service.hasWarning && this.settings.onlyPassing)
+        ? []
+        : [{ service, node }];
     });
     return shuffled(found);
   }
@@ -265,7 +259,7 @@ export class CatalogueNames {
       : [];
   }
 
-  private texts(name: string, { meta }: CatalogueNode): readonly DnsRecord[] {
+  private texts(name: string, { meta }: NamedNode): readonly DnsRecord[] {
     return (meta ?? []).map(({ name: key, value }): DnsRecord => {
       // RFC 1464 marks what belongs to the key.
       const text = key.toLowerCase().startsWith('rfc1035-')
@@ -277,11 +271,8 @@ export class CatalogueNames {
 
   private pointer(name: string, type: number): CatalogueAnswer {
     const address = reversedAddress(name);
-    const owners = address === undefined ? [] : this.parts.owners.of(this.catalogue, address);
-    const target = owners
-      .filter((owner) => this.sees(owner))
-      .map((owner) => this.fullName(`${owner.name}.${owner.kind}`))
-      .find(isDnsName);
+    const owners = address === undefined ? [] : this.source.ownersOf(address);
+    const target = owners.map((owner) => this.fullName(`${owner.name}.${owner.kind}`)).find(isDnsName);
     if (target === undefined) return { ...this.noSuchName(), outside: name };
     if (type !== DNS_TYPES.PTR && type !== DNS_TYPES.ANY) return this.noData();
     return { answers: [{ type: 'PTR', name, ttlSeconds: this.settings.nodeTtlSeconds, target }] };

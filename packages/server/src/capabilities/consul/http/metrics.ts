@@ -62,6 +62,12 @@ export function addStateGauges({ metrics: families, service, follow }: Host): vo
       'Instances of all services.',
       () => catalogue.services().length,
     );
+    families.gauge('consul_members_clients', 'Agents, alive or failed.', () => catalogue.agents().length);
+    families.gauge(
+      'consul_members_clients_failed',
+      'Agents that the leader does not hear.',
+      () => catalogue.agents().filter(({ isAlive }) => !isAlive).length,
+    );
     families.gauge('consul_autopilot_healthy', '1 if there is a leader, and it hears all members.', () =>
       Number(service.hasLeader && catalogue.silentMembers.length === 0),
     );

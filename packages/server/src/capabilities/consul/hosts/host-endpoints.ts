@@ -1,0 +1,157 @@
+/** What a member does for `synod agent` besides Consul's API: heartbeats, results of checks, and the names for its DNS. */
+import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import {
+  type Catalogue,
+  type CheckReport,
+  catalogueModule,
+  type GuardedName,
+  key,
+  NODE_ALIVE,
+} from '@synod/coordination';
+import { type ConsulAnswer, empty, json } from '../calls/answer.ts';
+import { type CallingAgent, ConsulCall } from '../calls/consul-call.ts';
+import { badRequest, ConsulError, permissionDenied, serviceError } from '../calls/consul-error.ts';
+import type { Permits } from '../calls/permits.ts';
+import type { ConsulRoute } from '../calls/route.ts';
+import { uuidFrom } from '../calls/uuid.ts';
+import { clusterOf } from '../catalogue/agent-endpoints.ts';
+import { checksAt, readNow } from '../catalogue/agent-state.ts';
+import { ofTables } from '../catalogue/catalogue-reading.ts';
+import { changeCatalogue, renewCheck, reportChecks } from '../catalogue/changes.ts';
+import { STATUSES } from '../catalogue/check-definition.ts';
+import { healthyInstances } from '../dns/name-source.ts';
+import { describedNode, isAlive, stepsToClaim } from './host-claim.ts';
+import { HOST_API, type HostHeartbeatAnswer, type HostRecords, type NameChanges } from './host-messages.ts';
+
+/** The keys that stand for the names of services and nodes. */
+const GUARDED_NAMES = { from: key('//'), to: key('/0') };
+
+export function hostRoutes(): readonly ConsulRoute[] {
+  // A restore takes indexes back, and starts the member again.
+  const run = randomUUID();
+  return [
+    forAgents('PUT', `${HOST_API}heartbeat`, heartbeat),
+    forAgents('GET', `${HOST_API}records`, records),
+    forAgents('PUT', `${HOST_API}results`, results),
+    forAgents('GET', `${HOST_API}names`, (call, agent) => names(call, agent, run)),
+    // The agent acts once the member has permitted it.
+    forAgents('PUT', '/v1/agent/reload', permitControl),
+    forAgents('PUT', '/v1/agent/leave', permitControl),
+  ];
+}
+
+function forAgents(
+  method: ConsulRoute['method'],
+  path: string,
+  answer: (call: ConsulCall, agent: CallingAgent) => Promise<ConsulAnswer>,
+): ConsulRoute {
+  const handler = (call: ConsulCall): Promise<ConsulAnswer> => {
+    if (call.agent === undefined)
+      throw permissionDenied(
+        'this is a member, and the request is for `synod agent`: send it to the agent of the host',
+      );
+    return answer(call, call.agent);
+  };
+  return { method, path, access: 'user', handler };
+}
+
+/** Writes to the log only if the node is absent, has failed, or is described differently. */
+async function heartbeat(call: ConsulCall, agent: CallingAgent): Promise<ConsulAnswer> {
+  // Without the usual wait, so that the agent asks another member.
+  if (!call.service.hasLeader) throw serviceError('noLeader');
+  const node = describedNode(agent, call.fields());
+  const isKnown = (catalogue: Catalogue): boolean =>
+    catalogue.hasAgent(node.name) && isDeepStrictEqual(catalogue.node(node.name)?.facts, node);
+  const isRenewed =
+    (await call.read(catalogueModule, isKnown, false)) &&
+    (await renewCheck(call, { node: node.name, id: NODE_ALIVE, status: 'passing' })) === 'renewed';
+  const claim = (catalogue: Catalogue) => {
+    const { id, address } = catalogue.node(node.name)?.facts ?? node;
+    if (id === node.id && address !== node.address && isAlive(catalogue, node.name))
+      throw new ConsulError(
+        409,
+        `an agent with this credential is alive at ${address}. If this host is a copy of that one, delete its data directory and start it with a token and another --name`,
+      );
+    return stepsToClaim(catalogue, node);
+  };
+  if (!isRenewed) await changeCatalogue(call, await call.read(catalogueModule, claim, true));
+  const { members } = await clusterOf(call);
+  const endpoints = members.flatMap(({ isLearner, clientUrls }) =>
+    isLearner ? [] : (clientUrls.find((url) => url.startsWith('http')) ?? []),
+  );
+  return json({ endpoints } satisfies HostHeartbeatAnswer);
+}
+
+function records(call: ConsulCall, { name }: CallingAgent): Promise<ConsulAnswer> {
+  return readNow(call, (catalogue) => {
+    if (!catalogue.hasAgent(name)) throw new ConsulError(500, `the node ${name} is not registered yet`);
+    return json({
+      services: catalogue.servicesOn(name).map(({ facts }) => facts),
+      checks: checksAt(catalogue, name).map(({ facts }) => facts),
+    } satisfies HostRecords);
+  });
+}
+
+async function results(call: ConsulCall, { name }: CallingAgent): Promise<ConsulAnswer> {
+  const reports = call
+    .fields()
+    .objects('results')
+    .map((one): CheckReport => {
+      const status = STATUSES.find((known) => known === one.text('status'));
+      if (status === undefined) throw badRequest('Bad check status');
+      return { node: name, id: one.identifier('id'), status, output: one.text('output') ?? '' };
+    });
+  await reportChecks(call, reports);
+  return empty();
+}
+
+/** A blocking read. */
+async function names(call: ConsulCall, agent: CallingAgent, run: string): Promise<ConsulAnswer> {
+  const origin = await call.read(
+    catalogueModule,
+    ({ rights }) => uuidFrom(run + JSON.stringify(rights.permittedParts(call.caller, GUARDED_NAMES, 'read'))),
+    false,
+  );
+  const since = call.query.get('origin') === origin ? call.options.index : 0;
+  return new ConsulCall({ ...call, options: { ...call.options, index: since } }).readState(
+    catalogueModule,
+    (catalogue, permits) => {
+      const { index, topics } = ofTables(catalogue, 'nodes', 'services', 'checks');
+      const own = [...catalogue.servicesOn(agent.name), ...catalogue.checksOn(agent.name)];
+      const changes: NameChanges = {
+        ...changesSince(since, catalogue, permits),
+        origin,
+        index,
+        datacenter: call.member.datacenter,
+        ownMark: uuidFrom(origin + own.map(({ modifyIndex }) => modifyIndex).join()),
+      };
+      return { answer: json(changes, { index }), topics };
+    },
+  );
+}
+
+function changesSince(
+  since: number,
+  catalogue: Catalogue,
+  permits: Permits,
+): Pick<NameChanges, 'nodes' | 'serviceNames' | 'services'> {
+  const sees = (name: GuardedName): boolean => permits.has('read', name);
+  const isSeen = (name: string): boolean => sees({ kind: 'service', name });
+  const all = catalogue.serviceNames();
+  const nodes = catalogue.indexes.nodes > since ? catalogue.nodes() : undefined;
+  return {
+    nodes: nodes
+      ?.map(({ facts: { name, id, address, meta } }) => ({ name, id, address, meta }))
+      .filter(({ name }) => sees({ kind: 'node', name })),
+    serviceNames: since === 0 || catalogue.indexes.services > since ? all.filter(isSeen) : undefined,
+    services: all
+      .filter((name) => catalogue.serviceIndex(name) > since && isSeen(name))
+      .map((name) => [name, healthyInstances(catalogue, name, sees)]),
+  };
+}
+
+async function permitControl(call: ConsulCall, { name }: CallingAgent): Promise<ConsulAnswer> {
+  await readNow(call, (_, permits) => permits.require('write', { kind: 'node', name }));
+  return empty();
+}
