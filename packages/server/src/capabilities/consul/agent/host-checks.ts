@@ -1,0 +1,88 @@
+/** Runs an agent's checks on its host, and knows which results the catalogue lacks. Runs nothing that only the cluster has named. */
+import type { CatalogueCheck, CheckReport } from '@synod/coordination';
+import { limitedOutput, OutputPace, WHOLE_OUTPUT_BYTES_MAX } from '../checks/check-output.ts';
+import { readPlan } from '../checks/check-plan.ts';
+import type { CheckResult } from '../checks/check-result.ts';
+import { GuardedDialer } from '../checks/guarded-dialer.ts';
+import { repeatCheck } from '../checks/repeat-check.ts';
+import { type RunnablePlan, runCheck } from '../checks/run-check.ts';
+import type { TargetRules } from '../checks/target-rules.ts';
+
+/** After a start, the catalogue has results from before it. So first runs do not wait for a long interval. */
+const FIRST_RUN_WITHIN_MS = 1_000;
+
+interface Running {
+  readonly definition: string;
+  readonly stop: () => void;
+  last?: CheckResult;
+  isOutputDue?: boolean;
+}
+
+export class HostChecks {
+  /** By id: the node's checks as the catalogue had them last. */
+  known: ReadonlyMap<string, CatalogueCheck> = new Map();
+  private readonly running = new Map<string, Running>();
+  private readonly outputs = new OutputPace(() => performance.now());
+  private readonly dialer: GuardedDialer;
+  private readonly onNews: () => void;
+
+  constructor(rules: TargetRules, onNews: () => void) {
+    this.dialer = new GuardedDialer(rules);
+    this.onNews = onNews;
+  }
+
+  /** A check with the same definition goes on undisturbed. The cluster keeps TTLs and computes aliases. */
+  runOnly(checks: readonly CatalogueCheck[]): void {
+    const wanted = new Map(
+      checks
+        .filter(({ definition, type }) => definition !== '' && type !== 'alias')
+        .map(({ id, definition }) => [id, definition]),
+    );
+    for (const [id, { definition, stop }] of this.running)
+      if (wanted.get(id) !== definition) {
+        stop();
+        this.running.delete(id);
+      }
+    for (const [id, definition] of wanted) if (!this.running.has(id)) this.begin(id, definition);
+  }
+
+  takeNews(): Omit<CheckReport, 'node'>[] {
+    return [...this.running].flatMap(([id, own]) => {
+      if (!this.hasNews(id, own)) return [];
+      own.isOutputDue = false;
+      return [{ id, ...own.last! }];
+    });
+  }
+
+  /** The ids of services that may be removed for a critical check, which has not recovered here either. */
+  hopelessServices(): readonly string[] {
+    return [...this.known.values()]
+      .filter(({ status, run }) => status === 'critical' && (run?.deregisterAfterMs ?? 0) > 0)
+      .filter(({ id }) => (this.running.get(id)?.last?.status ?? 'critical') === 'critical')
+      .map(({ serviceId }) => serviceId);
+  }
+
+  private hasNews(id: string, own: Running): boolean {
+    const [check, { last }] = [this.known.get(id), own];
+    if (check === undefined || last === undefined) return false;
+    if (check.status !== last.status) return true;
+    own.isOutputDue ||= this.outputs.mayTell(check, last.output);
+    return own.isOutputDue;
+  }
+
+  private begin(id: string, definition: string): void {
+    const plan = readPlan(definition) as RunnablePlan;
+    const stop = repeatCheck(plan, {
+      // The thresholds hold from the first run, so that one bad run after a restart ends no session.
+      isNew: false,
+      firstWithinMs: FIRST_RUN_WITHIN_MS,
+      run: (ending) => runCheck(plan, this.dialer, ending),
+      take: ({ status, output }) => {
+        own.last = { status, output: limitedOutput(output, WHOLE_OUTPUT_BYTES_MAX) };
+        if (this.hasNews(id, own)) this.onNews();
+      },
+    });
+    const own: Running = { definition, stop };
+    this.running.set(id, own);
+  }
+}
