@@ -153,12 +153,21 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
     served: async () => [
       'health judge',
       'services healthy',
+      'join-agent enrol',
       ...(await known('imports unknown')).map((action) => `imports ${action}`),
       ...(await known('unknown call')).filter(
         (service) =>
-          !['files', 'access-keys', 'queues', 'backup', 'health', 'recover', 'imports', 'services'].includes(
-            service,
-          ),
+          ![
+            'files',
+            'access-keys',
+            'queues',
+            'backup',
+            'health',
+            'recover',
+            'imports',
+            'services',
+            'join-agent',
+          ].includes(service),
       ),
       ...(await known('files unknown')).map((action) => `files ${action}`),
       ...(await known('backup unknown')).map((action) => `backup ${action}`),
@@ -189,6 +198,7 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
           revision: 0,
           keys: [{ name: bucket, value: '', createRevision: 1, modRevision: 1 }],
         },
+        'join-agent enrol': { tokenId: 'unknown', tokenSecret: 'wrong' },
         'services healthy': { name: 'web' },
         'access-keys add': { user: 'root' },
         'access-keys delete': { id },

@@ -20,6 +20,7 @@ test('--help of every command prints examples to stdout and exits with 0', async
     [['import-consul', '--help'], /Usage: synod import-consul/],
     [['import-znodes', '--help'], /Usage: synod import-znodes/],
     [['services', '--help'], /Usage: synod services/],
+    [['agent', '--help'], /Usage: synod agent/],
     [['check-health', '--help'], /Usage: synod check-health/],
   ];
   const endings = await Promise.all(cases.map(([args]) => run(context, args)));

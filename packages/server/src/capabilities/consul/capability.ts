@@ -10,7 +10,7 @@ export const consul: Capability<ConsulSettings> = {
   clientCertificates: { consul: 'usual' },
   configure: configureConsul,
   tools: {
-    names: ['import-consul', 'services', 'check-health'],
+    names: ['agent', 'import-consul', 'services', 'check-health'],
     load: async () => (await import('./commands/tools.ts')).addTools,
   },
   dev: {

@@ -10,7 +10,9 @@ import { SdkInstances } from './catalogue/sdk-instances.ts';
 import { OutputPace } from './checks/check-output.ts';
 import { TargetRules } from './checks/target-rules.ts';
 import { ConsulDns, type DnsConfig } from './dns/consul-dns.ts';
+import { answerEnrolment } from './hosts/enrolment.ts';
 import { hostRoutes } from './hosts/host-endpoints.ts';
+import { ENROLMENT } from './hosts/host-messages.ts';
 import { CallerFinder } from './http/callers.ts';
 import { ConsulFront } from './http/front.ts';
 import { LeaderContact } from './http/leader-contact.ts';
@@ -55,6 +57,8 @@ export class Consul implements RunningCapability {
     this.host = host;
     this.settings = settings;
     this.sdkInstances = new SdkInstances(host);
+    if (settings.http !== undefined)
+      host.calls.serve(ENROLMENT.service, (call) => answerEnrolment(host, call));
     // Already here, so that it hears of the lock-delays in what the member applies again.
     this.kv = settings.http && openKv(host, new KvNames(settings.http.kvPrefix), settings.http.valueBytesMax);
   }

@@ -11,7 +11,7 @@ import { AgentDirectory } from '../../../src/capabilities/consul/agent/agent-dir
 import { readAgentFiles } from '../../../src/capabilities/consul/agent/config-files.ts';
 import { HostAgent } from '../../../src/capabilities/consul/agent/host-agent.ts';
 import { TargetRules } from '../../../src/capabilities/consul/checks/target-rules.ts';
-import { DNS_FLAGS, dnsSettings } from '../../../src/capabilities/consul/dns/dns-flags.ts';
+import { answerSettings, DNS_FLAGS } from '../../../src/capabilities/consul/dns/dns-flags.ts';
 import { enrolAgent } from '../../../src/capabilities/consul/hosts/enrolment.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { AuthClient } from '../../member/auth-client.ts';
@@ -106,15 +106,7 @@ export async function agentWorld(ending: Ending) {
         listenHost: '127.0.0.1',
         ports: { http: 0, dns: 0, etcd: 0, postgres: 'off' },
         hosts: [],
-        dns: dnsSettings(
-          {
-            of: (origin) => ({
-              origin,
-              text: origin === 'listen-dns-urls' ? 'dns://127.0.0.1:0' : DNS_FLAGS[origin].default,
-            }),
-          },
-          '',
-        )!,
+        dns: answerSettings({ of: (origin) => ({ origin, text: DNS_FLAGS[origin].default }) }),
         rules: new TargetRules(['127.0.0.1']),
         readFiles: () => readAgentFiles([file], true),
         log: { debug: note, info: note, warn: note, error: note },

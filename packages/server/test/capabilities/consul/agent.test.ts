@@ -50,6 +50,10 @@ test(
       Check: { TCP: new URL(web.url).host, Interval: '1s' },
     });
     await becomes(() => resolve('web.service.consul'), '192.0.2.7');
+    await asRoot('PUT /v1/catalog/register', { Node: 'Far', Address: '192.0.2.9' });
+    await becomes(() => resolve('far.node.consul'), '192.0.2.9');
+    await asRoot('PUT /v1/catalog/deregister', { Node: 'Far' });
+    await becomes(() => resolve('far.node.consul'), 'ENOTFOUND');
     web.close();
     await becomes(() => resolve('web.service.consul'), 'ENOTFOUND');
     assert.equal(await checksOn('a'), 'own passing, serfHealth passing, service:web critical');

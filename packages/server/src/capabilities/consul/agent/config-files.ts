@@ -74,6 +74,7 @@ export function readAgentFiles(paths: readonly string[], allowsScripts: boolean)
       const content = textOfFile(bytes);
       if (content === undefined)
         throw new ProblemInLine(firstForeignLine(bytes), 'this is not Unicode: save the file as UTF-8');
+      if (content.trim() === '') found.ignored.push(`the empty file ${file}`);
       const reader = new FileReader(found, file, allowsScripts);
       for (const entry of entriesOf(parseConfig(content), 1)) reader.take(entry);
     });

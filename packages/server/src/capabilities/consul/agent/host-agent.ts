@@ -21,8 +21,8 @@ import { NodeKeeper } from './node-keeper.ts';
 const DEFAULT_PORTS = { http: 8500, dns: 8600, etcd: 2379, postgres: 5432 } as const;
 type PortName = keyof typeof DEFAULT_PORTS;
 
-/** The pause between two reads of changed names, which limits what a busy catalogue costs the members. */
-const NAMES_PAUSE_MS = 250;
+/** The pause between two reads of changed names grows with the fleet, which limits what a busy catalogue costs the members. */
+const NAMES_PAUSE_MS = { least: 100, eachNode: 5, most: 2_000 };
 const NAMES_WAIT_MS = 60_000;
 /** The authorities are read, and changed names written to the disk, once in so many heartbeats. */
 const HEARTBEATS_A_REFRESH = 5;
@@ -95,8 +95,9 @@ export class HostAgent {
     );
     await this.keeper.sync();
     await this.followNames(true);
+    const { least, eachNode, most } = NAMES_PAUSE_MS;
     void this.repeat(
-      () => NAMES_PAUSE_MS,
+      () => Math.min(least + eachNode * this.names.nodeCount, most),
       () => this.followNames(false),
     );
     void this.repeat(

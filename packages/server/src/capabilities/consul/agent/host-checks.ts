@@ -73,8 +73,8 @@ export class HostChecks {
   private begin(id: string, definition: string): void {
     const plan = readPlan(definition) as RunnablePlan;
     const stop = repeatCheck(plan, {
-      // The thresholds hold from the first run, so that one bad run after a restart ends no session.
-      isNew: false,
+      // After a restart, one bad run must neither fail a healthy check nor turn a critical one into a warning.
+      isNew: () => (this.known.get(id)?.status ?? 'critical') === 'critical',
       firstWithinMs: FIRST_RUN_WITHIN_MS,
       run: (ending) => runCheck(plan, this.dialer, ending),
       take: ({ status, output }) => {

@@ -7,17 +7,21 @@ import type { NameChanges } from '../hosts/host-messages.ts';
 
 export class NameCopy implements NameSource {
   /** Undefined: nothing is known yet. */
-  position: Omit<NameChanges, 'nodes' | 'serviceNames' | 'services'> | undefined;
-  private nodes = new Map<string, NamedNode>();
-  private services = new Map<string, readonly HealthyInstance[]>();
+  position: Omit<NameChanges, 'nodeNames' | 'nodes' | 'serviceNames' | 'services'> | undefined;
+  private readonly nodes = new Map<string, NamedNode>();
+  private readonly services = new Map<string, readonly HealthyInstance[]>();
   private owners: ReadonlyMap<string, readonly GuardedName[]> | undefined;
 
-  take({ nodes, serviceNames, services, ...position }: NameChanges): void {
+  get nodeCount(): number {
+    return this.nodes.size;
+  }
+
+  take({ nodeNames, nodes, serviceNames, services, ...position }: NameChanges): void {
     this.position = position;
     this.owners = undefined;
-    if (nodes !== undefined) this.nodes = new Map(nodes.map((node) => [plain(node.name), node]));
-    if (serviceNames !== undefined)
-      this.services = new Map(serviceNames.map((name) => [name, this.instances(name)]));
+    keepOnly(this.nodes, nodeNames);
+    keepOnly(this.services, serviceNames);
+    for (const node of nodes) this.nodes.set(plain(node.name), node);
     for (const [name, instances] of services) this.services.set(name, instances);
   }
 
@@ -46,4 +50,10 @@ export class NameCopy implements NameSource {
     });
     return this.owners.get(wanted) ?? [];
   }
+}
+
+function keepOnly(byName: Map<string, unknown>, names: readonly string[] | undefined): void {
+  if (names === undefined) return;
+  const kept = new Set(names);
+  for (const name of byName.keys()) if (!kept.has(name)) byName.delete(name);
 }

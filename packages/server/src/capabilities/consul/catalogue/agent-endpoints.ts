@@ -80,6 +80,8 @@ async function self(call: ConsulCall): Promise<ConsulAnswer> {
       consul: {
         server: String(isServer),
         leader: String(isServer && leader === service.memberId),
+        // Synod's own: the member that answers, so that `consul info` shows which one an agent uses.
+        server_addr: own === undefined ? '' : serverAddress(own),
         leader_addr: leading === undefined ? '' : serverAddress(leading),
       },
       raft: { term: String(term), commit_index: String(commitIndex), applied_index: String(appliedIndex) },

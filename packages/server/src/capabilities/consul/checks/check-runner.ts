@@ -140,7 +140,7 @@ export class CheckRunner {
     if (plan.task.kind === 'alias') this.aliases.add(own);
     else
       own.stop = repeatCheck(plan, {
-        isNew: facts.status === 'critical' && facts.output === '',
+        isNew: () => facts.status === 'critical' && facts.output === '',
         firstWithinMs: plan.intervalMs,
         run: (ending) => this.run(plan as RunnablePlan, machine, ending),
         take: (result) =>

@@ -5,8 +5,8 @@ import { TIMER_MAX_MS } from './run-check.ts';
 import { SteadyStatus } from './steady-status.ts';
 
 export interface CheckRepetition {
-  /** Nothing is known of the check yet, so its first result counts at once. */
-  readonly isNew: boolean;
+  /** Whether the first result counts without the thresholds. Asked when it has come. */
+  readonly isNew: () => boolean;
   /** Checks that were registered together should not run together, so the first run is at a random time. */
   readonly firstWithinMs: number;
   readonly run: (ending: AbortController) => Promise<CheckResult>;
@@ -19,7 +19,7 @@ export function repeatCheck(
   plan: CheckPlan,
   { isNew, firstWithinMs, run, take }: CheckRepetition,
 ): () => void {
-  const steady = new SteadyStatus(plan, isNew);
+  let steady: SteadyStatus | undefined;
   const runIn = (delayMs: number): NodeJS.Timeout => setTimeout(runOnce, Math.min(delayMs, TIMER_MAX_MS));
   let timer: NodeJS.Timeout | undefined = runIn(Math.random() * firstWithinMs);
   let ending: AbortController | undefined;
@@ -30,6 +30,7 @@ export function repeatCheck(
     ending = undefined;
     if (timer === undefined) return;
     timer = runIn(Math.max(0, plan.intervalMs - (performance.now() - startedMs)));
+    steady ??= new SteadyStatus(plan, isNew());
     const status = steady.take(result.status);
     if (status !== undefined) take({ ...result, status });
   }

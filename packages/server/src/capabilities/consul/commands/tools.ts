@@ -1,6 +1,8 @@
 /** The options and help of the commands that talk to Consul's HTTP API. */
+
 import { type Command, Option } from 'commander';
 import { addImportOptions, addTlsOptions } from '../../../cli/imports/import-options.ts';
+import { addAgent } from './agent-options.ts';
 import type { ImportConsulOptions } from './import-consul.ts';
 import type { ServicesOptions } from './services.ts';
 
@@ -16,6 +18,7 @@ Examples:
 `;
 
 export function addTools(program: Command): void {
+  addAgent(program);
   addImportConsul(program);
   addServices(program);
 }

@@ -57,13 +57,16 @@ export function dnsSettings(values: Values, datacenter: string): DnsConfig | und
       : placeOf(place, listen);
   });
   if (listenAddresses.length === 0) return undefined;
+  return { ...answerSettings(values), listenAddresses, datacenter: datacenter.toLowerCase() };
+}
+
+/** The flags that begin with `dns-`, which agents have too. */
+export function answerSettings(values: Values): Omit<DnsConfig, 'listenAddresses' | 'datacenter'> {
   const altDomain = values.of('dns-alt-domain');
   const recursors = values.of('dns-recursors');
   return {
-    listenAddresses,
     domain: domainIn(values.of('dns-domain')),
     altDomain: altDomain.text === '' ? undefined : domainIn(altDomain),
-    datacenter: datacenter.toLowerCase(),
     recursors: given(recursors).map((text) => {
       const place = placeOf(text, recursors);
       if (isIP(place.host) === 0) refuse(`${recursors.origin} must have IP addresses (it has ${text})`);

@@ -1,4 +1,5 @@
 /** Gives a new agent its node, and makes its secret a token with the rights of that node. */
+
 import {
   type AuthCommand,
   type Catalogue,
@@ -9,19 +10,39 @@ import {
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import { roleOfAgent } from '@synod/coordination/catalogue/agent-nodes.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import type { Host } from '../../../host/host.ts';
+import { type OwnCall, OwnCallError } from '../../../host/own-calls.ts';
 import { submit } from '../../../host/service-calls.ts';
+import { admitByToken } from '../../../joining/token-check.ts';
 import { permissionsOf } from '../acl/rule-spans.ts';
 import { accessorOf, userOfToken } from '../acl/token-users.ts';
 import { readModule, served } from '../calls/consul-call.ts';
-import { badRequest } from '../calls/consul-error.ts';
+import { badRequest, ConsulError } from '../calls/consul-error.ts';
 import { JsonFields } from '../calls/json.ts';
 import { refusalError } from '../calls/refusal-error.ts';
 import { isUuid } from '../calls/uuid.ts';
 import { KvNames } from '../kv/kv-names.ts';
 import { describedNode, isAlive, nameTaken, stepsToClaim } from './host-claim.ts';
+import { ENROLMENT } from './host-messages.ts';
 
 /** Members keep the nodes `synod-sdk-…` for the SDK's services. */
 const NODE_NAME = /^(?!synod-sdk-)[a-z\d][a-z\d_.-]{0,127}$/;
+
+/** Rejects with OwnCallError. */
+export async function answerEnrolment(host: Host, call: OwnCall): Promise<object> {
+  if (call.action !== ENROLMENT.action)
+    throw new OwnCallError(STATUS.unimplemented, `agents have only ${ENROLMENT.action}`);
+  const { roles } = await admitByToken(host, call, 'agent');
+  await enrolAgent(host.service, call.input, roles).catch((error: unknown) => {
+    if (!(error instanceof ConsulError)) throw error;
+    throw new OwnCallError(
+      error.status === 500 ? STATUS.unavailable : STATUS.failedPrecondition,
+      error.message,
+    );
+  });
+  return {};
+}
 
 /** May be repeated. `input`: an `AgentEnrolment`. `roles`: those of the join token. @throws ConsulError */
 export async function enrolAgent(

@@ -8,6 +8,7 @@ import {
   type GuardedName,
   key,
   NODE_ALIVE,
+  plain,
 } from '@synod/coordination';
 import { type ConsulAnswer, empty, json } from '../calls/answer.ts';
 import { type CallingAgent, ConsulCall } from '../calls/consul-call.ts';
@@ -135,16 +136,21 @@ function changesSince(
   since: number,
   catalogue: Catalogue,
   permits: Permits,
-): Pick<NameChanges, 'nodes' | 'serviceNames' | 'services'> {
+): Pick<NameChanges, 'nodeNames' | 'nodes' | 'serviceNames' | 'services'> {
   const sees = (name: GuardedName): boolean => permits.has('read', name);
   const isSeen = (name: string): boolean => sees({ kind: 'service', name });
   const all = catalogue.serviceNames();
-  const nodes = catalogue.indexes.nodes > since ? catalogue.nodes() : undefined;
+  const nodes =
+    catalogue.indexes.nodes > since
+      ? catalogue.nodes().filter(({ facts }) => sees({ kind: 'node', name: facts.name }))
+      : undefined;
   return {
-    nodes: nodes
-      ?.map(({ facts: { name, id, address, meta } }) => ({ name, id, address, meta }))
-      .filter(({ name }) => sees({ kind: 'node', name })),
-    serviceNames: since === 0 || catalogue.indexes.services > since ? all.filter(isSeen) : undefined,
+    nodeNames: nodes?.map(({ facts }) => plain(facts.name)),
+    nodes: (nodes ?? [])
+      .filter(({ modifyIndex }) => modifyIndex > since)
+      .map(({ facts: { name, id, address, meta } }) => ({ name, id, address, meta })),
+    // No service has the empty name, so its index is that of the last one that has gone.
+    serviceNames: since === 0 || catalogue.serviceIndex('') > since ? all.filter(isSeen) : undefined,
     services: all
       .filter((name) => catalogue.serviceIndex(name) > since && isSeen(name))
       .map((name) => [name, healthyInstances(catalogue, name, sees)]),

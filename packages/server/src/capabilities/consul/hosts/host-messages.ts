@@ -4,7 +4,7 @@ import type { HealthyInstance, NamedNode } from '../dns/name-source.ts';
 
 /** The routes that only agents call. An agent passes no client's request on to them. */
 export const HOST_API = '/v1/host/';
-export const ENROLMENT = { service: 'agents', action: 'enrol' } as const;
+export const ENROLMENT = { service: 'join-agent', action: 'enrol' } as const;
 
 export interface HostDescription {
   readonly address: string;
@@ -36,8 +36,9 @@ export interface NameChanges {
   readonly origin: string;
   readonly index: number;
   readonly datacenter: string;
-  /** All of them, if one has changed. */
-  readonly nodes?: readonly NamedNode[] | undefined;
+  /** All of them, in lower case, if a node may be gone. */
+  readonly nodeNames?: readonly string[] | undefined;
+  readonly nodes: readonly NamedNode[];
   /** All of them, if a service may be gone. */
   readonly serviceNames?: readonly string[] | undefined;
   readonly services: readonly (readonly [name: string, instances: readonly HealthyInstance[]])[];

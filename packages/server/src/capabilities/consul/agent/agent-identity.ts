@@ -1,0 +1,88 @@
+/** Finds an agent's name, address and credential: in its data directory, or by enrolling with a join token. */
+import { randomUUID } from 'node:crypto';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { hostname } from 'node:os';
+import { makeDirectory } from '@synod/network/files/durable-files.ts';
+import { addressesOf } from '@synod/network/sockets/localhost.ts';
+import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
+import { refuse } from '../../../flags/config-problem.ts';
+import { type JoinToken, parseJoinToken } from '../../../joining/join-token.ts';
+import type { Log } from '../../../log/log.ts';
+import { type AgentEnrolment, ENROLMENT, type HostDescription } from '../hosts/host-messages.ts';
+import type { AgentCredential, AgentDirectory } from './agent-directory.ts';
+
+interface Given extends Pick<HostDescription, 'meta'> {
+  readonly directory: AgentDirectory;
+  readonly token: string | undefined;
+  readonly name: string | undefined;
+  readonly address: string | undefined;
+  readonly log: Log;
+}
+
+interface Identity {
+  readonly credential: AgentCredential;
+  readonly address: string;
+}
+
+/** The token of the last enrolment is not used again, so the same command restarts an agent after the token has expired. */
+export async function identify(given: Given): Promise<Identity> {
+  const { directory, log } = given;
+  const stored = directory.read('agent');
+  const name = (given.name ?? stored?.name ?? hostname()).toLowerCase();
+  if (stored !== undefined && stored.name !== name)
+    refuse(
+      `${directory.path} belongs to the agent ${stored.name}: to be ${name}, start with a token and another --data-dir`,
+    );
+  const token = given.token === undefined ? undefined : parseJoinToken(given.token, 'agent');
+  if (token !== undefined && token.id !== stored?.tokenId)
+    try {
+      return await enrol(token, given, { name, formerSecret: stored?.secret });
+    } catch (error) {
+      if (!stored?.tokenId) throw error;
+      log.warn(
+        `the agent keeps its credential, because the new token did not work: ${(error as Error).message}`,
+      );
+    }
+  if (stored === undefined)
+    refuse(`${directory.path} has no credential yet: give a token from 'synod token create --role agent'`);
+  return { credential: stored, address: given.address ?? (await addressTowards(stored.endpoints)) };
+}
+
+async function enrol(
+  token: JoinToken,
+  given: Given,
+  own: Pick<AgentEnrolment, 'name' | 'formerSecret'>,
+): Promise<Identity> {
+  const { directory, meta } = given;
+  directory.checkWritable();
+  const { callWithToken } = await import('../../../joining/token-call.ts');
+  const address = given.address ?? (await addressTowards(token.endpoints));
+  const secret = randomUUID();
+  const { authorities } = await callWithToken(token, ENROLMENT.service, ENROLMENT.action, {
+    ...own,
+    secret,
+    address,
+    meta,
+  } satisfies AgentEnrolment);
+  const credential = { name: own.name, secret, tokenId: token.id, endpoints: token.endpoints, authorities };
+  makeDirectory(directory.path);
+  directory.write('agent', credential);
+  return { credential, address };
+}
+
+/** Connecting a UDP socket chooses a route and sends nothing, so this works while the members are down. */
+async function addressTowards(endpoints: readonly string[]): Promise<string> {
+  for (const url of endpoints)
+    for (const { address, family } of await addressesOf(hostOf(url)).catch(() => [])) {
+      const socket = createSocket(family === 6 ? 'udp6' : 'udp4');
+      socket.connect(portOf(url), address);
+      const own = await once(socket, 'connect').then(
+        () => socket.address().address,
+        () => undefined,
+      );
+      socket.close();
+      if (own !== undefined) return own;
+    }
+  refuse(`this host has no route to ${endpoints.join(', ')}: check its network, or give --address`);
+}

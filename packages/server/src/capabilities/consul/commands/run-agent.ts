@@ -1,0 +1,122 @@
+/** `synod agent` as a process: its flags, its signals and its exit code. */
+import { readFileSync } from 'node:fs';
+import { textOfFile } from '@synod/network/files/file-text.ts';
+import { portOf } from '@synod/network/sockets/socket-url.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../cli/process/exit-codes.ts';
+import { tellSystemd } from '../../../cli/process/notify-parent.ts';
+import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
+import { openLog } from '../../../log/open-log.ts';
+import { AgentDirectory } from '../agent/agent-directory.ts';
+import { identify } from '../agent/agent-identity.ts';
+import { readAgentFiles } from '../agent/config-files.ts';
+import { HostAgent } from '../agent/host-agent.ts';
+import type { MemberDoors } from '../agent/member-connections.ts';
+import { TargetRules } from '../checks/target-rules.ts';
+import { answerSettings } from '../dns/dns-flags.ts';
+
+/** Five fit into the time after which a node fails. */
+const HEARTBEAT_MS = 2_000;
+const REVOKED =
+  "the cluster no longer knows this agent: its token was revoked, another host took its name, or a backup from before its first start was restored. Start it with a token from 'synod token create --role agent'";
+
+export interface AgentCommandOptions
+  extends Partial<Record<`${'http' | 'dns' | 'etcd' | 'postgres'}Port`, number | 'off'>> {
+  readonly tokenFile?: string;
+  readonly name?: string;
+  readonly address?: string;
+  readonly dataDir: string;
+  readonly configDir?: readonly string[];
+  readonly configFile?: readonly string[];
+  readonly enableLocalScriptChecks?: true;
+  readonly consulCheckTargets: string;
+  readonly listen: string;
+  readonly hostWhitelist?: string;
+  /** Those of DNS. */
+  readonly [other: string]: unknown;
+}
+
+/** @returns the exit code */
+export async function runAgent(token: string | undefined, options: AgentCommandOptions): Promise<number> {
+  const log = openLog({ level: 'info', format: 'auto', outputs: ['stderr'] });
+  const started = Promise.withResolvers<HostAgent>();
+  process.on(
+    'SIGHUP',
+    () =>
+      void started.promise
+        .then((agent) => agent.reload())
+        .catch(({ message }: Error) => log.error(`could not reload: ${message}`)),
+  );
+  try {
+    const paths = [...(options.configDir ?? []), ...(options.configFile ?? [])];
+    const readFiles = () => readAgentFiles(paths, options.enableLocalScriptChecks === true);
+    // Wrong flags and files are found before the cluster hears of this agent.
+    const settings = { ...settingsOf(options), readFiles, log };
+    const files = readFiles();
+    const identity = await identify({
+      ...settings,
+      token: token ?? tokenBesideArguments(options),
+      name: options.name ?? files.name,
+      address: options.address ?? files.address,
+      meta: files.meta,
+    });
+    // Scripts inherit the environment.
+    delete process.env['SYNOD_TOKEN'];
+    const agent = new HostAgent({ ...settings, ...identity });
+    const signals = ['SIGINT', 'SIGTERM'].map(
+      (name) => new Promise<string>((resolve) => process.on(name, resolve)),
+    );
+    const ending = Promise.race([agent.ended, ...signals]);
+    if ((await Promise.race([ending, agent.start()])) === undefined) {
+      started.resolve(agent);
+      log.info('the agent is ready', {
+        node: identity.credential.name,
+        address: identity.address,
+        ...agent.ports,
+      });
+      tellSystemd('READY=1', log.warn);
+    }
+    const why = await ending;
+    agent.stop();
+    if (why === 'revoked') throw new Error(REVOKED);
+    log.info('the agent has stopped', { why });
+    return EXIT_OK;
+  } catch (error) {
+    sayOnStderr(`synod agent: ${(error as Error).message}`);
+    return EXIT_FAILED;
+  }
+}
+
+function settingsOf(options: AgentCommandOptions) {
+  const listed = (text = ''): string[] => text.toLowerCase().match(/[^\s,]+/g) ?? [];
+  const optionOf = (flag: string): unknown =>
+    options[flag.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())];
+  return {
+    directory: new AgentDirectory(options.dataDir),
+    listenHost: options.listen,
+    ports: {
+      http: options.httpPort,
+      dns: options.dnsPort,
+      etcd: options.etcdPort,
+      postgres: options.postgresPort,
+    },
+    hosts: listed(options.hostWhitelist),
+    dns: answerSettings({ of: (flag) => ({ origin: `--${flag}`, text: String(optionOf(flag) ?? '') }) }),
+    rules: new TargetRules(listed(options.consulCheckTargets)),
+    doorsOf,
+    heartbeatMs: HEARTBEAT_MS,
+  };
+}
+
+function tokenBesideArguments({ tokenFile }: AgentCommandOptions): string | undefined {
+  return (
+    (tokenFile === undefined ? process.env['SYNOD_TOKEN'] : textOfFile(readFileSync(tokenFile)))?.trim() ||
+    undefined
+  );
+}
+
+/** Members that `synod init` and `synod join` have made have their ports at these offsets. */
+function doorsOf(endpoint: string): MemberDoors {
+  const { protocol, hostname } = new URL(endpoint);
+  const at = (offset: number): string => `${protocol}//${hostname}:${portOf(endpoint) + offset}`;
+  return { clients: at(0), consul: at(3), postgres: at(6) };
+}
