@@ -6,6 +6,8 @@ export const ROOT = join(import.meta.dirname, '../../..');
 export const CACHE = join(ROOT, 'node_modules/.cache/interop');
 /** Holds the programs that are built with Go. The suites have it in their PATH. */
 export const GO_PROGRAMS = join(CACHE, 'etcd');
+/** Holds the real `consul`, `consul-template` and `vault`. */
+export const HASHICORP_PROGRAMS = join(CACHE, 'hashicorp/bin');
 
 /** The command `synod`. */
 export const SYNOD_JS = join(ROOT, 'packages/server/src/synod.js');

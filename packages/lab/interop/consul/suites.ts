@@ -1,6 +1,6 @@
 /** What the suites of Consul need, and when they run. */
 import { cpSync, existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { buildEtcdPrograms } from '../../harness/etcd-releases.ts';
 import {
   buildGoProgram,
@@ -15,7 +15,7 @@ import {
   unpackPythonSource,
 } from '../../harness/install.ts';
 import { installNpmClients } from '../../harness/npm-clients.ts';
-import { CACHE, GO_PROGRAMS, pythonPackages } from '../../harness/paths.ts';
+import { CACHE, GO_PROGRAMS, HASHICORP_PROGRAMS, pythonPackages } from '../../harness/paths.ts';
 import type { SuiteFolder } from '../suite-list.ts';
 
 /** Later ones need a newer Go. */
@@ -25,6 +25,7 @@ export const SUITES: SuiteFolder = {
   prefix: 'consul-',
   install: () => installNpmClients('consul'),
   suites: {
+    agents: { isLong: true, install: installHashicorpPrograms },
     failover: { isSample: true, install: () => buildEtcdPrograms('etcdctl') },
     go: { isSample: true, install: buildGoTests },
     npm: { isSample: true },
@@ -43,6 +44,33 @@ export const SUITES: SuiteFolder = {
     },
   },
 };
+
+function installHashicorpPrograms(): void {
+  installDig();
+  installDebianPackages([
+    [isOnPath('ip'), 'iproute2'],
+    [isOnPath('curl'), 'curl'],
+    [isOnPath('etcdctl'), 'etcd-client'],
+    [isOnPath('psql'), 'postgresql'],
+  ]);
+  const create = [
+    'micromamba',
+    'create',
+    '--yes',
+    '--prefix',
+    dirname(HASHICORP_PROGRAMS),
+    '--channel',
+    'conda-forge',
+  ];
+  if (
+    !existsSync(join(HASHICORP_PROGRAMS, 'vault')) &&
+    !succeeds([...create, 'consul=1.7.3', 'vault=2.0.1'], 'show')
+  )
+    fail('Could not install consul and vault from conda-forge. Is micromamba installed?');
+  const template = join(HASHICORP_PROGRAMS, 'consul-template');
+  if (!existsSync(template))
+    runGo(['build', '-o', template, '.'], downloadGoModule('github.com/hashicorp/consul-template@v0.41.3'));
+}
 
 function installDig(): void {
   installDebianPackages([[isOnPath('dig'), 'bind9-dnsutils']]);
