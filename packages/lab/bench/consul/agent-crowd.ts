@@ -1,7 +1,7 @@
 /** Runs many agents in this process, each with its own credential and connections. Arguments: the token, and how many. */
 import { existsSync } from 'node:fs';
 import { until } from '@synod/network/test/until.ts';
-import { runCommandLine } from '@synod/server/cli/command-line.ts';
+import { runCommandLine } from '../../../server/src/cli/command-line.ts';
 
 const [token, count] = process.argv.slice(2);
 const noPorts = ['http', 'dns', 'etcd', 'postgres'].map((name) => `--${name}-port=off`);

@@ -227,6 +227,8 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     await see('24 of 25 passing');
     await open('services?filter=worker-10');
     await seeRow(/^critical.*worker-10.*the cause.*…$/);
+    await open('services');
+    await seeRow(/^passing.*member.*1 check passing$/);
   });
 
   test('znodes show as far as their access lists permit', async () => {

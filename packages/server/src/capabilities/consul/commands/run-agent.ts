@@ -108,10 +108,12 @@ function settingsOf(options: AgentCommandOptions) {
 }
 
 function tokenBesideArguments({ tokenFile }: AgentCommandOptions): string | undefined {
-  return (
-    (tokenFile === undefined ? process.env['SYNOD_TOKEN'] : textOfFile(readFileSync(tokenFile)))?.trim() ||
-    undefined
-  );
+  if (tokenFile === undefined) return process.env['SYNOD_TOKEN'] || undefined;
+  try {
+    return textOfFile(readFileSync(tokenFile));
+  } catch (error) {
+    throw new Error(`cannot read --token-file: ${(error as Error).message}`);
+  }
 }
 
 /** Members that `synod init` and `synod join` have made have their ports at these offsets. */
