@@ -54,6 +54,14 @@ await a.run('consul reload');
 agentOfB.kill('SIGHUP');
 await b.shows(dig('more.service.consul'), /^10.77.0.11 10.77.0.12$/);
 
+step('a lock and a registration outlive a restart of the agent');
+const { ID } = JSON.parse(await a.run('curl -sf -X PUT localhost:8500/v1/session/create'));
+await a.run(`consul kv put -acquire -session ${ID} apps/leader a`);
+agentOfA.kill();
+await once(agentOfA, 'exit');
+agentOfA = a.start(AGENT);
+await a.shows('curl -s localhost:8500/v1/agent/services', /mail/);
+
 step('Vault and consul lock');
 let keys: { unseal_keys_hex: string[]; root_token: string } | undefined;
 for (const host of [a, b]) {
@@ -72,8 +80,6 @@ await a.run(
 );
 const locker = a.start('consul lock apps/job "echo held > job; sleep 1000"');
 await a.shows('cat job', /held/);
-const { ID } = JSON.parse(await a.run('curl -sf -X PUT localhost:8500/v1/session/create'));
-await a.run(`consul kv put -acquire -session ${ID} apps/leader a`);
 const holders = async (): Promise<string[]> =>
   (await b.run('curl -sf "localhost:8500/v1/kv/apps/?recurse"')).match(/"Session":"[^"]+"/g) ?? [];
 const held = await holders();
@@ -97,11 +103,7 @@ async function clientsWork(word: string): Promise<void> {
   await a.shows(`${asRoot} PGSSLMODE=verify-full psql -h localhost -p 5432 -Atc 'select 6 * 7'`, /^42$/);
 }
 
-step('a restart of the agent and a killed leader cost no lock');
-agentOfA.kill();
-await once(agentOfA, 'exit');
-agentOfA = a.start(AGENT);
-await a.shows('curl -s localhost:8500/v1/agent/services', /mail/);
+step('a killed leader costs no lock');
 const memberAt = (text: string) => members.find(({ machine }) => text.includes(`${machine.address}:`))!;
 const leader = memberAt(await a.run('curl -s localhost:8500/v1/status/leader'));
 leader.child.kill('SIGKILL');
