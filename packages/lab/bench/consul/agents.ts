@@ -22,7 +22,7 @@ const [count, seconds] = [Number(values.agents), Number(values.seconds)];
 const { first, members } = await threeJoinedMembers('');
 const token = await first.admin('synod token create --role agent');
 const [own, crowd] = [hostWith(20, 11), hostWith(1, 12)];
-const agent = own.start(`synod agent ${token} --name measured --config-file web.json`).pid!;
+const agent = own.start(`synod agent ${token} --name measured --data-dir agent --config-file web.json`).pid!;
 const others = crowd.start(`${process.execPath} ${import.meta.dirname}/agent-crowd.ts ${token} ${count - 1}`);
 const areReady = (): boolean => {
   if (others.exitCode) throw new Error(crowd.log.slice(-2_000));

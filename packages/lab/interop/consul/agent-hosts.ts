@@ -6,7 +6,8 @@ import { AGENT_SILENT_AFTER_MS } from '@synod/coordination/catalogue/agent-nodes
 import { until } from '@synod/network/test/until.ts';
 import { ShellMachine, threeJoinedMembers } from '../../harness/shell-machines.ts';
 
-const AGENT = 'synod agent --config-file web.hcl';
+const BARE_AGENT = 'synod agent --data-dir synod-agent';
+const AGENT = `${BARE_AGENT} --config-file web.hcl`;
 const WEB =
   'service { name = "web", port = 8080, check { http = "http://localhost:8080", interval = "1s" } }';
 const VAULT = `storage "consul" { path = "apps/vault/" }
@@ -23,9 +24,12 @@ await first.admin('synod role add apps; synod role grant-permission apps readwri
 const token = await first.admin('synod token create --role agent --grant apps');
 
 step('refused tokens and names leave nothing behind');
-await assert.rejects(a.run(`synod agent ${token.slice(0, -9)}`), /synod agent: .*token/);
-await assert.rejects(a.run(`synod agent ${await first.admin('synod token create')}`), /synod agent: .*token/);
-await assert.rejects(a.run(`synod agent ${token} --name m2`), /name of a member/);
+await assert.rejects(a.run(`${BARE_AGENT} ${token.slice(0, -9)}`), /synod agent: .*token/);
+await assert.rejects(
+  a.run(`${BARE_AGENT} ${await first.admin('synod token create')}`),
+  /synod agent: .*token/,
+);
+await assert.rejects(a.run(`${BARE_AGENT} ${token} --name m2`), /name of a member/);
 assert.ok(!existsSync(`${a.directory}/synod-agent`));
 
 step('checks of localhost, DNS and consul-template');
@@ -59,7 +63,9 @@ const { ID } = JSON.parse(await a.run('curl -sf -X PUT localhost:8500/v1/session
 await a.run(`consul kv put -acquire -session ${ID} apps/leader a`);
 agentOfA.kill();
 await once(agentOfA, 'exit');
-agentOfA = a.start(AGENT);
+agentOfA = a.start(
+  /^ExecStart=(.*)/m.exec(await a.run('synod service install --data-dir synod-agent --print'))![1]!,
+);
 await a.shows('curl -s localhost:8500/v1/agent/services', /mail/);
 
 step('Vault and consul lock');

@@ -3,8 +3,10 @@
  * returns.
  */
 import {
+  accessSync,
   chmodSync,
   closeSync,
+  constants,
   existsSync,
   fsyncSync,
   mkdirSync,
@@ -98,6 +100,17 @@ function syncNamesIfPossible(directory: string): void {
 /** Follows links. False for one that leads nowhere, or in a circle. */
 export function isDirectory(path: string): boolean {
   return existsSync(path) && statSync(path).isDirectory();
+}
+
+/** Whether this user may write in a directory, or could create it. Creates nothing. */
+export function mayWriteIn(directory: string): boolean {
+  if (!existsSync(directory) && dirname(directory) !== directory) return mayWriteIn(dirname(directory));
+  try {
+    accessSync(`${directory}/.`, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** An earlier release made the file readable for others. A file of another owner stays as it is. */

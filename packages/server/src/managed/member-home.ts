@@ -24,8 +24,6 @@ export interface HomeRecord extends MemberPlace {
   readonly isFounding?: boolean;
   /** The `--restore` of its first start. */
   readonly restoredFrom?: string | undefined;
-  /** Of the last start, for `synod service install`. */
-  readonly ownFlags: readonly string[];
   /** The authorities are the newest that the member has seen. The settings are the newest with which it could start. */
   readonly setup: ClusterSetup;
 }

@@ -1,8 +1,8 @@
 /** `synod token` and `synod user credentials`: what lets a machine or an application into a managed cluster. */
-import { accessSync, constants, lstatSync } from 'node:fs';
+import { lstatSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { TOKEN_ROLES } from '@synod/coordination/setup/setup-module.ts';
-import { writeWhole } from '@synod/network/files/durable-files.ts';
+import { isDirectory, mayWriteIn, writeWhole } from '@synod/network/files/durable-files.ts';
 import { pathWithHome } from '../../flags/home-path.ts';
 import { TOKEN_TTL_MS } from '../../managed/limits.ts';
 import { clientCommand } from '../client/client-command.ts';
@@ -106,13 +106,10 @@ export const userCredentials = clientCommand({
 });
 
 function checkNewFile(path: string): void {
-  try {
-    accessSync(`${dirname(path)}/.`, constants.W_OK);
-  } catch {
+  if (!isDirectory(dirname(path)) || !mayWriteIn(dirname(path)))
     throw badArguments(
       `${dirname(path)} is not a directory that this user may write to: give another --file`,
     );
-  }
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found !== undefined && !(found.isFile() && found.size === 0))
     throw badArguments(`${path} exists: move it away, or give another --file`);

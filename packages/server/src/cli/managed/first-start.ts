@@ -1,9 +1,11 @@
 /** Makes the data directory of a managed member: by founding, restoring or joining a cluster. Every check comes before the first write. */
+
 import { randomBytes, randomUUID } from 'node:crypto';
-import { accessSync, constants, existsSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync } from 'node:fs';
 import { SHIPPED_MODULES } from '@synod/coordination';
 import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
+import { mayWriteIn } from '@synod/network/files/durable-files.ts';
+import { addressTowards } from '@synod/network/sockets/address-towards.ts';
 import { hostOf } from '@synod/network/sockets/socket-url.ts';
 import { CAPABILITIES } from '../../capabilities/list.ts';
 import { passphrasesIn } from '../../config/passphrase-file.ts';
@@ -21,7 +23,7 @@ import { hasIdentityFile } from '../../member/identity-file.ts';
 import { tryAddresses } from '../../member/take-places.ts';
 import { takeDirectories } from '../../member/taken-directories.ts';
 import type { ManagedLine } from './managed-line.ts';
-import { addressTowards, placeOf } from './member-place.ts';
+import { placeOf } from './member-place.ts';
 
 export async function foundCluster(line: ManagedLine): Promise<MemberHome> {
   const { options, directory } = line;
@@ -37,7 +39,6 @@ export async function foundCluster(line: ManagedLine): Promise<MemberHome> {
     firstStart: { 'initial-cluster-token': randomUUID() },
     isFounding: true,
     restoredFrom: options['restore'],
-    ownFlags: [],
     setup: {
       version: 1,
       settings: settingsOf(line, FIRST_SETTINGS),
@@ -73,10 +74,10 @@ export async function joinCluster(line: ManagedLine): Promise<MemberHome> {
     .output as JoinOffer;
   if (clusterVersion > SHIPPED_MODULES.version)
     throw new JoinRefusal('the cluster runs a newer release of Synod. Install that release on this machine.');
-  const place = placeOf(line, await addressTowards(token.endpoints[0]!));
+  const place = placeOf(line, { address: await addressTowards(token.endpoints) });
   if (isLoopbackHost(place.address) && !token.endpoints.some((url) => isLoopbackHost(hostOf(url))))
     refuse(`the other members cannot reach ${place.address}. Give this machine’s address with --address.`);
-  const record = { ...place, consensus, setup, pin: token.pin, firstStart: {}, ownFlags: [] };
+  const record = { ...place, consensus, setup, pin: token.pin, firstStart: {} };
   const { advertisePeerUrls } = await checkMachine(
     new MemberHome(directory, [newPassphrase()], record),
     line,
@@ -104,13 +105,7 @@ function checkDirectory(directory: string): void {
     );
   const foreign = CAPABILITIES.map(({ refuseDirectory }) => refuseDirectory?.(directory)).find(Boolean);
   if (foreign !== undefined) refuse(foreign);
-  let existing = directory;
-  while (!existsSync(existing)) existing = dirname(existing);
-  try {
-    accessSync(`${existing}/.`, constants.W_OK);
-  } catch {
-    refuse(`${existing} is not a directory that this user may write to. Give another --data-dir.`);
-  }
+  if (!mayWriteIn(directory)) refuse(`this user cannot write to ${directory}. Give another --data-dir.`);
 }
 
 async function checkMachine(home: MemberHome, line: ManagedLine): Promise<MemberConfig> {

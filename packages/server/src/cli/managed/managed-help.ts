@@ -57,12 +57,11 @@ export function addManagedCommands(program: Command): void {
     .command('service')
     .description('let systemd run the member or the agent of this machine')
     .command('install')
-    .description('write a unit for a directory that synod init, join or agent has made')
-    .argument('[flags...]', 'after --: further flags for the member or the agent')
+    .description('write a unit that repeats the last synod init, join or agent')
     .option('--data-dir <directory>', 'default: the usual one of a member, or else of an agent')
     .option('--unit-dir <directory>', 'where to write the unit', '/etc/systemd/system')
     .option('--print', 'print the unit instead')
-    .action(async (flags: string[], options) => {
-      process.exitCode = (await import('./service-unit.ts')).installService(flags, options);
+    .action(async (options) => {
+      process.exitCode = (await import('./service-unit.ts')).installService(options);
     });
 }

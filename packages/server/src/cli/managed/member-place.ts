@@ -1,9 +1,5 @@
 /** Finds the name, the address and the ports of a managed member. All throw ConfigFailure. */
-import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
-import { isIPv6 } from 'node:net';
 import { defaultHost, knownInterfaces } from '@synod/network/sockets/default-host.ts';
-import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
 import { refuse } from '../../flags/config-problem.ts';
 import { countOf, invalid } from '../../flags/flag-values.ts';
 import { isHost } from '../../managed/cluster-settings.ts';
@@ -15,7 +11,10 @@ const BASE_PORT = 2379;
 const NAME_LENGTH_MAX = 63;
 
 /** The options, and `usual` for those that are not given. */
-export function placeOf({ options, flags }: ManagedLine, usual: Partial<MemberPlace> = {}): MemberPlace {
+export function placeOf(
+  { options, flags }: ManagedLine,
+  usual: { readonly [Name in keyof MemberPlace]?: MemberPlace[Name] | undefined } = {},
+): MemberPlace {
   const address =
     options['address']?.replace(/^\[(.*)\]$/, '$1').toLowerCase() ?? usual.address ?? machineAddress();
   if (!isHost(address) || /^(0\.0\.0\.0|::)$/.test(address))
@@ -32,20 +31,6 @@ export function placeOf({ options, flags }: ManagedLine, usual: Partial<MemberPl
       `it must have at most ${NAME_LENGTH_MAX} letters, digits, dots and hyphens`,
     );
   return { name, address, basePort };
-}
-
-/** The address from which this machine reaches a URL. No packet is sent. */
-export async function addressTowards(url: string): Promise<Partial<MemberPlace>> {
-  const socket = createSocket(isIPv6(hostOf(url)) ? 'udp6' : 'udp4');
-  try {
-    socket.connect(portOf(url), hostOf(url));
-    await once(socket, 'connect');
-    return { address: socket.address().address };
-  } catch {
-    return {};
-  } finally {
-    socket.close();
-  }
 }
 
 /** Not the host name: cloned machines share it, and a machine that joins replaces a dead member of its name. */

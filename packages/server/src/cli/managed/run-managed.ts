@@ -1,9 +1,8 @@
 /** `synod init` and `synod join`: make a managed member's directory at the first start, and run the member. */
-import { resolve } from 'node:path';
+
 import { MEMBER_CALLER } from '@synod/coordination';
 import { BackupProblem } from '../../backup/backup-problem.ts';
 import { ConfigFailure, refuse } from '../../flags/config-problem.ts';
-import { pathWithHome } from '../../flags/home-path.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { JoinRefusal, parseJoinToken, pinOf } from '../../joining/join-token.ts';
@@ -23,6 +22,7 @@ import { createToken } from '../../managed/token-calls.ts';
 import { StartFailure } from '../../member/start-failure.ts';
 import { processSources, runMember } from '../member/run-member.ts';
 import { EXIT_FAILED, EXIT_USAGE } from '../process/exit-codes.ts';
+import { noteStart } from '../process/last-start.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
 import { correctSettings, foundCluster, joinCluster, settingsOf } from './first-start.ts';
 import type { ManagedCommand } from './managed-help.ts';
@@ -51,6 +51,10 @@ export async function runManaged(command: ManagedCommand, givenArguments: readon
     const { ManagedMember } = await import('../../managed/managed-member.ts');
     const member = new ManagedMember({ home, given: line, log, tuning });
     await member.start();
+    const flags = [...line.flags]
+      .filter(([name, { text }]) => !NOT_FOR_UNITS.test(name) && home.record.setup.settings[name] !== text)
+      .map(([name, { text }]) => `--${name}=${text}`);
+    noteStart(home.directory, { command: 'join', flags }, log.warn);
     const hint = `not ready yet. Unless it copies data, check that a majority runs, and reaches this member at ${config.advertisePeerUrls}`;
     const slow = setTimeout(() => log.warn(hint), SLOW_JOIN_MS).unref();
     void member.ready.then(async () => {
@@ -73,13 +77,7 @@ async function prepare(
   if (existing !== undefined) checkLaterStart(existing, line, warn);
   const home = existing ?? (await (command === 'init' ? foundCluster : joinCluster)(line));
   const { settings } = home.record.setup;
-  const ownFlags = [...line.flags]
-    .filter(([name, { text }]) => !NOT_FOR_UNITS.test(name) && settings[name] !== text)
-    .map(
-      ([name, { text }]) =>
-        `--${name}=${text !== '' && /-(dir|file)$/.test(name) ? resolve(pathWithHome(text)) : text}`,
-    );
-  home.record = { ...home.record, ...placeOf(line, home.record), ownFlags };
+  home.record = { ...home.record, ...placeOf(line, home.record) };
   const config = managedConfig(home, settings, line, warn);
   for (const { problem, remedy } of conflictsOf(line.flags, settings)) warn(`${problem} ${remedy}`);
   await equipMachine(config);

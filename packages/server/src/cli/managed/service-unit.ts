@@ -1,10 +1,11 @@
 /** `synod service install`: writes the unit of systemd for a managed member or an agent. */
+
 import { existsSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { ConfigFailure, refuse } from '../../flags/config-problem.ts';
 import { pathWithHome, usualDirectory } from '../../flags/home-path.ts';
-import { MemberHome } from '../../managed/member-home.ts';
 import { EXIT_FAILED, EXIT_OK } from '../process/exit-codes.ts';
+import { type LastStart, lastStartIn } from '../process/last-start.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
 
 interface ServiceOptions {
@@ -17,16 +18,12 @@ const MARK =
   '# Written by `synod service install`. Make changes with `systemctl edit`, so that they outlast the next run.';
 
 /** @returns the exit code */
-export function installService(
-  flags: readonly string[],
-  { dataDir, unitDir, print }: ServiceOptions,
-): number {
+export function installService({ dataDir, unitDir, print }: ServiceOptions): number {
   try {
     const { name, text } = unitFor(
       dataDir === undefined
         ? [usualDirectory('data'), usualDirectory('agent')]
         : [resolve(pathWithHome(dataDir))],
-      flags,
     );
     if (print) process.stdout.write(text);
     else {
@@ -49,21 +46,18 @@ export function installService(
   }
 }
 
-function unitFor(directories: readonly string[], flags: readonly string[]): { name: string; text: string } {
+function unitFor(directories: readonly string[]): { name: string; text: string } {
   for (const directory of directories) {
-    const home = MemberHome.open(directory);
-    // Without a token, `join` refuses an empty directory. `init` would found a new cluster on a disk that is not mounted.
-    if (home !== undefined)
-      return { name: 'synod', text: unitText('join', directory, [...home.record.ownFlags, ...flags]) };
-    if (existsSync(join(directory, 'agent.json')))
-      return { name: 'synod-agent', text: unitText('agent', directory, flags) };
+    const start = lastStartIn(directory);
+    if (start !== undefined)
+      return { name: start.command === 'agent' ? 'synod-agent' : 'synod', text: unitText(directory, start) };
   }
   refuse(
     `there is no member or agent in ${directories.join(' or ')}. Run synod init, join or agent first, or name its --data-dir.`,
   );
 }
 
-function unitText(command: 'join' | 'agent', directory: string, flags: readonly string[]): string {
+function unitText(directory: string, { command, flags, workingDirectory }: LastStart): string {
   const { uid, gid } = statSync(directory);
   const program = [
     process.execPath,
@@ -87,6 +81,7 @@ NotifyAccess=all
 TimeoutStartSec=infinity
 User=${uid}
 Group=${gid}
+WorkingDirectory=-${workingDirectory.replaceAll('%', '%%').replaceAll('\n', ' ')}
 # For variables such as the credentials of a target for backups.
 EnvironmentFile=-/etc/synod/environment
 ExecStart=${program.map((word) => unitWord(word).replaceAll('$', '$$$$')).join(' ')}

@@ -117,6 +117,8 @@ test('N5: a name has one owner, and a replaced or revoked agent ends', LIMIT, as
   await asRoot('PUT /v1/catalog/register', { Node: 'printer', Address: '192.0.2.9' });
   await assert.rejects(enrol('m2'), /name of a member/);
   await assert.rejects(enrol('c'), /the live agent at 192.0.2.7/);
+  await enrol('c', { mayRename: true, address: '192.0.2.99' });
+  await assert.rejects(enrol('c-192-0-2-99'), /the live agent at 192.0.2.99/);
   await assert.rejects(enrol('printer'), /a node without an agent/);
   await assert.rejects(enrol('thief', { secret }), /a new UUID/);
   const race = await Promise.allSettled([enrol('twin'), enrol('twin')]);

@@ -1,6 +1,6 @@
 /** The files in an agent's data directory. Each is replaced whole, and only its owner may read it. */
-import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
 import { refuse } from '../../../flags/config-problem.ts';
 import { fromJson, toJson } from '../calls/json.ts';
@@ -50,17 +50,6 @@ export class AgentDirectory {
       // The parser's message would quote the secret.
     }
     refuse(`${file} is damaged, or from a newer release: ${REMEDIES[name]}`);
-  }
-
-  /** Creates nothing. @throws ConfigFailure */
-  checkWritable(): void {
-    let nearest = resolve(this.path);
-    while (!existsSync(nearest)) nearest = dirname(nearest);
-    try {
-      accessSync(`${nearest}/`, constants.W_OK);
-    } catch (error) {
-      refuse(`cannot write to ${this.path} (${(error as Error).message}): choose another --data-dir`);
-    }
   }
 
   /** @throws Error of the file system */

@@ -1,11 +1,9 @@
 /** Finds an agent's name, address and credential: in its data directory, or by enrolling with a join token. */
+
 import { randomUUID } from 'node:crypto';
-import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
 import { hostname } from 'node:os';
-import { makeDirectory } from '@synod/network/files/durable-files.ts';
-import { addressesOf } from '@synod/network/sockets/localhost.ts';
-import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
+import { makeDirectory, mayWriteIn } from '@synod/network/files/durable-files.ts';
+import { addressTowards } from '@synod/network/sockets/address-towards.ts';
 import { refuse } from '../../../flags/config-problem.ts';
 import { type JoinToken, parseJoinToken } from '../../../joining/join-token.ts';
 import type { Log } from '../../../log/log.ts';
@@ -37,7 +35,11 @@ export async function identify(given: Given): Promise<Identity> {
   const token = given.token === undefined ? undefined : parseJoinToken(given.token, 'agent');
   if (token !== undefined && token.id !== stored?.tokenId)
     try {
-      return await enrol(token, given, { name, formerSecret: stored?.secret });
+      return await enrol(token, given, {
+        name,
+        formerSecret: stored?.secret,
+        mayRename: (given.name ?? stored) === undefined,
+      });
     } catch (error) {
       if (!stored?.tokenId) throw error;
       log.warn(
@@ -46,43 +48,37 @@ export async function identify(given: Given): Promise<Identity> {
     }
   if (stored === undefined)
     refuse(`${directory.path} has no credential yet: give a token from 'synod token create --role agent'`);
-  return { credential: stored, address: given.address ?? (await addressTowards(stored.endpoints)) };
+  return { credential: stored, address: await ownAddress(given, stored.endpoints) };
 }
 
 async function enrol(
   token: JoinToken,
   given: Given,
-  own: Pick<AgentEnrolment, 'name' | 'formerSecret'>,
+  own: Pick<AgentEnrolment, 'name' | 'formerSecret' | 'mayRename'>,
 ): Promise<Identity> {
   const { directory, meta } = given;
-  directory.checkWritable();
+  if (!mayWriteIn(directory.path)) refuse(`cannot write to ${directory.path}: choose another --data-dir`);
   const { callWithToken } = await import('../../../joining/token-call.ts');
-  const address = given.address ?? (await addressTowards(token.endpoints));
+  const address = await ownAddress(given, token.endpoints);
   const secret = randomUUID();
-  const { authorities } = await callWithToken(token, ENROLMENT.service, ENROLMENT.action, {
+  const { authorities, output } = await callWithToken(token, ENROLMENT.service, ENROLMENT.action, {
     ...own,
     secret,
     address,
     meta,
   } satisfies AgentEnrolment);
-  const credential = { name: own.name, secret, tokenId: token.id, endpoints: token.endpoints, authorities };
+  const { name } = output as Pick<AgentEnrolment, 'name'>;
+  if (name !== own.name) given.log.warn(`another host has the name ${own.name}, so this node is ${name}`);
+  const credential = { name, secret, tokenId: token.id, endpoints: token.endpoints, authorities };
   makeDirectory(directory.path);
   directory.write('agent', credential);
   return { credential, address };
 }
 
-/** Connecting a UDP socket chooses a route and sends nothing, so this works while the members are down. */
-async function addressTowards(endpoints: readonly string[]): Promise<string> {
-  for (const url of endpoints)
-    for (const { address, family } of await addressesOf(hostOf(url)).catch(() => [])) {
-      const socket = createSocket(family === 6 ? 'udp6' : 'udp4');
-      socket.connect(portOf(url), address);
-      const own = await once(socket, 'connect').then(
-        () => socket.address().address,
-        () => undefined,
-      );
-      socket.close();
-      if (own !== undefined) return own;
-    }
-  refuse(`this host has no route to ${endpoints.join(', ')}: check its network, or give --address`);
+async function ownAddress({ address }: Given, endpoints: readonly string[]): Promise<string> {
+  return (
+    address ??
+    (await addressTowards(endpoints)) ??
+    refuse(`this host has no route to ${endpoints.join(', ')}: check its network, or give --address`)
+  );
 }

@@ -1,6 +1,6 @@
 /** The options and help of `synod agent`. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { pathWithHome } from '../../../flags/home-path.ts';
+import { pathWithHome, usualDirectory } from '../../../flags/home-path.ts';
 import { DNS_FLAGS } from '../dns/dns-flags.ts';
 import type { AgentCommandOptions } from './run-agent.ts';
 
@@ -12,7 +12,7 @@ docs/use/consul-agent.md has more.
 
 Examples:
   synod agent TOKEN --config-dir /etc/consul.d
-  synod agent --data-dir /var/lib/synod-agent --postgres-port off
+  synod agent --config-dir /etc/consul.d --postgres-port off
 `;
 
 export function addAgent(program: Command): void {
@@ -32,7 +32,7 @@ export function addAgent(program: Command): void {
       '--data-dir <directory>',
       'holds the credential and the registrations',
       pathWithHome,
-      'synod-agent',
+      usualDirectory('agent'),
     )
     .option(
       '--config-dir <directory>',

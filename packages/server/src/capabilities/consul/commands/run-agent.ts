@@ -1,8 +1,10 @@
 /** `synod agent` as a process: its flags, its signals and its exit code. */
+
 import { readFileSync } from 'node:fs';
 import { textOfFile } from '@synod/network/files/file-text.ts';
 import { portOf } from '@synod/network/sockets/socket-url.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../../cli/process/exit-codes.ts';
+import { noteStart } from '../../../cli/process/last-start.ts';
 import { tellSystemd } from '../../../cli/process/notify-parent.ts';
 import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
 import { openLog } from '../../../log/open-log.ts';
@@ -37,6 +39,8 @@ export interface AgentCommandOptions
 
 /** @returns the exit code */
 export async function runAgent(token: string | undefined, options: AgentCommandOptions): Promise<number> {
+  // This hides the token from the list of processes.
+  process.title = 'synod agent';
   const log = openLog({ level: 'info', format: 'auto', outputs: ['stderr'] });
   const started = Promise.withResolvers<HostAgent>();
   process.on(
@@ -68,6 +72,7 @@ export async function runAgent(token: string | undefined, options: AgentCommandO
     const ending = Promise.race([agent.ended, ...signals]);
     if ((await Promise.race([ending, agent.start()])) === undefined) {
       started.resolve(agent);
+      noteStart(options.dataDir, { command: 'agent', flags: lastingFlags(token) }, log.warn);
       log.info('the agent is ready', {
         node: identity.credential.name,
         address: identity.address,
@@ -84,6 +89,12 @@ export async function runAgent(token: string | undefined, options: AgentCommandO
     sayOnStderr(`synod agent: ${(error as Error).message}`);
     return EXIT_FAILED;
   }
+}
+
+function lastingFlags(token: string | undefined): string[] {
+  const words = process.argv.slice(process.argv.indexOf('agent') + 1);
+  const isOnce = (word = ''): boolean => word === '--token-file' || word === '--data-dir';
+  return words.filter((word, at) => word !== token && !isOnce(word.split('=')[0]) && !isOnce(words[at - 1]));
 }
 
 function settingsOf(options: AgentCommandOptions) {

@@ -34,24 +34,24 @@ export async function answerEnrolment(host: Host, call: OwnCall): Promise<object
   if (call.action !== ENROLMENT.action)
     throw new OwnCallError(STATUS.unimplemented, `agents have only ${ENROLMENT.action}`);
   const { roles } = await admitByToken(host, call, 'agent');
-  await enrolAgent(host.service, call.input, roles).catch((error: unknown) => {
+  const name = await enrolAgent(host.service, call.input, roles).catch((error: unknown) => {
     if (!(error instanceof ConsulError)) throw error;
     throw new OwnCallError(
       error.status === 500 ? STATUS.unavailable : STATUS.failedPrecondition,
       error.message,
     );
   });
-  return {};
+  return { name };
 }
 
-/** May be repeated. `input`: an `AgentEnrolment`. `roles`: those of the join token. @throws ConsulError */
+/** May be repeated. `input`: an `AgentEnrolment`. `roles`: those of the join token. @returns the node's name @throws ConsulError */
 export async function enrolAgent(
   service: CoordinationService,
   input: unknown,
   roles: readonly string[],
-): Promise<void> {
+): Promise<string> {
   const fields = new JsonFields(input);
-  const [name, secret] = [fields.identifier('name'), fields.identifier('secret')];
+  const [name, secret] = [await nameFor(service, fields), fields.identifier('secret')];
   if (!NODE_NAME.test(name) || isUuid(name))
     throw badRequest(
       `${JSON.stringify(name)} cannot name a node: give --name up to 128 letters, digits, dots and dashes, which are no UUID and do not begin with synod-sdk-`,
@@ -88,6 +88,18 @@ export async function enrolAgent(
     if (result.kind === 'failure' && !['roleExists', 'userExists'].includes(result.reason.code))
       throw refusalError(result.reason.code);
   }
+  return name;
+}
+
+async function nameFor(service: CoordinationService, fields: JsonFields): Promise<string> {
+  const [name, address] = [fields.identifier('name'), fields.identifier('address')];
+  if (fields.boolean('mayRename') !== true) return name;
+  const isTaken = (catalogue: Catalogue): boolean =>
+    catalogue.isOfMember(name) ||
+    (isAlive(catalogue, name) && catalogue.node(name)?.facts.address !== address);
+  return (await readModule(service, catalogueModule, true, isTaken))
+    ? `${name}-${address.toLowerCase().replace(/\W+/g, '-')}`
+    : name;
 }
 
 /** A rebuilt host may take the name of its dead predecessor. */

@@ -17,6 +17,8 @@ export interface AgentEnrolment extends HostDescription {
   readonly secret: string;
   /** That of an earlier enrolment, which proves that the name is this agent's. */
   readonly formerSecret?: string | undefined;
+  /** The name is only the host name, which cloned machines share. The answer has the `name` that counts. */
+  readonly mayRename?: boolean;
 }
 
 export interface HostHeartbeatAnswer {

@@ -20,7 +20,7 @@ const ACL_FIELDS = /^(name|accessorid|policies)$/i;
 /** The bodies of other routes are values. */
 const NAMING_BODIES =
   /\/(txn|(de)?register|session\/create|check\/update\/.id|import\/keys|acl\/(policy|token)(\/:id)?)$/;
-const HEARTBEATS = /\/(session\/renew|check\/pass)\//;
+const HEARTBEATS = /\/(session\/renew|check\/pass|v1\/host)\//;
 
 export class AuditedRequest {
   private readonly audit: Audit;
