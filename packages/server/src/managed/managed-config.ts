@@ -15,7 +15,7 @@ import { booleanOf } from '../flags/flag-values.ts';
 import { type HealthFinding, warning } from '../host/health.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { capabilitiesIn, RESERVED_FLAGS } from './cluster-settings.ts';
-import type { MemberHome } from './member-home.ts';
+import type { MemberHome, MemberPlace } from './member-home.ts';
 
 /** What the operator gave to one start. */
 export interface ManagedStart {
@@ -96,6 +96,10 @@ export function capabilitySecret({ passphrases }: MemberHome, name: string): str
     .slice(0, 32);
 }
 
+export function peerUrlOf({ address, basePort }: MemberPlace): string {
+  return `https://${hostAndPort(address, basePort + PEER_OFFSET)}`;
+}
+
 export function hostAndPort(host: string, port: number): string {
   return `${isIPv6(host) ? `[${host}]` : host}:${port}`;
 }
@@ -113,7 +117,7 @@ function memberFlags(home: MemberHome): Record<string, string> {
     'data-dir': home.directory,
     'access-key-file': files.clusterKey,
     'listen-peer-urls': listenUrl(home, PEER_OFFSET),
-    'initial-advertise-peer-urls': `https://${hostAndPort(record.address, record.basePort + PEER_OFFSET)}`,
+    'initial-advertise-peer-urls': peerUrlOf(record),
     'peer-cert-file': files.members.own,
     'peer-key-file': files.members.own,
     'peer-trusted-ca-file': files.members.authority,

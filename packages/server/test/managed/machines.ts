@@ -54,9 +54,8 @@ export class ManagedMachine {
   }
 
   async says(words: RegExp): Promise<void> {
-    await until(() => words.test(this.process.said)).catch(() =>
-      assert.fail(`no ${words} in:\n${this.process.said}`),
-    );
+    await until(() => words.test(this.process.said) || this.process.child.exitCode !== null).catch(() => {});
+    assert.match(this.process.said, words);
   }
 
   async kill(): Promise<void> {

@@ -55,7 +55,7 @@ async function post(machine: ManagedMachine, offset: number, path: string, body:
     headers: { 'content-type': 'application/json', ...headers },
   });
   const [response] = await once(sent.end(JSON.stringify(body)), 'response');
-  return { status: response.statusCode, ...JSON.parse(await text(response)) };
+  return { status: response.statusCode, token: /"token":"(.*?)"/.exec(await text(response))?.[1] };
 }
 
 async function fileOfShop(machine: ManagedMachine, name: string, flags = '') {

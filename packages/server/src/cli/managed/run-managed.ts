@@ -16,6 +16,7 @@ import {
   hostAndPort,
   isLoopbackHost,
   managedConfig,
+  peerUrlOf,
 } from '../../managed/managed-config.ts';
 import { MemberHome } from '../../managed/member-home.ts';
 import { createToken } from '../../managed/token-calls.ts';
@@ -77,11 +78,17 @@ async function prepare(
   if (existing !== undefined) checkLaterStart(existing, line, warn);
   const home = existing ?? (await (command === 'init' ? foundCluster : joinCluster)(line));
   const { settings } = home.record.setup;
-  home.record = { ...home.record, ...placeOf(line, home.record) };
+  if (existing !== undefined && line.flags.has('update-peer-urls')) move(home, line);
   const config = managedConfig(home, settings, line, warn);
   for (const { problem, remedy } of conflictsOf(line.flags, settings)) warn(`${problem} ${remedy}`);
   await equipMachine(config);
   return { line, home, config };
+}
+
+function move(home: MemberHome, line: ManagedLine): void {
+  const place = placeOf(line, home.record);
+  const firstStart = { ...home.record.firstStart, 'initial-cluster': `${place.name}=${peerUrlOf(place)}` };
+  home.record = { ...home.record, ...place, firstStart };
 }
 
 /** Refuses a line that describes another member, and warns of options that count only at the first start. */
