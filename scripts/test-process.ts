@@ -52,7 +52,7 @@ export async function runTestProcess(
   const entry =
     files.length === 1 ? { files } : { files: [join(import.meta.dirname, 'test-imports.ts')], argv: files };
   const env = { ...process.env, SYNOD_TEST_PROTOCOL: protocol };
-  for await (const event of run({ ...entry, env, timeout: TEST_TIMEOUT_MS, signal }))
+  for await (const event of run({ ...entry, env, timeout: Math.max(TEST_TIMEOUT_MS, timeoutMs / 2), signal }))
     record(event, files, result);
   if (signal.aborted)
     result.failures.push({

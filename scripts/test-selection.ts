@@ -56,6 +56,11 @@ export function wholeRun(isLong: boolean): TestProcess[] {
   });
 }
 
+/** Tests of the pure packages only compute. No clock decides their result, so they can run on what time others leave. */
+export function isPure({ name }: TestProcess): boolean {
+  return /^packages\/(consensus|coordination|simulator)\//.test(name);
+}
+
 /** The processes that run `files`, in the order of their start. */
 export function testProcesses(files: readonly string[]): TestProcess[] {
   const rank = ({ name }: TestProcess): number => ORDER.findIndex((pattern) => pattern.test(name));

@@ -1,23 +1,31 @@
 /**
  * `npm test`: runs the tests that need only Node, and ends with a summary. Words after `--` select files: see
  * test-selection.ts. `--long` runs the long searches instead. `--verbose` prints every test. `SYNOD_TEST_PROCESSES` limits
- * how many files run at once.
+ * how many files run at once. `--pure` runs only the tests of the pure packages, and `--no-pure` only the others.
  */
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type ProcessResult, runTestProcess } from './test-process.ts';
-import { ROOT, selectedFiles, testProcesses, wholeRun } from './test-selection.ts';
+import { isPure, ROOT, selectedFiles, testProcesses, wholeRun } from './test-selection.ts';
 
 /** Tests of clusters wait for disks and elections about half of their time. */
 const PROCESSES_AT_ONCE = Number(process.env['SYNOD_TEST_PROCESSES']) || 2 * availableParallelism();
+/** In CI they run at the lowest priority, and may get no processor for minutes. */
+const PURE_TIMEOUT_MS = 3_000_000;
 const SLOWEST_SHOWN = 5;
 
 const { values: flags, positionals: words } = parseArgs({
   allowPositionals: true,
-  options: { long: { type: 'boolean', default: false }, verbose: { type: 'boolean', default: false } },
+  allowNegative: true,
+  options: {
+    pure: { type: 'boolean' },
+    long: { type: 'boolean', default: false },
+    verbose: { type: 'boolean', default: false },
+  },
 });
-const waiting = words.length === 0 ? wholeRun(flags.long) : testProcesses(selectedFiles(words, flags.long));
+const chosen = words.length === 0 ? wholeRun(flags.long) : testProcesses(selectedFiles(words, flags.long));
+const waiting = chosen.filter((each) => flags.pure === undefined || isPure(each) === flags.pure);
 const files = waiting.flatMap((each) => each.files);
 if (files.length === 0) {
   console.error(`No ${flags.long ? 'long ' : ''}test file has ${words.join(' or ')} in its path.`);
@@ -38,7 +46,7 @@ process.stdout.write('', () => process.exit(results.some(({ failures }) => failu
 
 async function runWaiting(): Promise<void> {
   for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-    const result = await runTestProcess(next);
+    const result = await runTestProcess(next, flags.pure ? PURE_TIMEOUT_MS : undefined);
     results.push(result);
     if (flags.verbose)
       console.log(`${result.name} (${result.seconds.toFixed(1)} s)\n${indented(result.lines.join('\n'))}`);
