@@ -159,6 +159,13 @@ groups:
         annotations:
           summary: Clients of {{ $labels.instance }} do not read their watches.
           description: Find the clients that are stalled.
+      - alert: SynodAgentsFailed
+        expr: max by (job) (consul_members_clients_failed{job=~".*synod.*"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Some application hosts have no live agent.
+          description: See "consul members". Start their agents, or run "consul force-leave NAME".
       - alert: SynodTooManyFiles
         expr: process_open_fds{job=~".*synod.*"} / process_max_fds{job=~".*synod.*"} > 0.8
         for: 5m

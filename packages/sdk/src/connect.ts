@@ -20,7 +20,7 @@ const NAMES = { endpoints: '`endpoints`', cacert: '`tls.ca`', cert: '`tls.cert`'
 
 /**
  * `connect('http://host:2379')`, or with several endpoints, or with options. Without arguments, or with options that leave out
- * `endpoints`, connects to a member on this machine.
+ * `endpoints`, follows a sourced file of credentials, or else connects to a member on this machine.
  * @throws SynodError if no member can be reached or the user cannot sign in
  */
 export async function connect(

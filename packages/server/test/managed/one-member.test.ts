@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
-import { run, SynodProcess } from '../cli/synod-process.ts';
+import { MAIN_FILE, run, SynodProcess } from '../cli/synod-process.ts';
 import { ManagedMachine, variablesIn } from './machines.ts';
 
 test('a managed cluster of one', async (t) => {
@@ -90,10 +90,15 @@ async function credentials(machine: ManagedMachine): Promise<void> {
 
   const moved = join(machine.root, "it's moved");
   renameSync(join(machine.root, 'two.env'), moved);
-  const program = `const synod = await (await import('@synod/sdk')).connect(); console.log(await synod.get('shop/a')); await synod.close()`;
+  const program = `const synod = await (await import('@synod/sdk')).connect(); console.log((await synod.get('shop/a')).value); await synod.close()`;
   assert.equal(
     String(execFileSync('bash', ['-euc', '. "$1"; "$2" -e "$3"', '-', moved, process.execPath, program])),
     '1\n',
+  );
+
+  assert.match(
+    String(execFileSync(process.execPath, [MAIN_FILE, 'services'], { env: machine.admin })),
+    /consul/,
   );
 
   const { AWS_ACCESS_KEY_ID: adminKey } = machine.admin;

@@ -9,7 +9,7 @@ import { ConsulHttp, consulPlaceOf } from './consul-http.ts';
 
 export interface ServicesOptions extends TlsFiles {
   /** HOST:PORT or URL at which a member serves Consul's clients. */
-  readonly address: string;
+  readonly address?: string;
   readonly token?: string;
 }
 
@@ -75,9 +75,14 @@ export function checkHealth(name: string, options: ServicesOptions): Promise<num
 
 async function withServer(
   command: string,
-  { address, token, ...files }: ServicesOptions,
+  options: ServicesOptions,
   act: (server: ConsulHttp) => Promise<number>,
 ): Promise<number> {
+  const {
+    address = '127.0.0.1:8500',
+    token,
+    ...files
+  } = options.address === undefined ? { ...sourced(), ...options } : options;
   try {
     return await act(new ConsulHttp(new ToolDialer(consulPlaceOf(address, '--address'), files), token));
   } catch (error) {
@@ -85,6 +90,13 @@ async function withServer(
     sayOnStderr(`synod ${command}: ${error.message}`);
     return error.exitCode;
   }
+}
+
+/** What a file of credentials has set. Without one, these variables may be meant for another Consul. */
+function sourced(): ServicesOptions {
+  const { SYNOD_CACERT: cacert, CONSUL_HTTP_ADDR: address, CONSUL_HTTP_TOKEN: token } = process.env;
+  if (!cacert || !address || !token) return {};
+  return { address, token, ...(address.startsWith('https:') && { cacert }) };
 }
 
 async function instancesOf(server: ConsulHttp, name: string): Promise<readonly Instance[]> {

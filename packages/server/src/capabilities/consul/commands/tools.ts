@@ -55,8 +55,7 @@ function addServices(program: Command): void {
       .showHelpAfterError(`See 'synod ${name} --help'.`)
       .option(
         '--address <place>',
-        'HOST:PORT or URL at which a member serves Consul’s clients',
-        '127.0.0.1:8500',
+        'HOST:PORT or URL at which a member serves Consul’s clients (default: that of a sourced file of credentials, or 127.0.0.1:8500)',
       )
       .option('--token <token>', 'who asks, such as USER:PASSWORD');
   command('services', 'list the services of the catalogue, or the instances of one')
