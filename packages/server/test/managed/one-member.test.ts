@@ -168,11 +168,13 @@ async function restore(machine: ManagedMachine): Promise<void> {
   const [target, key] = [join(machine.root, 'backups'), join(machine.root, 'saved.key')];
   const file = await fileOfShop(machine, 'restored');
   copyFileSync(join(machine.directory, 'cluster.key'), key);
-  await machine.synod(`backup create ${target}`);
+  await machine.synod(`config set backup-target ${target}`);
+  await until(async () => !/no backup/.test(await machine.synod('health --wait')), { everyMs: 200 });
   for (const flags of [[`--cluster-key=${key}`], []]) {
     await machine.kill();
     rmSync(machine.directory, { recursive: true });
     await machine.start('init', `--restore=${target}`, ...flags);
+    assert.match(machine.process.said, /Schedule backups/);
     assert.equal(/need new credentials/.test(machine.process.said), flags.length === 0);
     assert.equal(
       await machine.synod('get shop/b --print-value-only', flags.length > 0 ? file : machine.admin),

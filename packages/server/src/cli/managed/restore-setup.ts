@@ -52,9 +52,11 @@ export async function restoreSetup(
       'Warning: without the lost cluster’s key in --cluster-key, its authorities and access keys cannot be used. All applications and agents need new credentials.\n',
     );
   const withData = manifest.parts.slice(1).flatMap(({ capability }) => capability ?? []);
+  // A restore for practice must not put the newest backups into the target of a cluster that still runs.
+  const { 'backup-target': _, ...settings } = stored?.settings ?? switched(fresh.settings, withData, true);
   return {
     ...(isOpened ? stored : fresh),
     version: (stored?.version ?? 0) + 1,
-    settings: stored?.settings ?? switched(fresh.settings, withData, true),
+    settings,
   };
 }
