@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
-import { type Access, type Addresses, everythingOn, SERVED, urlAt } from '../harness/everything-on.ts';
+import { type Access, type Addresses, everythingOn, SERVED } from '../harness/everything-on.ts';
 import { MemberProcess } from '../harness/member-process.ts';
 import { ROOT } from '../harness/paths.ts';
 import { removeData } from '../harness/remove-data.ts';
@@ -12,21 +12,39 @@ import { SlowLink } from './slow-link.ts';
 
 export interface MachinePlan {
   readonly consensus: string;
-  readonly access: Access;
+  /** The files for `synod start`. Undefined: the cluster is managed. */
+  readonly access: Access | undefined;
   /** The directory of the release that runs first. */
   readonly release: string;
 }
+
+/** The default ports of a managed member that have TLS. */
+export const MANAGED_PORTS = {
+  client: 2379,
+  peer: 2380,
+  zookeeper: 2381,
+  consul: 2382,
+  dashboard: 2384,
+  postgres: 2385,
+  sqs: 2386,
+  s3: 2387,
+  webdav: 2388,
+};
 
 export class Machine {
   readonly name: string;
   /** Stands for the root of its file system. */
   readonly root: string;
+  /** Managed members have the same ports, and so different hosts. */
+  readonly host: string;
   readonly addresses: Addresses;
   readonly link = new SlowLink();
   /** As in `synod.env`, by the names of flags. They apply at the next start. */
   readonly settings: Record<string, string>;
   /** The operator has started the member, and has not stopped or removed it. */
   isExpected = false;
+  /** What follows `synod` at each start. */
+  command: readonly string[] = ['start'];
   private readonly plan: MachinePlan;
   private readonly peerPort: number;
   private process: MemberProcess | undefined;
@@ -35,7 +53,7 @@ export class Machine {
     const [linkPort, ...ports] = await freePorts(SERVED.length + 2);
     const machine = new Machine(join(directory, name), name, plan, ports);
     await machine.link.listen(linkPort);
-    machine.link.targetPort = machine.peerPort;
+    machine.link.leadTo(`${machine.host}:${machine.peerPort}`);
     return machine;
   }
 
@@ -43,11 +61,13 @@ export class Machine {
     this.root = root;
     this.name = name;
     this.plan = plan;
-    this.peerPort = peerPort!;
+    const isManaged = plan.access === undefined;
+    this.host = isManaged ? name.replace('m', '127.0.1.') : '127.0.0.1';
+    this.peerPort = isManaged ? MANAGED_PORTS.peer : peerPort!;
     // Clients sign in several times a second.
-    this.settings = { consensus: plan.consensus, 'bcrypt-cost': '4' };
+    this.settings = isManaged ? {} : { consensus: plan.consensus, 'bcrypt-cost': '4' };
     this.addresses = Object.fromEntries(
-      SERVED.map((one, at) => [one, `127.0.0.1:${ports[at]}`]),
+      SERVED.map((one, at) => [one, `${this.host}:${isManaged ? MANAGED_PORTS[one] : ports[at]}`]),
     ) as Addresses;
     for (const path of [this.dataDir, this.path('/opt'), this.path('/usr/local/bin')])
       mkdirSync(path, { recursive: true });
@@ -61,12 +81,21 @@ export class Machine {
     return this.path('/var/lib/synod/data');
   }
 
+  get adminFile(): string {
+    return join(this.dataDir, 'admin.env');
+  }
+
+  /** Since the last start of the process. */
+  get log(): string {
+    return this.process!.log();
+  }
+
   get isWitness(): boolean {
     return this.settings['witness'] === 'true';
   }
 
   get clientUrl(): string {
-    return urlAt(this.addresses.client, this.plan.access);
+    return `https://${this.addresses.client}`;
   }
 
   get peerUrl(): string {
@@ -85,7 +114,22 @@ export class Machine {
 
   /** `systemctl start`: resolves when the member serves, or has logged these words. */
   async start(awaited?: string): Promise<void> {
-    const { name, peerPort, dataDir } = this;
+    const { name, host, peerPort, dataDir } = this;
+    const { access } = this.plan;
+    const flags = [
+      ...(access === undefined
+        ? [`--name=${name}`, `--address=${host}`, `--data-dir=${dataDir}`]
+        : [
+            ...everythingOn(this.addresses, access).filter(
+              (flag) => !(this.isWitness && flag.includes('-urls=')),
+            ),
+            `--listen-peer-urls=https://${host}:${peerPort}`,
+          ]),
+      `--initial-advertise-peer-urls=${this.peerUrl}`,
+      ...Object.entries(this.settings).map(([flag, value]) => `--${flag}=${value}`),
+      // A witness must not look for PostgreSQL's programs.
+      ...(this.isWitness ? ['--postgres-bin=/nonexistent'] : []),
+    ];
     this.process = new MemberProcess({
       ...{
         name,
@@ -99,23 +143,14 @@ export class Machine {
       target: {
         ...target,
         command: process.execPath,
-        leadingArguments: [this.path('/usr/local/bin/synod'), 'start'],
+        leadingArguments: [this.path('/usr/local/bin/synod'), ...this.command],
       },
       logFile: `${this.root}.log`,
       // A later flag overrides an earlier one.
-      extraFlags: [
-        ...everythingOn(this.addresses, this.plan.access).filter(
-          (flag) => !(this.isWitness && flag.includes('-urls=')),
-        ),
-        `--listen-peer-urls=https://127.0.0.1:${peerPort}`,
-        `--initial-advertise-peer-urls=${this.peerUrl}`,
-        ...Object.entries(this.settings).map(([flag, value]) => `--${flag}=${value}`),
-        // A witness must not look for PostgreSQL's programs.
-        ...(this.isWitness ? ['--postgres-bin=/nonexistent'] : []),
-      ],
+      extraFlags: flags,
     });
-    this.process.spawn();
-    await this.process.untilLogged(awaited);
+    this.process.spawn(access === undefined ? flags : undefined);
+    await this.process.untilLogged(awaited ?? (access === undefined ? `${name} is ready` : undefined));
     this.isExpected = true;
   }
 

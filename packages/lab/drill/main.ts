@@ -29,6 +29,7 @@ const command: Command = new Command('npm run drill --')
       .choices(['raft', 'paxos', 'both'])
       .default('both'),
   )
+  .addOption(new Option('--managed', 'all drills on a cluster of synod init').conflicts(['short', 'plant']))
   .option('--short', 'on one cluster: replace a member, lose all, lose two', false)
   .addOption(
     new Option(
@@ -39,19 +40,23 @@ const command: Command = new Command('npm run drill --')
   .option('--keep', 'keep the data and logs of a drill that passes', false)
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse();
-const { consensus, short, keep, plant } = command.opts<{
+const { consensus, short, managed, keep, plant } = command.opts<{
   consensus: string;
   short: boolean;
+  managed?: true;
   keep: boolean;
   plant?: keyof typeof DRILL_BUGS;
 }>();
-if (short && command.args.length > 0) command.error('error: --short takes no names of drills');
-const byDefault = plant === undefined ? Object.keys(DRILLS) : [DRILL_BUGS[plant].drill];
+if ((short || managed) && command.args.length > 0)
+  command.error('error: --short and --managed take no names of drills');
+const all = Object.keys(DRILLS).filter((name) => !managed || DRILLS[name]!.init !== undefined);
+const byDefault = plant === undefined ? all : [DRILL_BUGS[plant].drill];
 const names = short ? ['short'] : command.args.length > 0 ? command.args : byDefault;
 const prefix = succeeds([...ISOLATED, 'true']) ? ISOLATED : [];
 
 await installBundle();
-if (names.includes('fill-disk')) installDebianPackages([[isOnPath('psql'), 'postgresql-client']]);
+if (names.some((name) => /fill-disk|settings/.test(name)))
+  installDebianPackages([[isOnPath('psql'), 'postgresql-client']]);
 let isInterrupted = false;
 const results: string[] = [];
 for (const name of names) {
@@ -66,8 +71,8 @@ process.exitCode = results.every((line) => line.startsWith('passed')) ? 0 : 1;
 /** Resolves to its line in the summary. */
 async function runDrill(name: string, protocol: string): Promise<string> {
   const title = `${name} on ${protocol}`;
-  if (DRILLS[name]?.mount !== undefined && prefix.length === 0)
-    return `FAILED  ${title}: its small disks need unshare, iproute2, and root or user namespaces`;
+  if ((DRILLS[name]?.mount ?? DRILLS[name]?.init) !== undefined && prefix.length === 0)
+    return `FAILED  ${title}: it needs unshare, iproute2, and root or user namespaces`;
   const directory = mkdtempSync(join(tmpdir(), `synod-drill-${protocol}-`));
   // PostgreSQL may run as another user.
   chmodSync(directory, 0o711);

@@ -46,6 +46,7 @@ export class Operator {
     for (const line of lines) {
       if (line.startsWith('#')) await place.onComment?.(line);
       else if (line.startsWith('systemctl ')) await this.systemctl(line, place.on);
+      else if (/^synod (init|join) /.test(line)) await this.runMember(line, place);
       else output += await this.succeed(line, place);
     }
     return output;
@@ -90,6 +91,15 @@ export class Operator {
     throw new Error(`the drill cannot do what systemd does for: ${line}`);
   }
 
+  private async runMember(line: string, place: Place): Promise<void> {
+    const { on } = place;
+    const { directory, say } = this.site.plan;
+    const command = await this.translate(line, place);
+    say(`${on.name}$ ${command.replaceAll(directory, '…').replace(/synod1\.\S+/, 'TOKEN')}`);
+    on.command = command.split(' ').slice(1);
+    await on.start();
+  }
+
   private async translate(line: string, place: Place): Promise<string> {
     const words = { ...place.words };
     const exampleId = MEMBER_ID.exec(line)?.[0];
@@ -118,10 +128,11 @@ export class Operator {
     return line.split(',')[0]!;
   }
 
-  private shell(command: string, machine: Machine): Promise<Ran> {
+  private credentials(command: string, machine: Machine): Record<string, string> {
     const { access, serving, plan } = this.site;
-    const env = {
-      PATH: [machine.path('/usr/local/bin'), dirname(process.execPath), process.env['PATH']].join(delimiter),
+    // Bash sources this file before the command.
+    if (plan.isManaged) return { BASH_ENV: (machine.isExpected ? machine : serving[0]!).adminFile };
+    return {
       ...clientVariables(access),
       ...(!command.includes('--endpoints') && {
         ETCDCTL_ENDPOINTS: serving.map(({ clientUrl }) => clientUrl).join(),
@@ -131,7 +142,14 @@ export class Operator {
         access,
       ),
     };
-    const options = { env, cwd: plan.directory, timeout: COMMAND_TIMEOUT_MS };
+  }
+
+  private shell(command: string, machine: Machine): Promise<Ran> {
+    const env = {
+      PATH: [machine.path('/usr/local/bin'), dirname(process.execPath), process.env['PATH']].join(delimiter),
+      ...this.credentials(command, machine),
+    };
+    const options = { env, cwd: this.site.plan.directory, timeout: COMMAND_TIMEOUT_MS };
     return new Promise((resolve) => {
       const child = execFile(
         'bash',

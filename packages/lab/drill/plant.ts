@@ -20,6 +20,20 @@ export const DRILL_BUGS = {
     find: 'isBulk: () => true,',
     replacement: 'spaceOf: () => 0,',
   },
+  // M4. A chain does not lead to the former authority.
+  'no-bridge': {
+    drill: 'certificates',
+    file: 'managed/authority.ts',
+    find: 'certificate, ...bridges,',
+    replacement: 'certificate,',
+  },
+  // M5. A member restarts without asking the others.
+  'restart-out-of-turn': {
+    drill: 'settings',
+    file: 'managed/restart-turn.ts',
+    find: 'const self =',
+    replacement: 'return true; $&',
+  },
 } as const;
 
 const name = new URL(import.meta.url).search.slice(1) as keyof typeof DRILL_BUGS | '';

@@ -16,13 +16,14 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 try {
   const drill = DRILLS[name] ?? SHORT;
   const release = drill.release === undefined ? ROOT : earlierRelease(drill.release).directory;
-  const site = await Site.create({ directory, consensus, release, say, zones: drill.zones });
+  const isManaged = drill.init !== undefined;
+  const site = await Site.create({ directory, consensus, release, say, isManaged, zones: drill.zones });
   const operator = new Operator(site);
   // Both releases of an upgrade run the same programs.
   const programs = await findPrograms({ binDirectory: 'npm', systemUser: undefined });
   for (const { settings } of site.machines) settings['postgres-bin'] = programs.directory;
   drill.mount?.(site);
-  await site.found();
+  await (drill.init?.(site, operator) ?? site.found());
   await drill.run(site, operator);
   await untilHealthy(site.serving[0]!, operator);
   await site.verify();

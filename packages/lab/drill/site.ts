@@ -12,6 +12,7 @@ export interface SitePlan {
   /** The directory of the release that runs first. */
   readonly release: string;
   readonly zones?: readonly string[] | undefined;
+  readonly isManaged: boolean;
   say(line: string): void;
 }
 
@@ -23,19 +24,22 @@ const WRITES_BETWEEN_STEPS = 20;
 export class Site {
   readonly plan: SitePlan;
   readonly machines: readonly Machine[];
-  access: Access;
+  /** A managed cluster has none until it is founded. */
+  access!: Access;
   load!: Load;
 
   static async create(plan: SitePlan): Promise<Site> {
-    const access = createAccess(plan.directory, ['127.0.0.1']);
+    const access = plan.isManaged ? undefined : createAccess(plan.directory, ['127.0.0.1']);
     const machines = NAMES.map((name) => Machine.create(plan.directory, name, { ...plan, access }));
     return new Site(plan, await Promise.all(machines), access);
   }
 
-  private constructor(plan: SitePlan, machines: readonly Machine[], access: Access) {
+  private constructor(plan: SitePlan, machines: readonly Machine[], access: Access | undefined) {
     this.plan = plan;
     this.machines = machines;
-    this.access = access;
+    if (access !== undefined) this.access = access;
+    for (const [at, zone] of plan.zones?.entries() ?? [])
+      Object.assign(machines[at]!.settings, zone === 'witness' ? { witness: 'true' } : { zone });
   }
 
   get founders(): [Machine, Machine, Machine] {
@@ -50,24 +54,25 @@ export class Site {
     return this.running.filter(({ isWitness }) => !isWitness);
   }
 
-  /** Founds the cluster, enables authentication, and starts the load. */
+  /** Founds a cluster of `synod start`, enables authentication, and starts the load. */
   async found(): Promise<void> {
     const { founders } = this;
     for (const { settings } of founders)
       settings['initial-cluster'] = founders.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
-    for (const [at, zone] of this.plan.zones?.entries() ?? [])
-      Object.assign(founders[at]!.settings, zone === 'witness' ? { witness: 'true' } : { zone });
     await Promise.all(founders.map((machine) => machine.start()));
     this.access = await enableAuthentication(founders[0].addresses, this.access);
+    await this.startLoad([...STORES, ...(this.plan.release === ROOT ? STORES_OF_VERSION_5 : [])]);
+  }
+
+  async startLoad(stores: readonly Store[]): Promise<void> {
     this.load = new Load({
       access: this.access,
       pauseMs: 50,
       members: () => this.serving.map(({ addresses }) => addresses),
     });
-    await this.load.add(STORES);
-    if (this.plan.release === ROOT) await this.load.add(STORES_OF_VERSION_5);
+    await this.load.add(stores);
     await this.work();
-    this.plan.say('the members serve everything');
+    this.plan.say('the members serve the load');
   }
 
   /** Resolves when every store has acknowledged some more writes. The load goes on. */

@@ -18,8 +18,10 @@ export interface Access {
   readonly directory: string;
   /** Of root, of PostgreSQL's role `postgres`, and of the znodes' access lists. */
   readonly password: string;
+  /** Of the role `postgres`, if it has another. */
+  readonly postgresPassword?: string;
   /** Paths of PEM files. Undefined: plain text. */
-  readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string };
+  readonly tls?: { readonly ca: string; readonly cert?: string; readonly key?: string };
   /** Root's access key. Undefined: authentication is off. */
   readonly accessKey?: Credentials;
 }
@@ -88,7 +90,8 @@ export function urlAt(address: string, { tls }: Access): string {
 /** The variables with which `synod` reaches the cluster, except for its endpoints. */
 export function clientVariables({ tls, accessKey, password }: Access): Record<string, string> {
   return {
-    ...(tls && { ETCDCTL_CACERT: tls.ca, ETCDCTL_CERT: tls.cert, ETCDCTL_KEY: tls.key }),
+    ...(tls && { ETCDCTL_CACERT: tls.ca }),
+    ...(tls?.cert && tls.key && { ETCDCTL_CERT: tls.cert, ETCDCTL_KEY: tls.key }),
     ...(accessKey && { ETCDCTL_USER: `root:${password}` }),
   };
 }

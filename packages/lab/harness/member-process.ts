@@ -10,7 +10,7 @@ import { until } from '@synod/network/test/until.ts';
 import type { Target } from './target.ts';
 
 /** Synod and etcd both write this line to stderr when they start to serve clients. */
-const READY_LINE = 'ready to serve client requests';
+export const READY_LINE = 'ready to serve client requests';
 const READY_TIMEOUT_MS = 120_000;
 const STOP_TIMEOUT_MS = 15_000;
 const LOG_TAIL_LINES = 25;
@@ -104,8 +104,8 @@ export class MemberProcess {
     return this.log().trimEnd().split('\n').slice(-LOG_TAIL_LINES).join('\n');
   }
 
-  /** Starts the process without waiting until it serves. */
-  spawn(): void {
+  /** Starts the process without waiting until it serves. `flags` replace those that follow from the options. */
+  spawn(flags: readonly string[] = this.flags()): void {
     if (this.isRunning) throw new Error(`${this.name} is running already`);
     const { options } = this;
     this.logOffset = existsSync(options.logFile) ? statSync(options.logFile).size : 0;
@@ -114,7 +114,7 @@ export class MemberProcess {
       ...options.commandPrefix,
       options.target.command,
       ...options.target.leadingArguments,
-      ...this.flags(),
+      ...flags,
     ];
     const child = spawn(command!, rest, { stdio: ['ignore', log, log], env: environment() });
     closeSync(log);

@@ -9,6 +9,8 @@ export interface Drill {
   readonly zones?: readonly string[];
   /** Mounts small disks before the first start. */
   mount?(site: Site): void;
+  /** Founds a managed cluster, and starts the load. Default: a cluster of `synod start`. */
+  init?(site: Site, operator: Operator): Promise<void>;
   /** The runner compares once more afterwards. */
   run(site: Site, operator: Operator): Promise<void>;
 }

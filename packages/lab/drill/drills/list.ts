@@ -1,8 +1,19 @@
 /** All drills by name. */
+
+import { CERTIFICATES } from './certificates.ts';
 import { LOSE_ALL, LOSE_TWO, LOSE_TWO_AHEAD, loseTwo } from './disasters.ts';
 import { FILL_DISK, FILL_SEPARATE_DISKS } from './disks.ts';
 import type { Drill } from './drill.ts';
+import {
+  init,
+  MANAGED_LOSE_ALL,
+  MANAGED_LOSE_SITE,
+  MANAGED_LOSE_TWO,
+  MANAGED_REPLACE,
+  MANAGED_RESIZE,
+} from './managed.ts';
 import { GROW_AND_SHRINK, REPLACE_ALL, replace, UPGRADE } from './members.ts';
+import { SETTINGS } from './settings.ts';
 import { LOSE_EACH_SITE, LOSE_SITE, LOSE_SITE_OF_TWO } from './sites.ts';
 
 export const DRILLS: Readonly<Record<string, Drill>> = {
@@ -17,6 +28,14 @@ export const DRILLS: Readonly<Record<string, Drill>> = {
   'lose-site': LOSE_SITE,
   'lose-each-site': LOSE_EACH_SITE,
   'lose-site-of-two': LOSE_SITE_OF_TWO,
+  'managed-replace': MANAGED_REPLACE,
+  'managed-resize': MANAGED_RESIZE,
+  'managed-fill-disk': { ...FILL_DISK, init },
+  'managed-lose-two': MANAGED_LOSE_TWO,
+  'managed-lose-all': MANAGED_LOSE_ALL,
+  'managed-lose-site': MANAGED_LOSE_SITE,
+  settings: SETTINGS,
+  certificates: CERTIFICATES,
 };
 
 /** Three procedures on one cluster. */

@@ -4,6 +4,7 @@ import { STORES_OF_VERSION_5 } from '../../harness/stores/load.ts';
 import type { Machine } from '../machine.ts';
 import { Section } from '../manual.ts';
 import type { Operator } from '../operator.ts';
+import type { Site } from '../site.ts';
 import type { Drill } from './drill.ts';
 
 const replacing = () => new Section('members', 'Replace a member');
@@ -27,15 +28,19 @@ export const GROW_AND_SHRINK: Drill = {
       });
     }
     await site.verify();
-    // In the end no founder is left, and the cluster has two members.
-    for (const on of site.founders) {
-      on.isExpected = false;
-      await operator.follow(new Section('members', 'Remove members').block('member remove'), { on });
-      await on.untilStopsItself();
-      await on.destroy();
-    }
+    await removeFounders(site, operator);
   },
 };
+
+/** In the end the cluster has two members. */
+export async function removeFounders(site: Site, operator: Operator): Promise<void> {
+  for (const on of site.founders) {
+    on.isExpected = false;
+    await operator.follow(new Section('members', 'Remove members').block('member remove'), { on });
+    await on.untilStopsItself();
+    await on.destroy();
+  }
+}
 
 export const UPGRADE: Drill = {
   release: EARLIER_RELEASES[3],

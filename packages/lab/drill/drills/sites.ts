@@ -15,13 +15,20 @@ const WAL_SWITCHES = 10;
 
 export const LOSE_SITE: Drill = {
   zones: ['east', 'west', 'witness'],
-  run: (site, operator) => loseAhead(site.founders[0], site, operator),
+  async run(site, operator) {
+    const [lost] = site.founders;
+    await loseAhead(lost, site);
+    await replaceSite([lost], operator);
+  },
 };
 
 export const LOSE_EACH_SITE: Drill = {
   ...LOSE_SITE,
   async run(site, operator) {
-    for (const lost of site.serving) await loseAhead(lost, site, operator);
+    for (const lost of site.serving) {
+      await loseAhead(lost, site);
+      await replaceSite([lost], operator);
+    }
   },
 };
 
@@ -50,7 +57,7 @@ export const LOSE_SITE_OF_TWO: Drill = {
 };
 
 /** 1+1+1. A site is destroyed while only it and the witness have the last writes. */
-async function loseAhead(lost: Machine, site: Site, operator: Operator): Promise<void> {
+export async function loseAhead(lost: Machine, site: Site): Promise<void> {
   const survivor = site.serving.find((machine) => machine !== lost)!;
   await survivor.kill();
   await site.work();
@@ -60,7 +67,6 @@ async function loseAhead(lost: Machine, site: Site, operator: Operator): Promise
   await survivor.start();
   await site.compare(survivor);
   site.load.start();
-  await replaceSite([lost], operator);
 }
 
 async function replaceSite(lost: readonly Machine[], operator: Operator): Promise<void> {

@@ -84,12 +84,13 @@ export class Writer {
   readonly ledger = new Ledger();
   /** The longest time between two acknowledgements while it ran. */
   pauseMsMax = 0;
+  /** Of the last write that failed. */
+  lastError: unknown;
   private readonly options: LoadOptions;
   /** Only items that are certainly there are written again. */
   private names: string[] = [];
   private nameCount = 0;
   private turn = randomInt(60);
-  private lastError: unknown;
   private isStopped = true;
   private running = Promise.resolve();
 

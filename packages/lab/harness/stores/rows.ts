@@ -27,9 +27,9 @@ export const ROWS: Store = {
 };
 
 /** For libpq too. */
-export function postgresUrl(members: readonly Addresses[], { password, tls }: Access): string {
-  const options = tls
-    ? `?sslmode=verify-full&sslrootcert=${tls.ca}&sslcert=${tls.cert}&sslkey=${tls.key}`
-    : '';
+export function postgresUrl(members: readonly Addresses[], access: Access): string {
+  const { tls, postgresPassword: password = access.password } = access;
+  const own = tls?.cert ? `&sslcert=${tls.cert}&sslkey=${tls.key}` : '';
+  const options = tls ? `?sslmode=verify-full&sslrootcert=${tls.ca}${own}` : '';
   return `postgres://postgres:${password}@${members.map(({ postgres }) => postgres).join()}/postgres${options}`;
 }

@@ -43,6 +43,7 @@ export function hostAndPort(address: string): { host: string; port: number } {
   return { host: host!, port: Number(port) };
 }
 
-export function readTls({ tls }: Access): Record<'ca' | 'cert' | 'key', Buffer> | undefined {
-  return tls && { ca: readFileSync(tls.ca), cert: readFileSync(tls.cert), key: readFileSync(tls.key) };
+export function readTls({ tls }: Access): { ca: Buffer; cert?: Buffer; key?: Buffer } | undefined {
+  const own = tls?.cert && tls.key && { cert: readFileSync(tls.cert), key: readFileSync(tls.key) };
+  return tls && { ca: readFileSync(tls.ca), ...own };
 }
