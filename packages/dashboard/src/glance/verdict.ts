@@ -11,6 +11,8 @@ export interface HealthFinding {
   readonly remedy: string;
   /** It belongs among the verdict's `caveats`, and has no remedy. */
   readonly isCaveat?: true;
+  /** Writes lack a disk, and no data is missing. An empty member would cure it. */
+  readonly isLackOfDisks?: true;
 }
 
 export interface HealthVerdict {

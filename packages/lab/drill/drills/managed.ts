@@ -76,8 +76,11 @@ export const MANAGED_LOSE_SITE: Drill = {
   ...LOSE_SITE,
   init,
   async run(site, operator) {
-    await loseAhead(site.founders[0], site);
-    await joinEmpty(site.founders[0], operator);
+    const [on] = site.founders;
+    await loseAhead(on, site);
+    await joinEmpty(on, operator);
+    // In this layout `health --without` never agrees to a restart at a site.
+    await operator.follow(new Section('cluster', 'Settings').block('config set').slice(1, 2), { on });
   },
 };
 

@@ -12,7 +12,7 @@ import type { Host } from '../host/host.ts';
 import { answered, type OwnCall, OwnCallError, textIn } from '../host/own-calls.ts';
 import { read, submit } from '../host/service-calls.ts';
 import { admitByToken } from '../joining/token-check.ts';
-import { failuresIn, standingsOf } from './standings.ts';
+import { failuresBesideDisks, standingsOf } from './standings.ts';
 
 export interface JoinOffer {
   readonly consensus: ProtocolName;
@@ -90,7 +90,7 @@ async function removeDead(host: Host, { id, name, peerUrls, isLearner }: MemberF
   // The links of a machine that has just died last some seconds, so the caller tries again.
   if (members.some(({ standing }) => standing?.reaches.includes(id)))
     throw new OwnCallError(STATUS.unavailable, runs);
-  const failures = isLearner ? [] : failuresIn(await host.health.judge([id]));
+  const failures = isLearner ? [] : failuresBesideDisks(await host.health.judge([id]));
   if (failures.length > 0)
     throw new OwnCallError(
       STATUS.unavailable,

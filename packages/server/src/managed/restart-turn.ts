@@ -1,7 +1,7 @@
 /** Decides whether a member may restart now, so that new settings reach one member at a time (MC5). */
 import { majoritySize } from '@synod/consensus';
 import type { Host } from '../host/host.ts';
-import { failuresIn, standingsOf } from './standings.ts';
+import { failuresBesideDisks, failuresIn, standingsOf } from './standings.ts';
 
 /** With fewer voters, every restart is a pause. */
 const VOTERS_WITH_SPARE = 3;
@@ -16,9 +16,12 @@ export async function isTurnToRestart(host: Host): Promise<boolean> {
   const others = voters.filter(({ id, standing }) => id !== self && standing !== undefined);
   if (voters.length < VOTERS_WITH_SPARE) return others.length >= voters.length - 1;
   if (others.length < majoritySize(voters.length)) return false;
-  if ((await host.health.judge([self])).isOk) return true;
-  // The new settings may be the cure for what fails already. Then it is enough that no group loses its majority.
+  const without = await host.health.judge([self]);
+  if (without.isOk) return true;
   const now = await host.health.judge([]);
+  // In a layout that needs every disk, no wait would spare the uploads.
+  if (now.caveats !== undefined && failuresBesideDisks(without).length === 0) return true;
+  // The new settings may be the cure for what fails already. Then it is enough that no group loses its majority.
   const { name } = host.config;
   return (
     failuresIn(now).length > 0 &&

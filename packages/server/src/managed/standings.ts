@@ -42,3 +42,8 @@ export async function standingsOf(host: Host): Promise<StandingMember[]> {
 export function failuresIn({ findings }: HealthVerdict): string[] {
   return findings.filter(({ severity }) => severity === 'failure').map(({ problem }) => problem);
 }
+
+/** With two sites of one member each, uploads lack a disk whenever one of the two is away. */
+export function failuresBesideDisks(verdict: HealthVerdict): string[] {
+  return failuresIn({ ...verdict, findings: verdict.findings.filter(({ isLackOfDisks }) => !isLackOfDisks) });
+}

@@ -92,11 +92,13 @@ export async function blobFindings(question: HealthQuestion): Promise<HealthFind
         `Files: ${blobsHave(lost)} no copy on a running member.`,
         'Start the members that are down, or wait until new ones have their copies. `synod files health` names the files. If their members are lost for good, delete these files and empty the trash.',
       ),
-    obstacle !== undefined &&
-      failure(
+    obstacle !== undefined && {
+      ...failure(
         `Files ${isSupposed ? 'could not' : 'cannot'} be written (${obstacle.cause}).`,
         obstacle.remedy,
       ),
+      isLackOfDisks: true as const,
+    },
     obstacle === undefined &&
       needsEveryDisk &&
       caveat(
