@@ -6,7 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectSecurely } from 'node:tls';
 import { MANAGED_PORTS } from './machine.ts';
 
-const PAUSE_MS = 500;
+/** On average. Many ports are tried at once, and the members need the processor for the load too. */
+const PAUSE_MS = 2_000;
 const TIMEOUT_MS = 10_000;
 /** PostgreSQL's clients send this before TLS. */
 const SSL_REQUEST = Buffer.from('0000000804d2162f', 'hex');

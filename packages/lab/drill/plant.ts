@@ -20,14 +20,14 @@ export const DRILL_BUGS = {
     find: 'isBulk: () => true,',
     replacement: 'spaceOf: () => 0,',
   },
-  // M4. A chain does not lead to the former authority.
+  // MC4. A chain does not lead to the former authority.
   'no-bridge': {
     drill: 'certificates',
     file: 'managed/authority.ts',
     find: 'certificate, ...bridges,',
     replacement: 'certificate,',
   },
-  // M5. A member restarts without asking the others.
+  // MC5. A member restarts without asking the others.
   'restart-out-of-turn': {
     drill: 'settings',
     file: 'managed/restart-turn.ts',
