@@ -1,0 +1,52 @@
+"""`python-clients.py CLIENT`: see clients.ts."""
+import sys
+from os import environ
+
+SPACE, WORD = environ["SPACE"], environ["WORD"]
+sys.tracebacklimit = 0
+
+
+def aws(service):
+    import boto3
+    from botocore import UNSIGNED, config
+
+    if "AWS_SECRET_ACCESS_KEY" in environ:
+        return boto3.client(service)
+    # Without a key boto3 would send nothing, and the server would not be tested.
+    return boto3.client(service, config=config.Config(signature_version=UNSIGNED, retries={"max_attempts": 0}))
+
+
+def s3():
+    client = aws("s3")
+    client.put_object(Bucket=SPACE, Key=WORD, Body=WORD)
+    return client.get_object(Bucket=SPACE, Key=WORD)["Body"].read()
+
+
+def sqs():
+    client = aws("sqs")
+    url = client.create_queue(QueueName=f"{SPACE}--{WORD}")["QueueUrl"]
+    client.send_message(QueueUrl=url, MessageBody=WORD)
+    return client.receive_message(QueueUrl=url, WaitTimeSeconds=10)["Messages"][0]["Body"]
+
+
+def sns():
+    client = aws("sns")
+    topic = client.create_topic(Name=f"{SPACE}--{WORD}")["TopicArn"]
+    client.publish(TopicArn=topic, Message=WORD)
+    return topic
+
+
+def kazoo():
+    from kazoo.client import KazooClient
+    from kazoo.security import CREATOR_ALL_ACL
+
+    authority, password = environ.get("SYNOD_CACERT"), environ.get("SYNOD_PASSWORD")
+    login = [("digest", f"{environ['SYNOD_USER']}:{password}")] if password else []
+    client = KazooClient(environ["ZOOKEEPER_HOSTS"], use_ssl=bool(authority), ca=authority, auth_data=login)
+    client.start(10)
+    # The root's access list allows this to everybody who is let in.
+    client.get_children("/")
+    return client.get(client.create(f"/{SPACE}/{WORD}", WORD.encode(), CREATOR_ALL_ACL, makepath=True))[0]
+
+
+print(globals()[sys.argv[1]]())
