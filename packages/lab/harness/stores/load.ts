@@ -12,7 +12,7 @@ import { KEYS } from './keys.ts';
 import { type AllowedLoss, type Comparison, Ledger } from './ledger.ts';
 import { DEAD_LETTERS, MESSAGES } from './messages.ts';
 import { ROWS } from './rows.ts';
-import type { Store, StoreClient } from './store.ts';
+import { LateSuccess, type Store, type StoreClient } from './store.ts';
 import { ZNODES } from './znodes.ts';
 
 export const STORES: readonly Store[] = [KEYS, ZNODES, CONSUL_KEYS, MESSAGES, DEAD_LETTERS, FILES, ROWS];
@@ -152,7 +152,7 @@ export class Writer {
           await sleep((this.options.pauseMs ?? 20) * (this.store.writeCost ?? 1));
         }
       }).catch((error) => {
-        this.lastError = error;
+        if (!(error instanceof LateSuccess)) this.lastError = error;
         return sleep(100);
       });
   }

@@ -3,7 +3,7 @@ import { until } from '@synod/network/test/until.ts';
 import type { Message, Output, Texts } from '../../../server/test/capabilities/queues/queue-client.ts';
 import { signed, signedPost } from '../../../server/test/capabilities/queues/signing.ts';
 import type { Access } from '../everything-on.ts';
-import type { Item, Store } from './store.ts';
+import { type Item, LateSuccess, type Store } from './store.ts';
 import { successful, WebClient } from './web-client.ts';
 
 const TAKEN_SECONDS = 3;
@@ -33,7 +33,7 @@ export const MESSAGES: Store = {
       async delete() {
         await sqs.call('DeleteMessage', { QueueUrl: space, ReceiptHandle: taken.ReceiptHandle });
         if (performance.now() > taken.untilMs)
-          throw new Error('the receipt had expired, so SQS promises nothing');
+          throw new LateSuccess('the receipt had expired, so SQS promises nothing');
       },
       readAll: () => sqs.readAll(space),
       close: () => sqs.close(),

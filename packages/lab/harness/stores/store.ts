@@ -30,6 +30,9 @@ export interface StoreClient {
   close(): void;
 }
 
+/** The request has succeeded, but so late that its outcome is unknown. */
+export class LateSuccess extends Error {}
+
 export type Item = readonly [name: string, value: string];
 
 /** The value of an item that is listed, but whose contents the cluster cannot give. */
