@@ -34,6 +34,8 @@ await second.run(`${asRoot}
   done
   for database in postgres shop; do psql -d $database -c 'create table admin (word text)'; done
   cp /var/lib/synod/data/admin.env '${fourth.home}'
+  # A later file must fit the same role of PostgreSQL.
+  rm shop.env; synod user credentials shop
   mv shop.env '${fourth.home}'`);
 await fourth.run(`. ./shop.env; psql -c 'create table shop (word text)'`);
 copyFileSync(join(import.meta.dirname, 'node-clients.mjs'), 'lib/node-clients.mjs');

@@ -1,8 +1,10 @@
 /** Runs a client command such as `synod get`. Loads only this command and one output format, so that it starts fast. */
 
+import { existsSync } from 'node:fs';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { type Dns, SYSTEM_DNS } from '@synod/network/dns/dns.ts';
+import { usualDirectory } from '../flags/home-path.ts';
 import type { ClientCommand, CommandContext, ListedCommand } from './client/client-command.ts';
 import { clientOptions } from './client/client-options.ts';
 import { CommandFailure, callFailureText } from './client/command-failure.ts';
@@ -147,10 +149,18 @@ async function run(
     };
     return await command.run(context);
   } catch (error) {
-    return failed(error, name, command, terminal);
+    const code = await failed(error, name, command, terminal);
+    if (error instanceof CallFailure && error.kind === 'unreachable' && client?.options.user === undefined)
+      remindOfAdminFile(terminal);
+    return code;
   } finally {
     client?.close();
   }
+}
+
+function remindOfAdminFile(terminal: Terminal): void {
+  const path = `${usualDirectory('data')}/admin.env`;
+  if (existsSync(path)) terminal.error(`For the cluster on this machine, first run: . ${path}\n`);
 }
 
 type Write = <Kind extends keyof Results>(kind: Kind, result: Results[Kind]) => string;

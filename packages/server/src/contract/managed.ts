@@ -18,8 +18,8 @@ export interface ClientCredentials {
   /** Of a login key. The secret is also a password of the user. */
   readonly keyId: string;
   readonly secret: string;
-  /** What `secretFile` has. Only root gets it. */
-  readonly rootSecret: string | undefined;
+  /** For a capability with accounts of its own: the same in all files of this user. Root's is what `secretFile` has. */
+  readonly lastingSecret: string;
   readonly authorityFile: string;
   readonly settings: ClusterSettings;
   /** HOST:PORT at every member: of the capability's port with this name, or else of the port for clients. */

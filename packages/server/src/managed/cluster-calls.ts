@@ -1,5 +1,4 @@
 /** Root's calls in a managed cluster: settings, authorities, tokens and credentials. */
-import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import {
   type ClusterSettings,
   type ClusterSetup,
@@ -20,7 +19,6 @@ import { expiryOf, issue, newAuthority } from './authority.ts';
 import { checkSetting, needsRestart, switched } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
 import { AUTHORITY_LIFETIME_MS, BRIDGES_MAX, TRIAL_TIMEOUT_MS } from './limits.ts';
-import { capabilitySecret } from './managed-config.ts';
 import type { MemberHome } from './member-home.ts';
 import { MANAGED_QUESTION, standingsOf } from './standings.ts';
 import { changeSetup, createToken, listTokens, revokeToken } from './token-calls.ts';
@@ -168,10 +166,17 @@ async function createCredentials(
     call.caller,
   );
   const clientUrls = clientUrlsOf(await membersOf(service), service.memberId);
-  const secretOf = user === ROOT ? (name: string) => capabilitySecret(home, name) : undefined;
   return {
     keyId,
-    text: credentialsText({ user, keyId, secret, authorityFile, setup, clientUrls, secretOf }),
+    text: credentialsText({
+      user,
+      keyId,
+      secret,
+      authorityFile,
+      setup,
+      clientUrls,
+      passphrases: home.passphrases,
+    }),
     certificate:
       lifetimeMs > 0
         ? issue(setup.clients, home.passphrases, { commonName: user, lifetimeMs, hosts: [], use: 'client' })

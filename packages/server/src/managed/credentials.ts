@@ -4,15 +4,14 @@ import type { ClusterSetup } from '@synod/coordination/setup/setup-module.ts';
 import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
 import type { ClientCredentials } from '../contract/managed.ts';
 import { capabilitiesIn } from './cluster-settings.ts';
-import { hostAndPort } from './managed-config.ts';
+import { hostAndPort, lastingSecret } from './managed-config.ts';
 
 export interface CredentialsOrder
   extends Pick<ClientCredentials, 'user' | 'keyId' | 'secret' | 'authorityFile'> {
   readonly setup: ClusterSetup;
   /** Clients that take only one address get the first. */
   readonly clientUrls: readonly string[];
-  /** Only for root. */
-  readonly secretOf?: ((capability: string) => string) | undefined;
+  readonly passphrases: readonly string[];
 }
 
 /** Those of the voters, with this member's first. */
@@ -43,7 +42,7 @@ export function credentialsText(order: CredentialsOrder): string {
         ...order,
         addresses,
         settings: setup.settings,
-        rootSecret: order.secretOf?.(name),
+        lastingSecret: lastingSecret(order.passphrases, name, user),
       }),
     );
   }

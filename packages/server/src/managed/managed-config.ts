@@ -1,6 +1,7 @@
 /** The configuration of a managed member: what follows from its place, then the cluster's settings, then its own flags. */
 import { createHmac } from 'node:crypto';
 import { isIPv6 } from 'node:net';
+import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
 import { knownInterfaces } from '@synod/network/sockets/default-host.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
@@ -48,7 +49,7 @@ export function managedConfig(
   // Also for those that are off, because an own flag may open their ports.
   for (const { name, managed } of CAPABILITIES) {
     const secretFile = `${home.files.clusterKey}#${name}`;
-    secrets.set(secretFile, capabilitySecret(home, name));
+    secrets.set(secretFile, lastingSecret(home.passphrases, name, ROOT));
     add(managed?.flags?.(secretFile) ?? {});
   }
   add(isWitness ? { ...settings, 'backup-target': '' } : settings, 'the setting ');
@@ -89,9 +90,9 @@ export function conflictsOf(own: GivenFlags, settings: ClusterSettings): HealthF
 }
 
 /** The same at every member, and after a restore. */
-export function capabilitySecret({ passphrases }: MemberHome, name: string): string {
+export function lastingSecret(passphrases: readonly string[], capability: string, user: string): string {
   return createHmac('sha256', passphrases.at(-1)!)
-    .update(`synod secret of ${name}`)
+    .update(`synod secret of ${capability} for ${user}`)
     .digest('hex')
     .slice(0, 32);
 }

@@ -32,13 +32,7 @@ import { needsRestart } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
 import { answerJoinCall } from './join-calls.ts';
 import { AUTHORITY_WARNING_MS, UPKEEP_MS } from './limits.ts';
-import {
-  capabilitySecret,
-  conflictsOf,
-  equipMachine,
-  type ManagedStart,
-  managedConfig,
-} from './managed-config.ts';
+import { conflictsOf, equipMachine, type ManagedStart, managedConfig } from './managed-config.ts';
 import { type MemberHome, writeIfChanged } from './member-home.ts';
 import { OwnCertificates } from './own-certificates.ts';
 import { isTurnToRestart } from './restart-turn.ts';
@@ -200,7 +194,7 @@ export class ManagedMember {
       authorityFile: home.files.clients.authority,
       setup,
       clientUrls: clientUrlsOf(await membersOf(service), service.memberId),
-      secretOf: (name) => capabilitySecret(home, name),
+      passphrases: home.passphrases,
     });
     writeIfChanged(home.files.admin, text);
     return true;

@@ -56,7 +56,7 @@ test('MC1: a server without a certificate of the pinned authority gets no call',
 test('MC2: a refused token changes neither the cluster nor the machine', async (t) => {
   const first = await new ManagedMachine(t, 'm1').start('init');
   const [good, expired, revoked, agent] = (await Promise.all(
-    ['', ' --ttl=1ms', '', ' --role=agent'].map((flags) => first.synod(`token create${flags}`)),
+    [' --ttl=30d', ' --ttl=1ms', '', ' --role=agent'].map((flags) => first.synod(`token create${flags}`)),
   )) as [string, string, string, string];
   await first.synod(`token revoke ${revoked}`);
   const parsed = parseJoinToken(good, 'voter');

@@ -32,9 +32,9 @@ export const postgres: Capability<PostgresSettings> = {
     isPermanent: true,
     flags: (secretFile) => ({ 'postgres-password-file': secretFile }),
     equip: async (settings) => (await import('./commands/install.ts')).equip(settings),
-    variables({ addresses, authorityFile, user, secret, rootSecret }) {
+    variables({ addresses, authorityFile, user, lastingSecret: password }) {
       const urls = addresses('postgres').map((address) => new URL(`postgres://${address}`));
-      const [role, password] = rootSecret === undefined ? [user, secret] : ['postgres', rootSecret];
+      const role = user === 'root' ? 'postgres' : user;
       return {
         PGHOST: urls.map(({ hostname }) => hostname.replace(/[[\]]/g, '')).join(),
         PGPORT: urls.map(({ port }) => port).join(),

@@ -10,7 +10,7 @@ export interface FlagKinds {
   readonly text: string;
   /** A whole number. */
   readonly number: number;
-  /** Milliseconds. The command line uses Go's format: 1m30s. */
+  /** Milliseconds. The command line uses Go's format, as in 1m30s, or whole days: 30d. */
   readonly duration: number;
 }
 type FlagKind = keyof FlagKinds;
@@ -166,7 +166,7 @@ export function readValue(name: string, flag: Flag, text: string): FlagKinds[Fla
       throw new FlagProblem(`--${name} takes a whole number, not ${JSON.stringify(text)}`);
     }
     case 'duration': {
-      const value = parseDuration(text);
+      const value = parseDuration(text.replace(/^(\d+)d$/, (_, days) => `${24 * days}h`));
       if (value !== undefined) return value;
       throw new FlagProblem(`--${name} takes a duration such as 5s or 500ms, not ${JSON.stringify(text)}`);
     }
