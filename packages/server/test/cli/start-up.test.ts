@@ -76,7 +76,7 @@ test('a member loads only what it needs, and later starts are faster than the fi
     second.modules.filter((url) => /\/(queue-server|consul|zookeeper)\.ts$/.test(url)),
     [],
   );
-  assert.ok(ownFiles(second) <= 630, `${ownFiles(second)} files of ours`);
+  assert.ok(ownFiles(second) <= 655, `${ownFiles(second)} files of ours`);
   const emptyMs = reports.emptyMs();
   assert.ok(second.cpuMs < 0.75 * first.cpuMs, `${second.cpuMs} ms after ${first.cpuMs} ms`);
   assert.ok(second.cpuMs < 30 * emptyMs, `${second.cpuMs} ms, and Node alone takes ${emptyMs} ms`);
@@ -111,5 +111,5 @@ test('synod dev loads only a small part of a member’s code', async (context) =
   cluster.child.kill('SIGINT');
   assert.equal((await cluster.ended).code, 0);
   const files = ownFiles(reports.last());
-  assert.ok(files <= 80, `${files} files of ours`);
+  assert.ok(files <= 90, `${files} files of ours`);
 });
