@@ -53,6 +53,14 @@ export class ManagedMachine {
     return this;
   }
 
+  /** A start that must fail. Resolves to what it said. */
+  async refusedStart(command: string, ...words: string[]): Promise<string> {
+    const process = this.spawn(command, ...words);
+    await assert.rejects(process.line(/"msg":"started"/));
+    assert.notEqual((await process.ended).code, 0);
+    return process.said;
+  }
+
   async says(words: RegExp): Promise<void> {
     await until(() => words.test(this.process.said) || this.process.child.exitCode !== null).catch(() => {});
     assert.match(this.process.said, words);

@@ -14,10 +14,7 @@ import { ManagedMachine, variablesIn } from './machines.ts';
 test('a managed cluster of one', async (t) => {
   const machine = new ManagedMachine(t, 'm1');
   // A wrong setting of a start that failed must not become the cluster's.
-  assert.match(
-    (await machine.spawn('init', `--audit-log=${machine.root}/no/audit`).ended).stderr,
-    /cannot open/,
-  );
+  assert.match(await machine.refusedStart('init', `--audit-log=${machine.root}/no/audit`), /cannot open/);
   await machine.start(
     'init',
     '--with=files',
@@ -146,9 +143,9 @@ async function rotation(machine: ManagedMachine): Promise<void> {
 
 async function laterStarts(t: TestContext, machine: ManagedMachine): Promise<void> {
   await machine.kill();
-  assert.match((await machine.spawn('init', '--address=127.0.0.1').ended).stderr, /has the member m1 at/);
+  assert.match(await machine.refusedStart('init', '--address=127.0.0.1'), /has the member m1 at/);
   assert.match(
-    (await machine.spawn('init', '--peer-client-cert-auth=false').ended).stderr,
+    await machine.refusedStart('init', '--peer-client-cert-auth=false'),
     /conflicts with a managed/,
   );
   await run(t, ['service', 'install', '--data-dir', machine.directory, '--unit-dir', machine.root]);

@@ -22,7 +22,9 @@ test('a managed cluster of three', async (t) => {
     settings(machines),
   );
   await t.test('MC3, MC4, MC7: a member that was away finds its way back', () => absence(machines));
-  await t.test('MC6: a machine takes the place of the dead founder', () => replacement(machines));
+  await t.test('MC6: a machine takes the place of the dead founder', () =>
+    replacement(machines, new ManagedMachine(t, 'm3')),
+  );
   await t.test('a member moves to another address', () => move(machines));
 });
 
@@ -76,12 +78,13 @@ async function absence([first, second, third]: Machines): Promise<void> {
   await third.certificate(readFileSync(first.admin['SYNOD_CACERT']!), 7);
 }
 
-async function replacement([first, second]: Machines): Promise<void> {
+async function replacement([first, second]: Machines, stranger: ManagedMachine): Promise<void> {
   const token = await second.synod('token create');
+  assert.match(await stranger.refusedStart('join', token), /m3 still runs/);
   const before = await idOf(first, second);
   await first.kill();
   rmSync(first.directory, { recursive: true });
-  assert.match((await first.spawn('join', token, '--name=m4').ended).stderr, /join with --name m1/);
+  assert.match(await first.refusedStart('join', token, '--name=m4'), /join with --name m1/);
   await first.start('join', token);
   assert.match(await first.synod('health --wait'), /3 of 3: m1 m2 m3/);
   assert.notEqual(await idOf(first, second), before);

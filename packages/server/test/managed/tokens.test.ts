@@ -74,10 +74,8 @@ test('MC2: a refused token changes neither the cluster nor the machine', async (
     [[good, '--consensus=paxos'], /the cluster runs raft/],
     [[], /needs a token/],
   ] as const) {
-    const { code, stderr } = await second.spawn('join', ...words).ended;
-    assert.match(stderr, refusal);
-    assert.notEqual(code, 0);
-    assert.ok(!existsSync(second.directory), stderr);
+    assert.match(await second.refusedStart('join', ...words), refusal);
+    assert.ok(!existsSync(second.directory), String(refusal));
   }
   assert.equal((await first.synod('member list')).split('\n').length, 1);
   assert.match(await first.synod('token list'), new RegExp(`expired[^]*${parsed.id} +voter`));
