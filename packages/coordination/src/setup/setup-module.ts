@@ -37,6 +37,8 @@ export type TokenRole = (typeof TOKEN_ROLES)[number];
 export interface StoredToken {
   readonly id: string;
   readonly secretHash: string;
+  /** Of the authority with whose retirement it ends. */
+  readonly pin: string;
   readonly role: TokenRole;
   /** The roles that its agents get. */
   readonly grants: readonly string[];
@@ -85,6 +87,7 @@ const SETUP = fieldsOf<ClusterSetup>({
 const TOKEN = fieldsOf<StoredToken>({
   id: LATIN1,
   secretHash: LATIN1,
+  pin: LATIN1,
   role: oneOf(...TOKEN_ROLES),
   grants: listOf(TEXT),
   expiresMs: COUNT,

@@ -40,19 +40,13 @@ export const CLUSTER_ACTIONS = {
     })),
     members: await standingsOf(host),
   }),
+  /** A name without a value gets its default. */
   set(call) {
     const values = listIn(call, 'values');
     const pairs = listIn(call, 'names').map((name, at) => [name, values[at] ?? ''] as const);
     for (const [name, text] of pairs) checkSetting(name, text);
-    return changeSettings(call, { ...call.setup.settings, ...Object.fromEntries(pairs) });
-  },
-  unset(call) {
-    const names = listIn(call, 'names');
-    for (const name of names) checkSetting(name, '');
-    return changeSettings(
-      call,
-      Object.fromEntries(Object.entries(call.setup.settings).filter(([name]) => !names.includes(name))),
-    );
+    const all = Object.entries({ ...call.setup.settings, ...Object.fromEntries(pairs) });
+    return changeSettings(call, Object.fromEntries(all.filter(([, text]) => text !== '')));
   },
   enable: (call) => changeSettings(call, switched(call.setup.settings, listIn(call, 'names'), true)),
   disable: (call) => changeSettings(call, switched(call.setup.settings, listIn(call, 'names'), false)),

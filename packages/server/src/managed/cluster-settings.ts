@@ -4,11 +4,11 @@ import { isAbsolute } from 'node:path';
 import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
 import { closestWord } from '../config/closest-word.ts';
-import { FLAGS, type StartFlag } from '../config/flags.ts';
+import { FLAGS, type FlagName, type StartFlag } from '../config/flags.ts';
 import type { Capability } from '../contract/capability.ts';
 import { refuse } from '../flags/config-problem.ts';
-import { works } from '../flags/flag-table.ts';
-import { durationMsOf, invalid, listOf } from '../flags/flag-values.ts';
+import { type FlagKind, type GivenValue, works } from '../flags/flag-table.ts';
+import { booleanOf, durationMsOf, invalid, listOf, wholeNumberOf } from '../flags/flag-values.ts';
 import { AUTHORITY_WARNING_MS, CERTIFICATE_LIFETIME_MS_MIN } from './limits.ts';
 
 /** A change of these needs no restart. */
@@ -36,6 +36,12 @@ const PATH_SETTINGS: Readonly<Record<string, RegExp>> = {
   'backup-target': /^(\w+:\/\/|$)/,
   'backup-key-file': /^(cluster\.key|)$/,
   'audit-log': /^(stdout|stderr|)$/,
+};
+
+const READERS: Partial<Record<FlagKind, (given: GivenValue) => unknown>> = {
+  boolean: booleanOf,
+  count: wholeNumberOf,
+  duration: durationMsOf,
 };
 
 export const SETTING_NAMES: readonly string[] = [
@@ -67,6 +73,9 @@ export function checkSetting(name: string, text: string): void {
   }
   if (PATH_SETTINGS[name]?.test(text) === false && !isAbsolute(text))
     invalid({ text, origin: name }, 'all members use it, so the path must be absolute');
+  // A member reads some flags only together with others.
+  const flag: StartFlag | undefined = FLAGS[name as FlagName];
+  if (flag?.status === 'works' && text !== '') READERS[flag.kind]?.({ text, origin: name });
   certificateSettings({ [name]: text });
 }
 

@@ -286,7 +286,7 @@ export class ManagedMember {
     else if (this.isBehind)
       yield degraded(
         'It has not taken the new settings yet.',
-        'It restarts as soon as the others can do without it.',
+        'It restarts as soon as the others can do without it, unless the settings have failed at one of them.',
       );
     const expiry = expiryOf(this.parts.home.record.setup.clients.trusted[0]!);
     if (expiry.getTime() < Date.now() + AUTHORITY_WARNING_MS)

@@ -12,6 +12,8 @@ export async function isTurnToRestart(host: Host): Promise<boolean> {
   const members = await standingsOf(host);
   if (members.some(({ id, isLearner, standing }) => id !== self && !isLearner && standing?.isRestarting))
     return false;
+  // Settings that have failed at one member go no further.
+  if (members.some(({ standing }) => standing?.failure !== undefined)) return false;
   const voters = members.filter(({ isLearner }) => !isLearner);
   const others = voters.filter(({ id, standing }) => id !== self && standing !== undefined);
   if (voters.length < VOTERS_WITH_SPARE) return others.length >= voters.length - 1;

@@ -9,12 +9,13 @@ import type { Host } from '../host/host.ts';
 import { answered } from '../host/own-calls.ts';
 import { read, submit } from '../host/service-calls.ts';
 import { joinTokenText, pinOf, TOKEN_SECRET_BYTES } from '../joining/join-token.ts';
-import { hashOfSecret } from '../joining/token-check.ts';
+import { hashOfSecret, isRetired } from '../joining/token-check.ts';
 import { clientUrlsOf } from './credentials.ts';
 import { AUTHORITY_LIFETIME_MS, EXPIRED_TOKEN_KEPT_MS } from './limits.ts';
 
 export interface ListedToken extends Omit<StoredToken, 'secretHash'> {
   readonly agentCount: number;
+  readonly isRetired: boolean;
 }
 
 const ID_BYTES = 4;
@@ -38,12 +39,12 @@ export async function createToken(
   const id = randomBytes(ID_BYTES).toString('hex');
   const secret = randomBytes(TOKEN_SECRET_BYTES).toString('hex');
   const expiresMs = Math.ceil(Date.now() + ttlMs);
-  const token = { id, secretHash: hashOfSecret(secret), role, grants, expiresMs };
-  if (!(await changeSetup(host, { module: 'setup', kind: 'addToken', token }, caller)))
-    refuse('the new id is in use: try again');
   const pin = answered(
     await read(service, setupModule, false, ({ setup }) => pinOf(setup!.clients.trusted[0]!)),
   );
+  const token = { id, secretHash: hashOfSecret(secret), pin, role, grants, expiresMs };
+  if (!(await changeSetup(host, { module: 'setup', kind: 'addToken', token }, caller)))
+    refuse('the new id is in use: try again');
   const endpoints = clientUrlsOf(await membersOf(service), service.memberId);
   return { id, expiresMs, token: joinTokenText({ role, id, secret, pin, endpoints }) };
 }
@@ -52,7 +53,11 @@ export async function listTokens({ service }: Host): Promise<ListedToken[]> {
   const tokens = await read(service, setupModule, false, (state) =>
     state
       .tokens()
-      .map(({ secretHash: _, ...token }) => ({ ...token, agentCount: state.usersOfToken(token.id).length })),
+      .map(({ secretHash: _, ...token }) => ({
+        ...token,
+        agentCount: state.usersOfToken(token.id).length,
+        isRetired: isRetired(token, state.setup!),
+      })),
   );
   return answered(tokens).sort((one, other) => one.expiresMs - other.expiresMs);
 }

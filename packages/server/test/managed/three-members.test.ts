@@ -25,13 +25,15 @@ test('a managed cluster of three', async (t) => {
   await t.test('MC6: a machine takes the place of the dead founder', () =>
     replacement(machines, new ManagedMachine(t, 'm3')),
   );
+  await t.test('a setting that fails at the first member is taken back', () => takenBack(machines));
   await t.test('a member moves to another address', () => move(machines));
 });
 
 async function settings(machines: Machines): Promise<void> {
   const [first] = machines;
   for (const [line, refusal] of [
-    ['config set quota-backend-bytes lots', /nothing was changed.*"lots"/],
+    ['config set election-timeout 1', /nothing was changed.*election-timeout/],
+    ['config set backup-interval 6', /"6"/],
     ['config set quota-backend-byte 1', /Did you mean quota-backend-bytes/],
     ['config set zone a', /belongs to one member/],
     ['config set backup-target here', /must be absolute/],
@@ -89,6 +91,14 @@ async function replacement([first, second]: Machines, stranger: ManagedMachine):
   assert.match(await first.synod('health --wait'), /3 of 3: m1 m2 m3/);
   assert.notEqual(await idOf(first, second), before);
   assert.equal(await first.synod('get kept --print-value-only'), 'yes');
+}
+
+async function takenBack(machines: Machines): Promise<void> {
+  const [first] = machines;
+  assert.match(await first.refusal(`config set audit-log ${first.root}/no/audit`), /taken back.*cannot open/);
+  await first.synod('health --wait');
+  assert.doesNotMatch(await first.synod('config list'), /audit-log/);
+  assert.equal(machines.filter(({ process }) => /cannot open/.test(process.said)).length, 1);
 }
 
 async function move([first, second]: Machines): Promise<void> {

@@ -55,6 +55,8 @@ test('MC1: a server without a certificate of the pinned authority gets no call',
 
 test('MC2: a refused token changes neither the cluster nor the machine', async (t) => {
   const first = await new ManagedMachine(t, 'm1').start('init');
+  const retired = parseJoinToken(await first.synod('token create'), 'voter');
+  for (const step of ['rotate', 'retire']) await first.synod(`authority ${step}`);
   const [good, expired, revoked, agent] = (await Promise.all(
     [' --ttl=30d', ' --ttl=1ms', '', ' --role=agent'].map((flags) => first.synod(`token create${flags}`)),
   )) as [string, string, string, string];
@@ -63,6 +65,7 @@ test('MC2: a refused token changes neither the cluster nor the machine', async (
   const second = new ManagedMachine(t, 'm2');
   for (const [words, refusal] of [
     [[expired], /expired at .* `synod token create/],
+    [[joinTokenText({ ...retired, pin: parsed.pin })], /the authority of the token is retired/],
     [[revoked], /was revoked/],
     [[good.slice(0, -9)], /cut short/],
     [[joinTokenText({ ...parsed, pin: SAMPLE.pin })], /for another cluster/],

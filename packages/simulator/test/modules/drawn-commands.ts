@@ -319,6 +319,7 @@ const setup = {
     token: {
       id: d.name(),
       secretHash: 'h',
+      pin: 'p',
       role: d.of('voter', 'agent'),
       grants: [d.name()],
       expiresMs: d.nowMs,

@@ -46,10 +46,10 @@ export const tokenList = clientCommand({
   async run(context) {
     firstWord(context, 'no argument', { min: 0, max: 0 });
     const output = await callCluster(context, 'listTokens');
-    const rows = output.tokens.map(({ id, role, expiresMs, grants, agentCount }) => [
+    const rows = output.tokens.map(({ id, role, expiresMs, grants, agentCount, isRetired }) => [
       id,
       role,
-      expiresMs <= Date.now() ? 'expired' : new Date(expiresMs).toISOString(),
+      isRetired || expiresMs <= Date.now() ? 'expired' : new Date(expiresMs).toISOString(),
       role === 'agent' ? String(agentCount) : '',
       grants.join(),
     ]);

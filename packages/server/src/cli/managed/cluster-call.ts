@@ -40,12 +40,12 @@ export async function callCluster<Action extends keyof Actions>(
 /** Makes a change, and waits until the members that run have taken it. @returns the exit code */
 export async function changeCluster(
   context: Context,
-  action: 'set' | 'unset' | 'enable' | 'disable' | 'rotateAuthority' | 'retireAuthority',
-  input: object,
+  action: 'set' | 'enable' | 'disable' | 'rotateAuthority' | 'retireAuthority',
+  input: { readonly names?: readonly string[]; readonly values?: readonly unknown[] },
   done: string,
 ): Promise<number> {
   const { terminal } = context;
-  const { members: before } = await callCluster(context, 'show');
+  const { members: before, settings } = await callCluster(context, 'show');
   const { version } = await callCluster(context, action, input);
   const waiting = new Map(
     before.filter(({ standing }) => standing !== undefined).map(({ id, name }) => [id, name || id]),
@@ -64,11 +64,19 @@ export async function changeCluster(
     const { members } = await callCluster(context, 'show').catch(() => ({ members: [] }));
     for (const { id, name, standing } of members) {
       if (standing === undefined || standing.version < version || standing.isRestarting) continue;
-      if (standing.failure !== undefined)
+      if (standing.failure !== undefined) {
+        const { names = [] } = input;
+        if (action === 'set')
+          await callCluster(context, 'set', { names, values: names.map((one) => settings[one] ?? '') });
+        const state =
+          action === 'set'
+            ? 'The change is taken back'
+            : 'The change waits until you mend and restart that member';
         throw new CommandFailure(
           EXIT_FAILED,
-          `${name} cannot start with the change, and keeps its former settings. Correct it, or take it back: ${standing.failure}`,
+          `${name} cannot start with the new settings. ${state}. The cause: ${standing.failure}`,
         );
+      }
       if (standing.isBehind || !waiting.delete(id)) continue;
       progressMs = performance.now();
       terminal.error(`${name} has taken the change.\n`);

@@ -36,7 +36,7 @@ export const configSet = clientCommand({
     if (settings.length === 0 || !settings.every((pair) => pair.includes('=')))
       throw badArguments('this command needs a name and a value, or several NAME=VALUE');
     const pairs = settings.map((pair) => pair.split(/=(.*)/s));
-    const input = { names: pairs.map(([name]) => name), values: pairs.map(([, value]) => value) };
+    const input = { names: pairs.map(([name = '']) => name), values: pairs.map(([, value]) => value) };
     return changeCluster(context, 'set', input, 'The setting is changed');
   },
 });
@@ -47,7 +47,12 @@ export const configUnset = clientCommand({
   flags: {},
   examples: ['synod config unset backup-interval'],
   run: (context) =>
-    changeCluster(context, 'unset', namesIn(context, 'a setting'), 'The setting has its default'),
+    changeCluster(
+      context,
+      'set',
+      { ...namesIn(context, 'a setting'), values: [] },
+      'The setting has its default',
+    ),
 });
 
 export const enable = switchCommand('enable', 'on');

@@ -32,9 +32,7 @@ const CONNECT_TIMEOUT_MS = 5_000;
 /** Longer than a member is silent in a hand-over. */
 const SILENCE_MS = 60_000;
 
-export function databaseUrl({
-  url = process.env['DATABASE_URL'] || devUrl(),
-}: DatabaseUrlOption): DatabaseUrl {
+export function databaseUrl({ url = urlOfEnvironment() || devUrl() }: DatabaseUrlOption): DatabaseUrl {
   const problem = new Error(
     'the URL must have the form postgres://USER:PASSWORD@HOST:PORT/DATABASE, with %XX for special characters',
   );
@@ -52,6 +50,15 @@ export function databaseUrl({
     database: decodeURIComponent(database || 'postgres'),
     options: new URLSearchParams(query),
   };
+}
+
+/** A file of credentials has one member in `DATABASE_URL`, and all in `PGHOST` and `PGPORT`. */
+function urlOfEnvironment(): string | undefined {
+  const { DATABASE_URL: url, PGHOST: hosts = '', PGPORT: ports = '' } = process.env;
+  const places = hosts
+    .split(',')
+    .map((host, at) => `${isIP(host) === 6 ? `[${host}]` : host}:${ports.split(',')[at]}`);
+  return url?.replace(`@${places[0]}/`, `@${places.join()}/`);
 }
 
 function devUrl(): string {
