@@ -46,7 +46,7 @@ function* partOf(survey: Survey, member: SurveyedMember): Generator<HealthFindin
   else if (state === 'silent')
     yield degraded(
       `${name} has a link, but does not answer.`,
-      `It may be starting, stalled, or refusing new connections at ${addresses}. Read its log.`,
+      `It may be starting, stalled, or refusing new connections at ${addresses}. Read its log, and check its firewall.`,
     );
   else yield* [...partInGroups(survey, member), ...brokenLinks(survey, member)];
 }

@@ -31,7 +31,7 @@ import { answerClusterCall } from './cluster-calls.ts';
 import { needsRestart } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
 import { answerJoinCall } from './join-calls.ts';
-import { AUTHORITY_WARNING_MS, UPKEEP_MS } from './limits.ts';
+import { AUTHORITY_WARNING_MS, QUESTION_TIMEOUT_MS, UPKEEP_MS } from './limits.ts';
 import { conflictsOf, equipMachine, type ManagedStart, managedConfig } from './managed-config.ts';
 import { type MemberHome, writeIfChanged } from './member-home.ts';
 import { OwnCertificates } from './own-certificates.ts';
@@ -140,6 +140,9 @@ export class ManagedMember {
     host.calls.serve('join', (call) => answerJoinCall(host, call).catch(refuseCall));
     host.members.serve(MANAGED_QUESTION.standing, () => this.standing());
     host.members.serve<ClusterSettings>(MANAGED_QUESTION.trial, (settings) => this.trial(settings));
+    host.members.serve<string>(MANAGED_QUESTION.callBack, (id) =>
+      host.members.ask(id, MANAGED_QUESTION.standing, {}, QUESTION_TIMEOUT_MS),
+    );
     host.checks.ofMember.push(() => [...this.findings()]);
   }
 
@@ -167,9 +170,7 @@ export class ManagedMember {
     const isBehind = needsRestart(settings, setup.settings);
     if (setup !== this.seen) this.adopt(isBehind ? { ...setup, settings } : setup);
     this.seen = setup;
-    // The leader refuses until the learner has caught up.
-    if (service.isLearner)
-      await new Promise((complete) => service.promoteMember(service.memberId, { complete }, MEMBER_CALLER));
+    if (service.isLearner) await askForVote(this.host);
     if (service.isLearner) return;
     if (await this.writeAdminFile(setup)) this.readiness.resolve();
     if (isBehind && this.unusable?.version !== setup.version) await this.restartInTurn(setup);
@@ -295,6 +296,20 @@ export class ManagedMember {
         'Run `synod authority rotate`, and give the applications new credentials.',
       );
   }
+}
+
+/** The leader refuses until the learner has caught up. The log also arrives behind a firewall, but files and other streams do not. */
+async function askForVote({ service, members, config }: Host): Promise<void> {
+  const { leader } = service.status();
+  if (leader === undefined) return;
+  await members
+    .ask(leader, MANAGED_QUESTION.callBack, service.memberId, 2 * QUESTION_TIMEOUT_MS)
+    .catch(() => {
+      throw new Error(
+        `the leader cannot connect to ${config.advertisePeerUrls}, so this member gets no vote. Open its firewall, or correct --address`,
+      );
+    });
+  await new Promise((complete) => service.promoteMember(service.memberId, { complete }, MEMBER_CALLER));
 }
 
 function refuseCall(error: unknown): never {

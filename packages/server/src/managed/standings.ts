@@ -5,7 +5,11 @@ import { membersOf } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import { QUESTION_TIMEOUT_MS } from './limits.ts';
 
-export const MANAGED_QUESTION = { standing: 'managed-standing', trial: 'managed-trial' } as const;
+export const MANAGED_QUESTION = {
+  standing: 'managed-standing',
+  trial: 'managed-trial',
+  callBack: 'managed-call-back',
+} as const;
 
 export interface ManagedStanding {
   /** Of the newest setup that the member has taken up. */

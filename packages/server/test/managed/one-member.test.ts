@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { chownSync, copyFileSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -148,6 +148,11 @@ async function laterStarts(t: TestContext, machine: ManagedMachine): Promise<voi
     await machine.refusedStart('init', '--peer-client-cert-auth=false'),
     /conflicts with a managed/,
   );
+  if (process.getuid?.() === 0) {
+    chownSync(join(machine.directory, 'last-start.json'), 1234, 1234);
+    assert.match(await machine.refusedStart('init'), /belongs to the user 1234/);
+    chownSync(join(machine.directory, 'last-start.json'), 0, 0);
+  }
   await run(t, ['service', 'install', '--data-dir', machine.directory, '--unit-dir', machine.root]);
   const [, command] = /^ExecStart=\S+ \S+ (.*)/m.exec(
     readFileSync(join(machine.root, 'synod.service'), 'utf8'),

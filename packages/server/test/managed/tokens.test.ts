@@ -81,6 +81,11 @@ test('MC2: a refused token changes neither the cluster nor the machine', async (
     assert.ok(!existsSync(second.directory), String(refusal));
   }
   assert.equal((await first.synod('member list')).split('\n').length, 1);
+  await t.test('a machine that the leader cannot reach gets no vote', async () => {
+    second.spawn('join', good, `--initial-advertise-peer-urls=https://${second.address}:1`);
+    await second.says(/gets no vote. Open its firewall/);
+    assert.match(await first.synod('member list'), /m2,.*true/);
+  });
   assert.match(await first.synod('token list'), new RegExp(`expired[^]*${parsed.id} +voter`));
   for (const path of globSync(`${first.directory}/**`).filter(
     (one) => statSync(one).isFile() && !/reserve/.test(one),

@@ -23,7 +23,7 @@ import { createToken } from '../../managed/token-calls.ts';
 import { StartFailure } from '../../member/start-failure.ts';
 import { processSources, runMember } from '../member/run-member.ts';
 import { EXIT_FAILED, EXIT_USAGE } from '../process/exit-codes.ts';
-import { noteStart } from '../process/last-start.ts';
+import { noteStart, refuseRootInOthers } from '../process/last-start.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
 import { correctSettings, foundCluster, joinCluster, settingsOf } from './first-start.ts';
 import type { ManagedCommand } from './managed-help.ts';
@@ -73,6 +73,7 @@ async function prepare(
   warn: (message: string) => void,
 ) {
   const line = readManagedLine(command, processSources(givenArguments), warn);
+  refuseRootInOthers(line.directory);
   const existing = MemberHome.open(line.directory);
   if (existing?.record.isFounding && command === 'init') correctSettings(existing, line);
   if (existing !== undefined) checkLaterStart(existing, line, warn);

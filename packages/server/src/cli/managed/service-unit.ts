@@ -1,6 +1,6 @@
 /** `synod service install`: writes the unit of systemd for a managed member or an agent. */
 
-import { existsSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { ConfigFailure, refuse } from '../../flags/config-problem.ts';
 import { pathWithHome, usualDirectory } from '../../flags/home-path.ts';
@@ -57,8 +57,7 @@ function unitFor(directories: readonly string[]): { name: string; text: string }
   );
 }
 
-function unitText(directory: string, { command, flags, workingDirectory }: LastStart): string {
-  const { uid, gid } = statSync(directory);
+function unitText(directory: string, { command, flags, workingDirectory, uid, gid }: LastStart): string {
   const program = [
     process.execPath,
     realpathSync(process.argv[1]!),

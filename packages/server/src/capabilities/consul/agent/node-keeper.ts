@@ -136,7 +136,13 @@ export class NodeKeeper {
         body: { results: news.splice(0, RESULTS_A_REQUEST_MAX) },
       });
     const refusals: string[] = [];
-    for (const { path, body, of } of repairsOf(node, this.all, records))
+    const repairs = repairsOf(node, this.all, records);
+    const removed = repairs.filter(({ of }) => of === undefined).map(({ body }) => body);
+    if (removed.length > 0)
+      log.warn('removes from its node what is in no file of --config-dir, and was not registered here', {
+        removed,
+      });
+    for (const { path, body, of } of repairs)
       await link.call('PUT', path, { body, token: of?.token }).catch((error: unknown) => {
         if (!(error instanceof ConsulError) || error.status >= 500 || of === undefined) throw error;
         const remedy =

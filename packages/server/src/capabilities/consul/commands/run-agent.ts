@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { textOfFile } from '@synod/network/files/file-text.ts';
 import { portOf } from '@synod/network/sockets/socket-url.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../../cli/process/exit-codes.ts';
-import { noteStart } from '../../../cli/process/last-start.ts';
+import { noteStart, refuseRootInOthers } from '../../../cli/process/last-start.ts';
 import { tellSystemd } from '../../../cli/process/notify-parent.ts';
 import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
 import { openLog } from '../../../log/open-log.ts';
@@ -51,6 +51,7 @@ export async function runAgent(token: string | undefined, options: AgentCommandO
         .catch(({ message }: Error) => log.error(`could not reload: ${message}`)),
   );
   try {
+    refuseRootInOthers(options.dataDir);
     const paths = [...(options.configDir ?? []), ...(options.configFile ?? [])];
     const readFiles = () => readAgentFiles(paths, options.enableLocalScriptChecks === true);
     // Wrong flags and files are found before the cluster hears of this agent.
