@@ -38,7 +38,7 @@ export class BackupRepository {
   static async open(
     target: BackupTarget,
     passphrases: readonly string[],
-    { creates = false, mayBePlain = false } = {},
+    { creates = false, mayBePlain = false, keyFlag = '--backup-key-file' } = {},
   ): Promise<BackupRepository> {
     const { address } = target;
     const seals = passphrases.map((passphrase) => new BackupSeal(passphrase));
@@ -60,7 +60,7 @@ export class BackupRepository {
     if (seal !== undefined) return new BackupRepository(target, seal);
     throw new BackupProblem(
       seals.length === 0
-        ? `${address} is encrypted. Give its key file with --backup-key-file`
+        ? `${address} is encrypted. Give its key file with ${keyFlag}`
         : `the key file does not fit ${address}: it has another key than ${DESCRIPTION} names`,
     );
   }

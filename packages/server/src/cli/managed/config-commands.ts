@@ -100,7 +100,12 @@ export const authorityRetire = clientCommand({
   examples: ['synod authority retire'],
   run(context) {
     firstWord(context, 'no argument', NO_WORDS);
-    return changeCluster(context, 'retireAuthority', {}, 'The members trust only the newest authority');
+    return changeCluster(
+      context,
+      'retireAuthority',
+      {},
+      'The members trust only the newest authority. Take a backup: an older one would bring the old authority back',
+    );
   },
 });
 

@@ -28,6 +28,7 @@ export async function restoreSetup(
   const keys = [...passphrases, ...passphrasesIn(new Values(flags).of('backup-key-file'), sources)];
   const repository = await BackupRepository.open(openTarget(options['restore']!, sources.environment), keys, {
     mayBePlain: true,
+    keyFlag: '--cluster-key',
   });
   const manifest = await backupToRestore(repository, options['backup'] ?? '', terminal);
   const interruption = new AbortController();

@@ -108,7 +108,7 @@ function checkLaterStart(
   const pins = [record.pin, ...record.setup.clients.trusted.map(pinOf)];
   if (line.token !== undefined && !pins.includes(parseJoinToken(line.token, 'voter').pin))
     throw new JoinRefusal(
-      `${has}, and the token is for another cluster. Leave the token out, or give another --data-dir.`,
+      `${has}, and the token is for another cluster. To join that one, move this directory away.`,
     );
   if ('restore' in line.options) {
     if (line.options['restore'] !== record.restoredFrom)

@@ -27,6 +27,9 @@ const NAMES_WAIT_MS = 60_000;
 /** The authorities are read, and changed names written to the disk, once in so many heartbeats. */
 const HEARTBEATS_A_REFRESH = 5;
 
+const OTHER_AUTHORITY =
+  '. The members have another authority, as after the restore of an old backup. Start the agent with a new token';
+
 export interface HostAgentSettings extends Pick<ClusterLinkParts, 'doorsOf' | 'heartbeatMs'> {
   readonly credential: AgentCredential;
   readonly directory: AgentDirectory;
@@ -209,7 +212,7 @@ export class HostAgent {
       if (this.trouble === undefined) log.info('the cluster answers again');
       else
         log.warn(
-          `no member takes this agent's heartbeat, so DNS answers from its last knowledge: ${this.trouble}`,
+          `no member takes this agent's heartbeat, so DNS answers from its last knowledge: ${this.trouble}${/issuer|verify/.test(this.trouble) ? OTHER_AUTHORITY : ''}`,
         );
     }
   }
