@@ -97,10 +97,10 @@ const TOKEN_ROW = rowOf(1, TOKEN);
 
 export const setupModule: StateModule<SetupCommand, SetupResult, SetupState> = {
   ...commandTable<SetupCommand>('setup', {
-    replaceSetup: [250, { setup: SETUP }],
-    addToken: [251, { token: TOKEN }],
-    revokeToken: [252, { id: LATIN1 }],
-    expireToken: [253, { id: LATIN1, expiresMs: COUNT }],
+    replaceSetup: [242, { setup: SETUP }],
+    addToken: [243, { token: TOKEN }],
+    revokeToken: [244, { id: LATIN1 }],
+    expireToken: [245, { id: LATIN1, expiresMs: COUNT }],
   }),
   tables: [
     { number: SETUP_TABLE, inNewCluster: 'kept' },
