@@ -51,13 +51,11 @@ export async function createToken(
 
 export async function listTokens({ service }: Host): Promise<ListedToken[]> {
   const tokens = await read(service, setupModule, false, (state) =>
-    state
-      .tokens()
-      .map(({ secretHash: _, ...token }) => ({
-        ...token,
-        agentCount: state.usersOfToken(token.id).length,
-        isRetired: isRetired(token, state.setup!),
-      })),
+    state.tokens().map(({ secretHash: _, ...token }) => ({
+      ...token,
+      agentCount: state.usersOfToken(token.id).length,
+      isRetired: isRetired(token, state.setup!),
+    })),
   );
   return answered(tokens).sort((one, other) => one.expiresMs - other.expiresMs);
 }
