@@ -2,7 +2,7 @@
  * Encrypts the secrets of access keys with AES-256-GCM, so that journals, stores and backups do not reveal them. The
  * passphrases come from a file that every member has. The first one encrypts, and all of them decrypt.
  */
-import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
+import { createCipheriv, createDecipheriv, hash, hkdfSync, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { AccessKey } from '@synod/coordination/access-keys/access-keys-module.ts';
 
 /** A sealed secret is the format, the nonce, the ciphertext and the tag, joined by dots. */
@@ -41,6 +41,11 @@ export function openSecret(
     }
   }
   return undefined;
+}
+
+/** Takes the same time wherever they differ. */
+export function isSameSecret(one: string, other: string): boolean {
+  return timingSafeEqual(hash('sha256', one, 'buffer'), hash('sha256', other, 'buffer'));
 }
 
 function keyOf(passphrase: string): Buffer {

@@ -1,11 +1,10 @@
 /** Looks up a client among the cluster's users and access keys. Runs in the member's thread. */
 
-import { hash, timingSafeEqual } from 'node:crypto';
 import { type AccessKey, accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { type Permission, ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
-import { openSecret } from '../../../access-keys/secret-seal.ts';
+import { isSameSecret, openSecret } from '../../../access-keys/secret-seal.ts';
 import type { Host } from '../../../host/host.ts';
 import { isServiceFailure, read } from '../../../host/service-calls.ts';
 
@@ -57,7 +56,7 @@ export class AccountLookup {
 
   private isSecretOf(key: AccessKey, text: string): boolean {
     const secret = openSecret(this.passphrases, key);
-    return secret !== undefined && timingSafeEqual(digestOf(secret), digestOf(text));
+    return secret !== undefined && isSameSecret(secret, text);
   }
 
   private async ofPassword(
@@ -79,8 +78,4 @@ function accountOf(auth: AuthState, name: string, accessKey: AccessKey | undefin
       ? 'all'
       : roles.flatMap((role) => auth.role(role)?.permissions ?? []);
   return { kind: 'user', name, permissions, accessKey };
-}
-
-function digestOf(text: string): Buffer {
-  return hash('sha256', text, 'buffer');
 }

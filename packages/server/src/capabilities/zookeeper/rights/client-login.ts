@@ -1,5 +1,6 @@
 /** What one connection has proven about its client, and whether that is enough. Knows no socket and no session. */
 import type { ZkIdentity } from '@synod/coordination/tree/znode.ts';
+import { isSameSecret } from '../../../access-keys/secret-seal.ts';
 import { ERROR } from '../records/error-codes.ts';
 import type { AuthPacket } from '../records/records.ts';
 import {
@@ -8,7 +9,7 @@ import {
   saslIdentities,
   withIdentities,
 } from './authentication.ts';
-import { digestChallenge, digestClaim, isSameSecret, newNonce } from './digest-md5.ts';
+import { digestChallenge, digestClaim, newNonce } from './digest-md5.ts';
 import type { LoginOptions, LoginSecret, LoginUsers } from './login-users.ts';
 
 export interface ClientLoginParts {

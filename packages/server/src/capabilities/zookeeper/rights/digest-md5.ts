@@ -1,5 +1,6 @@
 /** The messages of SASL's mechanism DIGEST-MD5 (RFC 2831) for both sides. As in ZooKeeper, it only authenticates. Knows no user. */
-import { hash, randomBytes, timingSafeEqual } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
+import { isSameSecret } from '../../../access-keys/secret-seal.ts';
 
 /** The fields of a message. Values are bytes as latin1 strings. */
 type Directives = Readonly<Record<string, string>>;
@@ -67,10 +68,6 @@ export function digestAnswer(
   );
   const answer = `charset=utf-8,${quoted.join()},nc=${FIRST_USE},qop=auth,response=${client}`;
   return { answer: Buffer.from(answer, 'latin1'), confirmation: server };
-}
-
-export function isSameSecret(one: string, other: string): boolean {
-  return timingSafeEqual(hash('sha256', one, 'buffer'), hash('sha256', other, 'buffer'));
 }
 
 export function utf8Bytes(text: string): string {
