@@ -58,7 +58,7 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
   /** Something changed since the rows were flushed. */
   private isDirty = false;
 
-  constructor(backend: TreeBackend, version: Tree['version']) {
+  constructor(backend: TreeBackend, version: { readonly current: number }) {
     this.version = version;
     this.backend = backend;
     this.rows = new TreeRows(backend, this.table);
