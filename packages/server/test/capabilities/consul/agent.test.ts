@@ -242,6 +242,35 @@ test(
   },
 );
 
+test('changes that an agent takes while the cluster is away reach the catalogue later', LIMIT, async (t) => {
+  const { api } = await newHost(t, 'j');
+  const register = (Name: string) =>
+    ask(api, 'PUT /v1/agent/service/register', {
+      Name,
+      Check: { TTL: '1h', DeregisterCriticalServiceAfter: '1m' },
+    });
+  await register('old');
+  await register('reaped');
+  await ask(api, 'PUT /v1/agent/reload');
+  for (const { relay } of members) {
+    relay.isHidden = true;
+    relay.disconnect();
+  }
+  await asRoot('PUT /v1/catalog/deregister', { Node: 'j', ServiceID: 'reaped' });
+  await register('reaped');
+  await register('new');
+  await ask(api, 'PUT /v1/agent/service/deregister/old');
+  await ask(api, 'PUT /v1/agent/maintenance?enable=true');
+  const body = JSON.stringify({ Name: 'orphan', ServiceID: 'old', TTL: '1h' });
+  for (const path of ['service/deregister/old', 'service/maintenance/old?enable=true', 'check/register'])
+    assert.equal((await api.send(`PUT /v1/agent/${path}`, { body })).status, 404, path);
+  for (const { relay } of members) relay.isHidden = false;
+  await becomes(
+    () => checksOn('j'),
+    '_node_maintenance critical, serfHealth passing, service:new critical, service:reaped critical',
+  );
+});
+
 // The damaged files are those of hashicorp/consul 1221 and 19720.
 test('DNS answers while the cluster is away, also after a restart of the agent', LIMIT, async (t) => {
   const first = await newHost(t, 'i', 'service { name = "mail" }');

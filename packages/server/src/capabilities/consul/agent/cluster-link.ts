@@ -31,6 +31,7 @@ export class CredentialRefused extends Error {}
 
 /** A member says so if it has proposed nothing. */
 const NO_LEADER = 'No cluster leader';
+const NO_MEMBER = 'No known Consul servers';
 const OUTCOME_UNKNOWN = 'rpc error making call';
 /** Writes that do no harm if they take effect twice. */
 const RENEWAL = /^\/v1\/session\/renew\//;
@@ -103,7 +104,7 @@ export class ClusterLink {
         failure = new ConsulError(
           500,
           mayGoOn
-            ? `No known Consul servers: no member answers (${cause})`
+            ? `${NO_MEMBER}: no member answers (${cause})`
             : `${OUTCOME_UNKNOWN}: ${cause}; the write may or may not have taken effect`,
         );
       }
@@ -221,6 +222,11 @@ export class ClusterLink {
   private signed(request: RequestToMember): RequestToMember {
     return { ...request, headers: { ...request.headers, [AGENT_HEADER]: this.parts.secret } };
   }
+}
+
+/** Whether the cluster has neither granted nor refused the request. */
+export function isOutage({ message }: ConsulError): boolean {
+  return [NO_LEADER, NO_MEMBER, OUTCOME_UNKNOWN].some((start) => message.startsWith(start));
 }
 
 /** @throws ConsulError or CredentialRefused unless the status is 200 */

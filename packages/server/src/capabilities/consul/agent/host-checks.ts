@@ -1,5 +1,6 @@
 /** Runs an agent's checks on its host, and knows which results the catalogue lacks. Runs nothing that only the cluster has named. */
 import type { CatalogueCheck, CheckReport } from '@synod/coordination';
+import { plain } from '@synod/coordination/state/plain-name.ts';
 import { limitedOutput, OutputPace, WHOLE_OUTPUT_BYTES_MAX } from '../checks/check-output.ts';
 import { readPlan } from '../checks/check-plan.ts';
 import type { CheckResult } from '../checks/check-result.ts';
@@ -60,6 +61,10 @@ export class HostChecks {
       .filter(({ status, run }) => status === 'critical' && (run?.deregisterAfterMs ?? 0) > 0)
       .filter(({ id }) => (this.running.get(id)?.last?.status ?? 'critical') === 'critical')
       .map(({ serviceId }) => serviceId);
+  }
+
+  forgetService(id: string): void {
+    this.known = new Map([...this.known].filter(([, { serviceId }]) => plain(serviceId) !== plain(id)));
   }
 
   private hasNews(id: string, own: Running): boolean {

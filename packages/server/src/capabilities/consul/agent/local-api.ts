@@ -1,4 +1,4 @@
-/** Consul's HTTP API at an agent. A member answers every request, and the agent notes those that change its registrations. */
+/** Consul's HTTP API at an agent. It passes requests on to a member, and keeps the changes of its registrations. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { isIP } from 'node:net';
 import { unescape as percentDecoded } from 'node:querystring';
@@ -136,9 +136,12 @@ function changeOf(path: string, query: URLSearchParams, body: Uint8Array): Regis
   const { action, actionOnId, id: encoded = '' } = CHANGE.exec(path)?.groups ?? {};
   const id = percentDecoded(encoded);
   const removal = (gone: Pick<HostRegistration, 'kind' | 'id'>): RegistrationChange => ({
+    needs: gone,
     removes: (one) => keyOf(one) === keyOf(gone),
   });
-  // The request's token has permitted it. Later the agent puts it back with its own rights.
+  const ownerOf = ({ serviceId }: HostRegistration): RegistrationChange['needs'] =>
+    serviceId === '' ? undefined : { kind: 'service', id: serviceId };
+  // The agent puts it back with its own rights.
   const withoutToken = ({ token: _, ...one }: HostRegistration): HostRegistration => one;
   switch (action ?? actionOnId) {
     case 'service/register': {
@@ -149,8 +152,10 @@ function changeOf(path: string, query: URLSearchParams, body: Uint8Array): Regis
           kind === 'check' && plain(serviceId) === plain(adds[0]!.id) && replacesChecks(query),
       };
     }
-    case 'check/register':
-      return { adds: [withoutToken(checkRegistration(bodyAsJson(body), NO_SCRIPTS))] };
+    case 'check/register': {
+      const check = withoutToken(checkRegistration(bodyAsJson(body), NO_SCRIPTS));
+      return { needs: ownerOf(check), adds: [check] };
+    }
     case 'service/deregister':
       return removal({ kind: 'service', id });
     case 'check/deregister':
@@ -158,7 +163,8 @@ function changeOf(path: string, query: URLSearchParams, body: Uint8Array): Regis
     case 'maintenance':
     case 'service/maintenance': {
       const maintenance = maintenanceRegistration(id, query.get('reason') ?? '');
-      return enableOf({ query }) ? { adds: [maintenance] } : removal(maintenance);
+      const change = enableOf({ query }) ? { adds: [maintenance] } : removal(maintenance);
+      return { ...change, needs: ownerOf(maintenance) };
     }
     default:
       return undefined;

@@ -6,11 +6,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { plain } from '@synod/coordination/state/plain-name.ts';
 import { refuse } from '../../../flags/config-problem.ts';
 import type { Log } from '../../../log/log.ts';
-import { ConsulError } from '../calls/consul-error.ts';
+import { ConsulError, unknownId } from '../calls/consul-error.ts';
 import type { TargetRules } from '../checks/target-rules.ts';
 import { HOST_API, type HostRecords } from '../hosts/host-messages.ts';
 import type { AgentDirectory } from './agent-directory.ts';
-import type { ClusterLink } from './cluster-link.ts';
+import { type ClusterLink, isOutage } from './cluster-link.ts';
 import { HostChecks } from './host-checks.ts';
 import { repairsOf } from './node-repairs.ts';
 import { checkFacts, type HostRegistration, keyOf } from './registrations.ts';
@@ -32,6 +32,8 @@ export interface NodeKeeperParts {
 }
 
 export interface RegistrationChange {
+  /** What must be registered already. */
+  readonly needs?: Pick<HostRegistration, 'kind' | 'id'> | undefined;
   readonly adds?: readonly HostRegistration[];
   readonly removes?: (one: HostRegistration) => boolean;
 }
@@ -53,19 +55,29 @@ export class NodeKeeper {
 
   /** Replaces what earlier files gave. @throws ConfigFailure */
   takeFiles(adds: readonly HostRegistration[]): Promise<void> {
-    return this.change({ adds, removes: ({ origin }) => origin !== undefined }, async () => {
+    return this.inTurn(async () => {
       const [orphan] = orphansIn([...adds, ...this.all.filter(isFromApi)]).filter((one) => !isFromApi(one));
       if (orphan !== undefined)
         refuse(
           `${orphan.origin}: no service has the id "${orphan.serviceId}": correct service_id, or define the service`,
         );
+      this.apply({ adds, removes: ({ origin }) => origin !== undefined });
+      this.syncSoon();
     });
   }
 
-  /** Makes the change if `permit` resolves. */
-  change(change: RegistrationChange, permit: () => Promise<unknown>): Promise<void> {
+  /**
+   * Makes the change unless the cluster refuses it in `send`. While the cluster is away, the agent decides alone. That gives no
+   * caller more rights than a request without a token has. @throws ConsulError
+   */
+  change(change: RegistrationChange, send: () => Promise<unknown>): Promise<void> {
     return this.inTurn(async () => {
-      await permit();
+      const { needs, adds = [] } = change;
+      const isSent = this.parts.link.isUp && (await send().then(() => true, falseIfUndecided));
+      if (!isSent && needs !== undefined && !this.all.some((one) => keyOf(one) === keyOf(needs)))
+        throw unknownId(needs.kind === 'service' ? 'service' : 'check', needs.id);
+      // A new registration must not pass for one that the leader has removed.
+      for (const { kind, id } of adds) if (kind === 'service') this.checks.forgetService(id);
       this.apply(change);
       this.syncSoon();
     });
@@ -168,6 +180,12 @@ export class NodeKeeper {
     if (reaped.length > 0)
       this.apply({ removes: ({ kind, id }) => kind === 'service' && reaped.includes(plain(id)) });
   }
+}
+
+/** A 404 decides nothing, because the catalogue may still lack what the agent has. */
+function falseIfUndecided(error: unknown): false {
+  if (error instanceof ConsulError && (error.status === 404 || isOutage(error))) return false;
+  throw error;
 }
 
 function isFromApi({ origin }: HostRegistration): boolean {

@@ -64,3 +64,10 @@ function outcomeUnknown(cause: string): ConsulError {
 export function serviceError(code: ServiceErrorCode, detail?: string): ConsulError {
   return detail !== undefined ? new ConsulError(500, detail) : SERVICE_ERRORS[code];
 }
+
+export function unknownId(kind: 'service' | 'check', id: string): ConsulError {
+  return new ConsulError(
+    404,
+    `Unknown ${kind} ID ${JSON.stringify(id)}. Ensure that the ${kind} ID is passed, not the ${kind} name.`,
+  );
+}

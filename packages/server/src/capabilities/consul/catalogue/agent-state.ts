@@ -10,7 +10,7 @@ import {
   type Stored,
 } from '@synod/coordination';
 import type { ConsulCall } from '../calls/consul-call.ts';
-import { badRequest, ConsulError } from '../calls/consul-error.ts';
+import { badRequest, unknownId } from '../calls/consul-error.ts';
 import type { Permits } from '../calls/permits.ts';
 import { readPlan } from '../checks/check-plan.ts';
 import { isThisMachine, nodeOfCall, SERVER_SERVICE } from './agent-node.ts';
@@ -75,11 +75,7 @@ export function checksAt(catalogue: Catalogue, node: string): readonly Stored<Ca
 export async function serviceHere(call: ConsulCall, id: string): Promise<Stored<CatalogueService>> {
   const node = nodeOfCall(call).facts.name;
   const found = await readNow(call, (catalogue) => catalogue.service(node, id));
-  if (found === undefined)
-    throw new ConsulError(
-      404,
-      `Unknown service ID ${JSON.stringify(id)}. Ensure that the service ID is passed, not the service name.`,
-    );
+  if (found === undefined) throw unknownId('service', id);
   return found;
 }
 
@@ -91,10 +87,6 @@ export async function checkHere(call: ConsulCall, id: string): Promise<Stored<Ca
     if (check !== undefined) permits.require('write', ...ownerOfCheck(catalogue, check.facts));
     return check;
   });
-  if (found === undefined || found.facts.id === NODE_ALIVE)
-    throw new ConsulError(
-      404,
-      `Unknown check ID ${JSON.stringify(id)}. Ensure that the check ID is passed, not the check name.`,
-    );
+  if (found === undefined || found.facts.id === NODE_ALIVE) throw unknownId('check', id);
   return found;
 }
