@@ -104,6 +104,8 @@ export interface AuditRules {
   readonly reads: RegExp;
   /** The fields of an input that name its target, and the fields that contain those. None may hold a value or a secret. */
   readonly fields: RegExp;
+  /** The same for an output, where the call makes the name. */
+  readonly outputFields?: RegExp;
   /** For an action that may find nothing to change. */
   readonly wasIdle?: (action: string, output: () => object | undefined) => boolean;
 }

@@ -134,7 +134,7 @@ export class ManagedMember {
       path: AUTHORITY_PATH,
       handler: (_, response) => sendText(response, 200, home.record.setup.clients.trusted.join('')),
     });
-    host.calls.auditAs('cluster', { fields: /^(names|user|role|grants|id)$/ });
+    host.calls.auditAs('cluster', { fields: /^(names|user|role|grants|id)$/, outputFields: /^(id|keyId)$/ });
     host.calls.auditAs('join', { reads: /^$/, fields: /^(name|peerUrls|tokenId)$/ });
     host.calls.serve('cluster', (call) => answerClusterCall(host, home, call).catch(refuseCall));
     host.calls.serve('join', (call) => answerJoinCall(host, call).catch(refuseCall));

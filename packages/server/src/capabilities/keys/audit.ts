@@ -113,16 +113,18 @@ function outcomeOf(code: StatusCode, text: string): AuditOutcome['outcome'] {
 
 function ownChange(message: Uint8Array, ownCalls: OwnCalls): AskedChange | undefined {
   const { service = '', action = '', input = '' } = decoded(message, OWN_CALL.request.decode) ?? {};
-  const { reads, fields, wasIdle } = ownCalls.auditRulesOf(service);
+  const { reads, fields, outputFields, wasIdle } = ownCalls.auditRulesOf(service);
   if (reads.test(action)) return undefined;
+  const target = namesIn(parseJsonInput(input), fields);
   return {
     protocol: 'synod',
     action: `${service} ${action}`,
-    target: namesIn(parseJsonInput(input), fields),
-    answered: (response) =>
-      wasIdle?.(action, () => JSON.parse(decoded(response, OWN_CALL.response.decode)?.output ?? '{}'))
-        ? undefined
-        : {},
+    target,
+    answered(response) {
+      const output = () => JSON.parse(decoded(response, OWN_CALL.response.decode)?.output ?? '{}');
+      if (wasIdle?.(action, output)) return undefined;
+      return outputFields ? { target: { ...target, ...namesIn(output(), outputFields) } } : {};
+    },
   };
 }
 
