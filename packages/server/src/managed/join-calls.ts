@@ -83,7 +83,7 @@ async function idFor({ service }: Host, name: string): Promise<string> {
 }
 
 /** Only if no member has a link to it, and everything is served without it (MC6). */
-async function removeDead(host: Host, { id, name, peerUrls, isLearner }: MemberFacts): Promise<void> {
+export async function removeDead(host: Host, { id, name, peerUrls, isLearner }: MemberFacts): Promise<void> {
   const members = await standingsOf(host);
   const runs = `the member ${name || id} still runs at ${peerUrls}. Give this machine another --name, or stop that member to replace it.`;
   if (members.some((member) => member.id === id && member.standing !== undefined)) throw refusal(runs);

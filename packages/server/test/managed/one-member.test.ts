@@ -1,8 +1,9 @@
 /** Credentials, certificates, the unit and a restore, at a managed cluster of one. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { chownSync, copyFileSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { chownSync, copyFileSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -33,11 +34,49 @@ test('a managed cluster of one', async (t) => {
     credentials(machine),
   );
   await t.test('only root may make the calls of the cluster', () => rights(machine));
-  await t.test('MC4: old files outlast a rotation, and old certificates end with the retirement', () =>
+  await t.test('the audit log has the id of a new token, and not its secret', () => audit(machine));
+  await t.test('MC4: old files outlast six rotations, and old certificates end with the retirement', () =>
     rotation(machine),
   );
   await t.test('the unit and synod start run the same member', () => laterStarts(t, machine));
   await t.test('a restore keeps settings and credentials', () => restore(machine));
+});
+
+test('a restore turns a cluster of synod start into a managed one', async (t) => {
+  const machine = new ManagedMachine(t, 'm1');
+  const [target, key] = [join(machine.root, 'backups'), join(machine.root, 'access.key')];
+  writeFileSync(key, randomBytes(32).toString('hex'), { mode: 0o600 });
+  const [clients, peers] = [0, 1].map((offset) => `http://${machine.address}:${machine.port + offset}`);
+  machine.process = new SynodProcess(t, [
+    'start',
+    `--data-dir=${machine.root}/plain`,
+    `--access-key-file=${key}`,
+    `--listen-client-urls=${clients}`,
+    `--advertise-client-urls=${clients}`,
+    `--listen-peer-urls=${peers}`,
+    `--initial-advertise-peer-urls=${peers}`,
+  ]);
+  await machine.says(/ready to serve/);
+  const before = { ETCDCTL_ENDPOINTS: clients! };
+  for (const line of [
+    'put kept yes',
+    'user add old:word',
+    'role add all',
+    'role grant-permission all read kept',
+    'user grant-role old all',
+    `backup create ${target}`,
+  ])
+    await machine.synod(line, before);
+  await machine.kill();
+  await machine.start('init', `--restore=${target}`, `--cluster-key=${key}`);
+  assert.equal(
+    await machine.synod('get kept --print-value-only', { ...machine.admin, ETCDCTL_USER: 'old:word' }),
+    'yes',
+  );
+  assert.match(
+    await machine.refusal('get kept', { ...machine.admin, ETCDCTL_USER: '' }),
+    /user name is empty/,
+  );
 });
 
 async function post(machine: ManagedMachine, offset: number, path: string, body: object, headers = {}) {
@@ -104,6 +143,13 @@ async function credentials(machine: ManagedMachine): Promise<void> {
   assert.match(await machine.refusal('backup create s3://backups/synod'), /own file store/);
 }
 
+async function audit(machine: ManagedMachine): Promise<void> {
+  const [, , id, secret] = (await machine.synod('token create')).split('.');
+  const lines = () => readFileSync(`${machine.root}/audit`, 'utf8');
+  await until(() => lines().includes(`"id":"${id}"`));
+  assert.ok(!lines().includes(secret!));
+}
+
 async function rights(machine: ManagedMachine): Promise<void> {
   const shop = await fileOfShop(machine, 'rights');
   for (const line of [
@@ -129,6 +175,7 @@ async function rotation(machine: ManagedMachine): Promise<void> {
   await machine.synod('authority rotate');
   assert.notEqual((await machine.certificate(ca)).issuer, first.issuer);
   await machine.synod('put shop/b 1', byCertificate);
+  for (let count = 1; count < 6; count++) await machine.synod('authority rotate');
   await machine.synod('authority retire');
   await machine.synod('put shop/b 2', file);
   assert.match(await machine.refusal('put shop/b 3', byCertificate), /certificate/);

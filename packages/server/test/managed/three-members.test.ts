@@ -27,6 +27,8 @@ test('a managed cluster of three', async (t) => {
   );
   await t.test('a setting that fails at the first member is taken back', () => takenBack(machines));
   await t.test('a member moves to another address', () => move(machines));
+  await t.test('all members move at once', () => moveAll(machines));
+  await t.test('MC3: a member renews its certificates without a quorum', () => renewalAlone(machines));
 });
 
 async function settings(machines: Machines): Promise<void> {
@@ -110,6 +112,34 @@ async function move([first, second]: Machines): Promise<void> {
   await second.start('join', '--update-peer-urls');
   await first.synod('health --wait');
   await until(() => first.admin['SYNOD_ENDPOINTS']!.includes(second.address));
+}
+
+async function moveAll(machines: Machines): Promise<void> {
+  for (const machine of machines) {
+    await machine.kill();
+    machine.address = loopbackAddress();
+  }
+  const all = machines.map(({ name, address, port }) => `${name}=https://${address}:${port + 1}`);
+  await Promise.all(
+    machines.map((one) => one.start('join', '--update-peer-urls', `--initial-cluster=${all}`)),
+  );
+  const [first] = machines;
+  await until(() => machines.every(({ address }) => first.admin['SYNOD_ENDPOINTS']!.includes(address)));
+  await first.kill();
+  await first.start('join');
+  assert.match(await first.synod('health --wait'), /3 of 3/);
+}
+
+async function renewalAlone([first, ...others]: Machines): Promise<void> {
+  await first.synod('config set certificate-lifetime=10s');
+  for (const other of others) await other.kill();
+  const lostMs = Date.now();
+  await until(
+    async () =>
+      (await first.certificate(readFileSync(first.admin['SYNOD_CACERT']!))).validToDate.getTime() >
+      lostMs + 13_000,
+    { everyMs: 200 },
+  );
 }
 
 async function idOf({ name }: ManagedMachine, asked: ManagedMachine): Promise<string> {
