@@ -1,5 +1,5 @@
 /** Installs programs into the cache or the system: with apt-get, Go, npm and pip. Ends the process if it cannot. */
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
 import { ROOT } from './paths.ts';
@@ -145,4 +145,10 @@ export function succeeds(
 export function fail(message: string): never {
   process.stderr.write(`${message}\n`);
   process.exit(1);
+}
+
+/** Builds the package, which is what users run. @returns its command `synod` */
+export function buildPackage(): string {
+  execFileSync(process.execPath, [join(ROOT, 'scripts/build.ts')], { stdio: ['ignore', 2, 2] });
+  return join(ROOT, 'dist/synod.js');
 }

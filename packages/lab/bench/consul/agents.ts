@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { until } from '@synod/network/test/until.ts';
+import { buildPackage } from '../../harness/install.ts';
 import { UNSHARE } from '../../harness/namespaces.ts';
 import { cpuSeconds, ownBytes } from '../../harness/server-usage.ts';
 import { ShellMachine, threeJoinedMembers } from '../../harness/shell-machines.ts';
@@ -19,7 +20,7 @@ if (process.pid !== 1)
   );
 const [count, seconds] = [Number(values.agents), Number(values.seconds)];
 
-const { first, members } = await threeJoinedMembers('');
+const { first, members } = await threeJoinedMembers('', buildPackage());
 const token = await first.admin('synod token create --role agent');
 const [own, crowd] = [hostWith(20, 11), hostWith(1, 12)];
 const agent = own.start(`synod agent ${token} --name measured --data-dir agent --config-file web.json`).pid!;

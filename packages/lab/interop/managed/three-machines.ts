@@ -1,12 +1,14 @@
 /** Follows "On three machines" of the README, and tries every client with and without credentials. `readme.test.ts` starts it. */
 import { randomUUID } from 'node:crypto';
 import { copyFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { Section } from '../../drill/manual.ts';
 import { createHub, shell } from '../../harness/namespaces.ts';
+import { CACHE, pythonPackages } from '../../harness/paths.ts';
+import { ShellMachine } from '../../harness/shell-machines.ts';
 import { target } from '../../harness/target.ts';
 import { CLIENTS } from './clients.ts';
-import { Host } from './host.ts';
+import { CONSUL_PROGRAMS } from './suites.ts';
 
 const LOOPBACK_ONLY = { network: 'loopback-only' };
 const WITHOUT_SECRETS = `DATABASE_URL=\${DATABASE_URL/:$PGPASSWORD/}
@@ -15,12 +17,12 @@ const WITHOUT_TLS = `eval "$(export -p | sed 's/https:/http:/g; s/verify-full/di
   unset SYNOD_CACERT ETCDCTL_CACERT CONSUL_CACERT PGSSLROOTCERT AWS_CA_BUNDLE NODE_EXTRA_CA_CERTS`;
 
 createHub();
-const [first, second, third, fourth] = [new Host(1), new Host(2), new Host(3), new Host(4)];
+const [first, second, third, fourth] = [newHost(1), newHost(2), newHost(3), newHost(4)];
 const readme = new Section('../../README', 'On three machines');
 const [init] = readme.block('synod init');
 const protocol = target.name === 'synod-paxos' ? ' --consensus paxos' : '';
-const printed = await first.start(init + protocol, /synod join synod1\S+\n/);
-await Promise.all([second, third].map((host) => host.start(printed, /is ready, with TLS/)));
+const printed = await first.startUntil(init + protocol, /synod join synod1\S+\n/);
+await Promise.all([second, third].map((host) => host.startUntil(printed, /is ready, with TLS/)));
 const [asRoot, ...firstSteps] = readme.block('admin.env') as [string, ...string[]];
 await third.run([asRoot, ...firstSteps].join('\n'));
 
@@ -33,10 +35,10 @@ await second.run(`${asRoot}
     curl -sSf --cacert $SYNOD_CACERT -u root:$SYNOD_PASSWORD -X MKCOL $WEBDAV_URL/$space
   done
   for database in postgres shop; do psql -d $database -c 'create table admin (word text)'; done
-  cp /var/lib/synod/data/admin.env '${fourth.home}'
+  cp /var/lib/synod/data/admin.env '${fourth.directory}'
   # A later file must fit the same role of PostgreSQL.
   rm shop.env; synod user credentials shop
-  mv shop.env '${fourth.home}'`);
+  mv shop.env '${fourth.directory}'`);
 await fourth.run(`. ./shop.env; psql -c 'create table shop (word text)'`);
 copyFileSync(join(import.meta.dirname, 'node-clients.mjs'), 'lib/node-clients.mjs');
 await relayFromLoopback([first, second, third].map(({ address }) => address));
@@ -50,10 +52,21 @@ await tryAll('shop.env', fourth, '. ./shop.env; SPACE=shop');
 // The namespaces end with this process, and so does everything in them.
 process.exit();
 
+/** The working directory of this process is the prefix of the installed package. */
+function newHost(number: number): ShellMachine {
+  const environment = {
+    PATH: [resolve('bin'), dirname(process.execPath), CONSUL_PROGRAMS, process.env['PATH']].join(':'),
+    NODE_PATH: join(CACHE, 'node_modules'),
+    PYTHONPATH: pythonPackages('managed'),
+    AWS_EC2_METADATA_DISABLED: 'true',
+  };
+  return new ShellMachine(`host${number}`, number, { parent: process.cwd(), environment });
+}
+
 /** Every client must work, or fail with this refusal. */
 async function tryAll(
   title: string,
-  host: Host,
+  host: ShellMachine,
   setUp: string,
   refusal?: 'plain' | 'anonymous' | 'forbidden',
 ): Promise<void> {
@@ -80,6 +93,6 @@ async function relayFromLoopback(addresses: readonly string[]): Promise<void> {
   for (const address of addresses) shell(`ip -n ${network} address add ${address}/32 dev lo`);
   const relay = (side: string) =>
     `node '${join(import.meta.dirname, 'relay.ts')}' ${side} ${addresses.join(' ')}`;
-  await fourth.start(relay('outside'), /^listening/);
-  await fourth.start(relay('inside'), /^listening/, LOOPBACK_ONLY);
+  await fourth.startUntil(relay('outside'), /^listening/);
+  await fourth.startUntil(relay('inside'), /^listening/, LOOPBACK_ONLY);
 }

@@ -1,9 +1,9 @@
 /** `npm run bench -- --with-etcd-tools`: measures the built package beside etcd 3.7, with etcd's own load generator. */
-import { execFileSync } from 'node:child_process';
-import { delimiter, join } from 'node:path';
+import { delimiter } from 'node:path';
 import { Cluster } from '../../../harness/cluster.ts';
 import { buildEtcdPrograms } from '../../../harness/etcd-releases.ts';
-import { GO_PROGRAMS, ROOT } from '../../../harness/paths.ts';
+import { buildPackage } from '../../../harness/install.ts';
+import { GO_PROGRAMS } from '../../../harness/paths.ts';
 import { type Target, type TargetName, targetNamed } from '../../../harness/target.ts';
 import { type ComparedFigure, Figures } from './figures.ts';
 import { type ClusterStep, SCENARIOS } from './scenarios.ts';
@@ -55,10 +55,10 @@ export class EtcdComparison {
 function buildTargets(): Target[] {
   buildEtcdPrograms('etcd', 'etcdctl', 'benchmark');
   process.env['PATH'] = `${GO_PROGRAMS}${delimiter}${process.env['PATH']}`;
-  execFileSync(process.execPath, [join(ROOT, 'scripts/build.ts')], { stdio: ['ignore', 2, 2] });
+  const program = buildPackage();
   const fromPackage = (target: Target): Target => ({
     ...target,
-    leadingArguments: target.leadingArguments.with(0, join(ROOT, 'dist/synod.js')),
+    leadingArguments: target.leadingArguments.with(0, program),
   });
   return [fromPackage(targetNamed('synod')), fromPackage(targetNamed('synod-paxos')), targetNamed('etcd')];
 }
