@@ -123,7 +123,7 @@ function ownChange(message: Uint8Array, ownCalls: OwnCalls): AskedChange | undef
     answered(response) {
       const output = () => JSON.parse(decoded(response, OWN_CALL.response.decode)?.output ?? '{}');
       if (wasIdle?.(action, output)) return undefined;
-      return outputFields ? { target: { ...target, ...namesIn(output(), outputFields) } } : {};
+      return outputFields ? { target: Object.assign({}, target, namesIn(output(), outputFields)) } : {};
     },
   };
 }
