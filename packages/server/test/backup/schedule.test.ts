@@ -31,6 +31,7 @@ test('a backup is due after its interval, and sooner after a failure', () => {
     [[failure(7), failure(6), failure(5)], 40_007],
   ] as const)
     assert.deepEqual([isDue(events, PLAN, dueMs - 1), isDue(events, PLAN, dueMs)], [false, true]);
+  assert.ok(isDue([{ ...failure(5), target: '/mistyped' }, event(0)], PLAN, 6));
 });
 
 test('health warns of no backup, an overdue one, and a failed schedule', () => {
