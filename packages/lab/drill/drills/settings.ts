@@ -7,6 +7,7 @@ import { WebClient } from '../../harness/stores/web-client.ts';
 import { Section } from '../manual.ts';
 import type { Drill } from './drill.ts';
 import { ALL_STORES, init } from './managed.ts';
+import { untilHealthy } from './members.ts';
 
 const OF_FILES = [FILES, UPLOAD_EVENTS];
 const RESTART_LINE = 'restarting with the new settings';
@@ -31,6 +32,16 @@ export const SETTINGS: Drill = {
     await site.load.add(OF_FILES);
     await site.work();
     await operator.follow(changes, { on });
+    for (const [setting, cause] of [
+      ['shared_buffers=7TB', /taken back.*shared memory/],
+      ['shared_preload_libraries=absent', /taken back.*"absent"/],
+    ] as const) {
+      assert.match(
+        (await operator.attempt(`synod config set postgres-settings ${setting}`, { on })).stderr,
+        cause,
+      );
+      await untilHealthy(on, operator);
+    }
     clearInterval(looking);
     assert.deepEqual([...outages].sort(), ['m1', 'm2', 'm3'], 'each member must restart alone');
 

@@ -44,6 +44,8 @@ export interface MemberConfig {
   readonly isWitness?: true;
   /** Its cluster was made by `synod init`. */
   readonly isManaged?: true;
+  /** It can go back to former settings. So the start should fail for settings that would only fail later. */
+  readonly isTryingSettings?: boolean;
   /** An absolute path. */
   readonly dataDirectory: string;
   /** An absolute path; undefined: inside the data directory. */

@@ -106,7 +106,8 @@ export class ManagedMember {
     const { home, given, log, tuning } = this.parts;
     const config = managedConfig(home, settings, given);
     const forceNewCluster = config.forceNewCluster && this.member === undefined;
-    this.member = await startMember({ ...config, forceNewCluster, isManaged: true }, log, {
+    const isTryingSettings = settings !== home.record.setup.settings;
+    this.member = await startMember({ ...config, forceNewCluster, isTryingSettings, isManaged: true }, log, {
       ...tuning,
       onHost: (host) => this.attach(host),
       beforeServing: () => secureCluster(this.host, home.record.setup),

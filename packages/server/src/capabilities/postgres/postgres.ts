@@ -1,6 +1,7 @@
 /** Replicated PostgreSQL as a member serves it (docs/use/postgres.md, docs/internals/spec/postgres.md). */
 
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
@@ -92,9 +93,12 @@ export class Postgres implements RunningCapability {
     this.settings = { ...settings, parameters: { ...walSizesFor(floorBytes), ...settings.parameters } };
     await directory.endOrphan();
     directory.configure(settings.parameters);
-    await directory.run('postgres', ['-C', 'port', '-D', directory.inside]).catch(({ message }: Error) => {
-      throw new Error(`PostgreSQL does not accept --postgres-settings: ${message}`);
-    });
+    // The further trials load the libraries, and take the shared memory. They need a database.
+    const isThorough = host.config.isTryingSettings && existsSync(join(directory.data, 'global/pg_control'));
+    for (const trial of ['-Cport', ...(isThorough ? ['-Cshared_memory_size', '--check'] : [])])
+      await directory.run('postgres', [trial, '-D', directory.inside]).catch(({ message }: Error) => {
+        throw new Error(`PostgreSQL does not accept --postgres-settings: ${message}`);
+      });
     const user =
       programs.account === undefined
         ? ''
