@@ -64,7 +64,11 @@ function unitText(directory: string, { command, flags, workingDirectory, uid, gi
     command,
     `--data-dir=${directory}`,
     ...flags,
-  ];
+  ]
+    .map((word) => unitWord(word).replaceAll('$', '$$$$'))
+    .join(' ');
+  // A signal has no answer, so a wrong file is found before it.
+  const reload = `ExecReload=${program} --validate\nExecReload=/bin/kill -HUP $MAINPID\n`;
   return `${MARK}
 
 [Unit]
@@ -77,14 +81,15 @@ StartLimitIntervalSec=0
 [Service]
 Type=notify
 NotifyAccess=all
+SyslogIdentifier=%N
 TimeoutStartSec=infinity
 User=${uid}
 Group=${gid}
 WorkingDirectory=-${workingDirectory.replaceAll('%', '%%').replaceAll('\n', ' ')}
 # For variables such as the credentials of a target for backups.
 EnvironmentFile=-/etc/synod/environment
-ExecStart=${program.map((word) => unitWord(word).replaceAll('$', '$$$$')).join(' ')}
-${command === 'agent' ? 'ExecReload=/bin/kill -HUP $MAINPID\n' : ''}Restart=on-failure
+ExecStart=${program}
+${command === 'agent' ? reload : ''}Restart=on-failure
 RestartSec=5
 RestartPreventExitStatus=2
 TimeoutStopSec=30

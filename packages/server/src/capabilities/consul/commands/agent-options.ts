@@ -40,6 +40,7 @@ export function addAgent(program: Command): void {
       paths,
     )
     .option('--config-file <file>', 'read them from this file; may be repeated', paths)
+    .option('--validate', 'only check the flags and these files')
     .option('--enable-local-script-checks', 'let checks in these files run programs')
     .option(
       '--consul-check-targets <list>',

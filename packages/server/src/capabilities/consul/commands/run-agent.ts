@@ -29,6 +29,7 @@ export interface AgentCommandOptions
   readonly dataDir: string;
   readonly configDir?: readonly string[];
   readonly configFile?: readonly string[];
+  readonly validate?: true;
   readonly enableLocalScriptChecks?: true;
   readonly consulCheckTargets: string;
   readonly listen: string;
@@ -51,12 +52,13 @@ export async function runAgent(token: string | undefined, options: AgentCommandO
         .catch(({ message }: Error) => log.error(`could not reload: ${message}`)),
   );
   try {
-    refuseRootInOthers(options.dataDir);
     const paths = [...(options.configDir ?? []), ...(options.configFile ?? [])];
     const readFiles = () => readAgentFiles(paths, options.enableLocalScriptChecks === true);
     // Wrong flags and files are found before the cluster hears of this agent.
     const settings = { ...settingsOf(options), readFiles, log };
     const files = readFiles();
+    if (options.validate) return EXIT_OK;
+    refuseRootInOthers(options.dataDir);
     const identity = await identify({
       ...settings,
       token: token ?? tokenBesideArguments(options),
