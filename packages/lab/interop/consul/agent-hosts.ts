@@ -54,7 +54,9 @@ await a.run('consul maint -enable');
 await b.shows('cat web.txt', /^b:8080$/);
 await a.run('consul maint -disable; consul services register -name mail -port 25');
 for (const host of [a, b]) host.write('web.hcl', `${WEB}\nservice { name = "more" }`);
-await a.run('consul reload');
+await a.run(`${AGENT} --validate; consul reload`);
+b.write('wrong.hcl', 'service { nme = "web" }');
+await assert.rejects(b.run(`${AGENT} --config-file wrong.hcl --validate`), /wrong.hcl:1/);
 agentOfB.kill('SIGHUP');
 await b.shows(dig('more.service.consul'), /^10.77.0.11 10.77.0.12$/);
 
@@ -161,6 +163,7 @@ await first.admin('synod backup create ./backups');
 await b.run('consul services register -name late');
 for (const { child } of members) child.kill();
 await Promise.all(members.map(({ child }) => once(child, 'exit')));
+assert.match(await b.run('consul maint -enable -service late -reason paint; consul maint'), /paint/);
 await first.run('mv data lost');
 first.start(`${members[0]!.command} --restore ./backups --cluster-key lost/cluster.key`);
 await first.shows('. data/admin.env; consul catalog services', /late/);

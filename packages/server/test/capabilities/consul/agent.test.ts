@@ -261,6 +261,9 @@ test('changes that an agent takes while the cluster is away reach the catalogue 
   await register('new');
   await ask(api, 'PUT /v1/agent/service/deregister/old');
   await ask(api, 'PUT /v1/agent/maintenance?enable=true');
+  assert.match((await api.send('/v1/agent/self')).text, /"NodeName":"j"/);
+  assert.deepEqual(Object.keys(await ask(api, '/v1/agent/services')), ['reaped', 'new']);
+  assert.deepEqual(Object.keys(await ask(api, '/v1/agent/checks?filter=ServiceName==new')), ['service:new']);
   const body = JSON.stringify({ Name: 'orphan', ServiceID: 'old', TTL: '1h' });
   for (const path of ['service/deregister/old', 'service/maintenance/old?enable=true', 'check/register'])
     assert.equal((await api.send(`PUT /v1/agent/${path}`, { body })).status, 404, path);

@@ -147,13 +147,19 @@ export class HostAgent {
 
   private async listen(serving: Promise<void>): Promise<void> {
     const { link, keeper, names } = this;
-    const { listenHost: host, hosts, dns, log } = this.settings;
+    const { listenHost: host, address, hosts, dns, log } = this.settings;
     const onTrouble = ({ message }: Error): void => log.warn(`could not accept a connection: ${message}`);
     const api = new LocalApi({
       link,
       keeper,
       hosts,
       serving,
+      knowledge: () => ({
+        ...keeper.records,
+        node: this.credential.name,
+        address,
+        datacenter: names.position?.datacenter ?? '',
+      }),
       reload: () => this.reload(),
       leave: (answered) => this.leave(answered),
     });

@@ -63,6 +63,11 @@ export class HostChecks {
       .map(({ serviceId }) => serviceId);
   }
 
+  withLastResult(check: CatalogueCheck): CatalogueCheck {
+    const { status, output } = this.running.get(check.id)?.last ?? this.known.get(check.id) ?? check;
+    return { ...check, status, output };
+  }
+
   forgetService(id: string): void {
     this.known = new Map([...this.known].filter(([, { serviceId }]) => plain(serviceId) !== plain(id)));
   }

@@ -9,12 +9,14 @@ import { hostnameOf } from '@synod/network/http1/web-access.ts';
 import { parseDuration } from '../../../go-values/durations.ts';
 import { type ArrivingBodies, receiveWholeBody } from '../../../host/http/whole-body.ts';
 import { badRequest, ConsulError, permissionDenied } from '../calls/consul-error.ts';
-import { bodyAsJson } from '../calls/json.ts';
+import { bodyAsJson, toJson } from '../calls/json.ts';
 import { enableOf } from '../catalogue/maintenance.ts';
 import { replacesChecks } from '../catalogue/service-definition.ts';
 import { HOST_API } from '../hosts/host-messages.ts';
-import { type ClusterLink, contentOf } from './cluster-link.ts';
+import { type ClusterLink, contentOf, isOutage } from './cluster-link.ts';
+import type { RequestToMember } from './member-connections.ts';
 import type { NodeKeeper, RegistrationChange } from './node-keeper.ts';
+import { type AgentKnowledge, ownAnswer } from './own-answers.ts';
 import {
   checkRegistration,
   type HostRegistration,
@@ -30,6 +32,7 @@ export interface LocalApiParts {
   readonly hosts: readonly string[];
   /** Resolves when the agent has tried the cluster once. */
   readonly serving: Promise<void>;
+  readonly knowledge: () => AgentKnowledge;
   readonly reload: () => Promise<void>;
   /** The agent ends once `answered` resolves. */
   readonly leave: (answered: Promise<unknown>) => Promise<void>;
@@ -60,7 +63,7 @@ export class LocalApi {
   };
 
   private async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { link, keeper, hosts, serving, reload, leave } = this.parts;
+    const { link, keeper, hosts, serving, knowledge, reload, leave } = this.parts;
     const { method = 'GET', url = '/' } = request;
     refuseWebPages(request.headers, hosts);
     if (!url.startsWith('/') || url.startsWith(HOST_API))
@@ -74,29 +77,35 @@ export class LocalApi {
     request.socket.setTimeout(0);
     await serving;
     const [path = ''] = url.split('?');
+    const query = new URLSearchParams(url.slice(path.length));
     const headers = { ...endToEnd(request.headers), 'content-length': body.length };
     const permit = async () => contentOf(await link.send(() => ({ method, path: url, headers, body })));
-    const change =
-      method === 'PUT' ? changeOf(path, new URLSearchParams(url.slice(path.length)), body) : undefined;
+    const change = method === 'PUT' ? changeOf(path, query, body) : undefined;
     if (change !== undefined) await keeper.change(change, permit);
     else if (path === '/v1/agent/reload' && method === 'PUT') await permit().then(reload);
     else if (path === '/v1/agent/leave' && method === 'PUT') {
       const answered = new Promise((resolve) => response.on('close', resolve));
       await permit().then(() => leave(answered));
-    } else {
-      const gone = new AbortController();
-      response.on('close', () => response.writableEnded || gone.abort());
-      const startedMs = performance.now();
-      const answer = await link.send(() => ({
-        method,
-        path: method === 'GET' ? this.targetOfRead(url, performance.now() - startedMs) : url,
-        headers,
-        body,
-        signal: gone.signal,
-      }));
-      return pipeline(answer, response.writeHead(answer.statusCode!, endToEnd(answer.headers)));
-    }
+    } else
+      return this.passOn({ method, path: url, headers, body }, response).catch((error: ConsulError) => {
+        const own = method === 'GET' && isOutage(error) ? ownAnswer(path, query, knowledge()) : undefined;
+        if (own === undefined) throw error;
+        response.writeHead(200, { 'content-type': 'application/json' }).end(toJson(own, query.has('pretty')));
+      });
     response.writeHead(200, { 'content-length': 0 }).end();
+  }
+
+  private async passOn(request: RequestToMember, response: ServerResponse): Promise<void> {
+    const { method, path } = request;
+    const gone = new AbortController();
+    response.on('close', () => response.writableEnded || gone.abort());
+    const startedMs = performance.now();
+    const answer = await this.parts.link.send(() => ({
+      ...request,
+      path: method === 'GET' ? this.targetOfRead(path, performance.now() - startedMs) : path,
+      signal: gone.signal,
+    }));
+    await pipeline(answer, response.writeHead(answer.statusCode!, endToEnd(answer.headers)));
   }
 
   private targetOfRead(url: string, waitedMs: number): string {

@@ -13,7 +13,7 @@ import type { AgentDirectory } from './agent-directory.ts';
 import { type ClusterLink, isOutage } from './cluster-link.ts';
 import { HostChecks } from './host-checks.ts';
 import { repairsOf } from './node-repairs.ts';
-import { checkFacts, type HostRegistration, keyOf } from './registrations.ts';
+import { checkFacts, type HostRegistration, keyOf, serviceFacts } from './registrations.ts';
 
 /** Results within this time share an entry in the log. */
 const GATHER_MS = 100;
@@ -51,6 +51,17 @@ export class NodeKeeper {
     this.parts = parts;
     this.checks = new HostChecks(parts.rules, () => this.syncSoon());
     this.all = parts.directory.read('registrations')?.all ?? [];
+  }
+
+  /** What the catalogue should have. */
+  get records(): HostRecords {
+    const { node } = this.parts;
+    return {
+      services: this.all.filter(({ kind }) => kind === 'service').map((one) => serviceFacts(one, node)),
+      checks: this.all
+        .filter(({ kind }) => kind !== 'service')
+        .map((one) => this.checks.withLastResult(checkFacts(one, node))),
+    };
   }
 
   /** Replaces what earlier files gave. @throws ConfigFailure */

@@ -67,7 +67,7 @@ export function seesOwner(catalogue: Catalogue, permits: Permits, check: Catalog
 }
 
 /** The filter of a request, which lets everything through if there is none. @throws ConsulError */
-export function filterOf({ query }: ConsulCall, shape: Shape): RecordFilter {
+export function filterOf({ query }: Pick<ConsulCall, 'query'>, shape: Shape): RecordFilter {
   const source = query.get('filter') ?? '';
   if (source === '') return () => true;
   try {
