@@ -1,14 +1,16 @@
-/** The text of a token: `synod1.ROLE.ID.REST`. REST is base64url of the secret, the pin, the addresses, and a checksum of all. */
+/** The text of a token: `synod1.ROLE.ID.REST`. REST is base64url of the secret, the pin, the cluster's id, the addresses, and a checksum of all. */
 import { hash, X509Certificate } from 'node:crypto';
 import { TOKEN_ROLES, type TokenRole } from '@synod/coordination/setup/setup-module.ts';
 
 export interface JoinToken {
   readonly role: TokenRole;
-  /** This and the next two are hexadecimal. */
+  /** This and the next three are hexadecimal. */
   readonly id: string;
   readonly secret: string;
   /** SHA-256 of the certificate of the clients' authority. */
   readonly pin: string;
+  /** A restored cluster has the former authority, and a new id. */
+  readonly clusterId: string;
   /** The members' https:// addresses for clients. */
   readonly endpoints: readonly string[];
 }
@@ -25,13 +27,14 @@ export const TOKEN_SECRET_BYTES = 16;
 const FORMAT = 'synod1';
 const SCHEME = 'https://';
 const PIN_END = TOKEN_SECRET_BYTES + 32;
+const CLUSTER_ID_END = PIN_END + 8;
 const CHECKSUM_BYTES = 4;
 const COMMANDS: Readonly<Record<TokenRole, string>> = { voter: 'synod join', agent: 'synod agent' };
 
-export function joinTokenText({ role, id, secret, pin, endpoints }: JoinToken): string {
+export function joinTokenText({ role, id, secret, pin, clusterId, endpoints }: JoinToken): string {
   const head = `${FORMAT}.${role}.${id}.`;
   const addresses = endpoints.map((url) => url.replace(SCHEME, '')).join();
-  const body = Buffer.concat([Buffer.from(secret + pin, 'hex'), Buffer.from(addresses)]);
+  const body = Buffer.concat([Buffer.from(secret + pin + clusterId, 'hex'), Buffer.from(addresses)]);
   const checksum = hash('sha256', head + body.toString('hex'), 'buffer').subarray(0, CHECKSUM_BYTES);
   return head + Buffer.concat([body, checksum]).toString('base64url');
 }
@@ -52,7 +55,8 @@ export function parseJoinToken(given: string, wanted: TokenRole): JoinToken {
     id,
     secret: bytes.toString('hex', 0, TOKEN_SECRET_BYTES),
     pin: bytes.toString('hex', TOKEN_SECRET_BYTES, PIN_END),
-    endpoints: String(bytes.subarray(PIN_END, -CHECKSUM_BYTES))
+    clusterId: bytes.toString('hex', PIN_END, CLUSTER_ID_END),
+    endpoints: String(bytes.subarray(CLUSTER_ID_END, -CHECKSUM_BYTES))
       .split(',')
       .map((address) => SCHEME + address),
   };

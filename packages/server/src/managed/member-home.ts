@@ -19,7 +19,7 @@ export interface HomeRecord extends MemberPlace {
   /** The flags that found or join the cluster. */
   readonly firstStart: Readonly<Record<string, string>>;
   /** Of the token with which it joined. */
-  readonly pin?: string;
+  readonly clusterId?: string;
   /** The founder has never served, so another `synod init` may still correct the settings. */
   readonly isFounding?: boolean;
   /** The `--restore` of its first start. */

@@ -46,7 +46,11 @@ export async function createToken(
   if (!(await changeSetup(host, { module: 'setup', kind: 'addToken', token }, caller)))
     refuse('the new id is in use: try again');
   const endpoints = clientUrlsOf(await membersOf(service), service.memberId);
-  return { id, expiresMs, token: joinTokenText({ role, id, secret, pin, endpoints }) };
+  return {
+    id,
+    expiresMs,
+    token: joinTokenText({ role, id, secret, pin, clusterId: service.clusterId, endpoints }),
+  };
 }
 
 export async function listTokens({ service }: Host): Promise<ListedToken[]> {

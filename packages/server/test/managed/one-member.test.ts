@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { chownSync, copyFileSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chownSync, copyFileSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -39,7 +39,7 @@ test('a managed cluster of one', async (t) => {
     rotation(machine),
   );
   await t.test('the unit and synod start run the same member', () => laterStarts(t, machine));
-  await t.test('a restore keeps settings and credentials', () => restore(machine));
+  await t.test('a restore keeps settings and credentials', () => restore(t, machine));
 });
 
 test('a restore turns a cluster of synod start into a managed one', async (t) => {
@@ -213,7 +213,7 @@ async function laterStarts(t: TestContext, machine: ManagedMachine): Promise<voi
   }
 }
 
-async function restore(machine: ManagedMachine): Promise<void> {
+async function restore(t: TestContext, machine: ManagedMachine): Promise<void> {
   const [target, key] = [join(machine.root, 'backups'), join(machine.root, 'saved.key')];
   const file = await fileOfShop(machine, 'restored');
   copyFileSync(join(machine.directory, 'cluster.key'), key);
@@ -221,8 +221,16 @@ async function restore(machine: ManagedMachine): Promise<void> {
   await until(async () => !/no backup/.test(await machine.synod('health --wait')), { everyMs: 200 });
   for (const flags of [[`--cluster-key=${key}`], []]) {
     await machine.kill();
-    rmSync(machine.directory, { recursive: true });
+    const former = `${machine.directory}-${flags.length}`;
+    renameSync(machine.directory, former);
     await machine.start('init', `--restore=${target}`, ...flags);
+    const rejoined = new SynodProcess(t, [
+      'join',
+      await machine.synod('token create'),
+      `--data-dir=${former}`,
+    ]);
+    await rejoined.ended;
+    assert.match(rejoined.said, /one restored from a backup/);
     assert.match(machine.process.said, /Schedule backups/);
     assert.equal(/need new credentials/.test(machine.process.said), flags.length === 0);
     assert.equal(

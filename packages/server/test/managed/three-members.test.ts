@@ -125,8 +125,9 @@ async function moveAll(machines: Machines): Promise<void> {
   );
   const [first] = machines;
   await until(() => machines.every(({ address }) => first.admin['SYNOD_ENDPOINTS']!.includes(address)));
+  const token = await first.synod('token create');
   await first.kill();
-  await first.start('join');
+  await first.start('join', token);
   assert.match(await first.synod('health --wait'), /3 of 3/);
 }
 

@@ -15,6 +15,7 @@ const SAMPLE = {
   id: '0a1b2c3d',
   secret: 'ab'.repeat(16),
   pin: 'cd'.repeat(32),
+  clusterId: '0f'.repeat(8),
   endpoints: ['https://10.0.0.1:2379', 'https://[fd00::2]:2379'],
 } as const;
 

@@ -77,7 +77,7 @@ export async function joinCluster(line: ManagedLine): Promise<MemberHome> {
   const place = placeOf(line, { address: await addressTowards(token.endpoints) });
   if (isLoopbackHost(place.address) && !token.endpoints.some((url) => isLoopbackHost(hostOf(url))))
     refuse(`the other members cannot reach ${place.address}. Give this machine’s address with --address.`);
-  const record = { ...place, consensus, setup, pin: token.pin, firstStart: {} };
+  const record = { ...place, consensus, setup, clusterId: token.clusterId, firstStart: {} };
   const { advertisePeerUrls } = await checkMachine(
     new MemberHome(directory, [newPassphrase()], record),
     line,

@@ -5,7 +5,7 @@ import { BackupProblem } from '../../backup/backup-problem.ts';
 import { ConfigFailure, refuse } from '../../flags/config-problem.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
-import { JoinRefusal, parseJoinToken, pinOf } from '../../joining/join-token.ts';
+import { JoinRefusal, parseJoinToken } from '../../joining/join-token.ts';
 import { CERTIFICATE_SETTINGS } from '../../managed/cluster-settings.ts';
 import { shellWord } from '../../managed/credentials.ts';
 import { SLOW_JOIN_MS, TOKEN_TTL_MS } from '../../managed/limits.ts';
@@ -20,6 +20,7 @@ import {
 } from '../../managed/managed-config.ts';
 import { MemberHome } from '../../managed/member-home.ts';
 import { createToken } from '../../managed/token-calls.ts';
+import { readIdentityFile } from '../../member/identity-file.ts';
 import { StartFailure } from '../../member/start-failure.ts';
 import { processSources, runMember } from '../member/run-member.ts';
 import { EXIT_FAILED, EXIT_USAGE } from '../process/exit-codes.ts';
@@ -105,10 +106,10 @@ function checkLaterStart(
     refuse(
       `${has}. For another member, give another --data-dir. To move this one, see "Change an address" in docs/operate/cluster.md.`,
     );
-  const pins = [record.pin, ...record.setup.clients.trusted.map(pinOf)];
-  if (line.token !== undefined && !pins.includes(parseJoinToken(line.token, 'voter').pin))
+  const clusterId = record.clusterId ?? readIdentityFile(directory)?.clusterId;
+  if (line.token !== undefined && parseJoinToken(line.token, 'voter').clusterId !== clusterId)
     throw new JoinRefusal(
-      `${has}, and the token is for another cluster. To join that one, move this directory away.`,
+      `${has}, and the token is for another cluster, or for one restored from a backup. To join that one, move this directory away.`,
     );
   if ('restore' in line.options) {
     if (line.options['restore'] !== record.restoredFrom)
