@@ -28,10 +28,10 @@ test('a backup is due after its interval, and sooner after a failure', () => {
     [[event(0)], HOUR_MS],
     [[event(9, { isScheduled: false }), event(8, { target: '/other' }), event(0)], HOUR_MS],
     [[failure(5), event(0)], 10_005],
+    [[{ ...failure(5), target: '/mistyped' }, event(0)], 6],
     [[failure(7), failure(6), failure(5)], 40_007],
   ] as const)
     assert.deepEqual([isDue(events, PLAN, dueMs - 1), isDue(events, PLAN, dueMs)], [false, true]);
-  assert.ok(isDue([{ ...failure(5), target: '/mistyped' }, event(0)], PLAN, 6));
 });
 
 test('health warns of no backup, an overdue one, and a failed schedule', () => {

@@ -115,9 +115,10 @@ export function isDue(
 ): boolean {
   const scheduled = events.filter((event) => event.isScheduled && event.target === target);
   const [last] = scheduled;
-  const newest = events.find(({ isScheduled }) => isScheduled);
+  if (last === undefined) return true;
+  const newest = events.find(({ isScheduled }) => isScheduled)!;
   // Health warns of a failure at a former target until a backup succeeds.
-  if (last === undefined || (newest !== last && newest?.problem !== undefined)) return true;
+  if (newest !== last && newest.problem !== undefined && nowMs > newest.atMs) return true;
   const success = scheduled.findIndex(({ problem }) => problem === undefined);
   const failures = success < 0 ? scheduled.length : success;
   const pauseMs = Math.min(FAILURE_PAUSE_FIRST_MS * 2 ** (failures - 1), FAILURE_PAUSE_LAST_MS, intervalMs);
