@@ -104,7 +104,6 @@ const OPTIONS: BuildOptions = {
   target: 'node22',
   sourcemap: true,
   sourcesContent: false,
-  keepNames: true,
   logLevel: 'warning',
 };
 
