@@ -17,15 +17,29 @@ export function endedChildrenCpuSeconds(): number {
   return userAndSystemSeconds([process.pid], CUTIME_BEHIND_NAME);
 }
 
-function userAndSystemSeconds(processIds: readonly number[], userField: number): number {
+export function mainThreadSeconds(processId: number): number {
+  return userAndSystemSeconds([`${processId}/task/${processId}`], UTIME_BEHIND_NAME);
+}
+
+/** Of all processes. */
+export function machineCpuSeconds(): number {
+  const [, user, nice, system, , , irq, softIrq] = readFileSync('/proc/stat', 'utf8').split(/\s+/);
+  return secondsOf([user, nice, system, irq, softIrq].reduce((sum, ticks) => sum + Number(ticks), 0));
+}
+
+function secondsOf(ticks: number): number {
   ticksPerSecond ??= Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }));
+  return ticks / ticksPerSecond;
+}
+
+function userAndSystemSeconds(processIds: readonly (number | string)[], userField: number): number {
   let ticks = 0;
   for (const processId of processIds) {
     const stat = readFileSync(`/proc/${processId}/stat`, 'utf8');
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     ticks += Number(fields[userField]) + Number(fields[userField + 1]);
   }
-  return ticks / ticksPerSecond;
+  return secondsOf(ticks);
 }
 
 /** Excludes pages of files, which the system reclaims when it needs memory. */

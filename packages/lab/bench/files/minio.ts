@@ -8,12 +8,16 @@ import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { until } from '@synod/network/test/until.ts';
 import { DoorClient } from '../../../server/test/capabilities/files/door-client.ts';
-import type { MeasuredServer } from './transfers.ts';
 
-export async function withMinio(
-  program: string,
-  measure: (server: MeasuredServer) => Promise<void>,
-): Promise<void> {
+export interface ObjectServer {
+  readonly client: DoorClient;
+  readonly processIds: readonly number[];
+  /** Only Synod has keys too. */
+  readonly keysEndpoint?: string;
+  destroy(): Promise<void>;
+}
+
+export async function startMinio(): Promise<ObjectServer> {
   const directory = mkdtempSync(join(tmpdir(), 'synod-minio-'));
   const key = { id: 'benchmark', secret: randomUUID() };
   const client = new DoorClient((await freePorts(1))[0]!).signingWith(key);
@@ -26,16 +30,17 @@ export async function withMinio(
     MINIO_BROWSER: 'off',
     MINIO_CALLHOME_ENABLE: 'off',
   };
-  const server = spawn(program, ['server', '--quiet', '--address', client.host, join(directory, 'data')], {
+  const server = spawn('minio', ['server', '--quiet', '--address', client.host, join(directory, 'data')], {
     env,
     stdio: ['ignore', 'ignore', 'inherit'],
   });
-  try {
-    await once(server, 'spawn');
-    await until('MinIO serves', () => client.ok('GET /').then(Boolean, () => false));
-    await measure({ client, processIds: [server.pid!] });
-  } finally {
-    if (server.pid !== undefined && server.kill('SIGKILL')) await once(server, 'exit');
-    rmSync(directory, { recursive: true, force: true });
-  }
+  await until('MinIO serves', () => client.ok('GET /').then(Boolean, () => false));
+  return {
+    client,
+    processIds: [server.pid!],
+    async destroy() {
+      if (server.kill('SIGKILL')) await once(server, 'exit');
+      rmSync(directory, { recursive: true, force: true });
+    },
+  };
 }

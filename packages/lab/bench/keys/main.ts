@@ -4,9 +4,9 @@
  */
 import { writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
+import { barPicture, markdownTables } from '../comparison/figures.ts';
 import { NetworksComparison, networksTable } from '../networks/compare.ts';
-import { EtcdComparison } from './etcd-tools/compare.ts';
-import { barPicture, markdownTable } from './etcd-tools/figures.ts';
+import { prepareComparison, SCENARIOS } from './all-scenarios.ts';
 import { MeasuredCluster } from './measured-cluster.ts';
 import { type BenchOptions, readBenchOptions } from './options.ts';
 import { ProgressLine } from './progress-line.ts';
@@ -19,7 +19,7 @@ const INTERRUPTED_EXIT_CODE = 130;
 
 const options = readBenchOptions(process.argv.slice(2));
 const clusters: MeasuredCluster[] = [];
-const comparison = new EtcdComparison();
+const comparison = options.comparison && prepareComparison(options.comparison, options.rounds);
 const networks = new NetworksComparison();
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
@@ -32,21 +32,34 @@ try {
   if (options.networks !== undefined) {
     const lines = await networks.run(options.networks);
     print(lines, `${machine()}\n\n${networksTable(lines)}`);
-  } else if (options.etcdTools === undefined) {
+  } else if (comparison === undefined) {
     const lines = summarise(await run(options));
     print(lines, `${machine()}, values of ${options.valueBytes} bytes\n\n${formatTable(lines)}`);
   } else {
-    const { scenarios, picture } = options.etcdTools;
-    const figures = await comparison.run({ ...options, scenarios });
-    print(figures, `${machine()}\n\n${markdownTable(figures)}`);
+    const { scenarios, picture } = options.comparison!;
+    // All servers keep their data in the temporary directory.
+    process.env['TMPDIR'] = options.directory;
+    for (const name of scenarios) {
+      process.stderr.write(`Measuring: ${name} …\n`);
+      // The other scenarios still have their figures.
+      await SCENARIOS[name]!(comparison).catch(reportFailure);
+      await comparison.end();
+    }
+    const figures = comparison.figures.medians();
+    const lines = figures.map((figure) => ({ ...figure, [figure.peerName]: figure.peer }));
+    print(lines, `${machine()}\n\n${markdownTables(figures)}`);
     writeFileSync(picture, barPicture(figures));
     process.stderr.write(`\nThe picture is in ${picture}.\n`);
   }
 } catch (error) {
-  process.stderr.write(`\n${error instanceof Error ? error.message : String(error)}\n`);
-  process.exitCode = 1;
+  reportFailure(error);
 } finally {
   await endAll();
+}
+
+function reportFailure(error: unknown): void {
+  process.stderr.write(`\n${error instanceof Error ? error.message : String(error)}\n`);
+  process.exitCode = 1;
 }
 
 function print(lines: readonly object[], text: string): void {
@@ -92,7 +105,7 @@ async function run(options: BenchOptions): Promise<Round[]> {
 }
 
 async function endAll(): Promise<void> {
-  await Promise.all([comparison, networks, ...clusters.splice(0)].map((running) => running.end()));
+  await Promise.all([comparison, networks, ...clusters.splice(0)].map((running) => running?.end()));
 }
 
 function machine(): string {

@@ -1,12 +1,12 @@
 /** Parses the command line of the bench. Errors say what would be valid. */
-import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { isOnPath } from '../../harness/install.ts';
 import type { TargetName } from '../../harness/target.ts';
 import { type NetworksPlan, SYSTEMS } from '../networks/compare.ts';
 import { ROWS } from '../networks/rows.ts';
-import { SCENARIOS } from './etcd-tools/scenarios.ts';
+import { type ComparisonPlan, SCENARIOS } from './all-scenarios.ts';
+import { ETCD_SCENARIOS } from './etcd-tools/scenarios.ts';
 import { OPERATIONS, type Operation } from './load-job.ts';
 
 export interface BenchOptions {
@@ -19,8 +19,8 @@ export interface BenchOptions {
   readonly valueBytes: number;
   readonly directory: string;
   readonly json: boolean;
-  /** Set for the comparison by etcd's load generator. */
-  readonly etcdTools?: { readonly scenarios: readonly string[]; readonly picture: string };
+  /** Set for the comparison with other programs. */
+  readonly comparison?: ComparisonPlan;
   /** Set for the comparison on bad networks. */
   readonly networks?: NetworksPlan;
 }
@@ -37,11 +37,15 @@ interface RawOptions {
   readonly congestionControl?: string;
   readonly rounds?: number;
   readonly withEtcdTools?: true | readonly string[];
+  readonly all?: true | readonly string[];
+  readonly against?: string;
   readonly picture: string;
   readonly valueBytes: number;
   readonly directory: string;
   readonly json?: boolean;
 }
+
+const OF_OWN_GENERATOR = ['target', 'ops', 'clients', 'seconds', 'warmUp', 'valueBytes'];
 
 function benchCommand(): Command {
   return new Command('npm run bench --')
@@ -68,22 +72,21 @@ function benchCommand(): Command {
     )
     .option('--seconds <n>', 'of each measurement (default: 5, on networks 30)', positive)
     .option('--warm-up <n>', 'seconds before each measurement (default: 1, on networks 20)', positive)
-    .option(
-      '--rounds <n>',
-      'rounds of each measurement on each target (default: 2, with etcd’s tools 3)',
-      count,
-    )
+    .option('--rounds <n>', 'rounds of each measurement on each target (default: 2, with --all 3)', count)
     .option('--value-bytes <n>', 'size of a value', count, 256)
     .option('--directory <path>', 'directory for the data', tmpdir())
     .addOption(
-      new Option(
-        '--with-etcd-tools [scenarios...]',
-        'build etcd 3.7 and its load generator with Go, and measure with those',
-      )
+      new Option('--all [scenarios...]', 'measure beside etcd, ZooKeeper, ElasticMQ, PostgreSQL and MinIO')
         .choices(Object.keys(SCENARIOS))
-        .conflicts(['target', 'ops', 'clients', 'seconds', 'warmUp', 'valueBytes']),
+        .conflicts([...OF_OWN_GENERATOR, 'withEtcdTools', 'networks']),
     )
-    .option('--picture <path>', 'where --with-etcd-tools writes its picture', 'benchmarks.svg')
+    .addOption(
+      new Option('--with-etcd-tools [scenarios...]', 'the scenarios of --all that compare with etcd')
+        .choices(Object.keys(ETCD_SCENARIOS))
+        .conflicts(OF_OWN_GENERATOR),
+    )
+    .option('--against <path>', 'the dist/synod.js of another build, which replaces the peers of --all')
+    .option('--picture <path>', 'where --all writes its picture', 'benchmarks.svg')
     .addOption(
       new Option('--networks [rows...]', 'measure availability on bad networks and disks, beside etcd 3.7')
         .choices(Object.keys(ROWS))
@@ -106,7 +109,8 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
     command.error(
       'etcd is not on the path (Debian: apt-get install etcd-server); --target synod measures without it',
     );
-  const scenarios = raw.withEtcdTools === true ? Object.keys(SCENARIOS) : raw.withEtcdTools;
+  const named = raw.all ?? raw.withEtcdTools;
+  const scenarios = named === true ? Object.keys(raw.all ? SCENARIOS : ETCD_SCENARIOS) : named;
   const rows = raw.networks === true ? Object.keys(ROWS) : raw.networks;
   const seconds = raw.seconds ?? (rows ? 30 : 5);
   const warmUpSeconds = raw.warmUp ?? (rows ? 20 : 1);
@@ -125,7 +129,11 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
     }),
     ...(scenarios === undefined
       ? { targets: rows ? [] : targets(raw.target), rounds: raw.rounds ?? 2 }
-      : { targets: [], rounds: raw.rounds ?? 3, etcdTools: { scenarios, picture: raw.picture } }),
+      : {
+          targets: [],
+          rounds: raw.rounds ?? 3,
+          comparison: { scenarios, picture: raw.picture, against: raw.against },
+        }),
     operations: raw.ops,
     clientCounts: raw.clients,
     seconds,
@@ -167,15 +175,4 @@ function positive(text: string): number {
   const value = Number(text);
   if (!(value > 0)) throw new InvalidArgumentError('It must be a number above 0.');
   return value;
-}
-
-function isOnPath(name: string): boolean {
-  return (process.env['PATH'] ?? '').split(delimiter).some((directory) => {
-    try {
-      accessSync(join(directory, name), constants.X_OK);
-      return true;
-    } catch {
-      return false;
-    }
-  });
 }

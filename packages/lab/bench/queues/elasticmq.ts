@@ -1,11 +1,34 @@
-/** ElasticMQ with its defaults: one process, and everything in memory. Maven downloads it. */
+/** Queues beside ElasticMQ with its defaults: one process, and everything in memory. Maven downloads it. */
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { until } from '@synod/network/test/until.ts';
 import { QueueClient } from '../../../server/test/capabilities/queues/queue-client.ts';
 import { JavaProgram } from '../../harness/java-programs.ts';
-import type { MeasuredServer } from './load.ts';
+import { QueueCluster } from '../../interop/queues/cluster.ts';
+import type { Comparison } from '../comparison/compare.ts';
+import { recordRate } from '../comparison/rate.ts';
+import { type MeasuredServer, QueueLoad } from './load.ts';
 
-export async function startElasticMq(): Promise<MeasuredServer & AsyncDisposable> {
+const MESSAGES = 5_000;
+/** Java's compiler needs this many. */
+const WARM_UP_MESSAGES = 30_000;
+
+export async function queues(comparison: Comparison): Promise<void> {
+  const loaded = async (server: MeasuredServer & AsyncDisposable) => ({
+    load: await QueueLoad.open(server),
+    destroy: async () => await server[Symbol.asyncDispose](),
+  });
+  const servers = await comparison.start({
+    peerName: 'ElasticMQ',
+    peer: () => startElasticMq().then(loaded),
+    synod: (target) => QueueCluster.start(3, { target }).then(loaded),
+  });
+  await servers.once(({ load }) => load.round(WARM_UP_MESSAGES));
+  await servers.inRounds(async ({ load }, record) => {
+    for (const [title, rate] of Object.entries(await load.round(MESSAGES))) recordRate(record, title, rate);
+  });
+}
+
+async function startElasticMq(): Promise<MeasuredServer & AsyncDisposable> {
   const [port] = await freePorts(1);
   const settings = [
     'rest-sqs.bind-hostname=127.0.0.1',

@@ -2,8 +2,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '@synod/sdk';
 import type { QueueCluster } from '../../interop/queues/cluster.ts';
-import { median, QueueLoad, type Rate, runLoops } from './load.ts';
-import { PutProbe } from './put-probe.ts';
+import type { Rate } from '../comparison/rate.ts';
+import { PutProbe } from '../put-probe.ts';
+import { median, QueueLoad, runLoops } from './load.ts';
 
 const ALONE_MS = 1_000;
 const VALUE = 'x'.repeat(256);

@@ -13,7 +13,8 @@ import { Cluster } from '../../harness/cluster.ts';
 import { fail, installWithNpm, isOnPath } from '../../harness/install.ts';
 import { CACHE } from '../../harness/paths.ts';
 import { cpuSeconds } from '../../harness/server-usage.ts';
-import { alternate, type Rate } from './load.ts';
+import type { Rate } from '../comparison/rate.ts';
+import { alternate } from './load.ts';
 
 const BULLMQ = { bullmq: '6.9.0', ioredis: '5' };
 const AT_ONCE = 32;

@@ -7,18 +7,12 @@ import {
   type QueueClient,
 } from '../../../server/test/capabilities/queues/queue-client.ts';
 import { signed, type TestKey } from '../../../server/test/capabilities/queues/signing.ts';
-import { cpuSeconds } from '../../harness/server-usage.ts';
+import { measureRate, type Rate } from '../comparison/rate.ts';
 
 export interface MeasuredServer {
   /** The loops are spread over these. */
   readonly clients: readonly QueueClient[];
   readonly processIds: readonly number[];
-}
-
-export interface Rate {
-  readonly perSecond: number;
-  /** Of all the server's processes, for one message. */
-  readonly cpuMicroseconds: number;
 }
 
 type Step = (client: QueueClient) => Promise<unknown>;
@@ -94,12 +88,11 @@ export class QueueLoad {
 }
 
 /** Repeats a step that handles `each` messages, until `count` are done. */
-export async function runLoops(
+export function runLoops(
   { clients, processIds }: MeasuredServer,
   { count, each }: Record<'count' | 'each', number>,
   step: Step,
 ): Promise<Rate> {
-  const [startedMs, cpuBefore] = [performance.now(), cpuSeconds(processIds)];
   let begun = 0;
   const loop = async (at: number): Promise<void> => {
     while (begun < count) {
@@ -107,11 +100,10 @@ export async function runLoops(
       await step(clients[at % clients.length]!);
     }
   };
-  await Promise.all(Array.from({ length: LOOPS }, (_, at) => loop(at)));
-  return {
-    perSecond: (1000 * begun) / (performance.now() - startedMs),
-    cpuMicroseconds: (1e6 * (cpuSeconds(processIds) - cpuBefore)) / begun,
-  };
+  return measureRate(processIds, async () => {
+    await Promise.all(Array.from({ length: LOOPS }, (_, at) => loop(at)));
+    return begun;
+  });
 }
 
 /** Runs rounds on the loads in turn. @returns a line for each kind of call and load, with the medians */

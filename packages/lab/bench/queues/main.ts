@@ -1,13 +1,12 @@
 /**
- * The figures of docs/use/queues.md, on three members. Needs Linux, for `rates` Java and Maven, and for `jobs` redis-server.
- * `node packages/lab/bench/queues/main.ts [jobs] [rates] [backlog] [idle] [failover] [front] [--count 10000] [--rounds 5]`
+ * Measures queues on three members. Needs Linux, and for `jobs` redis-server.
+ * `node packages/lab/bench/queues/main.ts [jobs] [backlog] [idle] [failover] [front] [--count 10000] [--rounds 5]`
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { cpuSeconds, ownBytes, residentBytes } from '../../harness/server-usage.ts';
 import { QueueCluster } from '../../interop/queues/cluster.ts';
 import { killLeaderUnderLoad } from '../../interop/queues/leader-kill.ts';
-import { startElasticMq } from './elasticmq.ts';
 import { measureFront } from './front.ts';
 import { measureJobs } from './jobs.ts';
 import { alternate, QueueLoad } from './load.ts';
@@ -21,7 +20,7 @@ const { values, positionals } = parseArgs({
   options: { count: { type: 'string', default: '10000' }, rounds: { type: 'string', default: '5' } },
 });
 const [count, rounds] = [Number(values.count), Number(values.rounds)];
-const PARTS = { jobs, rates, backlog, idle, failover, front };
+const PARTS = { jobs, backlog, idle, failover, front };
 if (
   ![count, rounds].every((number) => Number.isInteger(number) && number > 0) ||
   !positionals.every((name) => Object.hasOwn(PARTS, name))
@@ -39,15 +38,6 @@ for (const [name, measure] of Object.entries(PARTS)) {
 
 async function* jobs({ cluster }: QueueCluster): AsyncGenerator<string> {
   yield* await measureJobs(cluster, { count, rounds });
-}
-
-async function* rates(members: QueueCluster): AsyncGenerator<string> {
-  await using other = await startElasticMq();
-  // Java's compiler needs this long.
-  yield* await alternate(
-    { Synod: await QueueLoad.open(members), ElasticMQ: await QueueLoad.open(other) },
-    { count, rounds, warmUps: 3 },
-  );
 }
 
 async function* backlog(members: QueueCluster): AsyncGenerator<string> {

@@ -7,9 +7,8 @@ import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { type Credentials, DoorClient } from '../../../server/test/capabilities/files/door-client.ts';
 import { addUserWithKey, untilOutcome } from '../../../server/test/capabilities/files/served-doors.ts';
-import { Cluster } from '../../harness/cluster.ts';
+import { Cluster, type ClusterOptions } from '../../harness/cluster.ts';
 
-/** Where `npm run test:interop` installs clients. */
 /** rclone's suite for S3 takes minutes on a busy machine. */
 export const PROGRAM_TIMEOUT_MS = 900_000;
 
@@ -26,13 +25,14 @@ export interface DoorCluster {
   destroy(): Promise<void>;
 }
 
-export async function startDoorCluster(memberCount = 3): Promise<DoorCluster> {
+export async function startDoorCluster(memberCount = 3, options: ClusterOptions = {}): Promise<DoorCluster> {
   const directory = mkdtempSync(join(tmpdir(), 'synod-doors-'));
   const passphraseFile = join(directory, 'passphrase');
   writeFileSync(passphraseFile, randomBytes(32).toString('hex'), { mode: 0o600 });
   const clients = (await freePorts(3 * memberCount)).map((port) => new DoorClient(port));
   const [s3, dav, sqs] = [clients.splice(0, memberCount), clients.splice(0, memberCount), clients];
   const cluster = await Cluster.start({
+    ...options,
     memberCount,
     extraFlags: [`--access-key-file=${passphraseFile}`],
     flagsOf: (place) => [

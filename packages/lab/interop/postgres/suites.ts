@@ -53,7 +53,7 @@ export const SUITES: SuiteFolder = {
 };
 
 /** Debian 12 has pgbench in the package of the server, which installing would start. */
-function linkPgbench(directory: string): void {
+export function linkPgbench(directory: string): void {
   const installed = (name: string): string | undefined => globSync(`/usr/lib/postgresql/*/bin/${name}`)[0];
   installDebianPackages([[installed('psql') !== undefined, 'postgresql-client']]);
   const link = join(directory, 'pgbench');

@@ -6,7 +6,7 @@ import { until, untilReading } from '@synod/network/test/until.ts';
 import { QueueClient } from '../../../server/test/capabilities/queues/queue-client.ts';
 import type { TestKey } from '../../../server/test/capabilities/queues/signing.ts';
 import { run } from '../../../server/test/cli/client/recorded-terminal.ts';
-import { Cluster } from '../../harness/cluster.ts';
+import { Cluster, type ClusterOptions } from '../../harness/cluster.ts';
 
 /** No client of AWS looks for credentials or settings anywhere else. */
 export const OFFLINE = {
@@ -28,9 +28,10 @@ export class QueueCluster {
   }
 
   /** @param listening how many members have a port for SQS clients */
-  static async start(listening = 3): Promise<QueueCluster> {
+  static async start(listening = 3, options: ClusterOptions = {}): Promise<QueueCluster> {
     const ports = await freePorts(listening);
     const cluster = await Cluster.start({
+      ...options,
       extraFlags: [`--access-key-file=${join(import.meta.dirname, 'passphrase.txt')}`],
       flagsOf: (place) => (place < listening ? [`--listen-sqs-urls=http://127.0.0.1:${ports[place]}`] : []),
     });

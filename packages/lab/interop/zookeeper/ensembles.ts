@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { ZooKeeperClient } from '../../../server/src/capabilities/zookeeper/commands/zookeeper-client.ts';
-import { Cluster } from '../../harness/cluster.ts';
+import { Cluster, type ClusterOptions } from '../../harness/cluster.ts';
 import { JavaProgram } from '../../harness/java-programs.ts';
 
 export interface Ensemble {
@@ -26,13 +26,13 @@ export interface EnsembleOptions {
 const START_TIMEOUT_MS = 120_000;
 const POLL_INTERVAL_MS = 500;
 
-export async function startSynod({
-  memberCount,
-  settings,
-  flags,
-}: EnsembleOptions): Promise<Ensemble & { readonly cluster: Cluster }> {
+export async function startSynod(
+  { memberCount, settings, flags }: EnsembleOptions,
+  options: ClusterOptions = {},
+): Promise<Ensemble & { readonly cluster: Cluster }> {
   const ports = await freePorts(memberCount);
   const cluster = await Cluster.start({
+    ...options,
     memberCount,
     extraFlags: [...flags, `--zookeeper-settings=${settings.join(';')}`],
     flagsOf: (at) => [`--listen-zookeeper-urls=tcp://127.0.0.1:${ports[at]}`],

@@ -1,7 +1,9 @@
 /** Runs etcd's `benchmark` against a cluster, and reads its summary. */
 import { execFile } from 'node:child_process';
+import { delimiter } from 'node:path';
 import { promisify } from 'node:util';
-import type { Cluster } from '../../../harness/cluster.ts';
+import { buildEtcdPrograms } from '../../../harness/etcd-releases.ts';
+import { GO_PROGRAMS } from '../../../harness/paths.ts';
 import { cpuSeconds, endedChildrenCpuSeconds } from '../../../harness/server-usage.ts';
 
 /** Each of these connections has a socket to every member, and uses them in turn. */
@@ -23,14 +25,26 @@ export interface LoadSummary {
 
 export interface LoadFigures extends LoadSummary {
   /** Processor time for one request, of all members together and of the generator. */
-  readonly serverMicroseconds: number;
+  readonly cpuMicroseconds: number;
   readonly generatorMicroseconds: number;
 }
 
-export const processIdsOf = ({ members }: Cluster): number[] => members.map(({ processId }) => processId);
+export interface LoadedCluster {
+  readonly endpoints: string;
+  readonly members: readonly { readonly processId: number }[];
+  destroy(): Promise<void>;
+}
+
+export function installEtcdTools(): void {
+  buildEtcdPrograms('etcd', 'etcdctl', 'benchmark');
+  process.env['PATH'] = `${GO_PROGRAMS}${delimiter}${process.env['PATH']}`;
+}
+
+export const processIdsOf = ({ members }: LoadedCluster): number[] =>
+  members.map(({ processId }) => processId);
 
 export async function generateLoad(
-  cluster: Cluster,
+  cluster: LoadedCluster,
   { clients, command }: GeneratedLoad,
 ): Promise<LoadFigures> {
   const flags = [
@@ -48,7 +62,7 @@ export async function generateLoad(
   const summary = readSummary(stdout);
   return {
     ...summary,
-    serverMicroseconds: ((cpuSeconds(processIdsOf(cluster)) - serversBefore) * 1e6) / summary.count,
+    cpuMicroseconds: ((cpuSeconds(processIdsOf(cluster)) - serversBefore) * 1e6) / summary.count,
     generatorMicroseconds: ((endedChildrenCpuSeconds() - generatorBefore) * 1e6) / summary.count,
   };
 }

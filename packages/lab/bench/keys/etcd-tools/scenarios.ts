@@ -1,52 +1,65 @@
-/** What the comparison measures. Each scenario gets new clusters, one for each target. */
+/** Synod beside etcd 3.7, under etcd's own load generator. Each scenario gets new clusters. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster } from '../../../harness/cluster.ts';
+import { Cluster } from '../../../harness/cluster.ts';
 import { cpuSeconds, ownBytes, residentBytes } from '../../../harness/server-usage.ts';
+import { targetNamed } from '../../../harness/target.ts';
 import { etcdctl } from '../../../interop/keys/etcdctl/etcdctl.ts';
 import { Writer } from '../../../interop/keys/writer.ts';
-import type { FigureKind } from './figures.ts';
-import { type GeneratedLoad, generateLoad, processIdsOf } from './load-generator.ts';
+import type { BenchScenario, ComparedServers, MeasuringStep } from '../../comparison/compare.ts';
+import { recordRate } from '../../comparison/rate.ts';
+import {
+  type GeneratedLoad,
+  generateLoad,
+  installEtcdTools,
+  type LoadedCluster,
+  processIdsOf,
+} from './load-generator.ts';
 
-export type RecordFigure = (kind: FigureKind, value: number) => void;
-export type ClusterStep = (cluster: Cluster, record: RecordFigure) => Promise<unknown>;
+type ClusterStep = MeasuringStep<LoadedCluster>;
+type ComparedClusters = ComparedServers<Cluster>;
 
-/** Ways to run a step on the clusters of all targets. */
-export interface ComparedClusters {
-  /** On one cluster after the other. */
-  once(step: ClusterStep): Promise<void>;
-  /** The same, for each round. */
-  inRounds(step: ClusterStep): Promise<void>;
-  /** On all clusters at the same time. */
-  together(step: ClusterStep): Promise<void>;
-}
-
-export const SCENARIOS: Readonly<Record<string, (clusters: ComparedClusters) => Promise<void>>> = {
-  idle,
-  requests,
-  values,
-  'keys-100000': (clusters) => manyKeys(clusters, 100_000),
-  'keys-1000000': (clusters) => manyKeys(clusters, 1_000_000),
+export const ETCD_SCENARIOS: Readonly<Record<string, BenchScenario>> = {
+  idle: besideEtcd(idle),
+  requests: besideEtcd(requests),
+  values: besideEtcd(values),
+  'keys-100000': besideEtcd((clusters) => manyKeys(clusters, 100_000)),
+  'keys-1000000': besideEtcd((clusters) => manyKeys(clusters, 1_000_000)),
 };
+
+function besideEtcd(measure: (clusters: ComparedClusters) => Promise<void>): BenchScenario {
+  return async (comparison) => {
+    installEtcdTools();
+    const clusters = await comparison.start({
+      peerName: 'etcd',
+      peer: () => Cluster.start({ target: targetNamed('etcd') }),
+      synod: (target) => Cluster.start({ target }),
+    });
+    await measure(clusters);
+  };
+}
 
 const MIB = 1024 * 1024;
 /** Both servers still collect the garbage of their start for some seconds. */
 const SETTLE_MS = 15_000;
 const IDLE_SECONDS = 20;
 
-const puts = (clients: number, total: number, valueBytes = 256): GeneratedLoad => ({
+export const puts = (clients: number, total: number, valueBytes = 256): GeneratedLoad => ({
   clients,
   command: `put --total=${total} --val-size=${valueBytes} --key-space-size=100000`,
 });
 
 async function idle(clusters: ComparedClusters): Promise<void> {
-  await sleep(SETTLE_MS);
-  await clusters.together(async (cluster, record) => {
+  await clusters.together(idleCpu('idle cluster: CPU'));
+  await clusters.once(memory('idle'));
+}
+
+export function idleCpu(title: string): ClusterStep {
+  return async (cluster, record) => {
+    await sleep(SETTLE_MS);
     const before = cpuSeconds(processIdsOf(cluster));
     await sleep(IDLE_SECONDS * 1000);
-    const usedMs = (cpuSeconds(processIdsOf(cluster)) - before) * 1000;
-    record({ title: 'idle cluster: CPU', unit: 'ms/s', isInPicture: true }, usedMs / IDLE_SECONDS);
-  });
-  await clusters.once(memory('idle'));
+    record({ title, unit: 'ms/s' }, ((cpuSeconds(processIdsOf(cluster)) - before) * 1000) / IDLE_SECONDS);
+  };
 }
 
 async function requests(clusters: ComparedClusters): Promise<void> {
@@ -77,19 +90,13 @@ async function requests(clusters: ComparedClusters): Promise<void> {
     'lease renewals, 100 clients': { clients: 100, command: 'lease-keepalive --total=20000' },
     'events for 4,000 watchers': { clients: 100, command: `watch ${watchers} --put-total=1000` },
   };
-  for (const [title, load] of Object.entries(loads))
-    await clusters.inRounds(async (cluster, record) => {
-      const figures = await generateLoad(cluster, load);
-      record({ title, unit: '/s', isInPicture: true }, figures.perSecond);
-      record({ title: `${title}: CPU`, unit: 'µs', isInPicture: true }, figures.serverMicroseconds);
-      record({ title: `${title}: generator's CPU`, unit: 'µs' }, figures.generatorMicroseconds);
-    });
+  for (const [title, load] of Object.entries(loads)) await clusters.inRounds(rateAndCpu(title, load));
   await clusters.inRounds(async (cluster, record) => {
     // The first put of each client waits for its connection. These must be fewer than 1 % of all.
     const { clients, command } = puts(100, 15_000);
     const figures = await generateLoad(cluster, { clients, command: `${command} --rate=1000` });
-    record({ title: '1,000 puts a second: CPU', unit: 'µs', isInPicture: true }, figures.serverMicroseconds);
-    record({ title: '1,000 puts a second: p99', unit: 'ms', isInPicture: true }, figures.p99Ms);
+    record({ title: '1,000 puts a second: CPU', unit: 'µs' }, figures.cpuMicroseconds);
+    record({ title: '1,000 puts a second: p99', unit: 'ms' }, figures.p99Ms);
   });
 }
 
@@ -100,7 +107,8 @@ async function values(clusters: ComparedClusters): Promise<void> {
     '64 KiB, 10 clients': puts(10, 800, 65_536),
     '1 MiB, 10 clients': puts(10, 60, MIB),
   };
-  for (const [name, load] of Object.entries(loads)) await clusters.inRounds(rate(`puts of ${name}`, load));
+  for (const [name, load] of Object.entries(loads))
+    await clusters.inRounds(rateAndCpu(`puts of ${name}`, load));
 }
 
 async function manyKeys(clusters: ComparedClusters, count: number): Promise<void> {
@@ -110,7 +118,7 @@ async function manyKeys(clusters: ComparedClusters, count: number): Promise<void
     await generateLoad(cluster, { clients: 10, command: fill });
     await memory(`with ${keys}`)(cluster, record);
   });
-  await clusters.inRounds(rate(`puts with ${keys}, 1,000 clients`, puts(1000, 20_000)));
+  await clusters.inRounds(rateAndCpu(`puts with ${keys}, 1,000 clients`, puts(1000, 20_000)));
   await clusters.inRounds(async (cluster, record) => {
     record({ title: `hand-over with ${keys}`, unit: 'ms' }, await pauseOfWritesMs(cluster, 'stop'));
     await cluster.stopAll();
@@ -122,16 +130,19 @@ async function manyKeys(clusters: ComparedClusters, count: number): Promise<void
   });
 }
 
-function rate(title: string, load: GeneratedLoad): ClusterStep {
-  return async (cluster, record) =>
-    record({ title, unit: '/s' }, (await generateLoad(cluster, load)).perSecond);
+export function rateAndCpu(title: string, load: GeneratedLoad): ClusterStep {
+  return async (cluster, record) => {
+    const figures = await generateLoad(cluster, load);
+    recordRate(record, title, figures);
+    record({ title: `${title}: generator's CPU`, unit: 'µs' }, figures.generatorMicroseconds);
+  };
 }
 
 function memory(when: string): ClusterStep {
   return async (cluster, record) => {
     const ids = processIdsOf(cluster);
     const title = `memory of a member ${when}`;
-    record({ title, unit: 'MiB', isInPicture: true }, residentBytes(ids) / ids.length / MIB);
+    record({ title, unit: 'MiB' }, residentBytes(ids) / ids.length / MIB);
     const own = ids.reduce((sum, id) => sum + ownBytes(id), 0);
     record({ title: `${title}, without mapped files`, unit: 'MiB' }, own / ids.length / MIB);
   };

@@ -4,7 +4,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isMainThread, type MessagePort, parentPort, Worker, workerData } from 'node:worker_threads';
 import { connect } from '@synod/sdk';
 
-const PAUSE_MS = 10;
+/** Puts begin at this interval, whether or not the answers keep up. */
+const INTERVAL_MS = 5;
 
 export class PutProbe {
   private readonly thread: Worker;
@@ -39,14 +40,13 @@ async function probe(port: MessagePort, endpoints: string): Promise<void> {
   port.on('message', async (word) => {
     isWanted = word === 'begin';
     if (!isWanted) return;
-    const timesMs: number[] = [];
+    const timesMs: Promise<number>[] = [];
     while (isWanted) {
       const startedMs = performance.now();
-      await synod.put('probe', 'x');
-      timesMs.push(performance.now() - startedMs);
-      await delay(PAUSE_MS);
+      timesMs.push(synod.put('probe', 'x').then(() => performance.now() - startedMs));
+      await delay(INTERVAL_MS);
     }
-    port.postMessage(timesMs);
+    port.postMessage(await Promise.all(timesMs));
   });
   port.postMessage('ready');
 }

@@ -1,7 +1,7 @@
 /** How the comparison with etcd reads its load generator, and what it makes of the figures. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { barPicture, Figures, markdownTable } from '../../bench/keys/etcd-tools/figures.ts';
+import { barPicture, Figures, markdownTables } from '../../bench/comparison/figures.ts';
 import { readSummary } from '../../bench/keys/etcd-tools/load-generator.ts';
 
 const summary = (perSecond: string): string =>
@@ -20,16 +20,21 @@ test('the last summary counts, and a run with failed requests does not', () => {
   assert.throws(() => readSummary(''), /no summary/);
 });
 
-test('medians are compared, and the picture knows whether more is better', () => {
+test('medians are compared with their goals, which know whether more is better', () => {
   const figures = new Figures();
-  for (const unit of ['/s', 'MiB'] as const) {
-    const kind = { title: `in ${unit}`, unit, isInPicture: true };
-    for (const value of [900, 20, 3]) figures.add('synod', kind, value);
-    for (const value of [10, 20]) figures.add('synod-paxos', kind, value);
-    figures.add('etcd', kind, 10);
+  for (const [title, unit] of [
+    ['puts, 1 client', '/s'],
+    ['memory of a member with 100,000 keys', 'MiB'],
+  ] as const) {
+    const kind = { title, unit, peerName: 'etcd' };
+    for (const value of [900, 20, 3]) figures.add('raft', kind, value);
+    for (const value of [10, 20]) figures.add('paxos', kind, value);
+    figures.add('peer', kind, 10);
   }
-  assert.ok(markdownTable(figures.medians()).includes('| in /s | /s | 20 | 15 | 10 | 2.00 | 1.50 |'));
-  const [rate, memory] = [...barPicture(figures.medians()).matchAll(/<rect x="(\d+)"/g)].map((match) =>
+  const table = markdownTables(figures.medians());
+  assert.ok(table.includes('| /s | 20 | 15 | 10 | 2.00 | 1.50 | 1.4 |'));
+  assert.ok(table.includes('| MiB | 20 | 15 | 10 | 2.00 | 1.50 | 1, short |'));
+  const [rate, , memory] = [...barPicture(figures.medians()).matchAll(/<rect x="(\d+)"/g)].map((match) =>
     Number(match[1]),
   );
   assert.ok(memory! < rate!, 'twice the memory points left, twice the rate right');
