@@ -134,7 +134,10 @@ const INPUTS: InputHandlers<PaxosState> = {
     if (state.role.kind === 'leader') beginTransfer(state, state.role, to);
   },
   durable: (state, { ticket }) => durable(state, ticket),
-  applied: (state, { index }) => noteApplied(state, index),
+  applied: (state, { index }) => {
+    noteApplied(state, index);
+    state.slots.applied(index);
+  },
   trim: (state, { index }) => trim(state, index),
   // Nothing to do: a replica that still lacks something asks again.
   snapshotSent: () => {},

@@ -2,6 +2,7 @@
  * The slots that a replica has accepted or learned, with gaps, and which of them are durable. The journal, messages and
  * the state machine share the entries, so they are immutable.
  */
+import { EntryShelf } from '../core/entry-shelf.ts';
 import { assert } from '../vocabulary/assert.ts';
 import { type Entry, entryBytes } from '../vocabulary/entry.ts';
 import { type Epoch, type LogIndex, logIndex, type Ticket } from '../vocabulary/numbers.ts';
@@ -83,34 +84,36 @@ export class AcceptedSlots {
   trimmedIndex: LogIndex;
   /** The ballot of the last removed value. Used only in the meta of a snapshot. */
   trimmedEpoch: Epoch;
-  /** entries[i] is slot trimmedIndex + 1 + i. The last element is never undefined. */
-  private entries: (Entry | undefined)[] = [];
-  /** Bytes of `entries`, by entryBytes. */
-  bytes = 0;
+  private readonly entries: EntryShelf;
 
   constructor(trimmedIndex: LogIndex, trimmedEpoch: Epoch) {
     this.trimmedIndex = trimmedIndex;
     this.trimmedEpoch = trimmedEpoch;
+    this.entries = new EntryShelf(trimmedIndex);
+  }
+
+  /** By entryBytes. */
+  get bytes(): number {
+    return this.entries.bytes;
   }
 
   /** The highest slot with a value, or the trim. */
   get lastIndex(): LogIndex {
-    return logIndex(this.trimmedIndex + this.entries.length);
+    return logIndex(this.entries.lastIndex);
   }
 
   at(slot: number): Entry | undefined {
-    return this.entries[slot - this.trimmedIndex - 1];
+    return this.entries.at(slot);
   }
 
   /** Stores a value in its slot, replacing any earlier one. */
   put(entry: Entry): void {
     assert(entry.index > this.trimmedIndex, 'a slot is filled above the trim');
-    const position = entry.index - this.trimmedIndex - 1;
-    while (this.entries.length < position) this.entries.push(undefined);
-    const before = this.entries[position];
-    if (before !== undefined) this.bytes -= entryBytes(before);
-    this.entries[position] = entry;
-    this.bytes += entryBytes(entry);
+    this.entries.put(entry);
+  }
+
+  applied(index: LogIndex): void {
+    this.entries.applied(index);
   }
 
   /** Removes `index` and everything below. All of these slots have values. */
@@ -127,12 +130,7 @@ export class AcceptedSlots {
   }
 
   private forget(index: LogIndex, epoch: Epoch): void {
-    const gone = Math.min(index - this.trimmedIndex, this.entries.length);
-    for (let i = 0; i < gone; i++) {
-      const entry = this.entries[i];
-      if (entry !== undefined) this.bytes -= entryBytes(entry);
-    }
-    this.entries = this.entries.slice(gone);
+    this.entries.trim(index);
     this.trimmedIndex = index;
     this.trimmedEpoch = epoch;
   }

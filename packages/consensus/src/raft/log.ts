@@ -2,6 +2,7 @@
  * The log in memory: every entry above the trim, and how much of it is durable. The journal, messages and the state
  * machine share the entries, so they are immutable.
  */
+import { EntryShelf } from '../core/entry-shelf.ts';
 import { assert } from '../vocabulary/assert.ts';
 import { type Entry, entryBytes } from '../vocabulary/entry.ts';
 import { type Epoch, epoch, type LogIndex, logIndex, type Ticket } from '../vocabulary/numbers.ts';
@@ -26,59 +27,62 @@ export class RaftLog {
   trimmedIndex: LogIndex;
   /** The term of that entry. */
   trimmedEpoch: Epoch;
-  /** entries[i] has index trimmedIndex + 1 + i. Terms never fall from one entry to the next. */
-  private entries: Entry[] = [];
-  /** Bytes of `entries`, by entryBytes. */
-  bytes = 0;
+  /** Without gaps. Terms never fall from one entry to the next. */
+  private readonly entries: EntryShelf;
   /** The last slice returned. A leader reads the same one for each follower. */
   private slice: LogSlice | undefined;
 
   constructor(start: LogPosition) {
     this.trimmedIndex = start.index;
     this.trimmedEpoch = start.epoch;
+    this.entries = new EntryShelf(start.index);
+  }
+
+  /** By entryBytes. */
+  get bytes(): number {
+    return this.entries.bytes;
   }
 
   get lastIndex(): LogIndex {
-    return logIndex(this.trimmedIndex + this.entries.length);
+    return logIndex(this.entries.lastIndex);
   }
 
   get lastEpoch(): Epoch {
-    return this.entries.length === 0 ? this.trimmedEpoch : this.entries[this.entries.length - 1]!.epoch;
+    return this.epochAt(this.lastIndex)!;
   }
 
   /** The term of an entry. Undefined below the trim and above the last entry. */
   epochAt(index: LogIndex): Epoch | undefined {
     if (index === this.trimmedIndex) return this.trimmedEpoch;
-    return this.entries[index - this.trimmedIndex - 1]?.epoch;
+    return this.entries.at(index)?.epoch;
   }
 
   entryAt(index: LogIndex): Entry | undefined {
-    return this.entries[index - this.trimmedIndex - 1];
+    return this.entries.at(index);
   }
 
   append(entry: Entry): void {
     assert(entry.index === this.lastIndex + 1, 'an entry is appended right after the last');
     assert(entry.epoch >= this.lastEpoch, 'terms never fall along the log');
-    this.entries.push(entry);
-    this.bytes += entryBytes(entry);
+    this.entries.put(entry);
+  }
+
+  applied(index: LogIndex): void {
+    this.entries.applied(index);
   }
 
   /** Removes `from` and everything above. The caller has checked that none of it is committed. */
   truncateFrom(from: LogIndex): void {
     assert(from > this.trimmedIndex && from <= this.lastIndex, 'a truncation begins inside the log');
-    const keep = from - this.trimmedIndex - 1;
-    for (let i = keep; i < this.entries.length; i++) this.bytes -= entryBytes(this.entries[i]!);
-    this.entries.length = keep;
+    this.entries.truncateFrom(from);
     this.slice = undefined;
   }
 
   /** Removes `index` and everything below. */
   trim(index: LogIndex): void {
     assert(index > this.trimmedIndex && index <= this.lastIndex, 'a trim ends inside the log');
-    const gone = index - this.trimmedIndex;
-    this.trimmedEpoch = this.entries[gone - 1]!.epoch;
-    for (let i = 0; i < gone; i++) this.bytes -= entryBytes(this.entries[i]!);
-    this.entries = this.entries.slice(gone);
+    this.trimmedEpoch = this.entries.at(index)!.epoch;
+    this.entries.trim(index);
     this.trimmedIndex = index;
     this.slice = undefined;
   }
@@ -86,8 +90,8 @@ export class RaftLog {
   /** Restarts the log after a snapshot. */
   reset(start: LogPosition): void {
     assert(start.index > this.trimmedIndex, 'a snapshot moves the trim forward');
-    this.entries = [];
-    this.bytes = 0;
+    this.entries.truncateFrom(start.index + 1);
+    this.entries.trim(start.index);
     this.trimmedIndex = start.index;
     this.trimmedEpoch = start.epoch;
     this.slice = undefined;
@@ -106,16 +110,18 @@ export class RaftLog {
   /** The entries in [from, to): at least one, otherwise at most `bytesMax` bytes. Empty if from ≥ to. */
   read(from: LogIndex, to: LogIndex, bytesMax: number): LogSlice {
     assert(from > this.trimmedIndex && to <= this.lastIndex + 1, 'a read lies inside the log');
+    const entries: Entry[] = [];
     let end: number = from;
     let bytes = 0;
     while (end < to) {
-      const more = entryBytes(this.entries[end - this.trimmedIndex - 1]!);
+      const entry = this.entries.at(end)!;
+      const more = entryBytes(entry);
       if (bytes + more > bytesMax && end > from) break;
+      entries.push(entry);
       bytes += more;
       end++;
     }
     if (this.slice?.from === from && this.slice.to === end) return this.slice;
-    const entries = this.entries.slice(from - this.trimmedIndex - 1, end - this.trimmedIndex - 1);
     this.slice = { from, to: end, entries, bytes };
     return this.slice;
   }
@@ -126,7 +132,7 @@ export class RaftLog {
    */
   lastThatMayMatch(index: LogIndex, term: Epoch): LogPosition {
     let at: number = Math.min(index, this.lastIndex);
-    while (at > this.trimmedIndex && this.entries[at - this.trimmedIndex - 1]!.epoch > term) at--;
+    while (at > this.trimmedIndex && this.entries.at(at)!.epoch > term) at--;
     return { index: logIndex(at), epoch: this.epochAt(logIndex(at)) ?? epoch(0) };
   }
 }

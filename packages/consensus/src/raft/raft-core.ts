@@ -64,7 +64,10 @@ const INPUTS: InputHandlers<RaftState> = {
     if (state.role.kind === 'leader') beginTransfer(state, state.role, to);
   },
   durable: (state, { ticket }) => durable(state, ticket),
-  applied: (state, { index }) => noteApplied(state, index),
+  applied: (state, { index }) => {
+    noteApplied(state, index);
+    state.log.applied(index);
+  },
   trim: (state, { index }) => trim(state, index),
   snapshotSent: (state, { to, index }) => {
     const progress = state.role.kind === 'leader' ? state.role.progress.get(to) : undefined;

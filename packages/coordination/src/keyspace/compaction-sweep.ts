@@ -3,7 +3,6 @@
  * depends on the garbage, not on the size of the keyspace. After a restart it begins again and does not find what it
  * removed before.
  */
-import type { KeyEntry } from './key-entry.ts';
 import type { KeyspaceStore } from './store.ts';
 
 export class CompactionSweep {
@@ -12,8 +11,7 @@ export class CompactionSweep {
   private sweptRevision = 0;
   /** The compact revision at the start of the current sweep. */
   private target = 0;
-  /** The current sweep. Undefined: there is none. */
-  private position: Iterator<KeyEntry> | undefined = undefined;
+  private isSweeping = false;
   /** Rows that the current sweep has removed. */
   private removed = 0;
   /** The compact revision when the store was loaded. It is swept again, which usually finds nothing. */
@@ -28,28 +26,27 @@ export class CompactionSweep {
   /** Begins again, after the store was loaded. */
   restart(): void {
     this.sweptRevision = 0;
-    this.position = undefined;
+    this.isSweeping = false;
     this.loadedRevision = this.store.compactRevision;
   }
 
   /** Visits or removes about `rowsMax` rows. @returns whether there is more to do */
   step(rowsMax: number): boolean {
-    if (this.position === undefined) {
+    if (!this.isSweeping) {
       if (this.sweptRevision >= this.store.compactRevision) return false;
       this.target = this.store.compactRevision;
-      this.position = this.store.index.withHistory.values();
-      this.left = this.store.index.withHistory.size;
+      this.isSweeping = true;
+      this.left = this.store.index.withHistoryCount;
       this.removed = 0;
     }
     for (let work = 0; work < rowsMax; ) {
-      const next = this.position.next();
-      if (next.done || this.left-- === 0) {
-        this.position = undefined;
+      if (this.left-- === 0) {
+        this.isSweeping = false;
         this.sweptRevision = this.target;
         if (this.removed > 0 || this.target > this.loadedRevision) this.store.tally.compactions++;
         return this.sweptRevision < this.store.compactRevision;
       }
-      const rows = this.store.compactEntry(next.value);
+      const rows = this.store.compactNextKey();
       this.removed += rows;
       this.store.tally.rowsCompacted += rows;
       work += 1 + rows;

@@ -1,244 +1,224 @@
 /**
- * All keys in memory, in a sorted array of sorted blocks with up to BLOCK_ENTRIES_MAX entries. For millions of keys
- * that is as fast as a tree and takes half the memory. Each block counts its existing keys, so that counting a span
- * need not visit every key.
+ * All keys in memory, outside the JavaScript heap: a sorted array of sorted blocks with the addresses of their entries. Each block
+ * counts its existing keys, so that counting a span need not visit every key.
  *
- * A map finds single keys without a search. It is filled when a key is first looked up, not at the start: that would
- * make a start a third slower, for keys most of which are never used again.
+ * A cache by hash finds most single keys without a search. Keys with one hash displace each other, so they only cost the search.
  */
 import { ALL_AFTER, type Key, type KeySpan } from '../state/values.ts';
-import { KeyEntry } from './key-entry.ts';
+import { type CellAddress, Cells, NO_ADDRESS } from './cells.ts';
+import { type ChangePlace, compareWithEntry, KeyEntry } from './key-entry.ts';
+import { PackedKey } from './packed-key.ts';
 
-const BLOCK_ENTRIES_MAX = 128;
+const BLOCK_ENTRIES_MAX = 256;
+const CACHE_SLOTS_A_KEY_MIN = 2;
 
-interface Block {
-  /** In key order. */
-  entries: KeyEntry[];
+class Block {
+  /** The first `size` are in use, in key order. */
+  readonly addresses = new Uint32Array(BLOCK_ENTRIES_MAX);
+  size = 0;
   /** How many of the keys exist now. */
-  live: number;
+  live = 0;
+}
+
+/** Where a key is, or would be inserted. */
+interface IndexPlace {
+  readonly block: number;
+  readonly position: number;
+}
+
+/** The entries of a block from `from` to before `to`. */
+interface BlockPart {
+  readonly block: Block;
+  readonly from: number;
+  readonly to: number;
 }
 
 export class KeyIndex {
-  /** Keys that were written or looked up since `load`. */
-  private readonly byKey = new Map<Key, KeyEntry>();
-  /** In key order. No block is empty. */
-  private blocks: Block[] = [];
-  /** Between `load` and `endLoading`: one entry for each row, in the order of revisions. */
-  private loaded: KeyEntry[] = [];
-  private keyCount = 0;
-  /** Entries in which compaction may find something to remove. */
-  readonly withHistory = new Set<KeyEntry>();
+  private readonly cells = new Cells();
+  /** In key order. Only the first may be empty. */
+  private readonly blocks = [new Block()];
+  /** Its length is a power of two. */
+  private cache = new Uint32Array(16);
+  /** The key that was looked for last, and its place if that is known. A write first reads its key. */
+  private soughtKey: Key | undefined;
+  private readonly sought = new PackedKey();
+  private soughtPlace: IndexPlace | undefined;
+  /** The ends of the queue of entries in which compaction may find something to remove. */
+  private firstWithHistory = NO_ADDRESS;
+  private lastWithHistory = NO_ADDRESS;
+  withHistoryCount = 0;
+  /** Entries, including those of deleted keys. */
+  private size = 0;
   /** Keys that exist now. */
   liveCount = 0;
 
-  /** The number of entries, including those of deleted keys. */
-  get size(): number {
-    return this.keyCount;
-  }
-
   get(key: Key): KeyEntry | undefined {
-    const known = this.byKey.get(key);
-    if (known !== undefined || this.byKey.size === this.keyCount) return known;
-    const entry = this.search(key);
-    // The entry's own string is the map's key, so that the string of the lookup can be freed.
-    if (entry !== undefined) this.byKey.set(entry.key, entry);
-    return entry;
+    const slot = this.cacheSlotOf(key);
+    let address = this.cache[slot]!;
+    if (address === NO_ADDRESS || this.compare(address) !== 0) {
+      const { block, position } = this.placeOf(key);
+      const { addresses, size } = this.blocks[block]!;
+      if (position === size || this.compare(addresses[position]!) !== 0) return undefined;
+      address = addresses[position]!;
+      this.cache[slot] = address;
+    }
+    return this.entryAt(address);
   }
 
   /** Adds a change that is later than all others. `version` 0: the key was deleted. */
   change(key: Key, revision: number, sub: number, version: number, createRevision: number): void {
-    const entry = this.get(key);
-    if (entry === undefined) {
-      const added = new KeyEntry(key, revision, sub, version, createRevision);
-      this.byKey.set(key, added);
-      this.keyCount++;
-      this.insert(added);
-      this.noteChange(undefined, added, false);
-      return;
-    }
-    const wasAlive = entry.isAlive;
-    entry.change(revision, sub, version, createRevision);
-    this.noteChange(wasAlive === entry.isAlive ? undefined : this.blocks[this.blockOf(key)], entry, wasAlive);
+    const known = this.get(key);
+    const births = Number(version > 0) - Number(known?.isAlive === true);
+    const hadHistory = known?.hasHistory;
+    known?.keepLastChange();
+    const entry = known ?? KeyEntry.create(this.cells, this.sought);
+    entry.setLastChange(revision, sub, version, createRevision);
+    if (entry.hasHistory && !hadHistory) this.queueForCompaction(entry);
+    this.liveCount += births;
+    if (births !== 0) this.blocks[this.placeOf(key).block]!.live += births;
+    if (known === undefined) this.insert(key, entry.address);
   }
 
-  /** As `change`, for loading rows in the order of revisions. Lookups do not find them before `endLoading`. */
-  load(key: Key, revision: number, sub: number, version: number, createRevision: number): void {
-    this.loaded.push(new KeyEntry(key, revision, sub, version, createRevision));
+  /** Compacts the first entry in the queue of those with history, which is not empty. @returns the changes that it has lost */
+  compactNext(compactRevision: number): ChangePlace[] {
+    const entry = this.entryAt(this.firstWithHistory);
+    this.firstWithHistory = entry.nextWithHistory;
+    this.withHistoryCount--;
+    const taken = entry.compact(compactRevision);
+    if (entry.isGone(compactRevision)) this.remove(entry);
+    else if (entry.hasHistory) this.queueForCompaction(entry);
+    return taken;
   }
 
-  /** Sorts the loaded rows and combines the changes of each key. */
-  endLoading(): void {
-    // The sort is stable, so the changes of a key stay in the order of revisions.
-    const rows = this.loaded.sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));
-    this.loaded = [];
-    let block: Block = { entries: [], live: 0 };
-    let last: KeyEntry | undefined;
-    for (const row of rows) {
-      if (last?.key === row.key) {
-        last.change(row.revision, row.sub, row.version, row.createRevision);
-        continue;
-      }
-      if (last !== undefined) this.noteChange(block, last, false);
-      if (block.entries.length >= BLOCK_ENTRIES_MAX / 2) block = { entries: [], live: 0 };
-      if (block.entries.push(row) === 1) this.blocks.push(block);
-      this.keyCount++;
-      last = row;
-    }
-    if (last !== undefined) this.noteChange(block, last, false);
-  }
-
-  clear(): void {
-    this.byKey.clear();
-    this.blocks = [];
-    this.loaded = [];
-    this.keyCount = 0;
-    this.withHistory.clear();
-    this.liveCount = 0;
-  }
-
-  remove(entry: KeyEntry): void {
-    this.byKey.delete(entry.key);
-    this.keyCount--;
-    this.withHistory.delete(entry);
-    const blockIndex = this.blockOf(entry.key);
-    const block = this.blocks[blockIndex]!;
-    const { entries } = block;
-    entries.splice(lowerBound(entries, entry.key), 1);
-    if (entry.isAlive) {
-      this.liveCount--;
-      block.live--;
-    }
-    if (entries.length === 0) this.blocks.splice(blockIndex, 1);
-  }
-
-  /** The entries of a span in key order, including those of deleted keys. The index must not change meanwhile. */
-  *entries(span: KeySpan): Generator<KeyEntry> {
-    if (span.to === undefined) {
-      const entry = this.get(span.from);
-      if (entry !== undefined) yield entry;
-      return;
-    }
-    const end = span.to === ALL_AFTER ? undefined : span.to;
-    for (let index = Math.max(this.blockOf(span.from), 0); index < this.blocks.length; index++) {
-      const { entries } = this.blocks[index]!;
-      for (let position = lowerBound(entries, span.from); position < entries.length; position++) {
-        const entry = entries[position]!;
-        if (end !== undefined && entry.key >= end) return;
-        yield entry;
-      }
-    }
+  /** The entries of a span in key order, including those of deleted keys. No key may be added or compacted meanwhile. */
+  entries(span: KeySpan): Generator<KeyEntry> {
+    return this.scan(span, true);
   }
 
   /** As `entries`, without deleted keys. Skips blocks in which no key exists. */
-  *liveEntries(span: KeySpan): Generator<KeyEntry> {
-    if (span.to === undefined) {
-      const entry = this.get(span.from);
-      if (entry?.isAlive) yield entry;
-      return;
-    }
-    const end = span.to === ALL_AFTER ? undefined : span.to;
-    for (let index = Math.max(this.blockOf(span.from), 0); index < this.blocks.length; index++) {
-      const { entries, live } = this.blocks[index]!;
-      if (end !== undefined && entries[0]!.key >= end) return;
-      if (live === 0) continue;
-      for (let position = lowerBound(entries, span.from); position < entries.length; position++) {
-        const entry = entries[position]!;
-        if (end !== undefined && entry.key >= end) return;
-        if (entry.isAlive) yield entry;
-      }
-    }
+  liveEntries(span: KeySpan): Generator<KeyEntry> {
+    return this.scan(span, false);
   }
 
   /** How many keys of a span exist now. Visits each block, but only the entries of the first and the last one. */
-  countLive(span: KeySpan): number {
-    if (span.to === undefined) return this.get(span.from)?.isAlive ? 1 : 0;
-    const end = span.to === ALL_AFTER ? undefined : span.to;
+  countLive({ from, to }: KeySpan): number {
+    if (to === undefined) return this.get(from)?.isAlive ? 1 : 0;
     let count = 0;
-    for (let index = Math.max(this.blockOf(span.from), 0); index < this.blocks.length; index++) {
-      const { entries, live } = this.blocks[index]!;
-      if (end !== undefined && entries[0]!.key >= end) break;
-      const isWhole = entries[0]!.key >= span.from && (end === undefined || entries.at(-1)!.key < end);
-      count += isWhole ? live : liveWithin(entries, span.from, end);
-    }
+    for (const part of this.partsOf(from, to))
+      count += part.to - part.from === part.block.size ? part.block.live : this.liveIn(part);
     return count;
   }
 
-  private search(key: Key): KeyEntry | undefined {
-    const entries = this.blocks[this.blockOf(key)]?.entries;
-    const entry = entries?.[lowerBound(entries, key)];
-    return entry?.key === key ? entry : undefined;
-  }
-
-  /** `block`: the entry's block. Undefined if its count of existing keys needs no change. */
-  private noteChange(block: Block | undefined, entry: KeyEntry, wasAlive: boolean): void {
-    if (entry.hasHistory) this.withHistory.add(entry);
-    const births = Number(entry.isAlive) - Number(wasAlive);
-    this.liveCount += births;
-    if (block !== undefined) block.live += births;
-  }
-
-  private insert(entry: KeyEntry): void {
-    const live = Number(entry.isAlive);
-    if (this.blocks.length === 0) {
-      this.blocks.push({ entries: [entry], live });
+  private *scan(span: KeySpan, withDeleted: boolean): Generator<KeyEntry> {
+    if (span.to === undefined) {
+      const entry = this.get(span.from);
+      if (entry !== undefined && (withDeleted || entry.isAlive)) yield entry;
       return;
     }
-    const blockIndex = Math.max(this.blockOf(entry.key), 0);
-    const block = this.blocks[blockIndex]!;
-    block.entries.splice(lowerBound(block.entries, entry.key), 0, entry);
-    block.live += live;
-    if (block.entries.length > BLOCK_ENTRIES_MAX)
-      this.blocks.splice(blockIndex + 1, 0, splitOff(block, splitPoint(block.entries, entry)));
+    for (const { block, from, to } of this.partsOf(span.from, span.to))
+      for (let position = from; position < to && (withDeleted || block.live > 0); position++) {
+        const entry = this.entryAt(block.addresses[position]!);
+        if (withDeleted || entry.isAlive) yield entry;
+      }
   }
 
-  /** The index of the last block that begins at or before a key. −1: all begin after it. */
-  private blockOf(key: Key): number {
-    let low = 0;
-    let high = this.blocks.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.blocks[middle]!.entries[0]!.key <= key) low = middle + 1;
-      else high = middle;
+  private *partsOf(from: Key, to: NonNullable<KeySpan['to']>): Generator<BlockPart> {
+    const first = this.placeOf(from);
+    const end = to === ALL_AFTER ? undefined : this.placeOf(to);
+    for (let at = first.block; at <= (end?.block ?? this.blocks.length - 1); at++) {
+      const block = this.blocks[at]!;
+      yield {
+        block,
+        from: at === first.block ? first.position : 0,
+        to: at === end?.block ? end.position : block.size,
+      };
     }
-    return low - 1;
   }
-}
 
-/**
- * Splits in the middle, or before the last entry if that was just inserted: keys that come in order then leave full
- * blocks.
- */
-function splitPoint(block: readonly KeyEntry[], inserted: KeyEntry): number {
-  return block.at(-1) === inserted ? block.length - 1 : block.length >>> 1;
-}
-
-/** Moves the entries from `from` on to a new block. */
-function splitOff(block: Block, from: number): Block {
-  const entries = block.entries.splice(from);
-  let live = 0;
-  for (const { isAlive } of entries) if (isAlive) live++;
-  block.live -= live;
-  return { entries, live };
-}
-
-function liveWithin(entries: readonly KeyEntry[], from: Key, end: Key | undefined): number {
-  let count = 0;
-  for (let position = lowerBound(entries, from); position < entries.length; position++) {
-    const entry = entries[position]!;
-    if (end !== undefined && entry.key >= end) break;
-    if (entry.isAlive) count++;
+  private liveIn({ block, from, to }: BlockPart): number {
+    let count = 0;
+    for (let position = from; position < to; position++)
+      if (this.entryAt(block.addresses[position]!).isAlive) count++;
+    return count;
   }
-  return count;
-}
 
-/** The index of a key, or where it would be inserted. */
-function lowerBound(block: readonly KeyEntry[], key: Key): number {
-  let low = 0;
-  let high = block.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (block[middle]!.key < key) low = middle + 1;
-    else high = middle;
+  private queueForCompaction({ address }: KeyEntry): void {
+    if (this.withHistoryCount++ === 0) this.firstWithHistory = address;
+    else this.entryAt(this.lastWithHistory).nextWithHistory = address;
+    this.lastWithHistory = address;
   }
-  return low;
+
+  private insert(key: Key, address: CellAddress): void {
+    const { block: at, position } = this.placeOf(key);
+    const block = this.blocks[at]!;
+    block.addresses.copyWithin(position + 1, position, block.size++)[position] = address;
+    this.soughtPlace = undefined;
+    if (CACHE_SLOTS_A_KEY_MIN * ++this.size > this.cache.length)
+      this.cache = new Uint32Array(2 * this.cache.length);
+    if (block.size < BLOCK_ENTRIES_MAX) return;
+    const from = block.size >>> 1;
+    const upper = new Block();
+    upper.addresses.set(block.addresses.subarray(from));
+    upper.size = block.size - from;
+    upper.live = this.liveIn({ block, from, to: block.size });
+    block.size = from;
+    block.live -= upper.live;
+    this.blocks.splice(at + 1, 0, upper);
+  }
+
+  /** Removes the entry of a deleted key without a past. */
+  private remove({ key, address }: KeyEntry): void {
+    const { block: at, position } = this.placeOf(key);
+    const block = this.blocks[at]!;
+    block.addresses.copyWithin(position, position + 1, block.size--);
+    if (block.size === 0 && at > 0) this.blocks.splice(at, 1);
+    this.soughtPlace = undefined;
+    this.cache[this.cacheSlotOf(key)] = NO_ADDRESS;
+    this.cells.free(address);
+    this.size--;
+  }
+
+  private seek(key: Key): void {
+    if (key === this.soughtKey) return;
+    this.soughtKey = key;
+    this.sought.set(key);
+    this.soughtPlace = undefined;
+  }
+
+  private cacheSlotOf(key: Key): number {
+    this.seek(key);
+    return this.sought.hash & (this.cache.length - 1);
+  }
+
+  private placeOf(key: Key): IndexPlace {
+    this.seek(key);
+    this.soughtPlace ??= this.search();
+    return this.soughtPlace;
+  }
+
+  /** Searches in the last block that begins at or before the sought key, or else in the first. */
+  private search(): IndexPlace {
+    let block = 0;
+    for (let last = this.blocks.length - 1; block < last; ) {
+      const middle = (block + last + 1) >>> 1;
+      if (this.compare(this.blocks[middle]!.addresses[0]!) >= 0) block = middle;
+      else last = middle - 1;
+    }
+    const { addresses, size } = this.blocks[block]!;
+    let position = 0;
+    for (let end = size; position < end; ) {
+      const middle = (position + end) >>> 1;
+      if (this.compare(addresses[middle]!) > 0) position = middle + 1;
+      else end = middle;
+    }
+    return { block, position };
+  }
+
+  private compare(address: CellAddress): number {
+    return compareWithEntry(this.sought, this.cells, address);
+  }
+
+  private entryAt(address: CellAddress): KeyEntry {
+    return new KeyEntry(this.cells, address);
+  }
 }

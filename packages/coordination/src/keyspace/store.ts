@@ -32,7 +32,8 @@ export const NEVER_COMPACTED = -1;
 
 export class KeyspaceStore {
   readonly backend: Backend;
-  readonly index = new KeyIndex();
+  /** `load` replaces it. */
+  index = new KeyIndex();
   readonly tally = new KeyspaceTally();
   private readonly leases: LeaseAttachments;
   /** Only keys that have a lease. Derived from the rows. */
@@ -72,7 +73,7 @@ export class KeyspaceStore {
   load(revision: Revision, compactedTo: number): void {
     this.loads++;
     this.removeRowsAbove(revision);
-    this.index.clear();
+    this.index = new KeyIndex();
     this.revision = revision;
     this.indexRevision = revision;
     this.compactedTo = compactedTo;
@@ -82,14 +83,13 @@ export class KeyspaceStore {
     for (const { key, value } of this.backend.scan(TABLE.revisions, { borrowed: true })) {
       const place = placeOfRowKey(key);
       const row = decodeRow(place.revision, value);
-      this.index.load(row.key, place.revision, place.sub, row.version, row.createRevision);
+      this.index.change(row.key, place.revision, place.sub, row.version, row.createRevision);
       if (row.lease !== NO_LEASE) this.leaseOfKey.set(row.key, row.lease);
       else if (this.leaseOfKey.size > 0) this.leaseOfKey.delete(row.key);
       const session = row.lock?.session ?? NO_SESSION;
       if (session !== NO_SESSION) this.sessionOfKey.set(row.key, session);
       else if (this.sessionOfKey.size > 0) this.sessionOfKey.delete(row.key);
     }
-    this.index.endLoading();
     for (const [key, lease] of this.leaseOfKey) this.leases.attach(lease, key);
     for (const [key, session] of this.sessionOfKey) this.sessions.locked(session, key);
   }
@@ -133,20 +133,18 @@ export class KeyspaceStore {
   }
 
   /** Writes a tombstone as change `sub` of a revision. */
-  remove(entry: KeyEntry, revision: Revision, sub: number): void {
-    this.backend.put(TABLE.revisions, rowKey(revision, sub), encodeTombstoneRow(entry.key));
-    this.index.change(entry.key, revision, sub, 0, 0);
+  remove(key: Key, revision: Revision, sub: number): void {
+    this.backend.put(TABLE.revisions, rowKey(revision, sub), encodeTombstoneRow(key));
+    this.index.change(key, revision, sub, 0, 0);
     this.indexRevision = revision;
-    this.attach(entry.key, NO_LEASE);
-    this.noteHolder(entry.key, NO_SESSION);
+    this.attach(key, NO_LEASE);
+    this.noteHolder(key, NO_SESSION);
   }
 
-  /** Removes what the last compaction made unreachable of one key. @returns the number of rows removed */
-  compactEntry(entry: KeyEntry): number {
-    const taken = entry.compact(this.compactRevision);
+  /** Removes what the last compaction made unreachable of one key with history. @returns the number of rows removed */
+  compactNextKey(): number {
+    const taken = this.index.compactNext(this.compactRevision);
     for (const place of taken) this.backend.remove(TABLE.revisions, rowKey(place.revision, place.sub));
-    if (entry.isGone(this.compactRevision)) this.index.remove(entry);
-    else if (!entry.hasHistory) this.index.withHistory.delete(entry);
     return taken.length;
   }
 

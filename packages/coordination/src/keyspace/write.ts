@@ -151,9 +151,9 @@ export class KeyspaceWrite implements EntryInProgress {
     this.store.revision = this.current;
   }
 
-  private remove(entry: KeyEntry): void {
-    this.store.remove(entry, this.next, this.events.length);
-    this.events.push({ kind: 'delete', record: tombstone(entry.key, this.next) });
+  private remove({ key }: KeyEntry): void {
+    this.store.remove(key, this.next, this.events.length);
+    this.events.push({ kind: 'delete', record: tombstone(key, this.next) });
   }
 }
 

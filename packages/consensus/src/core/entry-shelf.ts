@@ -1,0 +1,116 @@
+/**
+ * The entries of a log in memory, by index and with gaps. They are kept in blocks. Once a block is applied, only a member that lags
+ * needs it. So it is packed into two typed arrays, and its objects die young.
+ */
+import { ENTRY_OVERHEAD_BYTES, type Entry, entryBytes } from '../vocabulary/entry.ts';
+import { type Epoch, logIndex } from '../vocabulary/numbers.ts';
+
+const BLOCK_ENTRIES = 64;
+/** Copying more would cost more than the objects do. */
+const PACKED_BYTES_MAX = 128 * 1024;
+
+type LooseBlock = (Entry | undefined)[];
+
+/** Commands of one epoch, without gaps. */
+interface PackedBlock {
+  readonly epoch: Epoch;
+  readonly payloads: Uint8Array;
+  /** Where each payload begins, and where the last one ends. */
+  readonly offsets: Uint32Array;
+}
+
+export class EntryShelf {
+  /** Block n has the indexes from n × BLOCK_ENTRIES on. */
+  private readonly blocks = new Map<number, LooseBlock | PackedBlock>();
+  /** Entries up to here are removed. Monotonic. */
+  private trimmedIndex: number;
+  /** Blocks below this one were considered for packing. Monotonic. */
+  private firstUnapplied = 0;
+  /** The highest index with an entry, or the trim. */
+  lastIndex: number;
+  /** Bytes of all entries, by entryBytes. */
+  bytes = 0;
+
+  constructor(trimmedIndex: number) {
+    this.trimmedIndex = trimmedIndex;
+    this.lastIndex = trimmedIndex;
+  }
+
+  at(index: number): Entry | undefined {
+    if (index <= this.trimmedIndex) return undefined;
+    const block = this.blocks.get(blockOf(index));
+    const place = index % BLOCK_ENTRIES;
+    if (block === undefined || Array.isArray(block)) return block?.[place];
+    const payload = block.payloads.subarray(block.offsets[place], block.offsets[place + 1]);
+    return { index: logIndex(index), epoch: block.epoch, kind: 'command', payload };
+  }
+
+  /** Replaces any entry with its index. */
+  put(entry: Entry): void {
+    this.set(entry.index, entry);
+    if (entry.index > this.lastIndex) this.lastIndex = entry.index;
+  }
+
+  /** Removes `from` and everything above. */
+  truncateFrom(from: number): void {
+    for (; this.lastIndex >= from; this.lastIndex--) this.set(this.lastIndex, undefined);
+  }
+
+  /** Removes `index` and everything below. It may lie above the last entry. */
+  trim(index: number): void {
+    for (let gone = Math.min(index, this.lastIndex); gone > this.trimmedIndex; gone--) {
+      const block = this.blocks.get(blockOf(gone));
+      const place = gone % BLOCK_ENTRIES;
+      if (Array.isArray(block)) this.set(gone, undefined);
+      else if (block !== undefined)
+        this.bytes -= block.offsets[place + 1]! - block.offsets[place]! + ENTRY_OVERHEAD_BYTES;
+    }
+    for (const number of this.blocks.keys()) if (number < blockOf(index + 1)) this.blocks.delete(number);
+    this.trimmedIndex = index;
+    this.lastIndex = Math.max(this.lastIndex, index);
+  }
+
+  /** The state machine has applied everything up to this index. */
+  applied(index: number): void {
+    this.firstUnapplied = Math.max(this.firstUnapplied, blockOf(this.trimmedIndex));
+    for (; this.firstUnapplied < blockOf(index); this.firstUnapplied++) {
+      const block = this.blocks.get(this.firstUnapplied);
+      if (Array.isArray(block)) this.blocks.set(this.firstUnapplied, packed(block) ?? block);
+    }
+  }
+
+  private set(index: number, entry: Entry | undefined): void {
+    const block = this.loose(blockOf(index));
+    const before = block[index % BLOCK_ENTRIES];
+    if (before !== undefined) this.bytes -= entryBytes(before);
+    if (entry !== undefined) this.bytes += entryBytes(entry);
+    block[index % BLOCK_ENTRIES] = entry;
+  }
+
+  private loose(number: number): LooseBlock {
+    const block = this.blocks.get(number);
+    if (Array.isArray(block)) return block;
+    const loose: LooseBlock = [];
+    while (loose.length < BLOCK_ENTRIES) loose.push(block && this.at(number * BLOCK_ENTRIES + loose.length));
+    this.blocks.set(number, loose);
+    return loose;
+  }
+}
+
+function blockOf(index: number): number {
+  return Math.floor(index / BLOCK_ENTRIES);
+}
+
+/** Undefined: the block cannot be packed, or that does not pay. */
+function packed(entries: LooseBlock): PackedBlock | undefined {
+  const offsets = new Uint32Array(BLOCK_ENTRIES + 1);
+  for (let place = 0; place < BLOCK_ENTRIES; place++) {
+    const entry = entries[place];
+    if (entry?.kind !== 'command' || entry.epoch !== entries[0]!.epoch) return undefined;
+    offsets[place + 1] = offsets[place]! + entry.payload.length;
+    if (offsets[place + 1]! > PACKED_BYTES_MAX) return undefined;
+  }
+  const payloads = new Uint8Array(offsets[BLOCK_ENTRIES]!);
+  for (let place = 0; place < BLOCK_ENTRIES; place++) payloads.set(entries[place]!.payload, offsets[place]);
+  return { epoch: entries[0]!.epoch, payloads, offsets };
+}
