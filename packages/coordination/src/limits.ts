@@ -146,3 +146,6 @@ export const LEADERLESS_REPEAT_MS = 60_000;
 
 /** The highest revision, zxid or counter that an import may bring. Above it there is room to count on exactly. */
 export const IMPORTED_NUMBER_MAX: number = 2 ** 52;
+
+/** So many bytes of rows begin a commit. The store holds a second copy of them until it ends. */
+export const COMMIT_BYTES = 4 * 1024 * 1024;

@@ -1,7 +1,7 @@
 /** Background work of a member: commits the state, and removes compacted rows. */
 import type { Clock } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
-import { SWEEP_HELD_AT_COMMITS } from '../limits.ts';
+import { COMMIT_BYTES, SWEEP_HELD_AT_COMMITS } from '../limits.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
 import type { MemberMeasurements } from '../service/member-measurements.ts';
 import type { MemberPaces } from './paces.ts';
@@ -11,7 +11,7 @@ export interface UpkeepParts {
     CoordinationMachine,
     'appliedIndex' | 'atRest' | 'durableIndex' | 'persist' | 'sweep' | 'tally'
   >;
-  readonly backend: Pick<Backend, 'pendingRows'>;
+  readonly backend: Pick<Backend, 'pendingRows' | 'pendingBytes'>;
   readonly clock: Clock;
   readonly paces: Pick<MemberPaces, 'commitRows' | 'commitIntervalMs' | 'sweepRowsATurn'>;
   /** A commit failed, so the member must stop. */
@@ -43,8 +43,8 @@ export class Upkeep {
     // Rows removed by a sweep need a commit even without new entries: only then is their space free.
     const hasWork = machine.appliedIndex !== machine.durableIndex || backend.pendingRows > 0;
     if (this.committing || !hasWork) return;
-    if (backend.pendingRows < paces.commitRows && clock.nowMs() - this.lastCommitMs < paces.commitIntervalMs)
-      return;
+    const isMuch = backend.pendingRows >= paces.commitRows || backend.pendingBytes >= COMMIT_BYTES;
+    if (!isMuch && clock.nowMs() - this.lastCommitMs < paces.commitIntervalMs) return;
     this.commit(() => {});
   }
 

@@ -1,9 +1,7 @@
-/**
- * Rows that are not in the file yet, by table. Keys are latin1 strings internally. New keys usually sort last in their
- * table, since revisions rise. So keys are only sorted after one arrived out of order.
- */
+/** Rows that are not in the file yet, by table. Keys are latin1 strings internally. */
 import { latin1Decode } from '@synod/consensus';
-import type { ScanOptions, Table } from '@synod/coordination';
+import { type ScanOptions, TABLE, type Table } from '@synod/coordination';
+import { RisingRows } from './rising-rows.ts';
 
 /** Stands for the value of a removed row. */
 export const REMOVED = Symbol('removed');
@@ -19,11 +17,31 @@ export interface OverlayWrite extends OverlayRow {
   readonly table: Table;
 }
 
+/** The rows of a table by their place in the order of keys. */
+interface OrderedRows {
+  readonly size: number;
+  keyAt(row: number): string;
+  valueAt(row: number): Written;
+}
+
+/** Rows that arrive in any order. Their keys are sorted when a scan needs that. */
 class TableRows {
   readonly rows = new Map<string, Written>();
   /** The keys of `rows`, in order while `isSorted` is true. */
   private readonly keys: string[] = [];
   private isSorted = true;
+
+  constructor(first: Iterable<OverlayRow>) {
+    for (const { key, value } of first) this.put(key, value);
+  }
+
+  get size(): number {
+    return this.rows.size;
+  }
+
+  get(key: Uint8Array): Written | undefined {
+    return this.rows.get(latin1Decode(key));
+  }
 
   put(key: string, value: Written): void {
     this.rows.set(key, value);
@@ -32,66 +50,61 @@ class TableRows {
     this.keys.push(key);
   }
 
-  copy(): TableRows {
-    const copy = new TableRows();
-    for (const [key, value] of this.rows) copy.put(key, value);
-    return copy;
-  }
-
-  sortedKeys(): readonly string[] {
-    if (!this.isSorted) {
-      this.keys.sort();
-      this.isSorted = true;
-    }
-    return this.keys;
+  ordered(): OrderedRows {
+    const { keys, rows } = this;
+    if (!this.isSorted) keys.sort();
+    this.isSorted = true;
+    return { size: keys.length, keyAt: (row) => keys[row]!, valueAt: (row) => rows.get(keys[row]!)! };
   }
 }
 
 export class Overlay {
-  private readonly tables = new Map<Table, TableRows>();
+  /** Revisions rise, until a compaction removes some. */
+  private readonly tables = new Map<Table, TableRows | RisingRows>([[TABLE.revisions, new RisingRows()]]);
   /** Bytes of keys and values, including overwritten ones. */
   bytes = 0;
 
   get rowCount(): number {
     let count = 0;
-    for (const { rows } of this.tables.values()) count += rows.size;
+    for (const { size } of this.tables.values()) count += size;
     return count;
   }
 
   hasRows(table: Table): boolean {
-    return this.tables.has(table);
+    return (this.tables.get(table)?.size ?? 0) > 0;
   }
 
   put(table: Table, key: Uint8Array, value: Written): void {
+    this.bytes += key.length + (value === REMOVED ? 0 : value.length);
     let rows = this.tables.get(table);
-    if (rows === undefined) {
-      rows = new TableRows();
+    if (!(rows instanceof TableRows)) {
+      if (value !== REMOVED && rows?.append(key, value)) return;
+      rows = new TableRows(this.writesOf(table));
       this.tables.set(table, rows);
     }
     rows.put(latin1Decode(key), value);
-    this.bytes += key.length + (value === REMOVED ? 0 : value.length);
   }
 
   get(table: Table, key: Uint8Array): Written | undefined {
-    return this.tables.get(table)?.rows.get(latin1Decode(key));
+    return this.tables.get(table)?.get(key);
   }
 
   /** The rows of a span in the requested order, including removed ones. The caller applies `limit`. */
   *rows(table: Table, options: ScanOptions): Generator<OverlayRow> {
     const tableRows = this.tables.get(table);
     if (tableRows === undefined) return;
-    const keys = tableRows.sortedKeys();
-    const first = options.from === undefined ? 0 : lowerBound(keys, latin1Decode(options.from));
-    const end = options.to === undefined ? keys.length : lowerBound(keys, latin1Decode(options.to));
+    const rows = tableRows instanceof TableRows ? tableRows.ordered() : tableRows;
+    const first = options.from === undefined ? 0 : lowerBound(rows, latin1Decode(options.from));
+    const end = options.to === undefined ? rows.size : lowerBound(rows, latin1Decode(options.to));
     for (let offset = 0; offset < end - first; offset++) {
-      const key = keys[options.reverse ? end - 1 - offset : first + offset]!;
-      yield { key, value: tableRows.rows.get(key)! };
+      const row = options.reverse ? end - 1 - offset : first + offset;
+      yield { key: rows.keyAt(row), value: rows.valueAt(row) };
     }
   }
 
   copy(): Overlay {
     const copy = new Overlay();
-    for (const [table, rows] of this.tables) copy.tables.set(table, rows.copy());
+    for (const table of this.tables.keys()) copy.tables.set(table, new TableRows(this.writesOf(table)));
     copy.bytes = this.bytes;
     return copy;
   }
@@ -103,16 +116,20 @@ export class Overlay {
 
   /** All rows of one table. Do not write to it meanwhile. */
   *writesOf(table: Table): Generator<OverlayWrite> {
-    for (const [key, value] of this.tables.get(table)?.rows ?? []) yield { table, key, value };
+    const rows = this.tables.get(table);
+    if (rows instanceof RisingRows)
+      for (let row = 0; row < rows.size; row++)
+        yield { table, key: rows.keyAt(row), value: rows.valueAt(row) };
+    else for (const [key, value] of rows?.rows ?? []) yield { table, key, value };
   }
 }
 
-function lowerBound(keys: readonly string[], key: string): number {
+function lowerBound(rows: OrderedRows, key: string): number {
   let low = 0;
-  let high = keys.length;
+  let high = rows.size;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (keys[middle]! < key) low = middle + 1;
+    if (rows.keyAt(middle) < key) low = middle + 1;
     else high = middle;
   }
   return low;
