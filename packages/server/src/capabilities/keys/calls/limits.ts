@@ -61,7 +61,7 @@ export const ETCD_DEFAULTS = {
 /** A stream with at least this many watches sends the events of a turn together. With fewer, that is not worth the wait. */
 export const BATCHING_WATCHES_MIN = 16;
 /** Bytes of events that wait for that, in one delivery and in a whole stream. Their sum is below the size of any fragment. */
-export const WATCH_BATCHED_PART_BYTES_MAX = 4 * 1024;
+export const WATCH_BATCHED_PART_BYTES_MAX = 64 * 1024;
 export const WATCH_BATCHED_BYTES_MAX = 384 * 1024;
 /** After sending, such a stream collects events for 1 ms per this many responses sent. */
 export const WATCH_RESPONSES_A_MS = 10;

@@ -17,13 +17,12 @@ import { WATCH_EVENTS, writeWatchAnswer } from '../messages/watch.ts';
 interface WatchBatch {
   /** For the header: the revision of the last delivery. */
   revision: Revision;
-  eventCount: number;
   /** Encoded events, oldest first. */
   readonly parts: Uint8Array[];
 }
 
-/** The hub gives the same list to all watchers of a change, one after the other, so it is encoded once. */
-let last: { readonly events: readonly WatchEvent[]; readonly bytes: Uint8Array } | undefined;
+/** The hub gives the same events to all their watchers, so each is encoded once. */
+const encodedEvents = new WeakMap<WatchEvent, Uint8Array>();
 
 export class WatchBatches {
   private readonly context: EtcdContext;
@@ -41,18 +40,20 @@ export class WatchBatches {
 
   /** `false`: the events are too large to wait, and were not taken. */
   add(watchId: number, revision: Revision, events: readonly WatchEvent[]): boolean {
-    const part = this.encoded(events);
-    if (part === undefined) return false;
-    if (this.batches.size === 0) this.flushSoon();
-    const batch = this.batches.get(watchId);
-    if (batch === undefined)
-      this.batches.set(watchId, { revision, eventCount: events.length, parts: [part] });
-    else {
-      batch.revision = revision;
-      batch.eventCount += events.length;
-      batch.parts.push(part);
+    let bytes = 0;
+    for (const event of events) {
+      bytes += encodedEvents.get(event)?.length ?? eventSize(event);
+      if (bytes > WATCH_BATCHED_PART_BYTES_MAX) return false;
     }
-    this.bytes += part.length;
+    if (this.batches.size === 0) this.flushSoon();
+    let batch = this.batches.get(watchId);
+    if (batch === undefined) {
+      batch = { revision, parts: [] };
+      this.batches.set(watchId, batch);
+    }
+    batch.revision = revision;
+    for (const event of events) batch.parts.push(encodedEvents.get(event) ?? this.encode(event));
+    this.bytes += bytes;
     if (this.bytes >= WATCH_BATCHED_BYTES_MAX) this.flush();
     return true;
   }
@@ -61,11 +62,11 @@ export class WatchBatches {
   flush(): void {
     if (this.batches.size === 0) return;
     const { context } = this;
-    for (const [watchId, { revision, eventCount, parts }] of this.batches) {
+    for (const [watchId, { revision, parts }] of this.batches) {
       context.writeHeader(revision);
       writeWatchAnswer(context.writer, { watchId });
       for (const part of parts) context.writer.raw(part);
-      this.send(context.writer.finish(), eventCount);
+      this.send(context.writer.finish(), parts.length);
     }
     const pauseMs = Math.min(this.batches.size / WATCH_RESPONSES_A_MS, WATCH_PAUSE_MS_MAX);
     this.pausedUntilMs = context.clock.nowMs() + pauseMs;
@@ -85,16 +86,11 @@ export class WatchBatches {
     else clock.setTimeout(() => this.flush(), waitMs);
   }
 
-  private encoded(events: readonly WatchEvent[]): Uint8Array | undefined {
-    if (last?.events === events) return last.bytes;
-    let size = 0;
-    for (const event of events) {
-      size += eventSize(event);
-      if (size > WATCH_BATCHED_PART_BYTES_MAX) return undefined;
-    }
+  private encode(event: WatchEvent): Uint8Array {
     const { writer } = this.context;
-    for (const event of events) writeEvent(writer, WATCH_EVENTS, event);
-    last = { events, bytes: writer.finish() };
-    return last.bytes;
+    writeEvent(writer, WATCH_EVENTS, event);
+    const bytes = writer.finish();
+    encodedEvents.set(event, bytes);
+    return bytes;
   }
 }
