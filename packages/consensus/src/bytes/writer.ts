@@ -13,6 +13,28 @@ const FIRST_CAPACITY_BYTES = 256;
 const BLOCK_BYTES = 32 * 1024;
 const SHARED_CAPACITY_BYTES_MAX = 2 * 1024;
 
+/** `refer` copies fewer bytes, because a piece of their own would cost more. */
+const REFERRED_BYTES_MIN = 16 * 1024;
+
+/** The room that `refer` takes in a writer for these bytes, without their length. */
+export function roomToRefer({ length }: Uint8Array): number {
+  return length < REFERRED_BYTES_MIN ? length : 0;
+}
+
+export function lengthOfAll(pieces: readonly Uint8Array[]): number {
+  let bytes = 0;
+  for (const { length } of pieces) bytes += length;
+  return bytes;
+}
+
+/** A single piece is not copied. */
+export function joined(pieces: readonly Uint8Array[]): Uint8Array {
+  if (pieces.length === 1) return pieces[0]!;
+  const writer = new ByteWriter(lengthOfAll(pieces));
+  for (const piece of pieces) writer.raw(piece);
+  return writer.finish();
+}
+
 let block = new Uint8Array(BLOCK_BYTES);
 /** Bytes of the current block that are taken. They are never given back. */
 let blockTaken = 0;
@@ -24,6 +46,9 @@ export class ByteWriter {
   private start = 0;
   private position = 0;
   private end = 0;
+  /** Bytes that were not copied, each with the number of copied bytes before it. */
+  private referred: { readonly at: number; readonly bytes: Uint8Array }[] | undefined = undefined;
+  private referredBytes = 0;
 
   constructor(capacityBytes: number = FIRST_CAPACITY_BYTES) {
     this.allocate(capacityBytes);
@@ -49,7 +74,7 @@ export class ByteWriter {
 
   /** Bytes written so far. */
   get length(): number {
-    return this.position - this.start;
+    return this.position - this.start + this.referredBytes;
   }
 
   /** Makes room for `more` bytes. */
@@ -58,7 +83,7 @@ export class ByteWriter {
   }
 
   private grow(more: number): void {
-    const written = this.finish();
+    const written = this.copied();
     // With room to spare, the few bytes that follow a large value do not copy it again.
     this.allocate(Math.max(written.length + more + FIRST_CAPACITY_BYTES, written.length * 2));
     this.buffer.set(written, this.start);
@@ -102,6 +127,17 @@ export class ByteWriter {
     this.raw(bytes);
   }
 
+  /** As `bytes`, but large ones are not copied. They must not change while the writer or its pieces are in use. */
+  refer(bytes: Uint8Array): void {
+    this.varint(bytes.length);
+    if (bytes.length < REFERRED_BYTES_MIN) this.raw(bytes);
+    else {
+      this.referred ??= [];
+      this.referred.push({ at: this.position - this.start, bytes });
+      this.referredBytes += bytes.length;
+    }
+  }
+
   /** Appends the length, then one byte per character. All characters must be below 256. */
   latin1(text: string): void {
     this.varint(text.length);
@@ -111,17 +147,37 @@ export class ByteWriter {
 
   /** Overwrites four bytes written before, for lengths and checksums known only at the end. */
   patchU32(offset: number, value: number): void {
-    assert(offset + 4 <= this.length, 'a patch lies within what was written');
+    assert(offset + 4 <= (this.referred?.[0]?.at ?? this.length), 'a patch lies within what was written');
     this.storeU32(this.start + offset, value);
   }
 
   /** Starts again in the same buffer. This overwrites what `finish` returned before. */
   reset(): void {
+    this.referred = undefined;
+    this.referredBytes = 0;
     this.position = this.start;
   }
 
-  /** The bytes written, without a copy. Do not use the writer afterwards, except after `reset`. */
+  /** The bytes written. Do not use the writer afterwards, except after `reset`. */
   finish(): Uint8Array {
+    return this.referred === undefined ? this.copied() : joined(this.pieces());
+  }
+
+  /** As `finish`, without copying what `refer` has taken. */
+  pieces(): Uint8Array[] {
+    const copied = this.copied();
+    if (this.referred === undefined) return [copied];
+    const pieces: Uint8Array[] = [];
+    let from = 0;
+    for (const { at, bytes } of this.referred) {
+      pieces.push(copied.subarray(from, at), bytes);
+      from = at;
+    }
+    if (from < copied.length) pieces.push(copied.subarray(from));
+    return pieces;
+  }
+
+  private copied(): Uint8Array {
     return this.buffer.subarray(this.start, this.position);
   }
 

@@ -29,11 +29,23 @@ function makeTables(): Int32Array {
   return tables;
 }
 
+/** The platform's implementation for long runs, if it has one. Set once, when the process starts. */
+let platformSum: ((bytes: Uint8Array, previous: number) => number) | undefined;
+let platformBytesMin = 0;
+
+/** Makes `crc32c` use a faster implementation for runs of at least `bytesMin` bytes. */
+export function useCrc32c(sum: (bytes: Uint8Array, previous: number) => number, bytesMin: number): void {
+  platformSum = sum;
+  platformBytesMin = bytesMin;
+}
+
 /**
  * The checksum of `bytes[from, to)` as an unsigned 32-bit number. `previous` is the checksum of the bytes before, so
  * that a long run can be summed in pieces: crc32c(b, 0, n, crc32c(a)) is the checksum of a followed by b.
  */
 export function crc32c(bytes: Uint8Array, from = 0, to: number = bytes.length, previous = 0): number {
+  if (to - from >= platformBytesMin && platformSum !== undefined)
+    return platformSum(bytes.subarray(from, to), previous);
   let sum = ~previous;
   let at = from;
   if (to - from >= SLICED_BYTES_MIN) {

@@ -1,6 +1,7 @@
 /** The links between two members: which one a message takes, and how long a round trip is. */
-import type { GroupNumber } from '../vocabulary/numbers.ts';
-import type { Lane, RoundTrip } from './ports.ts';
+import { joined } from '../bytes/writer.ts';
+import type { GroupNumber, MemberId } from '../vocabulary/numbers.ts';
+import type { Lane, RoundTrip, Transport } from './ports.ts';
 
 /** Groups other than 0 share this many links to a peer. */
 export const DATA_LINKS = 8;
@@ -30,6 +31,17 @@ export function linkKindOf(lane: Lane, group: GroupNumber, isUrgent: boolean): L
   if (isUrgent) return 'beat';
   if (lane === 'snapshot') return 'bulk';
   return group === 0 ? 'prompt' : DATA_LINK_KINDS[group % DATA_LINKS]!;
+}
+
+export function sendInPieces(
+  transport: Transport,
+  to: MemberId,
+  lane: Lane,
+  pieces: readonly Uint8Array[],
+  group?: GroupNumber,
+): void {
+  if (pieces.length > 1 && transport.sendPieces !== undefined) transport.sendPieces(to, lane, pieces, group);
+  else transport.send(to, lane, joined(pieces), group, false);
 }
 
 /**

@@ -6,9 +6,9 @@
 import { readHexId, writeHexId } from '../bytes/hex-id.ts';
 import { MalformedBytes } from '../bytes/malformed.ts';
 import { ByteReader } from '../bytes/reader.ts';
-import { ByteWriter } from '../bytes/writer.ts';
+import { ByteWriter, joined, roomToRefer } from '../bytes/writer.ts';
 import { quorumIsSafe, quorumOf } from '../quorum/flexible.ts';
-import { type Entry, type EntryKind, entryBytes } from '../vocabulary/entry.ts';
+import { ENTRY_OVERHEAD_BYTES, type Entry, type EntryKind } from '../vocabulary/entry.ts';
 import type { Membership } from '../vocabulary/membership.ts';
 import {
   type Epoch,
@@ -52,14 +52,14 @@ export function createMessageCodec<Message extends FramedMessage>(
   const kindOfCode: ReadonlyMap<number, Message['kind']> = new Map(
     (Object.keys(format.kindCodes) as Message['kind'][]).map((kind) => [format.kindCodes[kind], kind]),
   );
-  let newest: { readonly message: PeerMessage; readonly bytes: Uint8Array } | undefined;
+  let newest: { readonly message: PeerMessage; readonly pieces: readonly Uint8Array[] } | undefined;
+  const encodePieces = (message: PeerMessage): readonly Uint8Array[] => {
+    if (newest?.message !== message) newest = { message, pieces: encodeMessage(format, message as Message) };
+    return newest.pieces;
+  };
   return {
-    encode(message) {
-      if (newest?.message === message) return newest.bytes;
-      const bytes = encodeMessage(format, message as Message);
-      newest = { message, bytes };
-      return bytes;
-    },
+    encodePieces,
+    encode: (message) => joined(encodePieces(message)),
     decode(bytes) {
       const reader = new ByteReader(bytes);
       const kind = readHead(reader, format, kindOfCode);
@@ -74,15 +74,16 @@ export function createMessageCodec<Message extends FramedMessage>(
 function encodeMessage<Message extends FramedMessage>(
   { version, group, kindCodes, writeBody }: MessageFormat<Message>,
   message: Message,
-): Uint8Array {
+): Uint8Array[] {
   let sizeBytes = MESSAGE_HEAD_BYTES;
-  if (message.entries !== undefined) for (const entry of message.entries) sizeBytes += entryBytes(entry);
+  if (message.entries !== undefined)
+    for (const entry of message.entries) sizeBytes += ENTRY_OVERHEAD_BYTES + roomToRefer(entry.payload);
   const writer = new ByteWriter(sizeBytes);
   writer.u8(version);
   writer.varint(group);
   writer.u8(kindCodes[message.kind as Message['kind']]);
   writeBody(writer, message);
-  return writer.finish();
+  return writer.pieces();
 }
 
 /** @throws MalformedBytes */
@@ -153,7 +154,7 @@ export function readMember(reader: ByteReader): MemberId | undefined {
 /** Writes an entry without index and epoch. Each message encodes those in its own way. */
 export function writeValue(writer: ByteWriter, { kind, payload }: Pick<Entry, 'kind' | 'payload'>): void {
   writer.u8(ENTRY_KIND_CODES[kind]);
-  writer.bytes(payload);
+  writer.refer(payload);
 }
 
 /** Reads the kind of an entry; `readPayload` reads the rest. Two calls avoid allocating an object for each value. */

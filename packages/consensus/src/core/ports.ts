@@ -30,9 +30,9 @@ export interface Disk {
   read(path: string, offset: number, length: number): Uint8Array;
   /**
    * Creates a file of `sizeBytes` zeros, and its directory if needed. The name is durable when `done` is called. Fails
-   * if the file exists.
+   * if the file exists. `maySkipZeros`: the file will get large writes, so its blocks need not be allocated in advance.
    */
-  create(path: string, sizeBytes: number, done: DiskCallback): void;
+  create(path: string, sizeBytes: number, done: DiskCallback, maySkipZeros?: boolean): void;
   /** Writes at an offset and makes it durable (write, then fdatasync) before `done`. */
   writeDurably(path: string, offset: number, chunks: readonly Uint8Array[], done: DiskCallback): void;
   /** Writes at an offset. The bytes are durable only after a later `sync`. */
@@ -64,6 +64,8 @@ export interface Transport {
    * An urgent message is small, and should overtake the others.
    */
   send(to: MemberId, lane: Lane, bytes: Uint8Array, group?: GroupNumber, isUrgent?: boolean): void;
+  /** As `send`, for a message that is not urgent and consists of these pieces. Without it, they are joined. */
+  sendPieces?(to: MemberId, lane: Lane, pieces: readonly Uint8Array[], group?: GroupNumber): void;
   /** Bytes queued for a peer on a lane, for senders that pace themselves. */
   queuedBytes(to: MemberId, lane: Lane, group?: GroupNumber): number;
   /** The time of urgent messages to a peer and back, or undefined if it is unknown. Time-outs adapt to it. */

@@ -54,8 +54,19 @@ export function frameBytes(payloadBytes: number): number {
   return Math.ceil(bytes / FRAME_ALIGNMENT_BYTES) * FRAME_ALIGNMENT_BYTES;
 }
 
-/** Fills in the first 40 bytes of `frame`. The payload follows them and is `payloadBytes` long. */
-export function sealFrame(frame: Uint8Array, header: Omit<FrameHeader, 'version' | 'payloadSum'>): void {
+/** Fills in the first 40 bytes of `frame`. The payload follows them, goes on in `rest`, and is `payloadBytes` long. */
+export function sealFrame(
+  frame: Uint8Array,
+  header: Omit<FrameHeader, 'version' | 'payloadSum'>,
+  rest: readonly Uint8Array[] = [],
+): void {
+  let left = FRAME_HEADER_BYTES + header.payloadBytes;
+  let payloadSum = crc32c(frame, FRAME_HEADER_BYTES, Math.min(left, frame.length));
+  left -= frame.length;
+  for (const piece of rest) {
+    payloadSum = crc32c(piece, 0, Math.min(left, piece.length), payloadSum);
+    left -= piece.length;
+  }
   const view = new DataView(frame.buffer, frame.byteOffset, FRAME_HEADER_BYTES);
   view.setUint32(0, FRAME_MAGIC, true);
   view.setUint8(4, JOURNAL_FORMAT_VERSION);
@@ -67,7 +78,7 @@ export function sealFrame(frame: Uint8Array, header: Omit<FrameHeader, 'version'
   view.setUint32(20, Math.floor(header.sequence / SEQUENCE_HIGH_UNIT), true);
   view.setUint32(24, header.incarnation, true);
   view.setUint32(28, 0, true);
-  view.setUint32(32, crc32c(frame, FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + header.payloadBytes), true);
+  view.setUint32(32, payloadSum, true);
   view.setUint32(36, crc32c(frame, 0, 36), true);
 }
 
@@ -99,7 +110,6 @@ export function payloadIsSound(bytes: Uint8Array, offset: number, header: FrameH
 }
 
 const ROOM_FOR_HEADER = new Uint8Array(FRAME_HEADER_BYTES);
-const PADDING = new Uint8Array(FRAME_ALIGNMENT_BYTES);
 
 export interface FrameStamp {
   readonly kind: FrameKind;
@@ -157,13 +167,13 @@ export class FrameBuffer {
     }
   }
 
-  /** The complete frame with padding. Valid until `reset`. */
-  seal(stamp: FrameStamp): Uint8Array {
+  /** The complete frame with padding. The first piece has the header. Valid until `reset`. */
+  seal({ kind, group, salt, sequence, incarnation }: FrameStamp): Uint8Array[] {
     const payloadBytes = this.writer.length - FRAME_HEADER_BYTES;
-    this.writer.raw(PADDING.subarray(0, this.sealedBytes - this.writer.length));
-    const bytes = this.writer.finish();
-    sealFrame(bytes, { ...stamp, payloadBytes });
-    return bytes;
+    while (this.writer.length % FRAME_ALIGNMENT_BYTES !== 0) this.writer.u8(0);
+    const pieces = this.writer.pieces();
+    sealFrame(pieces[0]!, { kind, group, salt, sequence, incarnation, payloadBytes }, pieces.slice(1));
+    return pieces;
   }
 
   /** Empties the buffer. Keeps its memory unless that grew too large. */

@@ -4,6 +4,7 @@
  * retried (pitfall 26).
  */
 
+import { joined } from '../bytes/writer.ts';
 import type { LogRecord, SnapshotMeta } from '../core/effects.ts';
 import type { DiskError } from '../core/ports.ts';
 import { assert } from '../vocabulary/assert.ts';
@@ -128,7 +129,7 @@ export class Journal {
     preamble.add({ kind: 'boot', incarnation: this.incarnation });
     if (this.hardState !== undefined) preamble.add({ kind: 'hardState', state: this.hardState });
     if (this.base !== undefined) preamble.add({ kind: 'trim', meta: this.base });
-    const bytes = this.seal(preamble, 'preamble');
+    const bytes = joined(this.seal(preamble, 'preamble'));
     this.files.begin(this.nextSequence, bytes, roomBytes, () => {
       this.nextSequence++;
       done();
@@ -176,7 +177,7 @@ export class Journal {
     return fresh;
   }
 
-  private seal(frame: FrameBuffer, kind: FrameKind): Uint8Array {
+  private seal(frame: FrameBuffer, kind: FrameKind): Uint8Array[] {
     return frame.seal({
       kind,
       group: this.group,
@@ -187,9 +188,9 @@ export class Journal {
   }
 
   private write(frame: FrameBuffer): void {
-    const bytes = this.seal(frame, 'records');
+    const pieces = this.seal(frame, 'records');
     const startedMs = this.nowMs();
-    this.files.write(bytes, frame.highestIndex, () => this.wrote(frame, this.nowMs() - startedMs));
+    this.files.write(pieces, frame.highestIndex, () => this.wrote(frame, this.nowMs() - startedMs));
   }
 
   private wrote(frame: FrameBuffer, milliseconds: number): void {

@@ -9,6 +9,9 @@ export const FIRST_SEGMENT_BYTES_MAX = 4 * 1024 * 1024;
 /** Each segment is at most this many times as long as the previous one. */
 export const SEGMENT_GROWTH_MAX = 4;
 
+/** Zeros would double the writes of frames that are this large on average, and save little of their syncs. */
+export const SPARSE_FRAME_BYTES_MIN = 64 * 1024;
+
 /** A smaller segment has no room for a preamble and a useful frame. */
 export const SEGMENT_BYTES_MIN = 4096;
 

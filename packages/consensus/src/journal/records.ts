@@ -63,7 +63,7 @@ function writeEntry(writer: ByteWriter, entry: Entry): void {
   writer.u8(ENTRY_CODES[entry.kind]);
   writer.varint(entry.index);
   writer.varint(entry.epoch);
-  writer.bytes(entry.payload);
+  writer.refer(entry.payload);
 }
 
 /** The payload of an entry is a view of the reader's bytes. @throws MalformedBytes */

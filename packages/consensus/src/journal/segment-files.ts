@@ -2,11 +2,14 @@
  * The segment files of a journal: the one being written, older ones that are still needed, and the next one, which is
  * prepared in the background so that a rotation need not wait for zeros to be written.
  */
-import type { Disk, DiskError } from '../core/ports.ts';
+import { lengthOfAll } from '../bytes/writer.ts';
+import type { Disk, DiskCallback, DiskError } from '../core/ports.ts';
 import type { GroupNumber } from '../vocabulary/numbers.ts';
-import { FIRST_SEGMENT_BYTES_MAX, SEGMENT_GROWTH_MAX } from './limits.ts';
+import { FIRST_SEGMENT_BYTES_MAX, SEGMENT_GROWTH_MAX, SPARSE_FRAME_BYTES_MIN } from './limits.ts';
 import type { RecoveredSegment } from './recovery.ts';
 import { preparedSegmentPath, segmentPath } from './segment-name.ts';
+
+const AVERAGED_FRAMES = 64;
 
 interface Segment {
   readonly path: string;
@@ -31,6 +34,7 @@ export class SegmentFiles {
   private readonly segments: Segment[];
   /** Offset of the next frame in the last segment. */
   private endOffset: number;
+  private usualFrameBytes = 0;
   private prepared: Prepared = { kind: 'none' };
   /** Called when `prepared` is ready. */
   private whenPrepared: (() => void) | undefined;
@@ -72,11 +76,13 @@ export class SegmentFiles {
   }
 
   /** Appends durably to the last segment. The caller has checked that there is room. */
-  write(bytes: Uint8Array, highestIndex: number, done: () => void): void {
+  write(pieces: readonly Uint8Array[], highestIndex: number, done: () => void): void {
     const last = this.segments.at(-1)!;
-    this.disk.writeDurably(last.path, this.endOffset, [bytes], (error) => {
+    this.disk.writeDurably(last.path, this.endOffset, pieces, (error) => {
       if (error !== undefined) return this.failed(error);
-      this.endOffset += bytes.length;
+      const bytes = lengthOfAll(pieces);
+      this.endOffset += bytes;
+      this.usualFrameBytes += (bytes - this.usualFrameBytes) / AVERAGED_FRAMES;
       last.highestIndex = Math.max(last.highestIndex, highestIndex);
       if (this.endOffset > last.sizeBytes / 2) this.prepare();
       done();
@@ -158,14 +164,15 @@ export class SegmentFiles {
 
   private make(sizeBytes: number): void {
     this.prepared = { kind: 'making' };
-    this.disk.create(this.preparedPath, sizeBytes, (error) => {
+    const made: DiskCallback = (error) => {
       if (error !== undefined) return this.failed(error);
       this.prepared = { kind: 'ready', sizeBytes };
       const waiting = this.whenPrepared;
       this.whenPrepared = undefined;
       waiting?.();
       this.noticeIdle();
-    });
+    };
+    this.disk.create(this.preparedPath, sizeBytes, made, this.usualFrameBytes >= SPARSE_FRAME_BYTES_MIN);
   }
 
   /** Removes segments one at a time, oldest first, so that a crash leaves no gap. */

@@ -72,6 +72,15 @@ export const SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS = 10;
 /** Proposals of one member that wait for their results. */
 export const PENDING_PROPOSALS_MAX = 100_000;
 
+/** The usual interval of a thrifty leader. Two rounds within this time make it busy. */
+export const THRIFTY_INTERVAL_MS = 8;
+
+/** A message with more bytes of entries is a batch already, and is not held. */
+export const THRIFTY_BYTES_MAX = 16 * 1024;
+
+/** A follower with readers gets every message at once for this long. */
+export const HURRIED_MS = 1_000;
+
 /** A thrifty leader holds messages only after an interval with this many rounds. So a quorum that stalls is given up. */
 export const THRIFTY_ROUNDS_MIN = 2;
 

@@ -15,8 +15,8 @@ export interface PeerInboxPorts {
   readonly codec: MessageCodec;
   readonly observer: Observer;
   readonly consensus: (from: MemberId, message: PeerMessage) => void;
-  /** Commands that another member forwarded. */
-  readonly relayed: (payloads: readonly Uint8Array[]) => void;
+  /** Commands that another member forwarded. None: it has readers, and asks for every message at once. */
+  readonly relayed: (from: MemberId, payloads: readonly Uint8Array[]) => void;
   readonly snapshot: (from: MemberId, message: SnapshotMessage) => void;
 }
 
@@ -34,7 +34,7 @@ export class PeerInbox {
         return;
       case 'forward': {
         const payloads = this.decoded(from, () => decodeForward(bytes));
-        if (payloads !== undefined) this.ports.relayed(payloads);
+        if (payloads !== undefined) this.ports.relayed(from, payloads);
         return;
       }
       case 'snapshot': {

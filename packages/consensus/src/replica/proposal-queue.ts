@@ -5,8 +5,9 @@
 
 import { MalformedBytes } from '../bytes/malformed.ts';
 import { ByteReader } from '../bytes/reader.ts';
-import { ByteWriter } from '../bytes/writer.ts';
+import { ByteWriter, roomToRefer } from '../bytes/writer.ts';
 import type { RejectReason } from '../core/effects.ts';
+import { sendInPieces } from '../core/links.ts';
 import type { Transport } from '../core/ports.ts';
 import type { GroupNumber, MemberId } from '../vocabulary/numbers.ts';
 import {
@@ -116,11 +117,14 @@ export class ProposalQueue {
     };
   }
 
+  forward(leader: MemberId, payloads: readonly Uint8Array[]): void {
+    sendInPieces(this.transport, leader, 'forward', encodeForward(payloads), this.group);
+  }
+
   refused(batch: ProposalBatch, reason: RejectReason, leader: MemberId | undefined): void {
     const mayForward = reason === 'notLeader' && leader !== undefined;
     if (mayForward && this.transport.queuedBytes(leader, 'forward') <= FORWARD_QUEUED_BYTES_MAX) {
-      for (const message of inMessages(batch.local))
-        this.transport.send(leader, 'forward', encodeForward(message), this.group);
+      for (const message of inMessages(batch.local)) this.forward(leader, message);
       return;
     }
     // Keep the payloads. Forwarded ones are kept only if this replica still leads; otherwise their members submit them
@@ -156,15 +160,15 @@ const FORWARD_HOPS_MAX = 1;
 /** Room for a count or a length. */
 const FIELD_BYTES_MAX = 8;
 
-export function encodeForward(payloads: readonly Uint8Array[]): Uint8Array {
+export function encodeForward(payloads: readonly Uint8Array[]): Uint8Array[] {
   const writer = new ByteWriter(
-    payloads.reduce((sum, { length }) => sum + length + FIELD_BYTES_MAX, 2 * FIELD_BYTES_MAX),
+    payloads.reduce((sum, payload) => sum + roomToRefer(payload) + FIELD_BYTES_MAX, 2 * FIELD_BYTES_MAX),
   );
   writer.u8(FORWARD_VERSION);
   writer.u8(FORWARD_HOPS_MAX);
   writer.varint(payloads.length);
-  for (const payload of payloads) writer.bytes(payload);
-  return writer.finish();
+  for (const payload of payloads) writer.refer(payload);
+  return writer.pieces();
 }
 
 /** The payloads are views of `bytes`. @throws MalformedBytes */

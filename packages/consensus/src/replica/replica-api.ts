@@ -18,6 +18,8 @@ export interface ReplicaApi {
    * a failure.
    */
   read(done: (failure: ReadBarrierFailure | undefined) => void): void;
+  /** A client reads or watches this member's state without `read`. A busy leader then holds nothing back from it for a while. */
+  hurry?(): void;
   /** Why submitted payloads are late rather than lost, if a reason is known. */
   readonly delay?: RequestDelay | undefined;
   /**

@@ -5,6 +5,7 @@
  */
 import type { ConsensusCore } from '../core/core.ts';
 import type { Effect, LogRecord } from '../core/effects.ts';
+import { sendInPieces } from '../core/links.ts';
 import type { PeerMessage } from '../core/messages.ts';
 import type {
   Clock,
@@ -93,6 +94,8 @@ export class Replica implements ReplicaApi {
   /** The index that was last reported to the core as applied. Monotonic. */
   private appliedIndex: LogIndex;
   private appliedAtTick = NO_INDEX;
+  /** Whether the leader was told of readers since the last tick. */
+  private hasHurried = false;
   /** The last entry written under the present leader. */
   private receivedIndex = NO_INDEX;
   /** Whether such entries wait, and none was applied between the last two ticks. */
@@ -154,7 +157,7 @@ export class Replica implements ReplicaApi {
       codec: core.codec,
       observer: options.observer,
       consensus: (from, message) => this.stepper.run({ kind: 'message', from, message }),
-      relayed: (payloads) => this.relay(payloads),
+      relayed: (from, payloads) => this.relay(from, payloads),
       snapshot: (from, message) => this.withDisk(() => this.snapshots.receive(from, message)),
     });
     this.trimmer = new LogTrimmer({
@@ -204,6 +207,15 @@ export class Replica implements ReplicaApi {
     this.scheduleTurn();
   }
 
+  hurry(): void {
+    const { leader } = this;
+    // A leader holds nothing back while the log stands still.
+    if (this.hasHurried || this.appliedIndex === this.appliedAtTick) return;
+    if (this.ended || leader === undefined || leader === this.core.id) return;
+    this.hasHurried = true;
+    this.queue.forward(leader, []);
+  }
+
   receive(from: MemberId, lane: Lane, bytes: Uint8Array): void {
     if (this.ended) return;
     if (this.thrifty === undefined) this.inbox.receive(from, lane, bytes);
@@ -226,6 +238,7 @@ export class Replica implements ReplicaApi {
     this.stepper.run(patience === undefined ? { kind: 'tick' } : { kind: 'tick', patience });
     this.isLogStuck = this.receivedIndex > this.appliedIndex && this.appliedIndex === this.appliedAtTick;
     this.appliedAtTick = this.appliedIndex;
+    this.hasHurried = false;
     this.reads.tick(this.leader !== undefined);
     this.withDisk(() => this.snapshots.tick());
     if (this.driver.awaitsState) this.awaitedState.tick();
@@ -234,6 +247,7 @@ export class Replica implements ReplicaApi {
   }
 
   transferLeadership(to: MemberId): void {
+    this.thrifty?.hurry(to);
     this.stepper.run({ kind: 'transferLeadership', to });
   }
 
@@ -310,6 +324,7 @@ export class Replica implements ReplicaApi {
         this.reads.failed(effect.tokens);
         return;
       case 'role':
+        this.thrifty?.pause();
         this.leader = effect.leader;
         this.receivedIndex = NO_INDEX;
         this.patience.roleChanged(effect.epoch, effect.leader);
@@ -376,7 +391,8 @@ export class Replica implements ReplicaApi {
     if (thriftyTimer === undefined) return undefined;
     return new ThriftySends({
       self: this.core.id,
-      membership: () => this.core.status().membership,
+      membership: () => this.membership,
+      nowMs: () => this.options.clock.nowMs(),
       send: (to, message) => this.sendNow(to, message),
       afterInterval: thriftyTimer,
     });
@@ -387,19 +403,16 @@ export class Replica implements ReplicaApi {
   }
 
   private send(to: MemberId, message: PeerMessage): void {
-    if (this.thrifty === undefined) this.sendNow(to, message);
+    if (this.thrifty === undefined || this.leader !== this.core.id) this.sendNow(to, message);
     else this.thrifty.send(to, message);
   }
 
   private sendNow(to: MemberId, message: PeerMessage): void {
     const { codec } = this.core;
-    this.options.transport.send(
-      to,
-      'consensus',
-      codec.encode(message),
-      this.group,
-      codec.isUrgent?.(message),
-    );
+    const { transport } = this.options;
+    if (codec.encodePieces === undefined || codec.isUrgent?.(message))
+      transport.send(to, 'consensus', codec.encode(message), this.group, codec.isUrgent?.(message));
+    else sendInPieces(transport, to, 'consensus', codec.encodePieces(message), this.group);
   }
 
   /** Runs work that reads files. A disk error there stops the replica like any other. */
@@ -412,9 +425,9 @@ export class Replica implements ReplicaApi {
     }
   }
 
-  private relay(payloads: readonly Uint8Array[]): void {
-    // The follower waits for the commit notice.
-    this.thrifty?.pause();
+  private relay(from: MemberId, payloads: readonly Uint8Array[]): void {
+    if (payloads.length === 0) this.thrifty?.hurry(from);
+    else this.thrifty?.forwarded(from);
     this.queue.relay(payloads);
     this.scheduleTurn();
   }
@@ -430,15 +443,19 @@ export class Replica implements ReplicaApi {
     this.turnScheduled = false;
     if (this.ended) return;
     this.endingTurn = true;
-    if (this.queue.isReady) {
-      const batch = this.queue.take();
-      this.proposing = batch;
-      this.stepper.run({ kind: 'propose', payloads: [...batch.local, ...batch.relayed] });
-    }
+    if (this.queue.isReady) this.propose(this.queue.take());
     this.reads.ask((token) => this.stepper.run({ kind: 'read', token }));
     if (this.queue.isReady) this.scheduleTurn();
     this.endingTurn = false;
     this.journal.flush();
+  }
+
+  private propose(batch: ProposalBatch): void {
+    this.proposing = batch;
+    const run = (): void =>
+      this.stepper.run({ kind: 'propose', payloads: [...batch.local, ...batch.relayed] });
+    if (this.thrifty === undefined) run();
+    else this.thrifty.propose(batch.local.length > 0, run);
   }
 
   private applied(index: LogIndex): void {

@@ -100,7 +100,7 @@ test('a follower forwards its own commands, but not forwarded ones', () => {
       : [];
   bench.replica.submit(Uint8Array.of(1));
   bench.replica.submit(Uint8Array.of(2));
-  bench.replica.receive(PEER, 'forward', encodeForward([Uint8Array.of(9)]));
+  bench.replica.receive(PEER, 'forward', encodeForward([Uint8Array.of(9)])[0]!);
   bench.settle();
   assert.deepEqual(bench.inputKinds(), ['propose']);
   assert.equal(bench.sent.length, 1);
@@ -109,7 +109,7 @@ test('a follower forwards its own commands, but not forwarded ones', () => {
 
 test('a payload that was forwarded more than once is refused and reported', () => {
   const bench = ReplicaBench.opened();
-  const message = encodeForward([Uint8Array.of(9)]);
+  const message = encodeForward([Uint8Array.of(9)])[0]!;
   message[1] = 2;
   bench.replica.receive(PEER, 'forward', message);
   bench.replica.receive(PEER, 'consensus', Uint8Array.of(0));

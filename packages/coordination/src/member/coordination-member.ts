@@ -253,6 +253,7 @@ export class CoordinationMember implements OutputReceivers {
   }
 
   events(revision: Revision, events: readonly KeyEvent[]): void {
+    if (this.hub.watcherCounts.synced > 0) this.replica.hurry();
     this.hub.publish(revision, events);
     this.pump.wake();
   }

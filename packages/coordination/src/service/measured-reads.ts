@@ -15,7 +15,7 @@ export const READ_ERRORS: Readonly<Record<ReadBarrierFailure, ServiceErrorCode>>
 };
 
 export interface MeasuredReadsParts {
-  readonly replica: Pick<ReplicaApi, 'read'>;
+  readonly replica: Pick<ReplicaApi, 'read' | 'hurry'>;
   readonly machine: Pick<Machine, 'atRest'>;
   /** Whether an alarm says that this member's data is damaged, so that it must not answer. */
   readonly isCorrupt: () => boolean;
@@ -43,7 +43,10 @@ export class MeasuredReads {
       completion.complete(this.refusal(failure) ?? this.measured(read));
     };
     if (linearizable) this.parts.replica.read(answer);
-    else answer();
+    else {
+      this.parts.replica.hurry?.();
+      answer();
+    }
   }
 
   /** A linearizable read of state without revisions, which is only consistent at rest. */
@@ -59,7 +62,10 @@ export class MeasuredReads {
     read: () => Answer,
   ): void {
     if (linearizable) this.atRest(completion, read);
-    else this.parts.machine.atRest(() => completion.complete(this.refusal(undefined) ?? read()));
+    else {
+      this.parts.replica.hurry?.();
+      this.parts.machine.atRest(() => completion.complete(this.refusal(undefined) ?? read()));
+    }
   }
 
   private measured<Result extends RangeResult | PageResult>(read: () => Result | Failure): Result | Failure {

@@ -231,6 +231,10 @@ export class MemberService implements CoordinationService {
     );
   }
 
+  hurry(): void {
+    this.parts.replica.hurry?.();
+  }
+
   openOrderedRequests(gather?: (propose: () => void) => void): OrderedRequests {
     return new OrderedSubmissions(this.submissions, gather);
   }

@@ -305,6 +305,8 @@ export interface CoordinationService {
    * @param gather delays the first command of a burst, so that the others share its entry
    */
   openOrderedRequests(gather?: (propose: () => void) => void): OrderedRequests;
+  /** A client waits for changes of this member's state, so the leader should send them at once. Holds for a second. */
+  hurry(): void;
   /** Creates a session of the tree for a connection, or takes an existing one over. */
   connectSession(
     command: ConnectSessionCommand,

@@ -8,10 +8,12 @@ import {
   ByteReader,
   ByteWriter,
   type GroupNumber,
+  joined,
   type Lane,
   type MemberId,
   type ReplicaApi,
   type RoundTrip,
+  sendInPieces,
   type Transport,
 } from '@synod/consensus';
 import type { Machine } from '../machine/machine-api.ts';
@@ -189,6 +191,11 @@ export class AgreedTransport implements Transport {
       this.withheld.set(to, (this.withheld.get(to) ?? 0) + 1);
       if (isUrgent === true) this.held.set(to, [to, lane, bytes, group, isUrgent]);
     }
+  }
+
+  sendPieces(to: MemberId, lane: Lane, pieces: readonly Uint8Array[], group?: GroupNumber): void {
+    if (this.agreement?.admits(to)) sendInPieces(this.inner, to, lane, pieces, group);
+    else this.send(to, lane, joined(pieces), group);
   }
 
   /** Sends the urgent message that waited for this peer's version. */

@@ -61,7 +61,9 @@ export const PEER_TARGETS: FuzzTargets = {
     refusal: MalformedBytes,
   },
   'peer-frames': {
-    samples: [Buffer.concat([frameHead('consensus', PAYLOAD), PAYLOAD, frameHead('ping', PAYLOAD), PAYLOAD])],
+    samples: [
+      Buffer.concat([frameHead('consensus', [PAYLOAD]), PAYLOAD, frameHead('ping', [PAYLOAD]), PAYLOAD]),
+    ],
     check: (input) =>
       sameInPieces(input, (pieces) => {
         const reader = new PeerFrameReader();
@@ -75,7 +77,7 @@ export const PEER_TARGETS: FuzzTargets = {
   'peer-calls': {
     ...byFirstByte([
       codecTarget(decodeSnapshotMessage, encodeSnapshotMessage),
-      codecTarget(decodeForward, encodeForward),
+      codecTarget(decodeForward, (payloads) => Buffer.concat(encodeForward(payloads))),
       codecTarget(decodeEnvelope, encodeEnvelope),
       codecTarget(decodeLeaderMessage, encodeLeaderMessage),
       codecTarget(decodeSessions, encodeSessions),

@@ -179,7 +179,7 @@ export class Flow {
 
   private take(frame: PeerFrame): void {
     const { lane, bytes, group } = frame;
-    const encoded = Buffer.concat([frameHead(lane, bytes, group), bytes]);
+    const encoded = Buffer.concat([frameHead(lane, [bytes], group), bytes]);
     if (isForReplica(frame) && this.remembered.push(encoded) > REMEMBERED_FRAMES_MAX)
       this.remembered = this.remembered.filter((_, at) => at % 2 === 0);
     const isHandshake = !isForReplica(frame) && lane !== 'ping' && lane !== 'pong';

@@ -5,6 +5,8 @@
  */
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { writeDirectly } from '../sockets/direct-io.ts';
+import { flushAtTurnEnd } from '../timers/turn-end.ts';
 import { FLAG, FRAME, FRAME_HEADER_BYTES, writeFrameHeader, writeUint32 } from './frames.ts';
 import { OUTPUT_BUFFER_BYTES_MAX, OUTPUT_BUFFER_BYTES_MIN, TURN_BYTES_MAX } from './limits.ts';
 
@@ -117,7 +119,7 @@ export class ConnectionOutput {
     this.usedSinceTick = true;
     const last = this.buffer.subarray(0, this.length);
     if (full.length === 0) {
-      socket.write(last);
+      writeDirectly(socket, last);
     } else {
       this.full = [];
       this.fullBytes = 0;
@@ -163,8 +165,7 @@ export class TurnFlusher {
   private waiting: Flushable[] = [];
   private readonly atEndOfTurn: (run: () => void) => void;
 
-  /** `atEndOfTurn`: setImmediate runs after all sockets that were readable in this turn. */
-  constructor(atEndOfTurn: (run: () => void) => void = setImmediate) {
+  constructor(atEndOfTurn: (run: () => void) => void = flushAtTurnEnd) {
     this.atEndOfTurn = atEndOfTurn;
   }
 

@@ -119,7 +119,8 @@ class Listener implements Http2Listener {
     this.limits = { ...SERVER_LIMITS, ...options.limits };
     this.keepalive = { ...SERVER_KEEPALIVE, ...options.keepalive };
     this.clock = options.clock ?? SYSTEM_CLOCK;
-    this.flusher = new TurnFlusher((run) => this.clock.defer(run));
+    this.flusher =
+      this.clock === SYSTEM_CLOCK ? new TurnFlusher() : new TurnFlusher((run) => this.clock.defer(run));
     this.turns = this.clock === SYSTEM_CLOCK ? SYSTEM_TURNS : new FairTurns(this.clock);
     this.timer = this.clock.setInterval(() => this.tick(), TICK_MS);
     this.timer.unref();

@@ -4,6 +4,7 @@
  * never waits for a timer, so it still gets all the time that the others leave.
  */
 import { SYSTEM_CLOCK, type TimerClock } from '../timers/timer-clock.ts';
+import { atTurnEnd } from '../timers/turn-end.ts';
 
 /** Requests of one connection in one turn. */
 export const TURN_REQUESTS_MAX = 500;
@@ -83,4 +84,4 @@ export class FairTurns {
 }
 
 /** All ports of a thread share its event loop. */
-export const SYSTEM_TURNS = new FairTurns(SYSTEM_CLOCK);
+export const SYSTEM_TURNS = new FairTurns({ nowMs: SYSTEM_CLOCK.nowMs, defer: atTurnEnd });

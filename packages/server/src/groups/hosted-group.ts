@@ -8,6 +8,7 @@ import {
   majoritySize,
   type Replica,
   type ReplicaApi,
+  sendInPieces,
   type Transport,
 } from '@synod/consensus';
 import {
@@ -93,6 +94,9 @@ export class HostedGroup {
     this.transport = {
       send: (to, lane, bytes, _group, isUrgent) => {
         if (this.driver !== undefined) around.transport.send(to, lane, bytes, this.number, isUrgent);
+      },
+      sendPieces: (to, lane, pieces) => {
+        if (this.driver !== undefined) sendInPieces(around.transport, to, lane, pieces, this.number);
       },
       queuedBytes: (to, lane) => around.transport.queuedBytes(to, lane, this.number),
       roundTrip: (peer) => around.transport.roundTrip?.(peer),

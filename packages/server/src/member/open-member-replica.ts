@@ -21,6 +21,7 @@ import {
   clusterId as toClusterId,
   memberId as toMemberId,
 } from '@synod/consensus';
+import { THRIFTY_INTERVAL_MS } from '@synod/consensus/replica/limits.ts';
 import { TRIMMING_DEFAULTS } from '@synod/consensus/replica/trimming.ts';
 import { type CoordinationMachine, isNamedCorrupt } from '@synod/coordination';
 import { fitsSnapshot, logBytesMaxIn, segmentBytesIn } from '../disk/log-sizes.ts';
@@ -87,6 +88,7 @@ function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<Opened
   return new Promise((resolve, reject) => {
     openReplica(
       {
+        thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
         ...request,
         ...journalOptions(owner, request),
         electionTimeoutTicks: electionTicks,

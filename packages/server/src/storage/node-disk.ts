@@ -4,11 +4,13 @@
  */
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type Disk, type DiskCallback, DiskFailure } from '@synod/consensus';
+import { type Disk, type DiskCallback, DiskFailure, lengthOfAll } from '@synod/consensus';
 import { toDiskError } from './disk-error.ts';
 
-/** Zeros are written in pieces of this size, each synced, so that no other sync has to wait for all of them. */
-const ZERO_PIECE_BYTES = 4 * 1024 * 1024;
+/** Zeros are synced after this many, so that no other sync has to wait for all of them. */
+const ZEROS_A_SYNC = 4 * 1024 * 1024;
+/** Linux caches a file in units as large as the writes that made it. Each later write and sync walks through a whole unit. */
+const ZEROS = new Uint8Array(128 * 1024);
 
 /** Copying this much to the page cache takes less time than a trip through the thread pool. */
 const DIRECT_WRITE_BYTES_MAX = 64 * 1024;
@@ -85,14 +87,14 @@ export class NodeDisk implements Disk {
     });
   }
 
-  create(path: string, sizeBytes: number, done: DiskCallback): void {
+  create(path: string, sizeBytes: number, done: DiskCallback, maySkipZeros = false): void {
     this.enqueue(path, done, (finish) => {
       fs.mkdir(dirname(this.absolute(path)), { recursive: true, mode: 0o700 }, (directoryError) => {
         if (directoryError !== null) return finish(directoryError);
         fs.open(this.absolute(path), 'wx+', 0o600, (openError, descriptor) => {
           if (openError !== null) return finish(openError);
           this.descriptors.set(path, descriptor);
-          writeZeros(descriptor, sizeBytes, (zeroError) => {
+          (maySkipZeros ? resize : writeZeros)(descriptor, sizeBytes, (zeroError) => {
             if (zeroError === null) this.syncDirectories(path, finish);
             else finish(zeroError);
           });
@@ -144,12 +146,7 @@ export class NodeDisk implements Disk {
 
   truncate(path: string, sizeBytes: number, done: DiskCallback): void {
     this.enqueue(path, done, (finish) => {
-      this.withDescriptor(path, finish, (descriptor) => {
-        fs.ftruncate(descriptor, sizeBytes, (error) => {
-          if (error === null) fs.fsync(descriptor, finish);
-          else finish(error);
-        });
-      });
+      this.withDescriptor(path, finish, (descriptor) => resize(descriptor, sizeBytes, finish));
     });
   }
 
@@ -171,7 +168,7 @@ export class NodeDisk implements Disk {
     finish: Finish,
   ): void {
     const startedMs = performance.now();
-    const isSmall = chunks.length === 1 && chunks[0]!.length <= DIRECT_WRITE_BYTES_MAX;
+    const isSmall = lengthOfAll(chunks) <= DIRECT_WRITE_BYTES_MAX;
     let written = 0;
     if (isSmall && startedMs >= this.writesDirectlyFromMs) {
       try {
@@ -280,19 +277,27 @@ function unwritten(chunks: readonly Uint8Array[], written: number): Uint8Array[]
   return rest;
 }
 
+function resize(descriptor: number, sizeBytes: number, finish: Finish): void {
+  fs.ftruncate(descriptor, sizeBytes, (error) => {
+    if (error === null) fs.fsync(descriptor, finish);
+    else finish(error);
+  });
+}
+
 /** Write the zeros. In a file that only has the size, every later sync would have to allocate blocks. */
 function writeZeros(descriptor: number, sizeBytes: number, finish: Finish): void {
-  const zeros = new Uint8Array(Math.min(ZERO_PIECE_BYTES, sizeBytes));
   const writeFrom = (offset: number): void => {
     if (offset >= sizeBytes) {
       fs.fsync(descriptor, finish);
       return;
     }
-    const piece = zeros.subarray(0, Math.min(zeros.length, sizeBytes - offset));
+    const piece = ZEROS.subarray(0, sizeBytes - offset);
     writeFully(descriptor, [piece], offset, (error) => {
       if (error !== null) return finish(error);
+      const end = offset + piece.length;
+      if (end % ZEROS_A_SYNC !== 0) return writeFrom(end);
       fs.fdatasync(descriptor, (syncError) => {
-        if (syncError === null) writeFrom(offset + piece.length);
+        if (syncError === null) writeFrom(end);
         else finish(syncError);
       });
     });

@@ -2,10 +2,11 @@
  * The checksum of a store, since LMDB has none: the sum of the CRC-32 of all rows. Each transaction updates it by the
  * rows that it changes, and writes it as a row of its own. Keys here include the number of their table.
  */
-import { crc32 } from 'node:zlib';
+
 import { MalformedBytes } from '@synod/consensus';
 import { REPAIR_VERSION } from '@synod/coordination';
 import { decodeMeta } from '@synod/coordination/state/meta-row.ts';
+import { crc32 } from '../checksums/fast-crc.ts';
 
 /** No module has this table, so snapshots, backups and hashes do not contain the sum. */
 export const SUM_TABLE = 255;

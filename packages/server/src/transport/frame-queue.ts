@@ -1,6 +1,8 @@
 /** Outgoing frames of one socket. Frames of one turn leave in one write, and the queue is limited. */
 import type { Socket } from 'node:net';
-import type { GroupNumber, Lane } from '@synod/consensus';
+import { type GroupNumber, type Lane, lengthOfAll } from '@synod/consensus';
+import { writeDirectly } from '@synod/network/sockets/direct-io.ts';
+import { flushAtTurnEnd } from '@synod/network/timers/turn-end.ts';
 import { type FrameLane, frameHead, isFrameSize } from './frames.ts';
 import { LANE_QUEUE_BYTES_MAX } from './limits.ts';
 
@@ -24,21 +26,26 @@ export class FrameQueue {
   }
 
   /** Returns false if the frame is dropped, because its lane is full or it is too long for any peer. */
-  send(lane: Lane, bytes: Uint8Array, group: GroupNumber): boolean {
-    const hasRoom = this.queuedBytes + bytes.length <= LANE_QUEUE_BYTES_MAX[lane];
-    if (!hasRoom || !isFrameSize(bytes)) return false;
-    this.put(lane, bytes, group);
+  send(lane: Lane, pieces: readonly Uint8Array[], group: GroupNumber): boolean {
+    const bytes = lengthOfAll(pieces);
+    if (this.queuedBytes + bytes > LANE_QUEUE_BYTES_MAX[lane] || !isFrameSize(bytes)) return false;
+    this.add(frameHead(lane, pieces, group));
+    for (const piece of pieces) this.add(piece);
     return true;
   }
 
   /** Sends one of the link's own frames. These are few and small, so no limit applies. */
-  put(lane: FrameLane, bytes: Uint8Array, group?: GroupNumber): void {
-    const head = frameHead(lane, bytes, group);
-    this.pending.push(head, bytes);
-    this.pendingBytes += head.length + bytes.length;
+  put(lane: FrameLane, bytes: Uint8Array): void {
+    this.add(frameHead(lane, [bytes]));
+    this.add(bytes);
+  }
+
+  private add(piece: Uint8Array): void {
+    this.pending.push(piece);
+    this.pendingBytes += piece.length;
     if (this.flushScheduled) return;
     this.flushScheduled = true;
-    setImmediate(() => this.flush());
+    flushAtTurnEnd(() => this.flush());
   }
 
   flush(): void {
@@ -49,7 +56,7 @@ export class FrameQueue {
     this.pendingBytes = 0;
     this.bytesSent += pendingBytes;
     if (pendingBytes < pending.length * JOINED_PIECE_BYTES_MAX) {
-      socket.write(Buffer.concat(pending, pendingBytes));
+      writeDirectly(socket, Buffer.concat(pending, pendingBytes));
       return;
     }
     socket.cork();

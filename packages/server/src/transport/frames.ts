@@ -4,10 +4,19 @@
  *
  *     length u32 (of what follows the checksum) · crc32 u32 · lane u8 · group u16 · bytes
  */
-import { crc32 } from 'node:zlib';
-import { GROUP_ZERO, type GroupNumber, groupNumber, type Lane, MalformedBytes } from '@synod/consensus';
+
+import {
+  GROUP_ZERO,
+  type GroupNumber,
+  groupNumber,
+  type Lane,
+  lengthOfAll,
+  MalformedBytes,
+} from '@synod/consensus';
+import { crc32 } from '../checksums/fast-crc.ts';
 import { FRAME_BYTES_MAX } from './limits.ts';
 
+const NO_BYTES = Buffer.alloc(0);
 const HEAD_BYTES = 11;
 /** Lane and group, which length and checksum cover together with the bytes. */
 const LABEL_BYTES = 3;
@@ -66,24 +75,30 @@ export function isForReplica(frame: PeerFrame): frame is ReplicaFrame {
   return !LINK_LANES.has(frame.lane);
 }
 
-/** Whether these bytes fit into one frame. */
-export function isFrameSize(bytes: Uint8Array): boolean {
-  return bytes.length + LABEL_BYTES <= FRAME_BYTES_MAX;
+/** Whether so many bytes fit into one frame. */
+export function isFrameSize(bytes: number): boolean {
+  return bytes + LABEL_BYTES <= FRAME_BYTES_MAX;
 }
 
-/** The header of a frame. The bytes follow it. */
-export function frameHead(lane: FrameLane, bytes: Uint8Array, group: GroupNumber = GROUP_ZERO): Buffer {
+/** The header of a frame. The pieces follow it. */
+export function frameHead(
+  lane: FrameLane,
+  pieces: readonly Uint8Array[],
+  group: GroupNumber = GROUP_ZERO,
+): Buffer {
   const head = Buffer.allocUnsafe(HEAD_BYTES);
-  head.writeUInt32LE(bytes.length + LABEL_BYTES, 0);
+  head.writeUInt32LE(lengthOfAll(pieces) + LABEL_BYTES, 0);
   head[8] = LANE_CODES[lane];
   head.writeUInt16LE(group, 9);
-  head.writeUInt32LE(crc32(bytes, crc32(head.subarray(8))), 4);
+  let sum = crc32(head.subarray(8));
+  for (const piece of pieces) sum = crc32(piece, sum);
+  head.writeUInt32LE(sum, 4);
   return head;
 }
 
 /** Splits a stream of bytes into frames. The bytes of a frame are a view of the received chunk. */
 export class PeerFrameReader {
-  private rest: Buffer = Buffer.alloc(0);
+  private rest: Buffer = NO_BYTES;
   /** Bytes that must be buffered before the next frame can be complete. */
   private needed = HEAD_BYTES;
   private chunks: Buffer[] = [];
@@ -109,7 +124,7 @@ export class PeerFrameReader {
       take(readFrame(bytes, offset, end));
       offset = end;
     }
-    this.rest = bytes.subarray(offset);
+    this.rest = offset === bytes.length ? NO_BYTES : bytes.subarray(offset);
   }
 }
 

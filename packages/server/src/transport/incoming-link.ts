@@ -3,7 +3,8 @@
  * are also sent on the link. That is how to reach a peer that accepts no connections.
  */
 import type { Socket } from 'node:net';
-import { assert, type GroupNumber, type Lane } from '@synod/consensus';
+import { assert, type GroupNumber, type Lane, lengthOfAll } from '@synod/consensus';
+import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
 import type { ConnectionRefusal } from '../log/refusal-log.ts';
 import {
@@ -135,9 +136,9 @@ export class IncomingLink {
   }
 
   /** Only while `openSinceMs` is set. Returns false if the frame was dropped. */
-  send(lane: Lane, bytes: Uint8Array, group: GroupNumber): boolean {
-    if (!this.queue.send(lane, bytes, group)) return false;
-    this.pings?.sent(bytes.length);
+  send(lane: Lane, pieces: readonly Uint8Array[], group: GroupNumber): boolean {
+    if (!this.queue.send(lane, pieces, group)) return false;
+    this.pings?.sent(lengthOfAll(pieces));
     return true;
   }
 
@@ -237,6 +238,7 @@ export class IncomingLink {
     assert(!('version' in hello), 'only a hello that can be read is welcome');
     clearTimeout(this.handshakeTimer);
     this.hello = hello;
+    readDirectly(this.socket);
     // A working peer sends pings more often than this. The socket's own timeout would count this member's writes too.
     this.silenceTimer = setTimeout(() => this.socket.destroy(), this.timing.silenceMaxMs * 2).unref();
     this.socket.write(encodeAnswer(answer));

@@ -4,7 +4,8 @@
  * this member also sends on this link.
  */
 import type { Socket } from 'node:net';
-import type { GroupNumber, Lane } from '@synod/consensus';
+import { type GroupNumber, type Lane, lengthOfAll } from '@synod/consensus';
+import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import { handshakeFailure } from '@synod/network/tls/handshake-failure.ts';
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
@@ -122,9 +123,9 @@ export class OutgoingLink {
   }
 
   /** Returns false if the frame was dropped. */
-  send(lane: Lane, bytes: Uint8Array, group: GroupNumber): boolean {
-    if (this.queue?.send(lane, bytes, group) !== true) return false;
-    this.pings!.sent(bytes.length);
+  send(lane: Lane, pieces: readonly Uint8Array[], group: GroupNumber): boolean {
+    if (this.queue?.send(lane, pieces, group) !== true) return false;
+    this.pings!.sent(lengthOfAll(pieces));
     return true;
   }
 
@@ -248,7 +249,7 @@ export class OutgoingLink {
       if (progress.isShownBy(this.hello.kind, chunk.length, hasFrame)) this.pingsUnanswered = 0;
       if (!isSound) socket.destroy();
     };
-    socket.on('data', read);
+    readDirectly(socket.on('data', read));
     if (bytes.length > ANSWER_BYTES) read(bytes.subarray(ANSWER_BYTES));
     this.events.connected();
   }

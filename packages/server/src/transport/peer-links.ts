@@ -75,11 +75,11 @@ export class PeerLinks {
     return sum;
   }
 
-  send(lane: Lane, bytes: Uint8Array, group: GroupNumber, isUrgent: boolean): void {
+  send(lane: Lane, pieces: readonly Uint8Array[], group: GroupNumber, isUrgent: boolean): void {
     const kind = linkKindOf(lane, group, isUrgent);
     // A `data` link opens with its first message.
     if (this.knowsAllLinks && !this.own.has(kind)) this.open(kind, IGNORED);
-    if (!this.linkFor(kind).send(lane, bytes, group)) this.framesDropped++;
+    if (!this.linkFor(kind).send(lane, pieces, group)) this.framesDropped++;
   }
 
   queuedBytes(kind: LinkKind): number {

@@ -181,7 +181,11 @@ export class PeerTransport implements Transport {
     group: GroupNumber = GROUP_ZERO,
     isUrgent: boolean = lane === 'call' && isUrgentCall(bytes),
   ): void {
-    this.links.get(to)?.send(lane, bytes, group, isUrgent);
+    this.links.get(to)?.send(lane, [bytes], group, isUrgent);
+  }
+
+  sendPieces(to: MemberId, lane: Lane, pieces: readonly Uint8Array[], group: GroupNumber = GROUP_ZERO): void {
+    this.links.get(to)?.send(lane, pieces, group, false);
   }
 
   queuedBytes(to: MemberId, lane: Lane, group: GroupNumber = GROUP_ZERO): number {

@@ -25,7 +25,9 @@ test('N1 frames are decoded unchanged, wherever the stream is divided', () => {
   const frames = fc.array(fc.tuple(lane, fc.uint8Array({ maxLength: 300 })), { maxLength: 12 });
   fc.assert(
     fc.property(frames, fc.array(fc.integer({ min: 1, max: 64 }), { minLength: 1 }), (sent, cuts) => {
-      const stream = Buffer.concat(sent.flatMap(([on, bytes]) => [frameHead(on, bytes), Buffer.from(bytes)]));
+      const stream = Buffer.concat(
+        sent.flatMap(([on, bytes]) => [frameHead(on, [bytes]), Buffer.from(bytes)]),
+      );
       const reader = new PeerFrameReader();
       const received: [FrameLane, number[]][] = [];
       for (let at = 0, i = 0; at < stream.length; i++) {
@@ -48,7 +50,7 @@ test('N8 malformed bytes do no more than end the connection, and a changed bit i
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(), (bytes, at) => {
       decodedOr(() => new PeerFrameReader().read(Buffer.from(bytes), () => {}));
-      const frame = Buffer.concat([frameHead('consensus', bytes), Buffer.from(bytes)]);
+      const frame = Buffer.concat([frameHead('consensus', [bytes]), Buffer.from(bytes)]);
       const bit = at % (frame.length * 8);
       frame[bit >> 3]! ^= 1 << (bit & 7);
       const reader = new PeerFrameReader();

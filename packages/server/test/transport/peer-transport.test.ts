@@ -231,11 +231,11 @@ test('N9 a member of an earlier release is sent nothing that it does not read', 
   const introduction = Buffer.from('http://a.test:2380');
   const ping = Buffer.alloc(8, 'p');
   old.socket.write(helloOf(A, B));
-  old.socket.write(Buffer.concat([frameHead('introduction', introduction), introduction]));
+  old.socket.write(Buffer.concat([frameHead('introduction', [introduction]), introduction]));
   await b.events.until(({ kind }) => kind === 'introduced');
   b.transport.send(A, 'consensus', text('to nobody'));
-  old.socket.write(Buffer.concat([frameHead('ping', ping), ping]));
-  const pong = Buffer.concat([frameHead('pong', ping), ping]);
+  old.socket.write(Buffer.concat([frameHead('ping', [ping]), ping]));
+  const pong = Buffer.concat([frameHead('pong', [ping]), ping]);
   while (old.received().length < ANSWER_BYTES + pong.length) await once(old.socket, 'data');
   assert.deepEqual(old.received().subarray(ANSWER_BYTES), pong);
   assert.equal(b.transport.traffic()[0]!.framesDropped, 1);

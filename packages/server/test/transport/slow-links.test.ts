@@ -43,7 +43,7 @@ async function relayedPair(t: TestContext, { bConnects = true } = {}) {
       waiting = Buffer.concat([waiting, chunk]);
       kind ??= (decodeHello(waiting.subarray(0, HELLO_BYTES)) as Hello).kind;
       kinds.add(kind);
-      damage.set(kind, () => far.write(frameHead('consensus', new Uint8Array(2 ** 24))));
+      damage.set(kind, () => far.write(frameHead('consensus', [new Uint8Array(2 ** 24)])));
       if (!throttled.has(kind)) pass(waiting.length);
     });
     near.on('close', () => {
@@ -156,7 +156,7 @@ test('N9 a peer of an earlier release gets urgent messages on its two kinds of l
   const [beat, entry, group] = [text('heartbeat'), text('entry'), groupNumber(3)];
   a.transport.send(B, 'consensus', beat, group, true);
   a.transport.send(B, 'consensus', entry, group);
-  const frames = [frameHead('consensus', beat, group), beat, frameHead('consensus', entry, group), entry];
+  const frames = [frameHead('consensus', [beat], group), beat, frameHead('consensus', [entry], group), entry];
   await until(() => kinds.length >= 2 && bytes.includes(Buffer.concat(frames)));
   assert.deepEqual(kinds.sort(), ['bulk', 'prompt']);
 });

@@ -204,7 +204,7 @@ test('N7 a peer that accepts connections and never answers is retried', LIMIT, a
 
 const payload = Buffer.from('payload');
 function damagedFrame(damage: (head: Buffer) => void): Buffer {
-  const head = frameHead('consensus', payload);
+  const head = frameHead('consensus', [payload]);
   damage(head);
   return Buffer.concat([head, payload]);
 }
@@ -225,7 +225,7 @@ for (const [name, bytes] of [
 ] as const)
   test(`N8 a frame ${name} ends the connection, and complete frames before it count`, LIMIT, async (t) => {
     const { b, bare } = await admitted(t);
-    const good = Buffer.concat([frameHead('consensus', payload), payload]);
+    const good = Buffer.concat([frameHead('consensus', [payload]), payload]);
     bare.socket.write(Buffer.concat([good, bytes, good]));
     await bare.closed;
     assert.equal(
@@ -317,7 +317,7 @@ test(
 
 test('N5 frames of a peer that was not accepted on a link are ignored', LIMIT, async (t) => {
   const frameOf = (lane: Parameters<typeof frameHead>[0], bytes: Uint8Array): Buffer =>
-    Buffer.concat([frameHead(lane, bytes), bytes]);
+    Buffer.concat([frameHead(lane, [bytes]), bytes]);
   const address = await stubListener(t, (socket) =>
     answerHello(socket, { kind: 'welcome' }, () => {
       socket.write(frameOf('consensus', Buffer.from('too early')));
@@ -339,9 +339,9 @@ test('N11 the link of a silent peer is closed, although this member sends on it'
   const bare = bareConnection(t, b.address);
   const [introduction, welcome] = [encodeIntroduction([]), encodeAnswer({ kind: 'welcome' })];
   const frames = [
-    frameHead('introduction', introduction),
+    frameHead('introduction', [introduction]),
     introduction,
-    frameHead('returnAnswer', welcome),
+    frameHead('returnAnswer', [welcome]),
     welcome,
   ];
   bare.socket.write(Buffer.concat([helloOf(A, B), ...frames]));

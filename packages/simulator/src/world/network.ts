@@ -188,7 +188,7 @@ export class Network {
   }
 
   /** The transport of the member at this place. */
-  transportOf(place: number): Required<Transport> {
+  transportOf(place: number): Required<Omit<Transport, 'sendPieces'>> {
     const outgoing = (peer: MemberId) => this.links[place]![this.places.get(peer) ?? place]!;
     const incoming = (peer: MemberId) => this.links[this.places.get(peer) ?? place]![place]!;
     const isOpen = (peer: MemberId) => outgoing(peer).cuts === 0 && incoming(peer).cuts === 0;

@@ -132,6 +132,8 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
   }
 
   private changed(change: TreeChange): void {
+    // Sessions read and watch this member's copy.
+    if (this.connections.size > 0) this.host.service.hurry();
     if (change.kind === 'created' || change.kind === 'deleted' || change.kind === 'dataSet')
       tellWatchers(this.watches, change);
     // What changed is unknown. Clients that connect again ask for what they missed.

@@ -134,6 +134,8 @@ export class FakeService implements CoordinationService {
   tellLeader(): void {
     throw new Error('this service has no leader with other work');
   }
+  hurry(): void {}
+
   openOrderedRequests(): never {
     throw new Error('this service keeps no order');
   }

@@ -1,7 +1,6 @@
 /** The blob keeper in the file store's thread. The doors get it before it is open. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { crc32 } from 'node:zlib';
 import { BlobKeeper } from '@synod/coordination/files/blobs/blob-keeper.ts';
 import type {
   BlobAnswer,
@@ -14,6 +13,7 @@ import type { FileAccess } from '@synod/coordination/files/model/file-access.ts'
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import { crc32 } from '../../../checksums/fast-crc.ts';
 import type { Log } from '../../../log/log.ts';
 import type { MemberThreadCalls } from './core-calls.ts';
 import { type BlobDiskOptions, NodeBlobDisk } from './node-blob-disk.ts';

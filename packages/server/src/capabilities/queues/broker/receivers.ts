@@ -51,6 +51,7 @@ export class Receivers {
   constructor(broker: QueueBroker) {
     this.broker = broker;
     broker.listeners.push((group, queues) => {
+      if (this.lines.size + this.jobWaits.size > 0) group.service.hurry();
       for (const queue of queues) this.wakeNext(queue);
       for (const id of group.state.store.stories.gone) for (const wake of this.jobWaits.get(id) ?? []) wake();
     });

@@ -8,6 +8,7 @@ import { TLSSocket } from 'node:tls';
 import type { ConnectedSession } from '@synod/coordination/tree/session-connection.ts';
 import { NO_SESSION, type ZkIdentity, type ZkSessionId } from '@synod/coordination/tree/znode.ts';
 import type { TurnFlusher } from '@synod/network/http2/connection-output.ts';
+import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import { ANSWER_BYTES_A_REQUEST, SYSTEM_TURNS, TurnShare } from '@synod/network/sockets/fair-turns.ts';
 import { type Audit, SIGN_IN } from '../../../log/audit-entry.ts';
 import type { RefusalLog } from '../../../log/refusal-log.ts';
@@ -116,6 +117,7 @@ export class ClientConnection implements Requester {
       isBusy: () => socket.isPaused(),
     });
     this.deadline = setTimeout(() => socket.destroy(), FIRST_FRAME_TIMEOUT_MS).unref();
+    readDirectly(socket);
     socket.on('data', (bytes: Buffer) => {
       const left = this.splitter.push(bytes);
       if (left.length > 0) socket.unshift(left);

@@ -1,6 +1,7 @@
 /** Collects the frames for one client, and sends them in one write at the end of the event loop's turn. */
 import type { Socket } from 'node:net';
 import type { Flushable, TurnFlusher } from '@synod/network/http2/connection-output.ts';
+import { writeDirectly } from '@synod/network/sockets/direct-io.ts';
 import { ERROR } from '../records/error-codes.ts';
 import { framed, JuteWriter } from '../records/jute.ts';
 import { REPLY_HEADER } from '../records/records.ts';
@@ -59,9 +60,10 @@ export class FrameOutput implements Flushable {
   flush(): void {
     const { writer } = this;
     if (writer === undefined) return;
-    const onWritten = this.isFull ? this.onRoom : undefined;
+    const { isFull, socket } = this;
     this.writer = undefined;
-    if (this.socket.writable) this.socket.write(writer.copy(), onWritten);
+    if (socket.writable && isFull) socket.write(writer.copy(), this.onRoom);
+    else if (socket.writable) writeDirectly(socket, writer.copy());
     if (spares.length >= SPARE_WRITERS_MAX || writer.capacityBytes > SPARE_WRITER_BYTES_MAX) return;
     writer.truncate(0);
     spares.push(writer);

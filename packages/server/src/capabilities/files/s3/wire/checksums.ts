@@ -1,8 +1,8 @@
 /** S3's checksums: their algorithms, how they are kept and shown, and how those of parts give that of an object. */
 import { createHash } from 'node:crypto';
-import { crc32 } from 'node:zlib';
 import { assert, crc32c } from '@synod/consensus';
 import type { FileAttributes, FilePart } from '@synod/coordination/files/model/file-values.ts';
+import { crc32 } from '../../../../checksums/fast-crc.ts';
 import { ATTRIBUTE } from '../../exchange/attribute-names.ts';
 import type { XmlFields } from '../../exchange/xml-writer.ts';
 import { CRC64_POLYNOMIAL, Crc64, timesX } from './crc64.ts';
