@@ -75,7 +75,10 @@ export class ByteReader {
   }
 
   latin1(): string {
-    return latin1Decode(this.bytes());
+    const count = this.varint();
+    this.need(count);
+    this.offset += count;
+    return latin1Of(this.buffer, this.offset - count, this.offset);
   }
 
   /** Checks that everything was read. @throws MalformedBytes */
@@ -99,11 +102,17 @@ export function useLatin1Decoder(decode: (bytes: Uint8Array) => string): void {
 
 /** Decodes bytes to a string with one character per byte. Such strings hash and compare faster than bytes. */
 export function latin1Decode(bytes: Uint8Array): string {
-  const codes = SHORT_TEXTS[bytes.length];
+  return latin1Of(bytes, 0, bytes.length);
+}
+
+/** As `latin1Decode` of a part. A short one needs no view. */
+export function latin1Of(all: Uint8Array, from: number, to: number): string {
+  const codes = SHORT_TEXTS[to - from];
   if (codes !== undefined) {
-    for (let i = 0; i < codes.length; i++) codes[i] = bytes[i]!;
+    for (let i = 0; i < codes.length; i++) codes[i] = all[from + i]!;
     return String.fromCharCode(...codes);
   }
+  const bytes = to - from === all.length ? all : all.subarray(from, to);
   if (platformDecode !== undefined) return platformDecode(bytes);
   if (bytes.length <= CHUNK) return String.fromCharCode.apply(undefined, bytes as unknown as number[]);
   let text = '';

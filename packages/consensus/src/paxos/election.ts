@@ -49,15 +49,16 @@ function mayHaveGotVote({ id, pendingMembership, commitIndex }: PaxosState): boo
 }
 
 /**
- * A replica that answered is not polled again in the round, since its link is proven. Two exceptions: the owner is,
- * because its answer may lead to a campaign, and all voters are while the round may end in a campaign, because they may
- * have ceased to be content.
+ * A replica that answered is not polled again in the round, since its link is proven. Two exceptions: an owner whose
+ * heartbeats have stopped is, because its answer may lead to a campaign, and all voters are while the round may end in a
+ * campaign, because they may have ceased to be content.
  */
 function askVoters(state: PaxosState): void {
   const { id: own, owner, poll, memberships } = state;
   const mayStand = state.role.kind === 'follower' && !ownerIsContent(state);
+  const silentOwner = state.leaderSilentTicks > state.settings.heartbeatTicks ? owner : undefined;
   for (const id of memberships.latest.membership.voters)
-    if (id !== own && (mayStand || id === owner || !poll.replies.has(id)))
+    if (id !== own && (mayStand || id === silentOwner || !poll.replies.has(id)))
       state.outbox.send(id, { kind: 'poll', round: poll.number });
 }
 

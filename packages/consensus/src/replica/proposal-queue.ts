@@ -54,6 +54,7 @@ class PayloadQueue {
 
   /** Takes payloads from the front, up to `bytesMax` bytes. A single payload may be larger. */
   take(bytesMax: number): Uint8Array[] {
+    if (this.isEmpty) return [];
     const taken: Uint8Array[] = [];
     let bytes = 0;
     for (const payload of this.payloads) {
@@ -61,7 +62,8 @@ class PayloadQueue {
       taken.push(payload);
       bytes += payload.length;
     }
-    if (taken.length === this.payloads.size) this.payloads.clear();
+    // `clear` would put the new table into the old generation.
+    if (taken.length === this.payloads.size) this.payloads = new Set();
     else for (const payload of taken) this.payloads.delete(payload);
     this.bytes -= bytes;
     return taken;

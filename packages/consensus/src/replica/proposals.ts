@@ -7,7 +7,7 @@
 import { readHexId, writeHexId } from '../bytes/hex-id.ts';
 import { MalformedBytes } from '../bytes/malformed.ts';
 import { ByteReader } from '../bytes/reader.ts';
-import { ByteWriter } from '../bytes/writer.ts';
+import { ByteWriter, lengthOfAll } from '../bytes/writer.ts';
 import { type Ticks, ticksNow } from '../core/timeouts.ts';
 import type { MemberId } from '../vocabulary/numbers.ts';
 import { BACKLOG_TIMEOUTS_MAX, PENDING_PROPOSALS_MAX } from './limits.ts';
@@ -32,6 +32,8 @@ export interface ProposalsOptions {
   readonly pendingMax?: number;
 }
 
+const PROPOSALS_A_COPY = 128;
+
 type Done<Result> = (failure: ProposalFailure | undefined, result: Result | undefined) => void;
 
 interface Pending<Result> {
@@ -52,9 +54,12 @@ export class Proposals<Result> {
   private readonly options: ProposalsOptions;
   private readonly pendingMax: number;
   /** By sequence, oldest first. */
-  private readonly pending = new Map<number, Pending<Result>>();
+  private pending = new Map<number, Pending<Result>>();
   /** Rises by one with each proposal. Need not be durable, since the incarnation distinguishes starts of the member. */
   private nextSequence = 1;
+  /** No lower sequence is pending. */
+  private endedBelow = 1;
+  private copyAtSequence = PROPOSALS_A_COPY;
   /** Ticks since this start of the member. Monotonic. */
   private now = 0;
   /** Those in which the replica knew no reason for a delay. Only they count towards another attempt (W2). */
@@ -81,11 +86,11 @@ export class Proposals<Result> {
   }
 
   /**
-   * Proposes `body`, and calls back once with a failure or the result. Returns the proposal's sequence, or 0 if it was
+   * Proposes `body`, which may be in pieces, and calls back once with a failure or the result. Returns the proposal's sequence, or 0 if it was
    * refused; then `done` was called before this returns.
    */
   propose(
-    body: Uint8Array,
+    body: Uint8Array | readonly Uint8Array[],
     done: Done<Result>,
     timeoutTicks: number = ticksNow(this.options.timeoutTicks),
   ): number {
@@ -96,13 +101,18 @@ export class Proposals<Result> {
     if (this.pending.size >= this.pendingMax) return this.turnDown(done);
     const { member, incarnation, replica } = this.options;
     const sequence = this.nextSequence;
-    const oldestPending = this.oldestPending() ?? sequence;
+    const oldestPending = this.oldestPending();
     const payload = encodeEnvelope({ member, incarnation, sequence, oldestPending, body });
     if (!replica.submit(payload)) return this.turnDown(done);
     this.nextSequence++;
     const deadline = this.now + timeoutTicks;
     const lastDeadline = this.now + BACKLOG_TIMEOUTS_MAX * timeoutTicks;
     const triedAt = this.unhinderedTicks;
+    // A map in V8's old generation keeps what was deleted from it alive until a full collection. A copy is young again.
+    if (sequence >= this.copyAtSequence) {
+      this.pending = new Map(this.pending);
+      this.copyAtSequence = sequence + this.pending.size + PROPOSALS_A_COPY;
+    }
     this.pending.set(sequence, { sequence, payload, done, deadline, lastDeadline, triedAt });
     this.earliestDeadline = Math.min(this.earliestDeadline, deadline);
     return sequence;
@@ -154,8 +164,10 @@ export class Proposals<Result> {
     return 0;
   }
 
-  private oldestPending(): number | undefined {
-    return this.pending.keys().next().value;
+  /** The next sequence, if none is pending. */
+  private oldestPending(): number {
+    while (this.endedBelow < this.nextSequence && !this.pending.has(this.endedBelow)) this.endedBelow++;
+    return this.endedBelow;
   }
 
   /** Returns false if the replica takes no more at present. */
@@ -210,14 +222,17 @@ export interface Envelope {
   readonly body: Uint8Array;
 }
 
-export function encodeEnvelope(envelope: Envelope): Uint8Array {
-  const writer = new ByteWriter(ENVELOPE_HEAD_BYTES_MAX + envelope.body.length);
+export function encodeEnvelope(
+  envelope: Omit<Envelope, 'body'> & { readonly body: Uint8Array | readonly Uint8Array[] },
+): Uint8Array {
+  const pieces = ArrayBuffer.isView(envelope.body) ? [envelope.body] : envelope.body;
+  const writer = new ByteWriter(ENVELOPE_HEAD_BYTES_MAX + lengthOfAll(pieces));
   writer.u8(ENVELOPE_VERSION);
   writeHexId(writer, envelope.member);
   writer.varint(envelope.incarnation);
   writer.varint(envelope.sequence);
   writer.varint(envelope.oldestPending);
-  writer.raw(envelope.body);
+  for (const piece of pieces) writer.raw(piece);
   return writer.finish();
 }
 

@@ -154,6 +154,7 @@ export class ReadBarrier {
 
   private end(batch: Batch, failure: ReadBarrierFailure | undefined): void {
     this.count -= batch.callbacks.length;
-    for (const done of batch.callbacks) done(failure);
+    // V8 may keep the batch of a deleted map entry until a full collection. It must not keep the requests too.
+    for (const done of batch.callbacks.splice(0)) done(failure);
   }
 }

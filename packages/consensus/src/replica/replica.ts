@@ -410,8 +410,9 @@ export class Replica implements ReplicaApi {
   private sendNow(to: MemberId, message: PeerMessage): void {
     const { codec } = this.core;
     const { transport } = this.options;
-    if (codec.encodePieces === undefined || codec.isUrgent?.(message))
-      transport.send(to, 'consensus', codec.encode(message), this.group, codec.isUrgent?.(message));
+    const isUrgent = codec.isUrgent?.(message);
+    if (isUrgent || codec.encodePieces === undefined || transport.sendPieces === undefined)
+      transport.send(to, 'consensus', codec.encode(message), this.group, isUrgent);
     else sendInPieces(transport, to, 'consensus', codec.encodePieces(message), this.group);
   }
 

@@ -70,10 +70,8 @@ export class ThriftySends {
 
   send(to: MemberId, message: PeerMessage): void {
     const follower = this.follower(to);
-    const isRoutine = ROUTINE.has(message.kind);
-    // The follower reads, catches up, or takes part in an election.
-    if (!isRoutine) this.hurry(to);
-    const mayWait = isRoutine && this.mayWait(follower, message as RoutineMessage);
+    if (message.kind === 'readResponse') this.hurry(to);
+    const mayWait = ROUTINE.has(message.kind) && this.mayWait(follower, message as RoutineMessage);
     const { held } = follower;
     while (held.length > 0 && replaces(message, held.at(-1)!)) held.pop();
     if (mayWait) held.push(message);
@@ -187,5 +185,6 @@ export class ThriftySends {
 }
 
 function replaces(newer: PeerMessage, older: PeerMessage): boolean {
-  return older.kind === 'commitNotice' || (older.kind === 'heartbeat' && newer.kind === 'heartbeat');
+  if (older.kind === 'commitNotice') return ROUTINE.has(newer.kind);
+  return older.kind === 'heartbeat' && newer.kind === 'heartbeat';
 }

@@ -109,7 +109,7 @@ export class LogTrimmer {
 
   /** Called after entries were applied: persists the state if it is time. */
   consider(): void {
-    if (this.persisting || this.stopped) return;
+    if (this.persisting || this.stopped || this.isFarFromLimits) return;
     const facts = this.facts();
     if (!shouldPersist(facts, this.persistedIndex, this.ports.options) || this.awaitsLaggard(facts)) return;
     this.persisting = true;
@@ -120,6 +120,13 @@ export class LogTrimmer {
       if (error !== undefined) this.ports.failed(`the state could not be made durable: ${error.message}`);
       else this.trim();
     });
+  }
+
+  /** Saves the core's status after nearly every entry. */
+  private get isFarFromLimits(): boolean {
+    const { core, journal, options } = this.ports;
+    if (this.ports.appliedIndex() - this.persistedIndex >= options.snapshotCount) return false;
+    return core.logBytes() <= options.logBytesMax && journal.sizeBytes <= JOURNAL_BYTES_MAX;
   }
 
   private trim(): void {

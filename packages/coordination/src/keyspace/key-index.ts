@@ -9,7 +9,7 @@ import { type CellAddress, Cells, NO_ADDRESS } from './cells.ts';
 import { type ChangePlace, compareWithEntry, KeyEntry } from './key-entry.ts';
 import { PackedKey } from './packed-key.ts';
 
-const BLOCK_ENTRIES_MAX = 256;
+const BLOCK_ENTRIES_MAX = 128;
 const CACHE_SLOTS_A_KEY_MIN = 2;
 
 class Block {
@@ -37,6 +37,8 @@ export class KeyIndex {
   private readonly cells = new Cells();
   /** In key order. Only the first may be empty. */
   private readonly blocks = [new Block()];
+  /** Block n + 1 has the keys from `bounds[n]` on. */
+  private readonly bounds: Key[] = [];
   /** Its length is a power of two. */
   private cache = new Uint32Array(16);
   /** The key that was looked for last, and its place if that is known. A write first reads its key. */
@@ -48,7 +50,7 @@ export class KeyIndex {
   private lastWithHistory = NO_ADDRESS;
   withHistoryCount = 0;
   /** Entries, including those of deleted keys. */
-  private size = 0;
+  size = 0;
   /** Keys that exist now. */
   liveCount = 0;
 
@@ -164,6 +166,7 @@ export class KeyIndex {
     block.size = from;
     block.live -= upper.live;
     this.blocks.splice(at + 1, 0, upper);
+    this.bounds.splice(at, 0, this.entryAt(upper.addresses[0]!).key);
   }
 
   /** Removes the entry of a deleted key without a past. */
@@ -171,7 +174,10 @@ export class KeyIndex {
     const { block: at, position } = this.placeOf(key);
     const block = this.blocks[at]!;
     block.addresses.copyWithin(position, position + 1, block.size--);
-    if (block.size === 0 && at > 0) this.blocks.splice(at, 1);
+    if (block.size === 0 && at > 0) {
+      this.blocks.splice(at, 1);
+      this.bounds.splice(at - 1, 1);
+    }
     this.soughtPlace = undefined;
     this.cache[this.cacheSlotOf(key)] = NO_ADDRESS;
     this.cells.free(address);
@@ -192,17 +198,17 @@ export class KeyIndex {
 
   private placeOf(key: Key): IndexPlace {
     this.seek(key);
-    this.soughtPlace ??= this.search();
+    this.soughtPlace ??= this.search(key);
     return this.soughtPlace;
   }
 
-  /** Searches in the last block that begins at or before the sought key, or else in the first. */
-  private search(): IndexPlace {
+  /** `key` is the sought one. */
+  private search(key: Key): IndexPlace {
     let block = 0;
-    for (let last = this.blocks.length - 1; block < last; ) {
-      const middle = (block + last + 1) >>> 1;
-      if (this.compare(this.blocks[middle]!.addresses[0]!) >= 0) block = middle;
-      else last = middle - 1;
+    for (let end = this.bounds.length; block < end; ) {
+      const middle = (block + end) >>> 1;
+      if (this.bounds[middle]! <= key) block = middle + 1;
+      else end = middle;
     }
     const { addresses, size } = this.blocks[block]!;
     let position = 0;

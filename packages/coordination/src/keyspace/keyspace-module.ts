@@ -195,7 +195,7 @@ function writePut(writer: ByteWriter, put: PutCommand): void {
   );
   if (hasLease) writeHexId(writer, put.lease);
   writer.latin1(put.key);
-  writer.bytes(put.value);
+  writer.refer(put.value);
 }
 
 function readPut(reader: ByteReader): PutCommand {

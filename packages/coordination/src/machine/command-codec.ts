@@ -2,7 +2,14 @@
  * Command lists as bytes: the body of a log entry, and part of every log and journal. Each module reads and writes
  * its own commands. Decoded values are views of the entry's bytes.
  */
-import { ByteReader, ByteWriter, decodeEnvelope, type Envelope, MalformedBytes } from '@synod/consensus';
+import {
+  ByteReader,
+  ByteWriter,
+  decodeEnvelope,
+  type Envelope,
+  MalformedBytes,
+  roomToRefer,
+} from '@synod/consensus';
 import { type Caller, readCaller, writeCaller } from '../state/caller.ts';
 import type { StateCommand } from '../state/state-module.ts';
 import type { Command } from './commands.ts';
@@ -28,12 +35,21 @@ export function encodeCommandsOf(
   commands: readonly StateCommand[],
   caller: Caller | undefined,
 ): Uint8Array {
+  return writeCommands(modules, commands, caller).finish();
+}
+
+/** As `encodeCommandsOf`. The writer may refer to large values of the commands. */
+export function writeCommands(
+  modules: StateModules,
+  commands: readonly StateCommand[],
+  caller: Caller | undefined,
+): ByteWriter {
   const writer = new ByteWriter(firstCapacity(commands));
   writer.u8(caller === undefined ? FORMAT_VERSION : FORMAT_WITH_CALLER);
   if (caller !== undefined) writeCaller(writer, caller);
   writer.varint(commands.length);
   for (const command of commands) modules.named(command.module).write(writer, command);
-  return writer.finish();
+  return writer;
 }
 
 /** Joins encoded lists of one command each and with the same caller into one list. It is no longer than all of them. */
@@ -55,13 +71,16 @@ export function decodeCommandsOf(modules: StateModules, bytes: Uint8Array): Stat
   const reader = new ByteReader(bytes);
   skipCaller(reader);
   const count = reader.varint();
-  const commands: StateCommand[] = [];
-  for (let i = 0; i < count; i++) {
-    const tag = reader.u8();
-    commands.push(modules.withTag(tag).read(reader, tag));
-  }
+  // Most lists have one command, and a push would reserve room for seventeen.
+  const commands = count === 0 ? [] : [readCommand(modules, reader)];
+  while (commands.length < count) commands.push(readCommand(modules, reader));
   reader.end();
   return commands;
+}
+
+function readCommand(modules: StateModules, reader: ByteReader): StateCommand {
+  const tag = reader.u8();
+  return modules.withTag(tag).read(reader, tag);
 }
 
 /** The caller of an encoded list. Undefined: the list has none. @throws MalformedBytes */
@@ -82,7 +101,7 @@ function firstCapacity(commands: readonly StateCommand[]): number {
   if (first?.module === 'queues' && first.kind === 'send')
     return first.messages.reduce((bytes, { content }) => bytes + content.length + 32, 32);
   const isPut = first?.module === 'keyspace' && first.kind === 'put';
-  return isPut && commands.length === 1 ? first.key.length + first.value.length + 32 : 256;
+  return isPut && commands.length === 1 ? first.key.length + roomToRefer(first.value) + 32 : 256;
 }
 
 /** Undefined: the payload is not an envelope. */

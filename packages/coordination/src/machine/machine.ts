@@ -74,11 +74,19 @@ export interface MachineOptions {
   readonly modules?: StateModules;
 }
 
-/** An entry that is partly applied. */
+/** An entry that is being applied. */
 interface EntryUnderWay {
   readonly envelope: Envelope;
-  /** Each step does the work of one turn. */
-  readonly steps: Generator<void, readonly CommandResult[]>;
+  readonly commands: readonly StateCommand[];
+  /** By index in `commands`, why the caller may not submit the command. Undefined: all are permitted. */
+  readonly refusals: readonly (Refusal | undefined)[] | undefined;
+  readonly write: ReturnType<Keyspace['begin']>;
+  readonly revisionBefore: Revision;
+  readonly compactRevisionBefore: Revision;
+  /** Of the commands that are complete. */
+  readonly results: CommandResult[];
+  /** Of the next command, if it has begun. Each step does the work of one turn. */
+  steps: Generator<void, StateResult> | undefined;
 }
 
 /** Opens the state machine on the backend's rows. @throws MalformedBytes if another version wrote them */
@@ -367,53 +375,66 @@ export class CoordinationMachine implements Machine {
       // Without an envelope, no request waits for the result.
       if (envelope === undefined) return true;
       this.observer?.entryBegins();
-      this.underWay = { envelope, steps: this.applyInSteps(envelope) };
+      const begun = this.begin(envelope);
+      if (Array.isArray(begun)) {
+        this.outputs.result(envelope, begun);
+        return true;
+      }
+      this.underWay = begun;
     }
-    const { envelope, steps } = this.underWay;
-    const step = steps.next();
-    if (step.done !== true) return false;
+    if (!this.runCommands(this.underWay)) return false;
+    const { envelope, commands, write, revisionBefore, compactRevisionBefore, results } = this.underWay;
+    write.finish();
+    if (this.revision !== revisionBefore) this.outputs.events(this.revision, write.events);
+    if (this.compactRevision !== compactRevisionBefore) this.outputs.compacted(this.compactRevision);
+    this.observer?.entryApplied(commands, results);
     this.underWay = undefined;
-    this.outputs.result(envelope, step.value);
+    this.outputs.result(envelope, results);
     return true;
   }
 
-  private *applyInSteps(envelope: Envelope): Generator<void, readonly CommandResult[]> {
+  /** @returns the failures, if no command of the entry may run */
+  private begin(envelope: Envelope): EntryUnderWay | CommandResult[] {
     if (!this.origins.admit(envelope)) return [this.failure({ code: 'duplicateProposal' })];
     const commands = readCommands(envelope.body, this.modules);
     if (typeof commands === 'string') return [this.failure({ code: 'unknownCommand', detail: commands })];
     const tooNew = this.tooNew(commands);
-    const results =
-      tooNew === undefined
-        ? yield* this.runAll(commands, this.refusalsOf(envelope.body, commands))
-        : commands.map(() => this.failure(tooNew));
-    this.observer?.entryApplied(commands, results);
-    return results;
+    if (tooNew !== undefined) {
+      const failures = commands.map(() => this.failure(tooNew));
+      this.observer?.entryApplied(commands, failures);
+      return failures;
+    }
+    return {
+      envelope,
+      commands,
+      refusals: this.refusalsOf(envelope.body, commands),
+      write: this.keyspace.begin(logIndex(this.applied + 1), this.meter),
+      revisionBefore: this.revision,
+      compactRevisionBefore: this.compactRevision,
+      results: [],
+      steps: undefined,
+    };
   }
 
-  /**
-   * `refusals`: by index in `commands`, why the caller may not submit the command. Undefined: all commands are
-   * permitted.
-   */
-  private *runAll(
-    commands: readonly StateCommand[],
-    refusals: readonly (Refusal | undefined)[] | undefined,
-  ): Generator<void, readonly CommandResult[]> {
-    const index = logIndex(this.applied + 1);
-    const write = this.keyspace.begin(index, this.meter);
-    const { revision, compactRevision } = this.keyspace;
-    const results: CommandResult[] = [];
-    for (const command of commands) {
-      const refusal = refusals?.[results.length];
-      const result = refusal === undefined ? this.run(write, command) : this.failure(refusal);
-      if (!('next' in result)) results.push(result as CommandResult);
-      // A list that is applied as a unit does not yield. No client sends such a list.
-      else results.push((this.areSeparate(commands) ? yield* result : lastOf(result)) as CommandResult);
+  /** @returns whether all commands are complete */
+  private runCommands(entry: EntryUnderWay): boolean {
+    const { commands, refusals, write, results } = entry;
+    while (results.length < commands.length) {
+      const step = entry.steps?.next();
+      if (step === undefined) {
+        const refusal = refusals?.[results.length];
+        const result =
+          refusal === undefined ? this.run(write, commands[results.length]!) : this.failure(refusal);
+        if ('next' in result) entry.steps = result;
+        else results.push(result as CommandResult);
+      } else if (step.done === true) {
+        entry.steps = undefined;
+        results.push(step.value as CommandResult);
+      }
+      // A list that is applied as a unit does not pause. No client sends such a list.
+      else if (this.areSeparate(commands)) return false;
     }
-    write.finish();
-    if (this.keyspace.revision !== revision) this.outputs.events(this.keyspace.revision, write.events);
-    if (this.keyspace.compactRevision !== compactRevision)
-      this.outputs.compacted(this.keyspace.compactRevision);
-    return results;
+    return true;
   }
 
   /** @returns the result, or steps to it if the command may be much work */
@@ -460,12 +481,5 @@ export class CoordinationMachine implements Machine {
 
   private failure(reason: MachineFailure): FailureOf<MachineFailure> {
     return { kind: 'failure', reason, revision: this.keyspace.revision };
-  }
-}
-
-function lastOf<Result>(steps: Generator<void, Result>): Result {
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
   }
 }

@@ -14,7 +14,9 @@ interface Incarnation {
   incarnation: number;
   /** Every lower sequence counts as applied. Monotonic within an incarnation. */
   floor: number;
-  /** Applied sequences at or above the floor. */
+  /** The sequences from the floor to below this one are applied, and this one is not. Most arrive in order. */
+  next: number;
+  /** Applied sequences above `next`. */
   readonly applied: Set<number>;
   /** Whether it changed since the last `store`. */
   isDirty: boolean;
@@ -36,12 +38,13 @@ export class Origins {
   admit(origin: ProposalOrigin): boolean {
     let latest = this.incarnations.get(origin.member);
     if (latest === undefined || origin.incarnation > latest.incarnation) {
-      latest = { incarnation: origin.incarnation, floor: 1, applied: new Set(), isDirty: true };
+      latest = { incarnation: origin.incarnation, floor: 1, next: 1, applied: new Set(), isDirty: true };
       this.incarnations.set(origin.member, latest);
     }
     if (origin.incarnation < latest.incarnation) return false;
-    if (origin.sequence < latest.floor || latest.applied.has(origin.sequence)) return false;
-    latest.applied.add(origin.sequence);
+    if (origin.sequence < latest.next || latest.applied.has(origin.sequence)) return false;
+    if (origin.sequence === latest.next) latest.next++;
+    else latest.applied.add(origin.sequence);
     // A proposal is never below its own floor, whatever the envelope says.
     raiseFloor(latest, Math.min(origin.oldestPending, origin.sequence));
     latest.isDirty = true;
@@ -71,12 +74,13 @@ export class Origins {
 }
 
 function raiseFloor(latest: Incarnation, floor: number): void {
-  if (floor - latest.floor > latest.applied.size) {
-    for (const sequence of latest.applied) if (sequence < floor) latest.applied.delete(sequence);
-    latest.floor = floor;
-    return;
+  const { applied } = latest;
+  latest.floor = Math.max(latest.floor, floor);
+  if (floor - latest.next > applied.size) {
+    for (const sequence of applied) if (sequence < floor) applied.delete(sequence);
+    latest.next = floor;
   }
-  for (; latest.floor < floor; latest.floor++) latest.applied.delete(latest.floor);
+  while (applied.delete(latest.next) || latest.next < floor) latest.next++;
 }
 
 function originRowKey(member: string): Uint8Array {
@@ -90,7 +94,8 @@ function encodeIncarnation(latest: Incarnation): Uint8Array {
   writer.u8(ROW_VERSION);
   writer.varint(latest.incarnation);
   writer.varint(latest.floor);
-  writer.varint(latest.applied.size);
+  writer.varint(latest.next - latest.floor + latest.applied.size);
+  for (let offset = 0; offset < latest.next - latest.floor; offset++) writer.varint(offset);
   // Sorted, so that equal states have equal bytes (S1).
   for (const sequence of [...latest.applied].sort((a, b) => a - b)) writer.varint(sequence - latest.floor);
   return writer.finish();
@@ -105,5 +110,7 @@ function decodeIncarnation(bytes: Uint8Array): Incarnation {
   const applied = new Set<number>();
   for (let count = reader.varint(); count > 0; count--) applied.add(floor + reader.varint());
   reader.end();
-  return { incarnation, floor, applied, isDirty: false };
+  let next = floor;
+  while (applied.delete(next)) next++;
+  return { incarnation, floor, next, applied, isDirty: false };
 }

@@ -2,9 +2,9 @@
  * Commands on their way into the log, and their results on the way back. A command is refused here if this member's
  * state is damaged, too many bytes wait already, or the store or a disk is full.
  */
-import type { ProposalFailure, Proposals } from '@synod/consensus';
+import type { ByteWriter, ProposalFailure, Proposals } from '@synod/consensus';
 import { PENDING_COMMAND_BYTES_MAX } from '../limits.ts';
-import { encodeCommandsOf } from '../machine/command-codec.ts';
+import { writeCommands } from '../machine/command-codec.ts';
 import type { CommandResult } from '../machine/commands.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import type { Caller } from '../state/caller.ts';
@@ -39,7 +39,7 @@ export type CommandAnswer = CommandResult | ServiceFailure | RequestAbandoned;
 export interface Submission {
   readonly command: StateCommand;
   /** The command as a list of one. */
-  readonly body: Uint8Array;
+  readonly body: ByteWriter;
   readonly startedMs: number;
   readonly completion: Completion<CommandAnswer>;
 }
@@ -72,7 +72,9 @@ export class CommandSubmissions {
     const submission = this.admit(command, completion, caller);
     if ('code' in submission) this.refuse(submission, completion);
     else
-      this.propose(submission.body, (answer) => this.end(submission, 'kind' in answer ? answer : answer[0]!));
+      this.propose(submission.body.pieces(), (answer) =>
+        this.end(submission, 'kind' in answer ? answer : answer[0]!),
+      );
   }
 
   /** Checks a command. From here to `end` its bytes count as pending. @returns why it is refused, if it is */
@@ -84,7 +86,7 @@ export class CommandSubmissions {
     const { machine, commandBytesMax, space, admitToDisk, isCorrupt, nowMs } = this.parts;
     const module = machine.modules.named(command.module);
     if (isCorrupt() && module.mendsMembers !== true) return failed('corrupt');
-    const body = encodeCommandsOf(machine.modules, [command], caller);
+    const body = writeCommands(machine.modules, [command], caller);
     if (body.length > commandBytesMax) return failed('requestTooLarge');
     if (this.pendingBytes + body.length > PENDING_COMMAND_BYTES_MAX) return failed('tooManyRequests');
     const bytes = module.spaceOf(command);
@@ -106,7 +108,10 @@ export class CommandSubmissions {
   }
 
   /** Proposes a list of commands. `done` gets a result for each, or one failure for all. */
-  propose(body: Uint8Array, done: (answer: readonly CommandResult[] | ServiceFailure) => void): void {
+  propose(
+    body: readonly Uint8Array[],
+    done: (answer: readonly CommandResult[] | ServiceFailure) => void,
+  ): void {
     this.parts.proposals.propose(body, (failure, results) =>
       done(failure === undefined ? results! : failed(PROPOSAL_ERRORS[failure])),
     );

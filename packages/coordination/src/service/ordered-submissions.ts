@@ -116,8 +116,8 @@ export class OrderedSubmissions implements OrderedRequests {
   }
 
   private proposeTogether(commands: readonly Submission[]): void {
-    const body = joinCommandLists(commands.map((submission) => submission.body));
-    this.submissions.propose(body, (answer) => {
+    const body = joinCommandLists(commands.map((submission) => submission.body.finish()));
+    this.submissions.propose([body], (answer) => {
       if (isOutcomeUnknown(answer)) this.isClosed = true;
       // A list that was not carried out has one failure for all.
       commands.forEach((submission, at) => {

@@ -26,6 +26,7 @@ test('removed rows are committed once, even without new entries', () => {
       tally: new KeyspaceTally(),
     },
     backend: {
+      pendingBytes: 0,
       get pendingRows() {
         return world.pendingRows;
       },
@@ -63,7 +64,7 @@ test('reclaim calls back once the sweep is complete and committed', () => {
       sweep: () => sweepSteps > 0 && --sweepSteps > 0,
       tally: new KeyspaceTally(),
     },
-    backend: { pendingRows: 3_000 },
+    backend: { pendingBytes: 0, pendingRows: 3_000 },
     clock: { nowMs: () => 0, defer: (job) => void jobs.push(job) },
     paces: { commitRows: 1_000, commitIntervalMs: 1_000, sweepRowsATurn: 1 },
     failed: () => void told.push('failed'),
@@ -102,6 +103,7 @@ test('a sweep pauses while many removed rows are not committed', () => {
       tally: new KeyspaceTally(),
     },
     backend: {
+      pendingBytes: 0,
       get pendingRows() {
         return world.pendingRows;
       },
@@ -144,7 +146,7 @@ test('the time of each sweep step and of the whole compaction is measured', () =
       },
       tally,
     },
-    backend: { pendingRows: 0 },
+    backend: { pendingBytes: 0, pendingRows: 0 },
     clock: { nowMs: () => nowMs, defer: (job) => void jobs.push(job) },
     paces: { commitRows: 1_000, commitIntervalMs: 1_000, sweepRowsATurn: 1 },
     failed: (error) => assert.fail(error),

@@ -100,7 +100,7 @@ function connectionUnderTest(gather?: (propose: () => void) => void) {
     proposals: {
       propose: (body, done) => {
         if (isFull) done('tooManyProposals', undefined);
-        else proposed.push({ body, done });
+        else proposed.push({ body: Buffer.concat([body].flat()), done });
         return 0;
       },
     },

@@ -27,6 +27,7 @@ declare const WebAssembly: {
 const MAGIC_AND_VERSION = [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
 const SECTION = { type: 1, function: 3, memory: 5, export: 7, code: 10 };
 const TYPE = { none: 0x40, function: 0x60, v128: 0x7b, i32: 0x7f };
+const EXACTLY_ONE_PAGE = [0x01, 1, 1];
 const EXPORTED = { function: 0, memory: 2 };
 const OP = {
   loop: 0x03,
@@ -61,7 +62,7 @@ export function compileFoldLoop(distances: readonly number[]): FoldLoop | undefi
     MAGIC_AND_VERSION,
     section(SECTION.type, [TYPE.function, ...list([TYPE.i32]), ...list()]),
     section(SECTION.function, [0]),
-    section(SECTION.memory, [0, 1]),
+    section(SECTION.memory, EXACTLY_ONE_PAGE),
     section(SECTION.export, exported('fold', EXPORTED.function), exported('memory', EXPORTED.memory)),
     section(SECTION.code, sized(code.flat())),
   ];

@@ -271,7 +271,7 @@ export class ServingMember {
       this.parts.ticked();
     };
     // After a stall, messages that have arrived are handled before the tick (pitfall 37).
-    this.timer = setInterval(() => setImmediate(tick), this.parts.config.heartbeatMs);
+    this.timer = setInterval(() => CLOCK.defer(tick), this.parts.config.heartbeatMs);
   }
 
   /**

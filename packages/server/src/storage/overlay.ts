@@ -60,7 +60,7 @@ class TableRows {
 
 export class Overlay {
   /** Revisions rise, until a compaction removes some. */
-  private readonly tables = new Map<Table, TableRows | RisingRows>([[TABLE.revisions, new RisingRows()]]);
+  private readonly tables = new Map<Table, TableRows | RisingRows>();
   /** Bytes of keys and values, including overwritten ones. */
   bytes = 0;
 
@@ -71,11 +71,12 @@ export class Overlay {
   }
 
   hasRows(table: Table): boolean {
-    return (this.tables.get(table)?.size ?? 0) > 0;
+    return this.tables.has(table);
   }
 
   put(table: Table, key: Uint8Array, value: Written): void {
     this.bytes += key.length + (value === REMOVED ? 0 : value.length);
+    if (table === TABLE.revisions && !this.tables.has(table)) this.tables.set(table, new RisingRows());
     let rows = this.tables.get(table);
     if (!(rows instanceof TableRows)) {
       if (value !== REMOVED && rows?.append(key, value)) return;

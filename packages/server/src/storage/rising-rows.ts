@@ -2,7 +2,7 @@
  * Rows that arrive in the order of their keys, in typed arrays. They wait up to a second for their commit. As objects they would
  * reach the old generation in that time, with every buffer that they are views of.
  */
-import { latin1Decode } from '@synod/consensus';
+import { latin1Of } from '@synod/consensus';
 
 const PAGE_BYTES = 32 * 1024;
 /** A larger value has a buffer of its own, and is not copied. */
@@ -42,15 +42,12 @@ export class RisingRows {
   }
 
   keyAt(row: number): string {
-    return latin1Decode(this.bytesOf(2 * row));
+    const at = 2 * row * SPAN_WORDS;
+    return latin1Of(this.pages[this.spans[at]!]!, this.spans[at + 1]!, this.spans[at + 2]!);
   }
 
   valueAt(row: number): Uint8Array {
-    return this.bytesOf(2 * row + 1);
-  }
-
-  private bytesOf(span: number): Uint8Array {
-    const at = span * SPAN_WORDS;
+    const at = (2 * row + 1) * SPAN_WORDS;
     return this.pages[this.spans[at]!]!.subarray(this.spans[at + 1], this.spans[at + 2]);
   }
 

@@ -53,12 +53,16 @@ async function withJournals(
 }
 
 /** Appends entries 1 to `count`, each in its own frame, and closes the journal. */
-async function append(opened: JournalOpenResult, count: number): Promise<void> {
+async function append(
+  opened: JournalOpenResult,
+  count: number,
+  sizeOf = (_index: number) => 1000,
+): Promise<void> {
   assert(opened.ok);
   const { journal } = opened;
   await new Promise<void>((resolve, reject) => {
     const appendNext = (index: number): void => {
-      const payload = new Uint8Array(1000).fill(index);
+      const payload = new Uint8Array(sizeOf(index)).fill(index);
       const entry = { index: logIndex(index), epoch: epoch(1), kind: 'command', payload } as const;
       journal.append(ticket(index), [{ kind: 'entry', entry }]);
       journal.flush();
@@ -90,4 +94,16 @@ test('pitfall 29 a truncated segment that another one follows is refused by name
     const again = await open();
     assert(!again.ok && again.error.kind === 'damaged');
     assert.equal(again.error.path, 'journal/0000000000000001.log');
+  }));
+
+test('large entries, which are written in pieces and into segments without zeros, are read again', () =>
+  withJournals(async (open) => {
+    const sizeOf = (index: number): number => (index % 5 === 0 ? 3 : 300_000 + index);
+    await append(await open(), 40, sizeOf);
+    const opened = await open();
+    assert(opened.ok);
+    assert.equal(opened.recovered.entries.length, 40);
+    for (const { index, payload } of opened.recovered.entries)
+      assert.ok(Buffer.alloc(sizeOf(index), index).equals(payload));
+    await new Promise<void>((resolve) => opened.journal.close(resolve));
   }));

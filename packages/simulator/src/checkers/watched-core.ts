@@ -34,6 +34,10 @@ export class WatchedCore implements ConsensusCore {
         watcher.leaves(message);
         return core.codec.encode(message);
       },
+      encodePieces: (message) => {
+        watcher.leaves(message);
+        return core.codec.encodePieces?.(message) ?? [core.codec.encode(message)];
+      },
     };
   }
 

@@ -14,6 +14,7 @@ import {
   simpleMembership,
   type Transport,
 } from '@synod/consensus';
+import { THRIFTY_INTERVAL_MS } from '@synod/consensus/replica/limits.ts';
 import {
   AgreedTransport,
   ConnectedOutputs,
@@ -171,6 +172,7 @@ export class SimulatedMember {
         electionTimeoutTicks: shape.electionTimeoutTicks,
         tickMs: shape.tickMs,
         trimming: shape.trimming,
+        thriftyTimer: (job) => this.later(THRIFTY_INTERVAL_MS, job),
         identity: {
           protocol: around.protocol.name,
           clusterId: CLUSTER_ID,

@@ -174,9 +174,8 @@ const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     protocol: 'paxos',
     core: afterEachStep(({ state }) => {
       state.slots.reset = (index, ballot) => {
-        const inside = state.slots as unknown as { entries: unknown[]; bytes: number };
-        inside.entries = [];
-        inside.bytes = 0;
+        state.slots['entries'].truncateFrom(index + 1);
+        state.slots['entries'].trim(index);
         state.slots.trimmedIndex = index;
         state.slots.trimmedEpoch = ballot;
       };

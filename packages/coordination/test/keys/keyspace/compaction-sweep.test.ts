@@ -17,7 +17,7 @@ function compacted(keys: number): KeyspaceStore {
     const created = revision(2 + 2 * at);
     const record = { key: name, value: Uint8Array.of(1), createRevision: created, modRevision: created };
     store.put({ ...record, version: 1, lease: NO_LEASE }, 0);
-    store.remove(store.index.get(name)!, revision(created + 1), 0);
+    store.remove(name, revision(created + 1), 0);
   }
   store.revision = revision(2 + 2 * keys);
   store.compactedTo = store.revision;
@@ -29,7 +29,7 @@ test('S4 a key deleted below the compact revision leaves the index', () => {
   const sweep = new CompactionSweep(store);
   while (sweep.step(3));
   assert.equal(store.index.size, 0);
-  assert.equal(store.index.withHistory.size, 0);
+  assert.equal(store.index.withHistoryCount, 0);
 });
 
 test('a step does about as much as it may, and tells whether there is more', () => {

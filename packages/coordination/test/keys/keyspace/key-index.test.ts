@@ -14,7 +14,10 @@ function found(index: KeyIndex, span: KeySpan): Key[] {
   const entries = [...index.entries(span)];
   const alive = entries.filter((entry) => entry.isAlive);
   assert.equal(index.countLive(span), alive.length);
-  assert.deepEqual([...index.liveEntries(span)], alive);
+  assert.deepEqual(
+    [...index.liveEntries(span)].map(({ key }) => key),
+    alive.map(({ key }) => key),
+  );
   return entries.map((entry) => entry.key);
 }
 
@@ -23,6 +26,15 @@ function filled(step: number): KeyIndex {
   const index = new KeyIndex();
   for (let i = 0; i < KEYS; i++) index.change(keyAt((i * step) % KEYS), i + 2, 0, 1, i + 2);
   return index;
+}
+
+function compact(index: KeyIndex, revision: number): void {
+  for (let left = index.withHistoryCount; left > 0; left--) index.compactNext(revision);
+}
+
+function remove(index: KeyIndex, at: number): void {
+  index.change(keyAt(at), KEYS + 2, 0, 0, 0);
+  compact(index, KEYS + 3);
 }
 
 function expected(gone: (at: number) => boolean, from = 0, to = KEYS): Key[] {
@@ -58,7 +70,7 @@ for (const { order, step } of [
 test('removed keys are in no span, even if whole blocks are removed, and can be added again', () => {
   const index = filled(1511);
   const gone = (at: number): boolean => (at >= 500 && at < 1800) || at % 7 === 0;
-  for (let at = 0; at < KEYS; at++) if (gone(at)) index.remove(index.get(keyAt(at))!);
+  for (let at = 0; at < KEYS; at++) if (gone(at)) remove(index, at);
   assert.deepEqual(found(index, first), expected(gone));
   assert.equal(index.size, expected(gone).length);
   assert.deepEqual(found(index, { from: keyAt(900), to: keyAt(1900) }), expected(gone, 900, 1900));
@@ -86,19 +98,44 @@ test('counts of spans are right after deletions and new puts', () => {
 
 test('an index without keys can be used again', () => {
   const index = filled(1);
-  for (let at = KEYS - 1; at >= 0; at--) index.remove(index.get(keyAt(at))!);
+  for (let at = KEYS - 1; at >= 0; at--) remove(index, at);
   assert.deepEqual(found(index, first), []);
   index.change(keyAt(5), 9, 0, 1, 9);
   assert.deepEqual(found(index, first), [keyAt(5)]);
 });
 
-test('loading rows gives the same index as applying the changes', () => {
-  const loaded = new KeyIndex();
-  for (let i = 0; i < KEYS; i++) loaded.load(keyAt((i * 1511) % KEYS), i + 2, 0, 1, i + 2);
-  loaded.endLoading();
-  loaded.change(key('k00000a'), KEYS + 2, 0, 1, KEYS + 2);
-  const changed = filled(1511);
-  changed.change(key('k00000a'), KEYS + 2, 0, 1, KEYS + 2);
-  assert.deepEqual([...loaded.entries(first)], [...changed.entries(first)]);
-  assert.equal(loaded.liveCount, changed.liveCount);
+test('keys of any bytes and length keep their order and their changes, while their memory is used again', () => {
+  const anyKey = fc
+    .tuple(
+      fc.constantFrom(1, 3, 4, 20_000),
+      fc.string({ unit: fc.constantFrom('\0', '\x80', '\xff'), maxLength: 3 }),
+    )
+    .map(([length, end]) => key('\xf0'.repeat(length) + end));
+  const step = fc.tuple(anyKey, fc.constantFrom(0, 0, 1, 2, 5, 900), fc.option(fc.nat(1_000), { freq: 2 }));
+  fc.assert(
+    fc.property(fc.array(step, { minLength: 150, maxLength: 150 }), (steps) => {
+      const index = new KeyIndex();
+      const model = new Map<Key, { revision: number; sub: number; version: number }[]>();
+      let revision = 2 ** 40;
+      for (const [name, puts, compactedBack] of steps) {
+        const changes = model.get(name) ?? [];
+        model.set(name, changes);
+        for (let version = Math.min(1, puts); version <= puts; version++) {
+          changes.push({ revision: ++revision, sub: puts, version });
+          index.change(name, revision, puts, version, 0);
+        }
+        if (compactedBack === null) continue;
+        const compacted = revision - compactedBack;
+        compact(index, compacted);
+        for (const [other, kept] of model) {
+          while (kept.length > 1 && kept[1]!.revision <= compacted) kept.shift();
+          if (kept[0]!.version === 0 && kept[0]!.revision < compacted) kept.shift();
+          if (kept.length === 0) model.delete(other);
+        }
+      }
+      assert.deepEqual(found(index, first), [...model.keys()].sort());
+      for (const [name, changes] of model) assert.deepEqual(index.get(name)!.changesFrom(0), changes);
+    }),
+    { seed: 3, numRuns: 20 },
+  );
 });

@@ -353,7 +353,7 @@ test('C7 C12 no response overtakes events that wait for the end of the turn', ()
   put(1, 8);
   hub.sink.progress(undefined, revision(8));
   put(1, 9);
-  put(1, 10, 'large'.repeat(1000));
+  put(1, 10, 'large'.repeat(20_000));
   put(1, 11);
   hub.sink.compacted(1, revision(13), revision(14));
   assert.deepEqual(brief(), ['1@8:8', '-1@8:', '1@9:9', '1@10:10', '1@11:11', '1@0:']);

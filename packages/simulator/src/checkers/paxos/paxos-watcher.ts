@@ -113,9 +113,6 @@ export class PaxosWatcher implements CoreWatcher {
         notePromiseSent(acceptor, message.ballot);
         noteAcknowledgementLeaves(run, acceptor, message);
         return;
-      case 'heartbeat':
-        this.reads.roundLeaves(message.readRound);
-        return;
       case 'heartbeatReply':
         noteRoundConfirmed(run, acceptor.place, message.ballot, message.readRound);
         return;

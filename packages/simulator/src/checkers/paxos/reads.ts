@@ -3,6 +3,7 @@
  * only when the voters that have not confirmed it are fewer than a phase-1 quorum.
  */
 import type { Effect, Membership, PaxosCore } from '@synod/consensus';
+import type { PaxosMessage } from '@synod/consensus/paxos/messages.ts';
 import type { ReadRound } from '@synod/consensus/reads/leader-reads.ts';
 import { require } from '../../model/rule-broken.ts';
 import { countVoters, type PaxosRun, quorumSizes } from './run-record.ts';
@@ -43,14 +44,17 @@ export class LifeReads {
   afterStep(effects: readonly Effect[]): void {
     for (const effect of effects)
       if (effect.kind === 'readable') this.readable(effect.tokens, effect.index);
+      else if (effect.kind === 'send') this.sent(effect.message as PaxosMessage);
       else if (effect.kind === 'readFailed') for (const token of effect.tokens) this.asked.delete(token);
     const { role, promised } = this.core.state;
     if (this.waiting.length === 0 || role.kind !== 'leader' || promised !== this.ballot) return;
     for (const round of this.waiting) if (!role.reads.openRounds.includes(round)) this.answered(round.round);
   }
 
-  /** A heartbeat with this round leaves. */
-  roundLeaves(round: number): void {
+  /** In the core's order. A thrifty leader passes heartbeats to different followers on in another. */
+  private sent(message: PaxosMessage): void {
+    if (message.kind !== 'heartbeat') return;
+    const round = message.readRound;
     require(round >= this.newestRound, 'P15', () =>
       `the read rounds of m${this.place} fall from ${this.newestRound} to ${round}`);
     this.newestRound = round;

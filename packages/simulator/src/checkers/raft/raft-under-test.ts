@@ -113,6 +113,8 @@ class RaftWatcher implements CoreWatcher {
   }
 
   drained(effects: readonly Effect[]): void {
+    for (const effect of effects)
+      if (effect.kind === 'send') this.checkReadRound(effect.message as RaftMessage);
     const { core, replica, run } = this;
     const { state } = core;
     for (const effect of effects) {
@@ -164,14 +166,18 @@ class RaftWatcher implements CoreWatcher {
       case 'appendResponse':
         noteAcknowledgementLeaves(run, replica, message.term, message.matchIndex);
         return;
-      case 'heartbeat':
-        require(message.readRound >= replica.readRound, 'R12', () =>
-          `the read rounds of m${replica.place} fall from ${replica.readRound} to ${message.readRound}`);
-        replica.readRound = message.readRound;
-        return;
       default:
         return;
     }
+  }
+
+  /** In the core's order. A thrifty leader passes heartbeats to different followers on in another. */
+  private checkReadRound(message: RaftMessage): void {
+    if (message.kind !== 'heartbeat') return;
+    const { replica } = this;
+    require(message.readRound >= replica.readRound, 'R12', () =>
+      `the read rounds of m${replica.place} fall from ${replica.readRound} to ${message.readRound}`);
+    replica.readRound = message.readRound;
   }
 
   private becameDurable(ticket: number): void {

@@ -28,7 +28,7 @@ export class WatchBatches {
   private readonly context: EtcdContext;
   private readonly send: (response: Uint8Array, eventCount: number) => void;
   /** By watch id. */
-  private readonly batches = new Map<number, WatchBatch>();
+  private batches = new Map<number, WatchBatch>();
   private bytes = 0;
   /** Events are collected until then. */
   private pausedUntilMs = 0;
@@ -74,7 +74,7 @@ export class WatchBatches {
   }
 
   drop(): void {
-    this.batches.clear();
+    this.batches = new Map();
     this.bytes = 0;
   }
 
