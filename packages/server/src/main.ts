@@ -9,6 +9,11 @@ const [command, ...rest] = process.argv.slice(2);
 /** The member's commands that are not client commands, and flags that ask for help or the version. */
 const NOT_CLIENT = /^(init|join|service|dev|sim|check|rebuild|help|version|-h|--help|-v|-V|--?version)$/;
 
+if (command === 'start' || command === 'init' || command === 'join') {
+  const { MEMBER_RUNTIME, restartWith } = await import('./cli/process/runtime-settings.ts');
+  restartWith(MEMBER_RUNTIME);
+}
+
 if (command === 'start') {
   const { start } = await import('./cli/start.ts');
   await start(rest);

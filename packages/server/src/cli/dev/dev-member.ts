@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { READY_MESSAGE, REMOVED_MESSAGE } from '../process/notify-parent.ts';
+import { MEMBER_RUNTIME } from '../process/runtime-settings.ts';
 import { type LogLine, mayBeReason, readLogLine } from './log-line.ts';
 
 export interface DevMemberEvents {
@@ -48,12 +49,12 @@ export class DevMember {
     this.lastError = '';
     const child = spawn(
       process.execPath,
-      ['--disable-warning=ExperimentalWarning', MAIN_FILE, 'start', ...this.flags],
+      [...MEMBER_RUNTIME.flags, '--disable-warning=ExperimentalWarning', MAIN_FILE, 'start', ...this.flags],
       {
         stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
         // Its own process group, so that Ctrl-C reaches only the parent, which stops the members.
         detached: true,
-        env: environment(),
+        env: { ...MEMBER_RUNTIME.environment, ...environment() },
       },
     );
     this.child = child;

@@ -1,4 +1,5 @@
 /** Runs one member as this process: its log, its signals, and its exit code. */
+import { executionAsyncResource } from 'node:async_hooks';
 import { readFileSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { defaultHost } from '@synod/network/sockets/default-host.ts';
@@ -12,10 +13,12 @@ import { ConfigurationFault, StartFailure } from '../../member/start-failure.ts'
 import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../process/exit-codes.ts';
 import { READY_MESSAGE, REMOVED_MESSAGE, tellSystemd } from '../process/notify-parent.ts';
 import { sayOnStderr } from '../process/say-on-stderr.ts';
-import { keepHeapSmall } from '../process/small-heap.ts';
 import { stopAsked } from '../process/stop-asked.ts';
 
 type StartedMember = Pick<RunningMember, 'ready' | 'failed' | 'removed' | 'stop'>;
+
+/** If a full collection finds none of the objects that `nextTick` makes, V8 forgets their shape, and makes all later ones slowly. */
+const keptTicks: object[] = [];
 
 export function processSources(givenArguments: readonly string[]): ConfigSources {
   return {
@@ -35,6 +38,7 @@ export async function runMember(
   start: (log: Log, tuning: MemberTuning) => Promise<StartedMember>,
 ): Promise<void> {
   process.title = `synod ${config.name}`;
+  process.nextTick(() => keptTicks.push(executionAsyncResource()));
   const log = openLogOrEnd(config);
   for (const warning of warnings) log.warn(warning);
   // A bug. Log it and end the process; do not try to continue.
@@ -79,8 +83,6 @@ export async function runMember(
     if (process.connected) process.send?.(message);
   };
   member.ready.then(() => {
-    // Not earlier: after V8's flags change, it refuses the compile cache.
-    keepHeapSmall();
     tell(READY_MESSAGE);
     tellSystemd('READY=1', log.warn);
   });

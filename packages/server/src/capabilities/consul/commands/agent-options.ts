@@ -56,7 +56,8 @@ export function addAgent(program: Command): void {
     .addHelpText('after', HELP_END)
     .action(async (token: string | undefined, options: AgentCommandOptions) => {
       // V8 would take more memory for young objects than the whole agent needs.
-      process.getBuiltinModule('node:v8').setFlagsFromString('--semi-space-growth-factor=1');
+      const { restartWith } = await import('../../../cli/process/runtime-settings.ts');
+      restartWith({ flags: ['--max-semi-space-size=1'], environment: {} });
       const { runAgent } = await import('./run-agent.ts');
       // Signal handlers and the connections of clients would keep the process alive.
       process.exit(await runAgent(token, options));

@@ -1,0 +1,68 @@
+/**
+ * The settings of Node for a process that runs for long. V8, libuv and malloc read them when the process starts, before any code of
+ * ours. So the process replaces itself once, and keeps its id. What the operator has set stays.
+ */
+import { readFileSync } from 'node:fs';
+
+export interface RuntimeSettings {
+  readonly flags: readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+}
+
+/** Node refuses to start with a flag that its V8 has dropped, so those that Node does not document depend on the version. */
+const V8_MAJOR = Number.parseInt(process.versions.v8, 10);
+
+/** libuv aborts if it cannot start a thread, and the stacks of the large pool take 512 MiB of address space. */
+const TASKS_MIN = 512;
+const limits = read('/proc/self/limits');
+const controlGroup = /^0::(.*)/m.exec(read('/proc/self/cgroup'))?.[1] ?? '/pids';
+const hasFewTasks = [
+  /^Max processes +(\d+)/m.exec(limits)?.[1],
+  read(`/sys/fs/cgroup${controlGroup}/pids.max`),
+].some((limit = '') => Number.parseInt(limit, 10) < TASKS_MIN);
+const hasLittleAddressSpace = /^Max address space +\d/m.test(limits);
+
+export const MEMBER_RUNTIME: RuntimeSettings = {
+  flags: [
+    // V8 sizes its heap by the machine's memory: up to 128 MiB for young objects, and four times what is alive for old ones.
+    '--max-semi-space-size=8',
+    ...(V8_MAJOR <= 13 ? ['--heap-growing-percent=50', '--no-parallel-scavenge'] : []),
+    // Otherwise every few megabytes of buffers cause a full collection.
+    ...(V8_MAJOR === 13 ? ['--external-memory-accounted-in-global-limit'] : []),
+    // Otherwise each instance of WebAssembly reserves 10 GiB.
+    ...(hasLittleAddressSpace ? ['--disable-wasm-trap-handler'] : []),
+  ],
+  environment: {
+    // A thread for the journal and the store of each group, and for blobs, zeros and gzip. So a sync does not wait for one.
+    ...(hasFewTasks || hasLittleAddressSpace ? {} : { UV_THREADPOOL_SIZE: '64' }),
+    // Each of those threads would keep freed memory for itself.
+    MALLOC_ARENA_MAX: '2',
+  },
+};
+
+/** Returns only if this process has the settings already, or would lose something by a new start. */
+export function restartWith({ flags, environment }: RuntimeSettings): void {
+  const { execPath, execArgv, argv, env } = process;
+  const given = `${execArgv.join(' ')} ${env['NODE_OPTIONS'] ?? ''}`.replaceAll('_', '-');
+  const missing = flags.filter((flag) => !given.includes(flag.replace(/^--(no-)?|=.*/g, '')));
+  if (missing.length === 0 && Object.keys(environment).every((name) => name in env)) return;
+  // Only the three standard descriptors stay open.
+  if (process.connected || /--inspect|\/fd\//.test([given, ...argv, ...Object.values(env)].join(' '))) return;
+  try {
+    process.execve?.(execPath, [execPath, ...missing, ...execArgv, ...argv.slice(1)], {
+      ...environment,
+      ...env,
+    });
+  } catch {
+    // Windows has no execve, and Node's permission model may forbid it. Node's defaults work too.
+  }
+}
+
+/** Empty on a system without the file. */
+function read(path: string): string {
+  try {
+    return readFileSync(path, 'latin1');
+  } catch {
+    return '';
+  }
+}
