@@ -52,6 +52,7 @@ export class Http1Connections {
     });
     this.server.on('connection', (socket: Socket) => this.begin(socket));
     this.server.on('request', (request: IncomingMessage, response: ServerResponse) => {
+      undoPauseOfTls(request.socket);
       this.admit(request.socket, response, () => {
         if (!refusesForm(request, response)) handler(request, response);
       });
@@ -157,6 +158,16 @@ export class Http1Connections {
   }
 }
 
+/**
+ * Node pauses its parser if a request begins before the write of a large answer is reported done. TLS still passes on the records that
+ * it has read, and the parser takes them for an error. The pipeline has a limit of its own.
+ */
+function undoPauseOfTls(socket: Socket & { encrypted?: boolean; _paused?: boolean }): void {
+  if (socket.encrypted !== true || socket._paused !== true) return;
+  socket._paused = false;
+  socket.resume();
+}
+
 function lastWords(status: number): string {
   return `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`;
 }
@@ -173,14 +184,18 @@ function refuseTunnel(socket: Socket): void {
 
 /** Answers requests that RFC 9112 tells a server to refuse and Node's server accepts, and returns true for them. */
 export function refusesForm(request: IncomingMessage, response: ServerResponse): boolean {
-  const { headers, headersDistinct } = request;
+  const { headers, rawHeaders } = request;
   // Section 3.2: a proxy and we could each use another one of the two names.
-  if ((headersDistinct['host']?.length ?? 0) > 1) return refuse(response, 400, 'more than one Host field');
+  if (rawHeaders.filter(isHostName).length > 1) return refuse(response, 400, 'more than one Host field');
   // Section 6.1: the body would be misread.
   const coding = headers['transfer-encoding'];
   if (coding !== undefined && coding.toLowerCase() !== 'chunked')
     return refuse(response, 501, `unsupported transfer encoding ${JSON.stringify(coding)}`);
   return false;
+}
+
+function isHostName(text: string, at: number): boolean {
+  return at % 2 === 0 && text.length === 'host'.length && text.toLowerCase() === 'host';
 }
 
 function refuse(response: ServerResponse, status: number, reason: string): true {

@@ -12,15 +12,24 @@ export function writeDirectly(stream: Duplex, bytes: Uint8Array): boolean {
   return written === bytes.length || stream.write(written === 0 ? bytes : bytes.subarray(written));
 }
 
-/** Passes chunks to the listeners of `data` without a tick in which the stream would ask for more. A socket reads on by itself. */
-export function readDirectly(stream: Duplex): void {
-  if (stream instanceof Socket) stream.push = emitIfFlowing;
+/** As `stream.push`, for a source that goes on by itself. Saves the tick in which the stream would ask it for more. */
+export function pushDirectly(stream: Duplex, chunk: Buffer | null): boolean {
+  const isTaken =
+    chunk !== null &&
+    chunk.length > 0 &&
+    stream.readableFlowing &&
+    stream.readableLength === 0 &&
+    stream.emit('data', chunk);
+  return isTaken || Socket.prototype.push.call(stream, chunk);
 }
 
-function emitIfFlowing(this: Socket, chunk: Buffer | null): boolean {
-  const isTaken =
-    chunk !== null && this.readableFlowing && this.readableLength === 0 && this.emit('data', chunk);
-  return isTaken || Socket.prototype.push.call(this, chunk);
+/** For a socket without an encoding. */
+export function readDirectly(stream: Duplex): void {
+  if (stream instanceof Socket) stream.push = pushOfSocket;
+}
+
+function pushOfSocket(this: Socket, chunk: Buffer | null): boolean {
+  return pushDirectly(this, chunk);
 }
 
 function tryWrite(stream: Duplex, bytes: Uint8Array): number {

@@ -4,11 +4,14 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { text as textOf } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { Http1Connections } from '../../src/http1/connections.ts';
 import { HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, LINGER_MS, STALL_MS } from '../../src/http1/limits.ts';
 import { RecordedEvents } from '../recorded-events.ts';
+import { selfSigned } from '../tls/self-signed.ts';
 
 const LIMIT = { timeout: 300_000 };
 
@@ -246,3 +249,28 @@ test('a client that resets its connection after CONNECT does not end the process
   // `once` would listen for errors, and so hide a missing listener.
   await new Promise((resolve) => socket.on('close', resolve));
 });
+
+test(
+  'over TLS, a request with a body may begin while a large answer is still being written',
+  LIMIT,
+  async (t) => {
+    const { certificate: cert, key } = selfSigned();
+    const connections = new Http1Connections((request, response) => {
+      if (request.method === 'POST') void textOf(request).then((body) => response.end(`got ${body.length}`));
+      else response.end(Buffer.alloc(2 ** 24));
+    });
+    const server = createTlsServer({ cert, key }, (socket) => connections.server.emit('connection', socket));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    t.after(() => void [connections.destroy(), server.close()]);
+    const client = connectTls((server.address() as AddressInfo).port, '127.0.0.1', {
+      rejectUnauthorized: false,
+    });
+    client.write('GET / HTTP/1.1\r\nHost: h\r\n\r\n');
+    await once(connections.server, 'request');
+    client.write(
+      `POST / HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: 40000\r\n\r\n${'x'.repeat(40_000)}`,
+    );
+    await once(connections.server, 'request');
+    assert.ok((await textOf(client)).endsWith('got 40000'));
+  },
+);

@@ -24,16 +24,22 @@ export interface BodyLimit {
 }
 
 /** Rejects with the protocol's error. The rest of the body is then not kept. */
-export function receiveWholeBody(
+export async function receiveWholeBody(
   request: IncomingMessage,
   unfinished: ArrivingBodies,
   { bytesMax, errorOf }: BodyLimit,
 ): Promise<Buffer> {
   const tooLarge = `the body has more than ${bytesMax} bytes`;
   const announced = Number(request.headers['content-length'] ?? 0);
-  if (announced > bytesMax)
-    return Promise.reject(errorOf({ kind: 'tooLarge', message: tooLarge, bytes: announced }));
-  return new Promise((resolve, reject) => {
+  if (announced > bytesMax) throw errorOf({ kind: 'tooLarge', message: tooLarge, bytes: announced });
+  // A small body has usually come with its head. Then it needs no timer and no listeners.
+  await undefined;
+  if (announced > 0 && request.readableLength === announced) {
+    const body: Buffer = request.read();
+    request.resume();
+    return body;
+  }
+  return await new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let bytes = 0;
     const stop = (): void => {

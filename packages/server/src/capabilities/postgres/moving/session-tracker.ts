@@ -4,6 +4,8 @@ import { ANSWER, AUTHENTICATION, COPY, REQUEST } from '../wire/messages.ts';
 import { type MovedSession, SETS_CUSTOM_PARAMETER, SETS_HIDDEN_STATE } from './session-state.ts';
 
 const WEAKENS_COMMIT = /\bset\s+(local\s+|session\s+)?synchronous_commit\s*(=|to)\s*'?(off|local)/i;
+/** Every statement that the other patterns find has one of these words. */
+const MAY_CHANGE_SESSION = /set|advisory/i;
 const TAKES_LOCK = /advisory_(xact_)?lock/i;
 
 export class SessionTracker {
@@ -85,6 +87,7 @@ export class SessionTracker {
     if (type === REQUEST.query) this.unnamedStatement = undefined;
     else if (body[0] === 0) this.unnamedStatement = body;
     const sql = body.toString('latin1');
+    if (isWhole && !MAY_CHANGE_SESSION.test(sql)) return;
     this.maySetCustomParameter ||= !isWhole || SETS_CUSTOM_PARAMETER.test(sql);
     this.maySetHiddenState ||= SETS_HIDDEN_STATE.test(sql);
     this.mayHoldLock ||= TAKES_LOCK.test(sql);
@@ -100,7 +103,7 @@ export class SessionTracker {
     else if (type === ANSWER.ready) {
       this.unanswered--;
       this.isStreaming = false;
-      this.isInTransaction = body.toString('latin1') !== 'I';
+      this.isInTransaction = String.fromCharCode(body[0] ?? 0) !== 'I';
       if (this.awaitsAnswer || this.unparsed === 0) return;
       this.unparsed = 0;
       this.unnamedStatement = undefined;

@@ -1,6 +1,8 @@
 /** A client's session at the member that it has connected to. Passes bytes on, and moves to the next primary in a hand-over. */
+
 import type { Duplex } from 'node:stream';
 import { present } from '@synod/coordination/state/present.ts';
+import { readDirectly, writeDirectly } from '@synod/network/sockets/direct-io.ts';
 import { cannotMove, captureSession, type MovedSession } from '../moving/session-state.ts';
 import { SessionTracker } from '../moving/session-tracker.ts';
 import { DRAIN_MS } from '../settings/limits.ts';
@@ -36,6 +38,8 @@ export class ProxiedSession {
     this.client = client;
     this.startup = startup;
     this.router = router;
+    readDirectly(client);
+    client.on('drain', () => this.upstream?.stream.resume());
     client.on('data', (chunk: Buffer) => this.requested(chunk));
     client.once('close', () => this.end());
     this.attach(upstream);
@@ -73,12 +77,14 @@ export class ProxiedSession {
   private attach(upstream: SessionUpstream): void {
     const { stream } = upstream;
     this.upstream = upstream;
-    this.client.pipe(stream, { end: false }).pipe(this.client, { end: false });
+    readDirectly(stream);
+    this.client.pipe(stream, { end: false });
     // The `close` event follows an error.
     stream
       .on('error', () => {})
       .on('data', this.answered)
-      .on('close', this.lost);
+      .on('close', this.lost)
+      .resume();
     if (this.client.destroyed || stream.destroyed) this.lost();
     // The streams begin to flow in the next tick, and a move must find them flowing to pause them.
     else setImmediate(() => this.review());
@@ -89,7 +95,7 @@ export class ProxiedSession {
     const { stream } = present(this.upstream, 'only an attached session is detached');
     this.upstream = undefined;
     this.client.unpipe(stream).pause();
-    return stream.unpipe(this.client).off('data', this.answered).off('close', this.lost);
+    return stream.pause().off('data', this.answered).off('close', this.lost);
   }
 
   private requested(chunk: Buffer): void {
@@ -101,6 +107,7 @@ export class ProxiedSession {
   }
 
   private readonly answered = (chunk: Buffer): void => {
+    if (!writeDirectly(this.client, chunk)) this.upstream?.stream.pause();
     this.tracker.answers.scan(chunk);
     this.review();
   };

@@ -8,6 +8,7 @@
  * for errors that betray a row. All bytes that arrive during one round share the next.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
 import { GATHER_MS, QUORUM_WAIT_MS, RETRY_FIRST_MS } from '../settings/limits.ts';
 import type { Reign } from './reign.ts';
 
@@ -98,7 +99,7 @@ export class AnswerGate {
     clearTimeout(this.gatherTimer);
     this.gatherTimer = undefined;
     this.isProbing = true;
-    setImmediate(() => this.runRound());
+    atTurnEnd(() => void this.runRound());
   }
 
   private async runRound(): Promise<void> {

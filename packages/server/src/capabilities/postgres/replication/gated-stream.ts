@@ -1,5 +1,7 @@
 /** A connection to the primary whose answers pass the gate. Clients get no other kind. */
+
 import { Duplex } from 'node:stream';
+import { pushDirectly, readDirectly, writeDirectly } from '@synod/network/sockets/direct-io.ts';
 import { HELD_BYTES_MAX } from '../settings/limits.ts';
 import { ANSWER, message } from '../wire/messages.ts';
 import type { Rewrite } from '../wire/rewriters.ts';
@@ -28,6 +30,7 @@ export class GatedStream extends Duplex {
     super({ allowHalfOpen: false });
     this.socket = socket;
     this.rewrites = rewrites;
+    readDirectly(socket);
     socket.on('data', (received: Buffer) => {
       const chunk = rewrites?.answer(received) ?? received;
       const isHarmless = this.isLastRequestBegin && this.heldBytes === 0 && chunk.equals(BEGUN);
@@ -50,7 +53,7 @@ export class GatedStream extends Duplex {
     if (!mayPass) this.destroy();
     if (this.destroyed) return;
     this.heldBytes -= chunk?.length ?? 0;
-    this.isReaderFull = !this.push(chunk);
+    this.isReaderFull = !pushDirectly(this, chunk);
     this.pace();
   }
 
@@ -67,7 +70,7 @@ export class GatedStream extends Duplex {
   override _write(received: Buffer, _encoding: string, done: () => void): void {
     const chunk = this.rewrites?.request(received) ?? received;
     this.isLastRequestBegin = chunk.length < BEGUN.length && BEGIN.test(chunk.toString('latin1'));
-    if (this.socket.write(chunk)) done();
+    if (writeDirectly(this.socket, chunk)) done();
     else this.socket.once('drain', done);
   }
 

@@ -239,7 +239,7 @@ export class QueueBroker {
     opened.closing?.addEventListener('abort', forget);
     const state = await new Promise<Queues>((take) => this.host.follow(queuesModule, take, opened.service));
     if (opened.closing?.aborted) throw this.notOpen(number);
-    const group = new QueueGroup(number, opened.service, state);
+    const group = new QueueGroup(number, opened.service, state, this.clock);
     group.state.listeners.add((queues) => {
       for (const listener of this.listeners) listener(group, queues);
     });

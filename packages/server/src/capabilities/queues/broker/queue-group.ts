@@ -1,10 +1,12 @@
 /** One group with parts of queues, as this member sees it. */
+
 import { MEMBER_CALLER } from '@synod/coordination';
 import type { PartCommand, QueueCommand, QueueOutcome } from '@synod/coordination/queues/queue-commands.ts';
 import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
 import type { Queues } from '@synod/coordination/queues/queues.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService, OrderedRequests } from '@synod/coordination/service/service-api.ts';
+import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { type DefinedQueue, gateIn } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
 import { errorOf, isFailure, unavailable } from './service-calls.ts';
@@ -29,21 +31,20 @@ interface OutcomeKinds {
 
 type OutcomeOf<Command extends PartCommand> = Extract<QueueOutcome, { kind: OutcomeKinds[Command['kind']] }>;
 
-/** The calls that one read of a socket has brought reach their group through promises, which all run before this. */
-const afterPromises = (propose: () => void): void => process.nextTick(propose);
-
 export class QueueGroup {
   readonly number: number;
   readonly service: CoordinationService;
   readonly state: Queues;
-  /** The commands that come while an entry is on its way share the next one. */
+  /** The commands of a turn share an entry, as do those that come while one is on its way. */
   private requests: OrderedRequests;
+  private readonly openRequests: () => OrderedRequests;
 
-  constructor(number: number, service: CoordinationService, state: Queues) {
+  constructor(number: number, service: CoordinationService, state: Queues, clock: TimerClock) {
     this.number = number;
     this.service = service;
     this.state = state;
-    this.requests = service.openOrderedRequests(afterPromises);
+    this.openRequests = () => service.openOrderedRequests((propose) => clock.defer(propose));
+    this.requests = this.openRequests();
   }
 
   /** A purge or a snapshot replaces the object, so do not keep it. */
@@ -83,8 +84,7 @@ export class QueueGroup {
     return new Promise((resolve, reject) => {
       const complete = (result: { readonly kind: string }): void => {
         // After an unknown outcome, the order abandons all later commands.
-        if (isFailure(result) && requests === this.requests)
-          this.requests = this.service.openOrderedRequests(afterPromises);
+        if (isFailure(result) && requests === this.requests) this.requests = this.openRequests();
         if (isFailure(result)) reject(errorOf(result));
         else if (result.kind === 'abandoned') reject(unavailable('timeout'));
         else resolve(result);
