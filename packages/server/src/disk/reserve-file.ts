@@ -2,11 +2,12 @@
  * A file that only holds room. When something else fills the disk, a running member gives up half of it, and the next start
  * the rest. That is enough to log and apply the commands that delete data.
  */
-import { randomBytes } from 'node:crypto';
+import { randomFillSync } from 'node:crypto';
 import { rmSync, statSync } from 'node:fs';
 import { open, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MIB, RESERVE_BYTES_MAX } from './limits.ts';
+import { UncachedWriter } from './uncached-writer.ts';
 import { spaceNow } from './volume-space.ts';
 
 export const RESERVE_FILE = 'synod.reserve';
@@ -30,6 +31,8 @@ export class ReserveFile {
   /** Undefined: not known yet. */
   private sizeBytes: number | undefined;
   private wasFull = false;
+  /** Kept while the file grows. New memory for each piece would make the whole process larger. */
+  private growth: { readonly piece: Uint8Array; readonly writer: UncachedWriter } | undefined;
 
   constructor(directory: string) {
     this.path = join(directory, RESERVE_FILE);
@@ -48,16 +51,24 @@ export class ReserveFile {
       await truncate(this.path, half);
       return true;
     }
-    if (mayGrow && sizeBytes < wanted && freeBytes > floorBytes + wanted) await this.grow(wanted - sizeBytes);
+    if (mayGrow && sizeBytes < wanted && freeBytes > floorBytes + wanted) await this.grow(sizeBytes, wanted);
+    else this.growth = undefined;
     return false;
   }
 
   /** Adds one piece, so that no sync of a journal waits long. The bytes are random, because file systems compress zeros. */
-  private async grow(missingBytes: number): Promise<void> {
+  private async grow(sizeBytes: number, wantedBytes: number): Promise<void> {
+    this.growth ??= { piece: new Uint8Array(2 * MIB), writer: new UncachedWriter() };
+    const { piece, writer } = this.growth;
     this.sizeBytes = undefined;
     const file = await open(this.path, 'a', 0o600);
     try {
-      await file.write(randomBytes(Math.min(missingBytes, 2 * MIB)));
+      await writer.write(
+        file,
+        this.path,
+        randomFillSync(piece.subarray(0, wantedBytes - sizeBytes)),
+        sizeBytes,
+      );
       await file.datasync();
     } finally {
       await file.close();

@@ -8,7 +8,11 @@ export interface VolumeSpace {
   readonly freeBytes: number;
 }
 
+/** ramfs and some file systems of FUSE report no size. That does not make them full. */
+const WITHOUT_SIZE: VolumeSpace = { totalBytes: 2 ** 50, freeBytes: 2 ** 50 };
+
 export function spaceIn({ blocks, bavail, bsize, files, ffree }: StatsFs): VolumeSpace {
+  if (blocks === 0) return WITHOUT_SIZE;
   // A file system that makes inodes on demand reports none.
   const hasInodes = files === 0 || ffree > Math.min(files / 100, 10_000);
   return { totalBytes: blocks * bsize, freeBytes: hasInodes ? bavail * bsize : 0 };

@@ -127,4 +127,8 @@ export interface MemberStreams {
   open(member: MemberId, name: string): Promise<Socket>;
   /** The time that opening a stream, a question and its answer spend on the way. Add it to their timeout. */
   travelMs(member: MemberId): number;
+  /** What `ThreadStreams` needs to reach a member. */
+  routeTo(member: MemberId): object | undefined;
+  /** They hear when a member becomes unreachable, so that other threads can destroy their streams to it. */
+  readonly lossListeners: Set<(member: MemberId) => void>;
 }

@@ -55,33 +55,21 @@ export interface StreamRoute {
 
 type AcceptStream = (stream: Socket, from: MemberId) => void;
 
-export class PeerStreams {
-  private readonly parts: PeerStreamsParts;
-  private readonly served = new Map<string, AcceptStream>();
+/** The part that every thread can have. */
+export class OutgoingStreams {
+  private readonly dialer: SecureDialer | undefined;
+  private readonly handshakeTimeoutMs: number;
   /** Open streams of both directions, with their peers. */
   private readonly peers = new Map<Socket, string>();
   private readonly closing = new AbortController();
 
-  constructor(parts: PeerStreamsParts) {
-    this.parts = parts;
+  constructor(dialer: SecureDialer | undefined, handshakeTimeoutMs: number) {
+    this.dialer = dialer;
+    this.handshakeTimeoutMs = handshakeTimeoutMs;
   }
 
-  serve(name: string, accept: AcceptStream): void {
-    assert(
-      name.length <= NAME_BYTES && !this.served.has(name),
-      `the stream name ${name} is short and unique`,
-    );
-    this.served.set(name, accept);
-  }
-
-  travelMs(peer: MemberId): number {
-    const { smoothedMs = 0, variationMs = 0 } = this.parts.roundTrip(peer) ?? {};
-    return Math.round(ROUND_TRIPS_A_QUESTION * (smoothedMs + variationMs));
-  }
-
-  async open(peer: MemberId, name: string): Promise<Socket> {
-    const { routeTo, dialer, handshakeTimeoutMs } = this.parts;
-    const route = routeTo(peer);
+  protected async openBy(route: StreamRoute | undefined, peer: MemberId, name: string): Promise<Socket> {
+    const { dialer, handshakeTimeoutMs } = this;
     if (route === undefined || route.addresses.length === 0)
       throw new Error(`member ${peer} has no known address`);
     const signal = AbortSignal.any([this.closing.signal, AbortSignal.timeout(handshakeTimeoutMs)]);
@@ -108,6 +96,60 @@ export class PeerStreams {
     );
   }
 
+  /** Streams have no pings, so they end when the link to their peer breaks. */
+  destroyAllOf(peer: MemberId): void {
+    for (const [socket, other] of this.peers) if (other === peer) socket.destroy();
+  }
+
+  close(): void {
+    this.closing.abort();
+    for (const socket of this.peers.keys()) socket.destroy();
+  }
+
+  protected keep(socket: Socket, peer: string): void {
+    this.peers.set(socket, peer);
+    // The `close` event follows.
+    socket.on('error', () => {});
+    socket.on('close', () => this.peers.delete(socket));
+  }
+}
+
+export class PeerStreams extends OutgoingStreams {
+  readonly lossListeners = new Set<(peer: MemberId) => void>();
+  private readonly parts: PeerStreamsParts;
+  private readonly served = new Map<string, AcceptStream>();
+
+  constructor(parts: PeerStreamsParts) {
+    super(parts.dialer, parts.handshakeTimeoutMs);
+    this.parts = parts;
+  }
+
+  serve(name: string, accept: AcceptStream): void {
+    assert(
+      name.length <= NAME_BYTES && !this.served.has(name),
+      `the stream name ${name} is short and unique`,
+    );
+    this.served.set(name, accept);
+  }
+
+  travelMs(peer: MemberId): number {
+    const { smoothedMs = 0, variationMs = 0 } = this.parts.roundTrip(peer) ?? {};
+    return Math.round(ROUND_TRIPS_A_QUESTION * (smoothedMs + variationMs));
+  }
+
+  routeTo(peer: MemberId): StreamRoute | undefined {
+    return this.parts.routeTo(peer);
+  }
+
+  open(peer: MemberId, name: string): Promise<Socket> {
+    return this.openBy(this.routeTo(peer), peer, name);
+  }
+
+  override destroyAllOf(peer: MemberId): void {
+    super.destroyAllOf(peer);
+    for (const listener of this.lossListeners) listener(peer);
+  }
+
   /** Takes over a connection that has sent a request. The peer sends nothing more before it has the answer. */
   requested(socket: Socket, request: Buffer): void {
     const helloAt = MAGIC.length + NAME_BYTES;
@@ -125,23 +167,6 @@ export class PeerStreams {
     }
     this.keep(socket, hello.from);
     accept(socket, hello.from as MemberId);
-  }
-
-  /** Streams have no pings, so they end when the link to their peer breaks. */
-  destroyAllOf(peer: MemberId): void {
-    for (const [socket, other] of this.peers) if (other === peer) socket.destroy();
-  }
-
-  close(): void {
-    this.closing.abort();
-    for (const socket of this.peers.keys()) socket.destroy();
-  }
-
-  private keep(socket: Socket, peer: string): void {
-    this.peers.set(socket, peer);
-    // The `close` event follows.
-    socket.on('error', () => {});
-    socket.on('close', () => this.peers.delete(socket));
   }
 }
 

@@ -20,7 +20,7 @@ import type { S3MemberCalls } from './api/door-api.ts';
 import { BLOBS, GROUP } from './backup/blob-record.ts';
 import { FileBackup } from './backup/file-backup.ts';
 import { BackupHolds } from './core/backup-holds.ts';
-import { BlobStreams } from './core/blob-streams.ts';
+import { BlobStreams, serveBlobs } from './core/blob-streams.ts';
 import type { FileThreadCalls, KeeperReport, MemberThreadCalls } from './core/core-calls.ts';
 import { EventDelivery } from './core/event-delivery.ts';
 import { addStoreMetrics } from './core/store-metrics.ts';
@@ -33,6 +33,7 @@ export class FileStoreServer implements RunningCapability {
   private readonly host: Host;
   private readonly threadSettings: FileThreadSettings;
   private readonly served: { readonly member: MemberThreadCalls; readonly doors: DoorCalls };
+  /** For backups. */
   private readonly streams: BlobStreams;
   private readonly holds: BackupHolds;
   private readonly events: EventDelivery;
@@ -56,11 +57,11 @@ export class FileStoreServer implements RunningCapability {
       connections: { connectionsMax, connectionsPerAddressMax },
       passphrases: accessKeyPassphrases,
     };
-    this.threadSettings = { config, floorBytes: host.config.diskFloorBytes };
+    this.threadSettings = { config, floorBytes: host.config.diskFloorBytes, peerTls: host.config.peerTls };
     this.holds = new BackupHolds(host, 'hold-blobs');
-    this.streams = new BlobStreams(host.streams, async (request) =>
-      this.calls.remote.serve(this.calls.move(request)),
-    );
+    this.streams = new BlobStreams(host.streams);
+    host.streams.lossListeners.add((lost) => void this.thread?.calls.remote.memberLost(lost).catch(() => {}));
+    serveBlobs(host.streams, async (request) => this.calls.remote.serve(this.calls.move(request)));
     const member = this.memberCalls();
     this.events = new EventDelivery({
       host,
@@ -196,13 +197,13 @@ export class FileStoreServer implements RunningCapability {
   }
 
   private memberCalls(): MemberThreadCalls {
-    const { host, streams } = this;
+    const { host } = this;
     const state = (): FileService => this.openState();
     return {
       ask: async (kind, question) => state().ask(kind, question),
       peek: async (kind, question) => state().peek(kind, question),
       change: async (kind, change) => state().change(kind, change),
-      call: async (member, request) => this.calls.move(await streams.call(member, request)),
+      routeTo: (member) => host.streams.routeTo(member),
       members: (isLinearizable) => this.members(isLinearizable),
       reaches: (member) => host.reaches(member),
       isFull: () => this.group?.machine.hasAlarm('noSpace') === true,

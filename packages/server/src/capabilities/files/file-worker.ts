@@ -1,9 +1,13 @@
 /** The file store's thread. HTTP, hashing and blob files run here, so that consensus never waits for them. */
 
 import { flushCompileCache } from 'node:module';
+import { getPriority, setPriority } from 'node:os';
 import { type MessagePort, workerData } from 'node:worker_threads';
+import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { Log, LogFacts } from '../../log/log.ts';
+import { ThreadStreams } from '../../threads/thread-streams.ts';
 import { adminActions, administer } from './core/admin-actions.ts';
+import { BlobStreams } from './core/blob-streams.ts';
 import type { FileThreadCalls, MemberThreadCalls } from './core/core-calls.ts';
 import { blobFindings } from './core/health-report.ts';
 import { ThreadCalls } from './core/thread-calls.ts';
@@ -16,11 +20,15 @@ export interface FileThreadData {
   readonly config: DoorConfig;
   /** `--min-free-bytes`. */
   readonly floorBytes: number | undefined;
+  readonly peerTls: TlsConfig | undefined;
   readonly corePort: MessagePort;
   readonly doorPort: MessagePort;
 }
 
-const { config, floorBytes, corePort, doorPort } = workerData as FileThreadData;
+/** About a third of another thread's share. */
+const NICENESS = 5;
+
+const { config, floorBytes, peerTls, corePort, doorPort } = workerData as FileThreadData;
 
 const served: FileThreadCalls = {
   async listen(name) {
@@ -28,9 +36,12 @@ const served: FileThreadCalls = {
     flushCompileCache();
     return ports;
   },
-  keep: ({ directory, ...owner }) =>
-    keeper.keep(owner, { directory, floorBytes, reserveBytes: config.reserveBytes }),
+  keep({ directory, ...owner }) {
+    giveWayToConsensus();
+    return keeper.keep(owner, { directory, floorBytes, reserveBytes: config.reserveBytes });
+  },
   serve: (request) => keeper.serve(request),
+  memberLost: (member) => streams.destroyAllOf(member),
   administer: (action, input) => administer(actions, action, input),
   findings: async (without) =>
     blobFindings({
@@ -45,7 +56,17 @@ const calls = new ThreadCalls<MemberThreadCalls>(corePort, served);
 const logAt = (level: keyof Log) => (message: string, facts?: LogFacts) =>
   void calls.remote.log(level, message, facts);
 const log: Log = { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') };
-const keeper = new ThreadKeeper(calls, log);
+const streams = new ThreadStreams(peerTls, calls.remote.routeTo);
+const keeper = new ThreadKeeper(calls, new BlobStreams(streams), log);
 const actions = adminActions(keeper, calls.remote);
 const member = new ThreadCalls<DoorCalls>(doorPort, {}).remote;
 const doors = openDoors({ files: keeper.files, member, log, isLeader: calls.remote.isLeader }, config);
+
+/** Only Linux has a priority for each thread. */
+function giveWayToConsensus(): void {
+  try {
+    if (process.platform === 'linux') setPriority(getPriority() + NICENESS);
+  } catch {
+    // The priority is about the lowest already, or a filter of system calls forbids this.
+  }
+}

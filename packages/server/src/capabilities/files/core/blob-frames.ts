@@ -1,6 +1,7 @@
 /** Requests and answers about blobs as frames on a stream between members: a head of fixed size, then bytes. */
 import type { Socket } from 'node:net';
 import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
+import { freeBytesNow } from './thread-calls.ts';
 
 /** Part of the format. Only append. */
 const KINDS = ['probe', 'store', 'fetch', 'answer', 'noSpace', 'unavailable'] as const;
@@ -58,6 +59,8 @@ function fill(stream: Socket, target: Buffer): Promise<boolean> {
     const take = (chunk: Buffer): void => {
       const copied = chunk.copy(target, filled);
       filled += copied;
+      // The socket has allocated this chunk alone.
+      if (copied === chunk.buffer.byteLength) freeBytesNow(chunk);
       if (filled < target.length) return;
       end();
       if (copied < chunk.length) stream.unshift(chunk.subarray(copied));

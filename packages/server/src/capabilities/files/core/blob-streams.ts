@@ -1,11 +1,12 @@
 /**
- * Carries the keepers' requests between members, one at a time on each of a few streams. Sockets cannot move to another
- * thread, so this runs in the member's. It only passes bytes on.
+ * Carries the keepers' requests between members, one at a time on each of a few streams. The file store's thread opens its own.
+ * Those of other members arrive at the peers' port, so the member's thread passes their bytes on.
  */
 import type { Socket } from 'node:net';
 import { memberId } from '@synod/consensus';
 import type { BlobAnswer, BlobRequest } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import type { MemberStreams } from '../../../groups/groups-api.ts';
 import { type BlobFrame, readFrame, writeFrame } from './blob-frames.ts';
 import { JobSlots } from './job-slots.ts';
@@ -22,16 +23,21 @@ interface Peer {
   readonly transfers: JobSlots;
 }
 
+export function serveBlobs(
+  streams: MemberStreams,
+  serve: (request: BlobRequest) => Promise<BlobAnswer>,
+): void {
+  streams.serve(STREAM_NAME, (stream) => void answerAll(stream, serve));
+}
+
 export class BlobStreams {
-  private readonly streams: MemberStreams;
+  private readonly streams: Pick<MemberStreams, 'open'>;
   private readonly peers = new Map<string, Peer>();
 
-  constructor(streams: MemberStreams, serve: (request: BlobRequest) => Promise<BlobAnswer>) {
+  constructor(streams: Pick<MemberStreams, 'open'>) {
     this.streams = streams;
-    streams.serve(STREAM_NAME, (stream) => void answerAll(stream, serve));
   }
 
-  /** Takes over the request's bytes. */
   async call(member: string, request: BlobRequest): Promise<BlobAnswer> {
     const peer = this.peers.get(member) ?? { idle: [], transfers: new JobSlots(TRANSFERS_OF_PEER_MAX) };
     this.peers.set(member, peer);
@@ -53,7 +59,7 @@ export class BlobStreams {
     const stream = idle.pop() ?? (await this.open(member));
     if (stream === undefined) return undefined;
     stream.setTimeout(STILL_MS[request.kind]);
-    const [answer] = await Promise.all([readFrame(stream), send(stream, frameOf(request))]);
+    const [answer] = await Promise.all([readFrame(stream), writeFrame(stream, frameOf(request))]);
     // It flows while it is idle, so that its end is noticed.
     if (answer !== undefined) idle.push(stream.setTimeout(0).resume());
     return answer;
@@ -70,7 +76,7 @@ async function answerAll(
   stream: Socket,
   serve: (request: BlobRequest) => Promise<BlobAnswer>,
 ): Promise<void> {
-  stream.on('end', () => stream.destroy());
+  readDirectly(stream.on('end', () => stream.destroy()));
   for (;;) {
     const request = requestOf(await readFrame(stream));
     if (request === undefined) break;
@@ -81,14 +87,10 @@ async function answerAll(
         numbers: [],
       }),
     );
-    await send(stream, answer);
+    await writeFrame(stream, answer);
+    if (answer.bytes !== undefined && !stream.destroyed) freeBytesNow(answer.bytes);
   }
   stream.destroy();
-}
-
-async function send(stream: Socket, frame: BlobFrame): Promise<void> {
-  await writeFrame(stream, frame);
-  if (frame.bytes !== undefined && !stream.destroyed) freeBytesNow(frame.bytes);
 }
 
 function frameOf(request: BlobRequest): BlobFrame {

@@ -1,5 +1,6 @@
 /** What the member's thread and the file store's thread offer each other. */
 
+import type { MemberId } from '@synod/consensus';
 import type { MemberFacts } from '@synod/coordination';
 import type { StoreView } from '@synod/coordination/files/blobs/disk-watch.ts';
 import type {
@@ -19,7 +20,8 @@ export interface KeeperReport {
   readonly totals: Readonly<Partial<Record<KeeperEvent['kind'], number>>>;
 }
 
-export interface MemberThreadCalls extends FileStatePort, Required<Pick<KeeperPorts, 'call' | 'storeSize'>> {
+export interface MemberThreadCalls extends FileStatePort, Required<Pick<KeeperPorts, 'storeSize'>> {
+  routeTo(member: MemberId): object | undefined;
   members(isLinearizable: boolean): Promise<readonly MemberFacts[]>;
   reaches(member: string): boolean;
   isLeader(): boolean;
@@ -35,6 +37,7 @@ export interface FileThreadCalls {
   /** Opens the blobs and keeps them. Rejects if that fails, and never resolves. */
   keep(place: Pick<KeeperPorts, 'member' | 'zone'> & { readonly directory: string }): Promise<void>;
   serve(request: BlobRequest): Promise<BlobAnswer>;
+  memberLost(member: MemberId): void;
   /** An action of `synod files`. */
   administer(action: string, input: object): Promise<object>;
   /** @param without ids of members */

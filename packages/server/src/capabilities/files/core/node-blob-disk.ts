@@ -3,12 +3,13 @@ import { type FileHandle, mkdir, open, readdir, rename, stat, statfs, unlink } f
 import { dirname, join } from 'node:path';
 import type { BlobDisk } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+import { UncachedWriter } from '../../../disk/uncached-writer.ts';
 import { floorOf, spaceIn } from '../../../disk/volume-space.ts';
 import { JobSlots } from './job-slots.ts';
 
-/** All threads of a process share four threads for files. These leave one for the journals. */
+/** All threads of a process share one pool for files. Even of Node's four threads, these leave one for the journals. */
 const WRITES_MAX = 2;
-const READS_MAX = 1;
+const READS_MAX = Number(process.env['UV_THREADPOOL_SIZE']) >= 16 ? 4 : 1;
 /** After a failed write the disk offers no room for this long, so that its copies are planned elsewhere. */
 const FAILED_MS = 5_000;
 const REPORT_INTERVAL_MS = 10_000;
@@ -26,6 +27,7 @@ export class NodeBlobDisk implements BlobDisk {
   private readonly options: BlobDiskOptions;
   private readonly writes = new JobSlots(WRITES_MAX);
   private readonly reads = new JobSlots(READS_MAX);
+  private readonly uncached = new UncachedWriter();
   /** Directories whose own names are durable. */
   private readonly made = new Set<string>();
   /** By directory: a sync that has not begun, which later callers can share. */
@@ -41,7 +43,7 @@ export class NodeBlobDisk implements BlobDisk {
     return this.writing(async () => {
       await this.makeDirectory(dirname(path));
       await this.withFile(path, 'w', async (file) => {
-        for (let done = 0; done < bytes.length; ) done += (await file.write(bytes, done)).bytesWritten;
+        await this.uncached.write(file, this.absolute(path), bytes);
         await file.datasync();
       });
     });

@@ -15,6 +15,7 @@ import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { crc32 } from '../../../checksums/fast-crc.ts';
 import type { Log } from '../../../log/log.ts';
+import type { BlobStreams } from './blob-streams.ts';
 import type { MemberThreadCalls } from './core-calls.ts';
 import { type BlobDiskOptions, NodeBlobDisk } from './node-blob-disk.ts';
 import { freeBytesNow, type ThreadCalls } from './thread-calls.ts';
@@ -44,12 +45,14 @@ export class ThreadKeeper {
     read: (file, range) => present(this.keeper, 'a file comes from an open keeper').read(file, range),
   };
   private readonly calls: ThreadCalls<MemberThreadCalls>;
+  private readonly streams: BlobStreams;
   private readonly log: Log;
   private readonly totals: Partial<Record<KeeperEvent['kind'], number>> = {};
   private keeper: BlobKeeper | undefined;
   private firstDisks: Promise<void> | undefined;
 
-  constructor(calls: ThreadCalls<MemberThreadCalls>, log: Log) {
+  constructor(calls: ThreadCalls<MemberThreadCalls>, streams: BlobStreams, log: Log) {
+    this.streams = streams;
     this.calls = calls;
     this.log = log;
   }
@@ -81,8 +84,7 @@ export class ThreadKeeper {
   }
 
   private ports(owner: DiskOwner, disk: Omit<BlobDiskOptions, 'failed'>): KeeperPorts {
-    const { calls } = this;
-    const { remote } = calls;
+    const { remote } = this.calls;
     return {
       ...owner,
       tuning: BLOB_TUNING,
@@ -91,14 +93,7 @@ export class ThreadKeeper {
         ...disk,
         failed: (detail) => this.log.error('the disk of the blobs fails', { detail }),
       }),
-      // The same bytes go to other disks too.
-      call: (to, request) =>
-        remote.call(
-          to,
-          request.kind === 'store'
-            ? calls.move({ ...request, bytes: new Uint8Array(request.bytes) })
-            : request,
-        ),
+      call: (to, request) => this.streams.call(to, request),
       async roster(isLinearizable) {
         const members = await remote.members(isLinearizable);
         const voters = members.filter(({ name, isLearner }) => name !== '' && !isLearner).length;
