@@ -44,13 +44,13 @@ export async function measureMachineReload(directory: string, keys: number): Pro
   figures['CPU us a put, all threads, encoding included'] = (usage.cpuUs / keys).toFixed(1);
   await backend.close();
   collectGarbage();
-  const heapBefore = process.memoryUsage().heapUsed;
+  const before = usedBytes();
   const startedMs = performance.now();
   const reopenedBackend = new LmdbBackend({ directory });
   const reopened = createMachine({ backend: reopenedBackend, outputs: IGNORED, founders: [] });
   figures[`s to open ${reopened.keyCount} keys`] = seconds(startedMs);
   collectGarbage();
-  figures['MB of heap for the index'] = ((process.memoryUsage().heapUsed - heapBefore) / 1e6).toFixed(0);
+  figures['MB for the index'] = ((usedBytes() - before) / 1e6).toFixed(0);
   figures['us a current value'] = measureReads(reopened, keys).toFixed(1);
   await reopenedBackend.close();
   process.stdout.write(`machine on lmdb: ${JSON.stringify(figures)}\n`);
@@ -110,6 +110,11 @@ function measureReads(machine: CoordinationMachine, keys: number): number {
     if (result.kind !== 'range' || result.count !== 1) throw new Error(`key ${number} is missing`);
   }
   return ((performance.now() - startedMs) * 1000) / READS;
+}
+
+function usedBytes(): number {
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
 }
 
 /** Exists only if the process was started with --expose-gc, as main.ts does. */

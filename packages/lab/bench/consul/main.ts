@@ -1,5 +1,5 @@
 /**
- * What health checks and blocking queries cost three members (docs/use/consul-discovery.md). Needs Linux.
+ * What health checks and blocking queries cost three members (docs/benchmarks.md). Needs Linux.
  * `node packages/lab/bench/consul/main.ts [checks] [queries] [--count 10000] [--seconds 60]`
  */
 import { parseArgs } from 'node:util';

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '@synod/network/test/until.ts';
 import { freeBasePort } from '../../../../server/test/cli/synod-process.ts';
 import { Cluster } from '../../../harness/cluster.ts';
@@ -12,16 +13,18 @@ import { removeData } from '../../../harness/remove-data.ts';
 import type { Target } from '../../../harness/target.ts';
 import type { Comparison } from '../../comparison/compare.ts';
 import { generateLoad, installEtcdTools, type LoadedCluster } from './load-generator.ts';
-import { idleCpu, puts, rateAndCpu } from './scenarios.ts';
+import { idleCpu, puts, rateAndCpu, SETTLE_MS } from './scenarios.ts';
 
 const LOAD = puts(100, 100_000);
+/** Node collects the garbage of a start within this time. */
+const START_MS = 12_000;
 const PLACES = [0, 1, 2];
 
 export async function firstMinute(comparison: Comparison): Promise<void> {
   installEtcdTools();
   const startWarm = async (target: Target): Promise<LoadedCluster> => {
     const cluster = await Cluster.start({ target });
-    await generateLoad(cluster, LOAD);
+    await Promise.all([generateLoad(cluster, LOAD), sleep(SETTLE_MS)]);
     return cluster;
   };
   const { raft, against } = comparison.options;
@@ -30,6 +33,7 @@ export async function firstMinute(comparison: Comparison): Promise<void> {
     peer: () => startWarm(raft),
     synod: (target) => (target === against ? startWarm(target) : startFromClone(target)),
   });
+  await sleep(START_MS);
   await clusters.together(idleCpu('npm start, idle: CPU'));
   await clusters.once(rateAndCpu('npm start, puts', LOAD));
 }

@@ -39,8 +39,8 @@ function besideEtcd(measure: (clusters: ComparedClusters) => Promise<void>): Ben
 }
 
 const MIB = 1024 * 1024;
-/** Both servers still collect the garbage of their start for some seconds. */
-const SETTLE_MS = 15_000;
+/** A new member still writes its reserve of disk space, and compiles its code. */
+export const SETTLE_MS = 60_000;
 const IDLE_SECONDS = 20;
 
 export const puts = (clients: number, total: number, valueBytes = 256): GeneratedLoad => ({
@@ -49,13 +49,13 @@ export const puts = (clients: number, total: number, valueBytes = 256): Generate
 });
 
 async function idle(clusters: ComparedClusters): Promise<void> {
+  await sleep(SETTLE_MS);
   await clusters.together(idleCpu('idle cluster: CPU'));
   await clusters.once(memory('idle'));
 }
 
 export function idleCpu(title: string): ClusterStep {
   return async (cluster, record) => {
-    await sleep(SETTLE_MS);
     const before = cpuSeconds(processIdsOf(cluster));
     await sleep(IDLE_SECONDS * 1000);
     record({ title, unit: 'ms/s' }, ((cpuSeconds(processIdsOf(cluster)) - before) * 1000) / IDLE_SECONDS);
