@@ -70,7 +70,7 @@ export function ComparePage() {
             <p class="muted">{unit}</p>
             <Bars rows={MEASURED_FIGURES[name]} />
             <code class="command">
-              {name === 'rates' ? 'npm run bench -- --with-etcd-tools' : `npm run sim -- --compare ${name}`}
+              {name === 'rates' ? 'npm run bench -- --all' : `npm run sim -- --compare ${name}`}
             </code>
           </section>
         ))}
