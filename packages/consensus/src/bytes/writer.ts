@@ -13,7 +13,7 @@ const FIRST_CAPACITY_BYTES = 256;
 const BLOCK_BYTES = 32 * 1024;
 const SHARED_CAPACITY_BYTES_MAX = 2 * 1024;
 
-/** `refer` copies fewer bytes, because a piece of their own would cost more. */
+/** Below this size `refer` copies the bytes. A separate piece would cost more than the copy. */
 const REFERRED_BYTES_MIN = 16 * 1024;
 
 /** The room that `refer` takes in a writer for these bytes, without their length. */

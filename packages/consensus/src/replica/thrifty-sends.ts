@@ -49,7 +49,7 @@ export class ThriftySends {
   private prompt: readonly MemberId[] | undefined;
   /** Those whose payloads wait for the next proposal. */
   private forwarders: MemberId[] = [];
-  /** While only forwarded payloads are proposed: the quorum with their members, who must get them anyway. */
+  /** Replaces `prompt` during a proposal of forwarded payloads only. It prefers the forwarders, which need the entries anyway. */
   private ofProposal: readonly MemberId[] | undefined;
   private isProposing = false;
   /** Members by their last message while all competed, newest first. */

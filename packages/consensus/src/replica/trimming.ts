@@ -122,7 +122,7 @@ export class LogTrimmer {
     });
   }
 
-  /** Saves the core's status after nearly every entry. */
+  /** A cheap check, so that the core need not build its status after each entry. */
   private get isFarFromLimits(): boolean {
     const { core, journal, options } = this.ports;
     if (this.ports.appliedIndex() - this.persistedIndex >= options.snapshotCount) return false;

@@ -153,7 +153,8 @@ export class KeyIndex {
   private insert(key: Key, address: CellAddress): void {
     const { block: at, position } = this.placeOf(key);
     const block = this.blocks[at]!;
-    block.addresses.copyWithin(position + 1, position, block.size++)[position] = address;
+    block.addresses.copyWithin(position + 1, position, block.size++);
+    block.addresses[position] = address;
     this.soughtPlace = undefined;
     if (CACHE_SLOTS_A_KEY_MIN * ++this.size > this.cache.length)
       this.cache = new Uint32Array(2 * this.cache.length);

@@ -101,7 +101,7 @@ export class MessageReader {
     const needed = this.heldBytes + end - start;
     if (needed > this.held.length) {
       // The buffer doubles instead of growing to the announced length: announcing a large message costs its sender
-      // nothing. The last two doublings are saved.
+      // nothing. From a quarter of that length it grows to the whole in one step.
       const doubled = Math.max(needed, this.held.length * 2);
       const grown = Buffer.allocUnsafeSlow(wholeBytes <= 4 * doubled ? wholeBytes : doubled);
       this.held.copy(grown, 0, 0, this.heldBytes);

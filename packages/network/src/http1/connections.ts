@@ -186,7 +186,7 @@ function refuseTunnel(socket: Socket): void {
 export function refusesForm(request: IncomingMessage, response: ServerResponse): boolean {
   const { headers, rawHeaders } = request;
   // Section 3.2: a proxy and we could each use another one of the two names.
-  if (rawHeaders.filter(isHostName).length > 1) return refuse(response, 400, 'more than one Host field');
+  if (rawHeaders.filter(isHostField).length > 1) return refuse(response, 400, 'more than one Host field');
   // Section 6.1: the body would be misread.
   const coding = headers['transfer-encoding'];
   if (coding !== undefined && coding.toLowerCase() !== 'chunked')
@@ -194,7 +194,7 @@ export function refusesForm(request: IncomingMessage, response: ServerResponse):
   return false;
 }
 
-function isHostName(text: string, at: number): boolean {
+function isHostField(text: string, at: number): boolean {
   return at % 2 === 0 && text.length === 'host'.length && text.toLowerCase() === 'host';
 }
 

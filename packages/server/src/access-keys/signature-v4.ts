@@ -30,26 +30,8 @@ const CREDENTIAL = /^([^/]{1,128})\/((\d{8})\/[^/]{0,64}\/([^/]{1,64})\/aws4_req
 const TIME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
 const URL_LIFETIME_MS_MAX = 7 * 24 * 60 * 60 * 1000;
 
-const SIGNATURE_AT_END = /^ Signature=[\da-f]{64}$/;
-const HEX_LENGTH = 64;
-const ENDING_LENGTH = ' Signature='.length + HEX_LENGTH;
-
-/** A client's headers of one second differ only in their last field. */
-let last: { readonly beginning: string; readonly signature: RequestSignature } | undefined;
-
 /** Undefined: the request has no complete signature of this version. */
 export function readSignature(request: SignedRequest): RequestSignature | undefined {
-  const header = request.headers['authorization']?.[0] ?? '';
-  if (!SIGNATURE_AT_END.test(header.slice(-ENDING_LENGTH))) return parseSignature(request);
-  const beginning = header.slice(0, -ENDING_LENGTH);
-  if (last?.beginning === beginning && last.signature.time === request.headers['x-amz-date']?.[0])
-    return { ...last.signature, hex: header.slice(-HEX_LENGTH) };
-  const signature = parseSignature(request);
-  last = signature && { beginning, signature };
-  return signature;
-}
-
-function parseSignature(request: SignedRequest): RequestSignature | undefined {
   const fields = fieldsOfHeaders(request) ?? fieldsOfQuery(request);
   const [, keyId, scope = '', date = '', service = ''] =
     CREDENTIAL.exec(fields.get('Credential') ?? '') ?? [];

@@ -1,5 +1,5 @@
 /**
- * CRC-32 and CRC-32C of long runs at about the speed of a copy, with the same results as by tables.
+ * CRC-32 and CRC-32C of long runs in less time than by tables, with the same results.
  *
  * Adding a multiple of its polynomial to a message does not change the CRC. Both polynomials have a multiple with very few terms,
  * and squaring one only spreads its terms. So the first 16 bytes of a message can be removed by XOR into a few later places. That is

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { READY_MESSAGE, REMOVED_MESSAGE } from '../process/notify-parent.ts';
-import { MEMBER_RUNTIME } from '../process/runtime-settings.ts';
+import { MEMBER_RUNTIME, missingFlags } from '../process/runtime-settings.ts';
 import { type LogLine, mayBeReason, readLogLine } from './log-line.ts';
 
 export interface DevMemberEvents {
@@ -47,9 +47,10 @@ export class DevMember {
   start(): void {
     if (this.stopping) return;
     this.lastError = '';
+    const nodeFlags = missingFlags(MEMBER_RUNTIME.flags, process.env['NODE_OPTIONS']);
     const child = spawn(
       process.execPath,
-      [...MEMBER_RUNTIME.flags, '--disable-warning=ExperimentalWarning', MAIN_FILE, 'start', ...this.flags],
+      [...nodeFlags, '--disable-warning=ExperimentalWarning', MAIN_FILE, 'start', ...this.flags],
       {
         stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
         // Its own process group, so that Ctrl-C reaches only the parent, which stops the members.

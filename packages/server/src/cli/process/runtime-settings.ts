@@ -40,11 +40,16 @@ export const MEMBER_RUNTIME: RuntimeSettings = {
   },
 };
 
+/** The flags that the given options of Node neither set nor turn off. */
+export function missingFlags(flags: readonly string[], given = ''): string[] {
+  return flags.filter((flag) => !given.replaceAll('_', '-').includes(flag.replace(/^--(no-)?|=.*/g, '')));
+}
+
 /** Returns only if this process has the settings already, or would lose something by a new start. */
 export function restartWith({ flags, environment }: RuntimeSettings): void {
   const { execPath, execArgv, argv, env } = process;
-  const given = `${execArgv.join(' ')} ${env['NODE_OPTIONS'] ?? ''}`.replaceAll('_', '-');
-  const missing = flags.filter((flag) => !given.includes(flag.replace(/^--(no-)?|=.*/g, '')));
+  const given = `${execArgv.join(' ')} ${env['NODE_OPTIONS'] ?? ''}`;
+  const missing = missingFlags(flags, given);
   if (missing.length === 0 && Object.keys(environment).every((name) => name in env)) return;
   // Only the three standard descriptors stay open.
   if (process.connected || /--inspect|\/fd\//.test([given, ...argv, ...Object.values(env)].join(' '))) return;
