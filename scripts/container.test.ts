@@ -1,6 +1,6 @@
 /**
  * Carries out deploy/containers/Containerfile without a container runtime, as far as that is possible: its stages become
- * directories, and the member of the last one is started. Not covered: the base image, the user, and the cache of the last stage.
+ * directories, and the member of the last one is started. Not covered: the base image and the user.
  */
 import assert from 'node:assert/strict';
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
@@ -81,7 +81,30 @@ test('the image gets a member that starts, and no types or source maps', (contex
     console.log((await member.synod.get('a')).value);
     await member.close();`;
   assert.equal(run(parent, process.execPath, '--input-type=module', '--eval', script), 'b\n');
+  assertCacheFits(stages.at(-1)!, image, command);
 });
+
+/** Node keeps a cache for each set of V8's flags, and a member has its own flags. */
+function assertCacheFits({ steps }: Stage, image: string, command: string): void {
+  const cache = join(image, 'cache');
+  const cachedBytesAfter = (script: string): number => {
+    run(
+      image,
+      'env',
+      `NODE_COMPILE_CACHE=${cache}`,
+      'bash',
+      '-c',
+      script.replaceAll('synod ', `${command} `),
+    );
+    return globSync(`${cache}/*/*`).reduce((sum, file) => sum + statSync(file).size, 0);
+  };
+  const [, filling] = steps.findLast(([instruction]) => instruction === 'RUN')!;
+  const filled = cachedBytesAfter(filling.replaceAll('/opt/', `${image}/opt/`));
+  const urls = '--{listen-client,listen-peer}-urls=http://127.0.0.1:0 --advertise-client-urls=http://a:1';
+  const used = cachedBytesAfter(`synod start ${urls} 2>log &
+    until grep -q ready log; do sleep 0.1; kill -0 $! || { cat log; exit 1; }; done; kill $!; wait`);
+  assert.ok(used < 1.2 * filled, `a member adds ${used - filled} bytes to a cache of ${filled}`);
+}
 
 interface Places {
   readonly build: string;
