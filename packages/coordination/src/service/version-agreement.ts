@@ -11,7 +11,6 @@ import {
   joined,
   type Lane,
   type MemberId,
-  type Membership,
   type ReplicaApi,
   type RoundTrip,
   sendInPieces,
@@ -54,7 +53,6 @@ export class VersionAgreement {
   private ticks = 0;
   private ticksToRound = 0;
   private raising = false;
-  private others: { readonly of: Membership; readonly peers: readonly MemberId[] } | undefined;
   private isLeading = false;
 
   constructor(parts: VersionAgreementParts) {
@@ -85,9 +83,7 @@ export class VersionAgreement {
     this.isLeading = role === 'leader';
     const isRound = --this.ticksToRound <= 0 || beginsToLead;
     if (isRound) this.ticksToRound = roundTicks;
-    if (this.others?.of !== membership)
-      this.others = { of: membership, peers: allMembers(membership).filter((member) => member !== self) };
-    const { peers } = this.others;
+    const peers = allMembers(membership).filter((member) => member !== self);
     // Also before the first raise. Otherwise a follower could send nothing right after it, not even a request for votes.
     if (machine.modules.version > FIRST_VERSION) this.meet(peers, isRound);
     if (!isRound || role !== 'leader' || machine.modules.version === machine.clusterVersion) return;
