@@ -99,7 +99,7 @@ function assertCacheFits({ steps }: Stage, image: string, command: string): void
     return globSync(`${cache}/*/*`).reduce((sum, file) => sum + statSync(file).size, 0);
   };
   const [, filling] = steps.findLast(([instruction]) => instruction === 'RUN')!;
-  const filled = cachedBytesAfter(filling.replaceAll('/opt/', `${image}/opt/`));
+  const filled = cachedBytesAfter(filling);
   const urls = '--{listen-client,listen-peer}-urls=http://127.0.0.1:0 --advertise-client-urls=http://a:1';
   const used = cachedBytesAfter(`synod start ${urls} 2>log &
     until grep -q ready log; do sleep 0.1; kill -0 $! || { cat log; exit 1; }; done; kill $!; wait`);
