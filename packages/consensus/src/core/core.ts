@@ -54,6 +54,19 @@ export interface CoreStatus {
   readonly changingMembership: boolean;
   /** The leader's view of the other members; empty at other replicas. */
   readonly progress: readonly FollowerProgress[];
+  /** Only at an observer. */
+  readonly source?: FeedSource;
+}
+
+/** Where an observer's entries come from. */
+export interface FeedSource {
+  readonly parent: MemberId | undefined;
+  /** From a member down to the parent that spoke last. */
+  readonly path: readonly MemberId[];
+  /** Since a quorum last confirmed that this member keeps up. */
+  readonly ageMs: number;
+  /** That parent's election timeout in force. */
+  readonly timeoutMs: number;
 }
 
 export interface ConsensusCore {
@@ -67,6 +80,8 @@ export interface ConsensusCore {
   status(): CoreStatus;
   /** The epoch and membership at an index, for a snapshot taken there. The index must be applied and not below the trim. */
   snapshotMeta(index: LogIndex): SnapshotMeta;
+  /** An applied entry above the trim. Only a core that has this can feed observers. */
+  entryAt?(index: LogIndex): Entry | undefined;
   /** Bytes of heap that the log takes. The owner uses it to decide when to trim. */
   logBytes(): number;
 }

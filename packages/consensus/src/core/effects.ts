@@ -34,7 +34,21 @@ export interface SnapshotMeta {
   readonly membership: Membership;
 }
 
-export type ConsensusRole = 'follower' | 'preCandidate' | 'candidate' | 'leader' | 'learner';
+export type ConsensusRole = 'follower' | 'preCandidate' | 'candidate' | 'leader' | 'learner' | 'observer';
+
+/** A possible parent of an observer. */
+export interface FeedPeer {
+  readonly id: MemberId;
+  /** How to reach it, in the transport's own words and in Latin-1. Empty for a member, whose address the owner knows. */
+  readonly address: string;
+}
+
+/** Effects of an observer's core that the replica passes on as events. */
+export type ObserverNews =
+  /** The observer needs links to these peers: its parent, and those that it asks to become one. */
+  | { readonly kind: 'parents'; readonly parent: MemberId | undefined; readonly peers: readonly FeedPeer[] }
+  /** The cluster was forced anew. The observer must give up its id and its data (O6). */
+  | { readonly kind: 'outdated' };
 
 export type RejectReason =
   /** This replica does not lead. Try `leader`, if one is known. */
@@ -58,6 +72,7 @@ export type MembershipChangeFailure =
   | 'unchanged';
 
 export type Effect =
+  | ObserverNews
   /** Append these records to the journal, then report the ticket by a `durable` input. */
   | { readonly kind: 'write'; readonly ticket: Ticket; readonly records: readonly LogRecord[] }
   /** Send the message once the write `after` is durable (0: at once). Messages may be lost, duplicated and reordered. */

@@ -1,6 +1,7 @@
 /** The links between two members: which one a message takes, and how long a round trip is. */
 import { joined } from '../bytes/writer.ts';
 import type { GroupNumber, MemberId } from '../vocabulary/numbers.ts';
+import type { MessageCodec, PeerMessage } from './messages.ts';
 import type { Lane, RoundTrip, Transport } from './ports.ts';
 
 /** Groups other than 0 share this many links to a peer. */
@@ -31,6 +32,20 @@ export function linkKindOf(lane: Lane, group: GroupNumber, isUrgent: boolean): L
   if (isUrgent) return 'beat';
   if (lane === 'snapshot') return 'bulk';
   return group === 0 ? 'prompt' : DATA_LINK_KINDS[group % DATA_LINKS]!;
+}
+
+export function sendMessage(
+  transport: Transport,
+  to: MemberId,
+  lane: Lane,
+  group: GroupNumber,
+  codec: MessageCodec,
+  message: PeerMessage,
+): void {
+  const isUrgent = codec.isUrgent?.(message);
+  if (isUrgent || codec.encodePieces === undefined || transport.sendPieces === undefined)
+    transport.send(to, lane, codec.encode(message), group, isUrgent);
+  else sendInPieces(transport, to, lane, codec.encodePieces(message), group);
 }
 
 export function sendInPieces(

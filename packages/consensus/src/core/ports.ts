@@ -7,7 +7,7 @@
 import type { Entry } from '../vocabulary/entry.ts';
 import type { Membership } from '../vocabulary/membership.ts';
 import type { GroupNumber, LogIndex, MemberId } from '../vocabulary/numbers.ts';
-import type { MembershipChangeFailure } from './effects.ts';
+import type { MembershipChangeFailure, ObserverNews } from './effects.ts';
 
 /** Monotonic time and the end of a turn. Never the wall clock. */
 export interface Clock {
@@ -87,8 +87,9 @@ export interface RoundTrip {
  * - `forward`: commands on their way to the leader.
  * - `snapshot`: chunks of snapshot files.
  * - `call`: questions between services.
+ * - `feed`: messages of an observer to its parent.
  */
-export type Lane = 'consensus' | 'forward' | 'snapshot' | 'call';
+export type Lane = 'consensus' | 'forward' | 'snapshot' | 'call' | 'feed';
 
 /**
  * The replicated state machine as the replica sees it. `apply` never throws and depends on nothing but the entries (S7,
@@ -147,6 +148,7 @@ export interface Observer {
 }
 
 export type ReplicaEvent =
+  | ObserverNews
   | {
       readonly kind: 'recovered';
       readonly entries: number;

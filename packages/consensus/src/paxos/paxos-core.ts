@@ -9,6 +9,7 @@ import type { Effect, SnapshotMeta } from '../core/effects.ts';
 import { handleInput, type Input, type InputHandlers } from '../core/inputs.ts';
 import type { MessageCodec } from '../core/messages.ts';
 import type { Patience } from '../core/timeouts.ts';
+import type { Entry } from '../vocabulary/entry.ts';
 import type { LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
 import { follow, receiveAccept, receivePrepare } from './acceptor.ts';
 import { createPaxosCodec } from './codec.ts';
@@ -257,6 +258,10 @@ export class PaxosCore implements ConsensusCore {
 
   snapshotMeta(index: LogIndex): SnapshotMeta {
     return snapshotMetaAt(this.state, index);
+  }
+
+  entryAt(index: LogIndex): Entry | undefined {
+    return this.state.slots.at(index);
   }
 
   logBytes(): number {

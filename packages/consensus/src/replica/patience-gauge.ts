@@ -2,6 +2,7 @@
  * Adapts a replica's election timeout to its network and its disk. The configured timeout is the minimum. Ticks and
  * lease clocks keep their length (W4).
  */
+import type { FeedSource } from '../core/core.ts';
 import type { RoundTrip, Transport } from '../core/ports.ts';
 import { PATIENCE_FACTOR_MAX, type Patience } from '../core/timeouts.ts';
 import { isQuorum } from '../quorum/majority.ts';
@@ -41,6 +42,8 @@ export interface TickFacts {
   readonly membership: Membership;
   readonly isWriting: boolean;
   readonly snapshotFrom: MemberId | undefined;
+  /** At an observer. Its requests take the way to its parent, and then that of the parent's. */
+  readonly source?: FeedSource | undefined;
 }
 
 export class PatienceGauge {
@@ -107,20 +110,24 @@ export class PatienceGauge {
   }
 
   /** Measures again. Returns undefined if the configured timeout is enough, and no link is backlogged. */
-  tick({ membership, isWriting, snapshotFrom }: TickFacts): Patience | undefined {
+  tick({ membership, isWriting, snapshotFrom, source }: TickFacts): Patience | undefined {
     const { transport, group, self, tickMs, electionTimeoutTicks: configured } = this.options;
     this.writingTicks = isWriting ? this.writingTicks + 1 : 0;
     this.syncAgeTicks++;
     if (!isWriting) this.smoothedSyncMs *= SYNC_KEPT_A_TICK;
-    if (membership !== this.membership || --this.ticksToMeasure <= 0) {
+    if (source !== undefined) {
+      this.others = source.parent === undefined ? [] : [source.parent];
+      this.distance = (source.parent && transport.roundTrip?.(source.parent)) ?? this.distance;
+    } else if (membership !== this.membership || --this.ticksToMeasure <= 0) {
       this.membership = membership;
       this.others = allMembers(membership).filter((id) => id !== self);
       this.distance = this.measureDistance(membership) ?? this.distance;
       this.ticksToMeasure = MEASURE_EVERY_TICKS;
     }
     const { smoothedMs, variationMs } = this.distance;
+    const inheritedTicks = Math.max(0, Math.floor((source?.timeoutMs ?? 0) / tickMs) - configured);
     const timeoutFor = (voteMs: number): number =>
-      Math.max(configured, Math.ceil((VOTES_A_TIMEOUT * voteMs) / tickMs));
+      inheritedTicks + Math.max(configured, Math.ceil((VOTES_A_TIMEOUT * voteMs) / tickMs));
     // The voters' disks may be slower than this one. Only elections that fail show that.
     const backOff = 2 ** Math.max(0, this.elections - FAILED_ELECTIONS_BY_CHANCE);
     const ticksMax = PATIENCE_FACTOR_MAX * configured;
@@ -133,7 +140,8 @@ export class PatienceGauge {
         transport.isBacklogged?.(id, group) === true ||
         (id === snapshotFrom && transport.isBacklogged?.(id, group, 'snapshot') === true),
     );
-    const isNeeded = (id: MemberId): boolean => this.leader === self || this.leader === id;
+    const isNeeded = (id: MemberId): boolean =>
+      this.leader === self || (source?.parent ?? this.leader) === id;
     this.clearTicks = backlogged.some(isNeeded) ? 0 : this.clearTicks + 1;
     const roundTripTicks = Math.round((smoothedMs + variationMs) / tickMs);
     if (this.electionTimeoutTicks === configured && roundTripTicks === 0 && backlogged.length === 0)

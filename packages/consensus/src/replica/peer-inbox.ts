@@ -5,9 +5,11 @@
 import { MalformedBytes } from '../bytes/malformed.ts';
 import type { MessageCodec, PeerMessage } from '../core/messages.ts';
 import type { Lane, Observer } from '../core/ports.ts';
+import type { Feed } from '../observer/feed.ts';
+import type { FeedMessage } from '../observer/messages.ts';
 import { unreachable } from '../vocabulary/assert.ts';
 import type { MemberId } from '../vocabulary/numbers.ts';
-import { decodeForward } from './proposal-queue.ts';
+import { decodeForward, hopsOf } from './proposal-queue.ts';
 import { decodeSnapshotMessage, type SnapshotMessage } from './snapshot-messages.ts';
 
 /** The receivers of decoded messages. */
@@ -16,7 +18,8 @@ export interface PeerInboxPorts {
   readonly observer: Observer;
   readonly consensus: (from: MemberId, message: PeerMessage) => void;
   /** Commands that another member forwarded. None: it has readers, and asks for every message at once. */
-  readonly relayed: (from: MemberId, payloads: readonly Uint8Array[]) => void;
+  readonly relayed: (from: MemberId, payloads: readonly Uint8Array[], hops: number) => void;
+  readonly feed: () => Feed | undefined;
   readonly snapshot: (from: MemberId, message: SnapshotMessage) => void;
 }
 
@@ -34,12 +37,18 @@ export class PeerInbox {
         return;
       case 'forward': {
         const payloads = this.decoded(from, () => decodeForward(bytes));
-        if (payloads !== undefined) this.ports.relayed(from, payloads);
+        if (payloads !== undefined) this.ports.relayed(from, payloads, hopsOf(bytes));
         return;
       }
       case 'snapshot': {
         const message = this.decoded(from, () => decodeSnapshotMessage(bytes));
         if (message !== undefined) this.ports.snapshot(from, message);
+        return;
+      }
+      case 'feed': {
+        const feed = this.ports.feed();
+        const message = this.decoded(from, () => feed?.codec.decode(bytes));
+        if (message !== undefined) feed?.receive(from, message as FeedMessage);
         return;
       }
       case 'call':

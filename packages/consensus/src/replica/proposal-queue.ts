@@ -9,6 +9,7 @@ import { ByteWriter, roomToRefer } from '../bytes/writer.ts';
 import type { RejectReason } from '../core/effects.ts';
 import { sendInPieces } from '../core/links.ts';
 import type { Transport } from '../core/ports.ts';
+import { HOPS_MAX } from '../observer/limits.ts';
 import type { GroupNumber, MemberId } from '../vocabulary/numbers.ts';
 import {
   FORWARD_MESSAGE_BYTES_MAX,
@@ -80,6 +81,9 @@ export class ProposalQueue {
   private readonly local = new PayloadQueue(SUBMIT_QUEUE_BYTES_MAX);
   /** Payloads forwarded by followers. */
   private readonly relayed = new PayloadQueue(RELAYED_QUEUE_BYTES_MAX);
+  /** Payloads that observers forwarded in this turn, and the most hops among them. */
+  private readonly passing = new PayloadQueue(RELAYED_QUEUE_BYTES_MAX);
+  private passingHops = 0;
   /** Whether the last batch was refused for a temporary reason. Nothing is proposed until `retry`. */
   private blocked = false;
   private readonly transport: Transport;
@@ -119,13 +123,32 @@ export class ProposalQueue {
     };
   }
 
-  forward(leader: MemberId, payloads: readonly Uint8Array[]): void {
-    sendInPieces(this.transport, leader, 'forward', encodeForward(payloads), this.group);
+  forward(leader: MemberId, payloads: readonly Uint8Array[], hops = 1): void {
+    sendInPieces(this.transport, leader, 'forward', encodeForward(payloads, hops), this.group);
+  }
+
+  /** Takes the payloads of an observer that this replica feeds. */
+  passOn(payloads: readonly Uint8Array[], hops: number): void {
+    if (hops >= HOPS_MAX) return;
+    this.passingHops = Math.max(this.passingHops, hops);
+    for (const payload of payloads) this.passing.add(payload);
+  }
+
+  /** Sends those towards the leader, or drops them. Their observers submit them again. */
+  sendUp(to: MemberId | undefined): void {
+    if (this.passing.isEmpty) return;
+    const payloads = this.passing.take(RELAYED_QUEUE_BYTES_MAX);
+    if (this.hasRoomTo(to))
+      for (const message of inMessages(payloads)) this.forward(to, message, this.passingHops + 1);
+    this.passingHops = 0;
+  }
+
+  private hasRoomTo(peer: MemberId | undefined): peer is MemberId {
+    return peer !== undefined && this.transport.queuedBytes(peer, 'forward') <= FORWARD_QUEUED_BYTES_MAX;
   }
 
   refused(batch: ProposalBatch, reason: RejectReason, leader: MemberId | undefined): void {
-    const mayForward = reason === 'notLeader' && leader !== undefined;
-    if (mayForward && this.transport.queuedBytes(leader, 'forward') <= FORWARD_QUEUED_BYTES_MAX) {
+    if (reason === 'notLeader' && this.hasRoomTo(leader)) {
       for (const message of inMessages(batch.local)) this.forward(leader, message);
       return;
     }
@@ -154,23 +177,27 @@ function* inMessages(payloads: readonly Uint8Array[]): Generator<Uint8Array[]> {
 
 const FORWARD_VERSION = 1;
 
-/**
- * A payload is forwarded only once: its receiver proposes or drops it. Otherwise two replicas that consider each other
- * the leader would send it back and forth.
- */
-const FORWARD_HOPS_MAX = 1;
 /** Room for a count or a length. */
 const FIELD_BYTES_MAX = 8;
 
-export function encodeForward(payloads: readonly Uint8Array[]): Uint8Array[] {
+/**
+ * A member proposes or drops what another member forwards. Otherwise two that consider each other the leader would send it back
+ * and forth. Only the payloads of observers make more than one hop.
+ */
+export function encodeForward(payloads: readonly Uint8Array[], hops = 1): Uint8Array[] {
   const writer = new ByteWriter(
     payloads.reduce((sum, payload) => sum + roomToRefer(payload) + FIELD_BYTES_MAX, 2 * FIELD_BYTES_MAX),
   );
   writer.u8(FORWARD_VERSION);
-  writer.u8(FORWARD_HOPS_MAX);
+  writer.u8(hops);
   writer.varint(payloads.length);
   for (const payload of payloads) writer.refer(payload);
   return writer.pieces();
+}
+
+/** Of a message that `decodeForward` accepts. */
+export function hopsOf(bytes: Uint8Array): number {
+  return bytes[1]!;
 }
 
 /** The payloads are views of `bytes`. @throws MalformedBytes */
@@ -179,7 +206,7 @@ export function decodeForward(bytes: Uint8Array): Uint8Array[] {
   const version = reader.u8();
   if (version !== FORWARD_VERSION) throw new MalformedBytes(`a forward message of version ${version}`);
   const hops = reader.u8();
-  if (hops !== FORWARD_HOPS_MAX) throw new MalformedBytes(`a payload forwarded ${hops} times`);
+  if (hops < 1 || hops > HOPS_MAX) throw new MalformedBytes(`a payload forwarded ${hops} times`);
   const count = reader.varint();
   if (count > reader.remaining) throw new MalformedBytes(`${count} payloads in ${reader.remaining} bytes`);
   const payloads: Uint8Array[] = [];

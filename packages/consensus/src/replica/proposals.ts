@@ -137,7 +137,11 @@ export class Proposals<Result> {
   leaderChanged(leader: MemberId | undefined): void {
     if (leader === this.leader) return;
     this.leader = leader;
-    if (leader === undefined) return;
+    if (leader !== undefined) this.resubmit();
+  }
+
+  /** What was sent so far may be lost. */
+  resubmit(): void {
     for (const pending of this.pending.values()) if (!this.tryAgain(pending)) return;
   }
 

@@ -5,7 +5,7 @@
  */
 import type { ConsensusCore } from '../core/core.ts';
 import type { Effect, LogRecord } from '../core/effects.ts';
-import { sendInPieces } from '../core/links.ts';
+import { sendMessage } from '../core/links.ts';
 import type { PeerMessage } from '../core/messages.ts';
 import type {
   Clock,
@@ -19,7 +19,8 @@ import type {
 } from '../core/ports.ts';
 import type { Journal } from '../journal/journal.ts';
 import { DiskFailure, describeDiskError } from '../journal/journal-error.ts';
-import { unreachable } from '../vocabulary/assert.ts';
+import { Feed, type FeedOptions } from '../observer/feed.ts';
+import { assert, unreachable } from '../vocabulary/assert.ts';
 import type { Membership, MembershipChange } from '../vocabulary/membership.ts';
 import {
   GROUP_ZERO,
@@ -101,6 +102,9 @@ export class Replica implements ReplicaApi {
   /** Whether such entries wait, and none was applied between the last two ticks. */
   private isLogStuck = false;
   private leader: MemberId | undefined;
+  private readonly isObserver: boolean;
+  private parent: MemberId | undefined;
+  private feed: Feed | undefined;
   private membership: Membership;
   private readonly ticks: TickWatch;
   private readonly patience: PatienceGauge;
@@ -112,7 +116,8 @@ export class Replica implements ReplicaApi {
     this.journal = journal;
     this.options = options;
     this.group = options.group ?? GROUP_ZERO;
-    const { lastIndex, appliedIndex, membership } = core.status();
+    const { lastIndex, appliedIndex, membership, role } = core.status();
+    this.isObserver = role === 'observer';
     this.membership = membership;
     this.durable = new DurableLog(lastIndex);
     this.appliedIndex = appliedIndex;
@@ -140,24 +145,13 @@ export class Replica implements ReplicaApi {
       failed: (reason) => this.fatal(reason),
     };
     this.driver = new MachineDriver(ports, { awaitsState: options.awaitsState ?? false, appliedIndex });
-    this.snapshots = new SnapshotExchange({
-      ...options,
-      patience: this.patience,
-      group: this.group,
-      incarnation: journal.incarnation,
-      capture: (partial) => this.capture(partial),
-      transferred: (to, index) => this.stepper.run({ kind: 'snapshotSent', to, index }),
-      install: (from, message) => this.inbox.receiveConsensus(from, message),
-      mayGiveState: options.mayGiveState ?? (() => true),
-      wantsState: (index) => this.driver.wantsState() && index >= this.appliedIndex,
-      stateArrived: (index) => this.driver.stateArrived(index),
-      failed: (error) => this.diskFailed(error),
-    });
+    this.snapshots = this.snapshotExchange();
     this.inbox = new PeerInbox({
       codec: core.codec,
       observer: options.observer,
       consensus: (from, message) => this.stepper.run({ kind: 'message', from, message }),
-      relayed: (from, payloads) => this.relay(from, payloads),
+      relayed: (from, payloads, hops) => this.relay(from, payloads, hops),
+      feed: () => this.feed,
       snapshot: (from, message) => this.withDisk(() => this.snapshots.receive(from, message)),
     });
     this.trimmer = new LogTrimmer({
@@ -187,6 +181,27 @@ export class Replica implements ReplicaApi {
     this.stepper.begin();
   }
 
+  /** From now on, observers may take this replica as their parent. */
+  openFeed(options: FeedOptions): void {
+    const { core, patience, snapshots } = this;
+    assert(core.entryAt !== undefined && this.group === GROUP_ZERO, 'a feed has the entries of group 0');
+    const wake = (): void => this.scheduleTurn();
+    this.feed = new Feed(
+      { ...this.options, core, patience, snapshots, read: (done) => this.read(done), wake },
+      options,
+    );
+  }
+
+  /** The observers that this replica feeds. */
+  get children(): MemberId[] {
+    return this.feed?.childIds ?? [];
+  }
+
+  /** The next stop on the way to the leader: the leader itself, or an observer's parent. */
+  get wayUp(): MemberId | undefined {
+    return this.isObserver ? this.leader && this.parent : this.leader;
+  }
+
   submit(payload: Uint8Array): boolean {
     if (this.ended) return false;
     const taken = this.queue.submit(payload);
@@ -211,7 +226,7 @@ export class Replica implements ReplicaApi {
     const { leader } = this;
     // A leader holds nothing back while the log stands still.
     if (this.hasHurried || this.appliedIndex === this.appliedAtTick) return;
-    if (this.ended || leader === undefined || leader === this.core.id) return;
+    if (this.ended || this.isObserver || leader === undefined || leader === this.core.id) return;
     this.hasHurried = true;
     this.queue.forward(leader, []);
   }
@@ -223,6 +238,7 @@ export class Replica implements ReplicaApi {
   }
 
   peerUnreachable(peer: MemberId): void {
+    this.feed?.drop(peer);
     this.stepper.run({ kind: 'unreachable', peer });
   }
 
@@ -234,12 +250,14 @@ export class Replica implements ReplicaApi {
       membership: this.membership,
       isWriting: this.durable.askedTicket > this.durable.ticket,
       snapshotFrom: this.snapshots.receivingFrom,
+      source: this.isObserver ? this.core.status().source : undefined,
     });
     this.stepper.run(patience === undefined ? { kind: 'tick' } : { kind: 'tick', patience });
     this.isLogStuck = this.receivedIndex > this.appliedIndex && this.appliedIndex === this.appliedAtTick;
     this.appliedAtTick = this.appliedIndex;
     this.hasHurried = false;
     this.reads.tick(this.leader !== undefined);
+    this.feed?.tick();
     this.withDisk(() => this.snapshots.tick());
     if (this.driver.awaitsState) this.awaitedState.tick();
     this.queue.retry();
@@ -336,6 +354,16 @@ export class Replica implements ReplicaApi {
           epoch: effect.epoch,
           leader: effect.leader,
         });
+        this.feed?.announce();
+        return;
+      case 'parents':
+        this.parent = effect.parent;
+        this.queue.retry();
+        this.scheduleTurn();
+        observer.observe(effect);
+        return;
+      case 'outdated':
+        observer.observe(effect);
         return;
       case 'rejected':
         if (this.proposing !== undefined) this.queue.refused(this.proposing, effect.reason, effect.leader);
@@ -386,6 +414,26 @@ export class Replica implements ReplicaApi {
     if (!this.ended) this.driver.logReached();
   }
 
+  private snapshotExchange(): SnapshotExchange {
+    const { options, journal } = this;
+    return new SnapshotExchange({
+      ...options,
+      patience: this.patience,
+      group: this.group,
+      incarnation: journal.incarnation,
+      capture: (partial) => this.capture(partial),
+      transferred: (to, index) => {
+        this.feed?.snapshotSent(to, index);
+        this.stepper.run({ kind: 'snapshotSent', to, index });
+      },
+      install: (from, message) => this.inbox.receiveConsensus(from, message),
+      mayGiveState: options.mayGiveState ?? (() => true),
+      wantsState: (index) => this.driver.wantsState() && index >= this.appliedIndex,
+      stateArrived: (index) => this.driver.stateArrived(index),
+      failed: (error) => this.diskFailed(error),
+    });
+  }
+
   private thriftySends(): ThriftySends | undefined {
     const { thriftyTimer } = this.options;
     if (thriftyTimer === undefined) return undefined;
@@ -408,12 +456,8 @@ export class Replica implements ReplicaApi {
   }
 
   private sendNow(to: MemberId, message: PeerMessage): void {
-    const { codec } = this.core;
-    const { transport } = this.options;
-    const isUrgent = codec.isUrgent?.(message);
-    if (isUrgent || codec.encodePieces === undefined || transport.sendPieces === undefined)
-      transport.send(to, 'consensus', codec.encode(message), this.group, isUrgent);
-    else sendInPieces(transport, to, 'consensus', codec.encodePieces(message), this.group);
+    const lane = this.isObserver ? 'feed' : 'consensus';
+    sendMessage(this.options.transport, to, lane, this.group, this.core.codec, message);
   }
 
   /** Runs work that reads files. A disk error there stops the replica like any other. */
@@ -426,10 +470,12 @@ export class Replica implements ReplicaApi {
     }
   }
 
-  private relay(from: MemberId, payloads: readonly Uint8Array[]): void {
+  private relay(from: MemberId, payloads: readonly Uint8Array[], hops: number): void {
+    const isChild = this.feed?.hurry(from) === true;
     if (payloads.length === 0) this.thrifty?.hurry(from);
-    else this.thrifty?.forwarded(from);
-    this.queue.relay(payloads);
+    else if (!isChild) this.thrifty?.forwarded(from);
+    if (isChild && this.leader !== this.core.id) this.queue.passOn(payloads, hops);
+    else this.queue.relay(payloads);
     this.scheduleTurn();
   }
 
@@ -445,10 +491,12 @@ export class Replica implements ReplicaApi {
     if (this.ended) return;
     this.endingTurn = true;
     if (this.queue.isReady) this.propose(this.queue.take());
+    this.queue.sendUp(this.leader === this.core.id ? undefined : this.wayUp);
     this.reads.ask((token) => this.stepper.run({ kind: 'read', token }));
     if (this.queue.isReady) this.scheduleTurn();
     this.endingTurn = false;
     this.journal.flush();
+    if (this.feed?.hasChildren) this.withDisk(() => this.feed?.flush());
   }
 
   private propose(batch: ProposalBatch): void {
@@ -463,7 +511,7 @@ export class Replica implements ReplicaApi {
     this.appliedIndex = index;
     this.reads.applied(this.options.machine.appliedIndex);
     this.queue.retry();
-    if (this.queue.isReady) this.scheduleTurn();
+    if (this.queue.isReady || this.feed?.hasChildren) this.scheduleTurn();
     this.stepper.run({ kind: 'applied', index });
     this.trimmer.consider();
   }
@@ -512,6 +560,7 @@ export class Replica implements ReplicaApi {
   private end(): void {
     if (this.ended) return;
     this.ended = true;
+    this.feed = undefined;
     this.stepper.stop();
     this.heldSends.clear();
     this.thrifty?.pause();

@@ -134,6 +134,14 @@ export class SnapshotExchange {
     this.sender.tick();
   }
 
+  isSendingTo(to: MemberId): boolean {
+    return this.sender.isSendingTo(to);
+  }
+
+  cancel(to: MemberId): void {
+    this.sender.cancel(to);
+  }
+
   abandonSending(): void {
     this.sender.abandon();
   }

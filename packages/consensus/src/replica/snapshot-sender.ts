@@ -146,6 +146,10 @@ export class SnapshotSender {
     if (this.file !== undefined && this.file.meta.index < trimmedIndex) this.file = undefined;
   }
 
+  cancel(to: MemberId): void {
+    this.transfers.delete(to);
+  }
+
   /** Ends all transfers, because the core no longer wants them. */
   abandon(): void {
     this.transfers.clear();

@@ -107,10 +107,10 @@ test('a follower forwards its own commands, but not forwarded ones', () => {
   assert.deepEqual(decodeForward(bench.sent[0]!.bytes), [Uint8Array.of(1), Uint8Array.of(2)]);
 });
 
-test('a payload that was forwarded more than once is refused and reported', () => {
+test('a payload that was forwarded too often is refused and reported', () => {
   const bench = ReplicaBench.opened();
   const message = encodeForward([Uint8Array.of(9)])[0]!;
-  message[1] = 2;
+  message[1] = 9;
   bench.replica.receive(PEER, 'forward', message);
   bench.replica.receive(PEER, 'consensus', Uint8Array.of(0));
   bench.replica.receive(PEER, 'snapshot', Uint8Array.of(9));

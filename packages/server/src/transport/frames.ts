@@ -27,6 +27,7 @@ const LANE_CODES: Readonly<Record<FrameLane, number>> = {
   forward: 1,
   snapshot: 2,
   call: 3,
+  feed: 4,
   backlog: 250,
   returnAnswer: 251,
   returnHello: 252,

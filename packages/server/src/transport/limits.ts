@@ -15,6 +15,7 @@ export const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 export const LANE_QUEUE_BYTES_MAX: Readonly<Record<Lane, number>> = {
   consensus: 64 * 1024 * 1024,
   forward: 32 * 1024 * 1024,
+  feed: 8 * 1024 * 1024,
   call: 8 * 1024 * 1024,
   snapshot: 8 * 1024 * 1024,
 };

@@ -72,7 +72,13 @@ const QUEUED_BYTES_MAX = 16 * 1024 * 1024;
 const SEGMENT_BYTES = 1448;
 const RETRANSMISSION_MIN_MS = 200;
 
-const LANE_NUMBER: Readonly<Record<Lane, number>> = { consensus: 1, forward: 2, snapshot: 3, call: 4 };
+const LANE_NUMBER: Readonly<Record<Lane, number>> = {
+  consensus: 1,
+  forward: 2,
+  snapshot: 3,
+  call: 4,
+  feed: 5,
+};
 
 export class Network {
   conditions: NetworkConditions = CALM_NETWORK;

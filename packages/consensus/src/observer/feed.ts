@@ -1,0 +1,274 @@
+/**
+ * The parent's side of the observers' tree, at a member or an observer. It sends only entries that this replica has applied (O1),
+ * and its core knows nothing of the children, so none of them holds back a commit (O3).
+ */
+import type { ConsensusCore } from '../core/core.ts';
+import type { FeedPeer, SnapshotMeta } from '../core/effects.ts';
+import { sendMessage } from '../core/links.ts';
+import type { Transport } from '../core/ports.ts';
+import { type Entry, entryBytes } from '../vocabulary/entry.ts';
+import { GROUP_ZERO, type LogIndex, logIndex, type MemberId } from '../vocabulary/numbers.ts';
+import { FedChild } from './fed-child.ts';
+import { CHILDREN_MAX, FRESH_TIMEOUTS, LEVELS_MAX, MESSAGE_BYTES, SNAPSHOTS_AT_ONCE } from './limits.ts';
+import {
+  createFeedCodec,
+  type FeedMessage,
+  type FeedMessageOf,
+  type ParentMessage,
+  type Word,
+} from './messages.ts';
+
+export interface FeedOptions {
+  readonly zone: string;
+  /** See `Word`. A leader always is. */
+  readonly isReluctant: boolean;
+  /** See `ObserverOptions`. Undefined: this replica must feed nobody at present. */
+  readonly generation: () => number | undefined;
+}
+
+export interface FeedPorts {
+  readonly core: ConsensusCore;
+  readonly transport: Transport;
+  readonly tickMs: number;
+  readonly patience: { readonly electionTimeoutTicks: number; readonly isBacklogged: boolean };
+  readonly machine: { readonly appliedIndex: LogIndex };
+  readonly read: (done: (failure: string | undefined) => void) => void;
+  readonly snapshots: {
+    send(to: MemberId, atLeast: LogIndex, encodeInstall: (meta: SnapshotMeta) => Uint8Array): void;
+    isSendingTo(to: MemberId): boolean;
+    cancel(to: MemberId): void;
+  };
+  readonly hasRoomForSnapshot?: () => boolean;
+  /** With it, a busy parent sends in batches. */
+  readonly thriftyTimer?: (job: () => void) => void;
+  /** Asks for a call of `flush` at the end of this turn. */
+  readonly wake: () => void;
+}
+
+const REFERRALS_MAX = 3;
+const EAGER_TICKS = 2;
+const CONFIRMATIONS_A_TIMEOUT = 2;
+
+export class Feed {
+  readonly codec = createFeedCodec();
+  private readonly ports: FeedPorts;
+  private readonly options: FeedOptions;
+  private readonly children = new Map<MemberId, FedChild>();
+  /** That of the children. */
+  private generation: number | undefined;
+  /** At a member: ticks since a linearizable read last ended. */
+  private unconfirmedTicks = Number.POSITIVE_INFINITY;
+  private isConfirming = false;
+  /** A batch has just left. Until the timer fires, only eager children get entries. */
+  private isResting = false;
+  private announced = '';
+  private referralCount = 0;
+  /** The last message of entries. Most children get the same one, which is then encoded once. */
+  private batch: (FeedMessageOf<'entries'> & { readonly bytes: number }) | undefined;
+
+  constructor(ports: FeedPorts, options: FeedOptions) {
+    this.ports = ports;
+    this.options = options;
+  }
+
+  get childIds(): MemberId[] {
+    return [...this.children.keys()];
+  }
+
+  get hasChildren(): boolean {
+    return this.children.size > 0;
+  }
+
+  receive(from: MemberId, message: FeedMessage): void {
+    const generation = this.checkGeneration();
+    if (message.kind === 'leave') this.drop(from);
+    else if (message.kind === 'read') this.read(from, message);
+    else if (message.kind !== 'seek' && message.kind !== 'follow') return;
+    else if (message.generation !== generation)
+      this.send(from, { kind: 'refusal', isOutdated: message.generation < (generation ?? 0) });
+    else if (message.kind === 'seek') this.offer(from, message);
+    else this.follow(from, message);
+  }
+
+  /** A client of this peer waits for entries. @returns whether the peer is a child */
+  hurry(peer: MemberId): boolean {
+    const child = this.children.get(peer);
+    if (child !== undefined) child.eagerTicks = EAGER_TICKS;
+    return child !== undefined;
+  }
+
+  drop(child: MemberId): void {
+    if (this.children.delete(child)) this.ports.snapshots.cancel(child);
+  }
+
+  snapshotSent(to: MemberId, index: LogIndex): void {
+    const child = this.children.get(to);
+    if (child !== undefined && index > child.sentIndex) child.sent(index, 0);
+  }
+
+  tick(): void {
+    const { transport, tickMs, patience } = this.ports;
+    // A read waits for entries that are still arriving.
+    if (!(this.isConfirming && patience.isBacklogged)) this.unconfirmedTicks++;
+    if (!this.hasChildren) return;
+    this.checkGeneration();
+    for (const child of this.children.values()) {
+      child.tick(tickMs, transport.isBacklogged?.(child.id) === true);
+      if (child.isGone) this.drop(child.id);
+    }
+    this.confirm();
+    this.announce();
+  }
+
+  /** Tells the children at once of another leader or path. */
+  announce(): void {
+    if (!this.hasChildren) return;
+    const word = this.word();
+    const news = `${word.leader} ${word.epoch} ${word.path}`;
+    if (news === this.announced) return;
+    this.announced = news;
+    const message = { kind: 'word', word } as const;
+    for (const id of this.children.keys()) this.send(id, message);
+  }
+
+  flush(): void {
+    if (!this.hasChildren) return;
+    const { core, thriftyTimer, wake } = this.ports;
+    const { appliedIndex, trimmedIndex } = core.status();
+    this.checkGeneration();
+    for (const child of this.children.values()) {
+      if (child.sentIndex < trimmedIndex) this.sendSnapshot(child.id, trimmedIndex);
+      else if (!this.isResting || child.eagerTicks > 0) this.sendEntries(child, appliedIndex);
+    }
+    if (this.batch === undefined) return;
+    this.batch = undefined;
+    if (this.isResting || thriftyTimer === undefined) return;
+    this.isResting = true;
+    thriftyTimer(() => {
+      this.isResting = false;
+      wake();
+    });
+  }
+
+  private sendEntries(child: FedChild, upTo: LogIndex): void {
+    while (child.sentIndex < upTo && child.hasRoom) {
+      if (this.batch?.entries[0]?.index !== child.sentIndex + 1) {
+        const entries: Entry[] = [];
+        let bytes = 0;
+        for (let index = child.sentIndex + 1; index <= upTo && bytes < MESSAGE_BYTES; index++) {
+          const entry = this.ports.core.entryAt!(logIndex(index))!;
+          entries.push(entry);
+          bytes += entryBytes(entry);
+        }
+        this.batch = { kind: 'entries', entries, bytes };
+      }
+      const batch = this.batch!;
+      child.sent(batch.entries.at(-1)!.index, batch.bytes);
+      this.send(child.id, batch);
+    }
+  }
+
+  private sendSnapshot(to: MemberId, atLeast: LogIndex): void {
+    const { snapshots } = this.ports;
+    const receivers = this.childIds.filter((id) => snapshots.isSendingTo(id));
+    if (receivers.length < SNAPSHOTS_AT_ONCE && !receivers.includes(to))
+      snapshots.send(to, atLeast, (meta) => this.codec.encode({ kind: 'snapshot', meta } as ParentMessage));
+  }
+
+  private offer(to: MemberId, { zone, lastIndex }: FeedMessageOf<'seek'>): void {
+    const { leader, source } = this.ports.core.status();
+    const word = this.word();
+    this.confirm();
+    // A member without children is not confirmed yet. The seeker asks again.
+    if (source === undefined && leader !== word.leader) return;
+    const hasRoom = this.hasRoomFor(to, lastIndex) && word.path.length <= LEVELS_MAX;
+    const suits = hasRoom && !word.isReluctant;
+    const referrals = word.path.length < LEVELS_MAX ? this.referrals(to, zone, suits) : [];
+    this.send(to, { kind: 'offer', word, hasRoom, referrals });
+  }
+
+  /** Children in the seeker's zone, so that the log enters a zone once. Others only if this parent does not suit. All take turns. */
+  private referrals(seeker: MemberId, zone: string, suits: boolean): FeedPeer[] {
+    const all = [...this.children.values()].filter(({ id, said }) => id !== seeker && said.address !== '');
+    const near = all.filter(({ said }) => said.zone === zone);
+    const chosen = near.length > 0 || suits ? near : all;
+    const first = this.referralCount++ % Math.max(1, chosen.length);
+    return [...chosen.slice(first), ...chosen.slice(0, first)]
+      .slice(0, REFERRALS_MAX)
+      .map(({ id, said }) => ({ id, address: said.address }));
+  }
+
+  private follow(from: MemberId, said: FeedMessageOf<'follow'>): void {
+    if (!this.hasRoomFor(from, said.lastIndex)) {
+      this.drop(from);
+      this.send(from, { kind: 'refusal', isOutdated: false });
+      return;
+    }
+    const child = this.children.get(from);
+    if (child?.said.life === said.life) child.acknowledged(said);
+    else this.children.set(from, new FedChild(from, said));
+    this.send(from, { kind: 'word', word: this.word() });
+    this.ports.wake();
+  }
+
+  private hasRoomFor(id: MemberId, lastIndex: LogIndex): boolean {
+    const { core, snapshots, hasRoomForSnapshot } = this.ports;
+    if (this.children.size >= CHILDREN_MAX && !this.children.has(id)) return false;
+    return (
+      lastIndex >= core.status().trimmedIndex || snapshots.isSendingTo(id) || hasRoomForSnapshot?.() !== false
+    );
+  }
+
+  /** The replica asks once for all reads of a turn, and only after they have arrived (O2). */
+  private read(from: MemberId, { life, request }: FeedMessageOf<'read'>): void {
+    if (!this.hurry(from)) return;
+    this.ports.read((failure) => {
+      this.checkGeneration();
+      if (failure === undefined && this.hurry(from))
+        this.send(from, { kind: 'readable', life, request, index: this.ports.machine.appliedIndex });
+    });
+  }
+
+  /** A member may hear a leader that has lost its quorum, or apply nothing. A linearizable read rules out both (O5). */
+  private confirm(): void {
+    const { core, patience, read } = this.ports;
+    if (this.isConfirming || this.unconfirmedTicks * CONFIRMATIONS_A_TIMEOUT < patience.electionTimeoutTicks)
+      return;
+    if (core.status().source !== undefined) return;
+    this.isConfirming = true;
+    read((failure) => {
+      this.isConfirming = false;
+      if (failure === undefined) this.unconfirmedTicks = 0;
+    });
+  }
+
+  private word(): Word {
+    const { core, patience, tickMs } = this.ports;
+    const { role, epoch, leader, commitIndex, source } = core.status();
+    const timeoutMs = Math.ceil(patience.electionTimeoutTicks * tickMs);
+    const staleMs = FRESH_TIMEOUTS * timeoutMs;
+    const ageMs = Math.min(staleMs, Math.ceil(source?.ageMs ?? this.unconfirmedTicks * tickMs));
+    return {
+      path: [...(source?.path ?? []), core.id],
+      epoch,
+      leader: ageMs < staleMs ? leader : undefined,
+      commitIndex,
+      ageMs,
+      timeoutMs,
+      zone: this.options.zone,
+      isReluctant: role === 'leader' || this.options.isReluctant,
+    };
+  }
+
+  /** Children of an earlier generation get nothing more (O6). */
+  private checkGeneration(): number | undefined {
+    const generation = this.options.generation();
+    if (generation !== this.generation) for (const id of this.childIds) this.drop(id);
+    this.generation = generation;
+    return generation;
+  }
+
+  private send(to: MemberId, message: ParentMessage): void {
+    sendMessage(this.ports.transport, to, 'consensus', GROUP_ZERO, this.codec, message);
+  }
+}

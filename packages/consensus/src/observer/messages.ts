@@ -1,0 +1,192 @@
+/** The messages between an observer and its parent, and their bytes. They are the same for Raft and Multi-Paxos. */
+import { readHexId, writeHexId } from '../bytes/hex-id.ts';
+import type { ByteReader } from '../bytes/reader.ts';
+import type { ByteWriter } from '../bytes/writer.ts';
+import type { FeedPeer, SnapshotMeta } from '../core/effects.ts';
+import {
+  createMessageCodec,
+  readCount,
+  readEntryKind,
+  readEpoch,
+  readFlag,
+  readIndex,
+  readMember,
+  readPayload,
+  readSnapshotMeta,
+  writeFlag,
+  writeMember,
+  writeSnapshotMeta,
+  writeValue,
+} from '../core/message-codec.ts';
+import type { MessageCodec } from '../core/messages.ts';
+import type { ReadQuestion } from '../reads/forwarded-reads.ts';
+import type { Entry } from '../vocabulary/entry.ts';
+import { type Epoch, GROUP_ZERO, type LogIndex, type MemberId, memberId } from '../vocabulary/numbers.ts';
+
+/** What a parent knows of the cluster. */
+export interface Word {
+  /** From a member down to the sender. */
+  readonly path: readonly MemberId[];
+  readonly epoch: Epoch;
+  readonly leader: MemberId | undefined;
+  readonly commitIndex: LogIndex;
+  /** Since a quorum last confirmed that the member at the top keeps up. */
+  readonly ageMs: number;
+  /** The sender's election timeout in force. */
+  readonly timeoutMs: number;
+  readonly zone: string;
+  /** The sender leads or is a witness, and feeds only those who find nobody else. */
+  readonly isReluctant: boolean;
+}
+
+/** From an observer to its parent, or to one that may become it. */
+export type ChildMessage =
+  /** Answered with `offer`. */
+  | {
+      readonly kind: 'seek';
+      readonly generation: number;
+      readonly zone: string;
+      readonly lastIndex: LogIndex;
+    }
+  /** Begins the feed, keeps it alive and acknowledges it. Answered with `word` or `refusal`. */
+  | {
+      readonly kind: 'follow';
+      readonly generation: number;
+      readonly zone: string;
+      readonly lastIndex: LogIndex;
+      readonly appliedIndex: LogIndex;
+      /** Entries after `lastIndex` were lost. */
+      readonly hasGap: boolean;
+      readonly life: number;
+      readonly timeoutMs: number;
+      readonly address: string;
+    }
+  | { readonly kind: 'leave' }
+  | ({ readonly kind: 'read' } & ReadQuestion);
+
+export type ParentMessage =
+  | {
+      readonly kind: 'offer';
+      readonly word: Word;
+      readonly hasRoom: boolean;
+      /** Children that may suit the seeker better. */
+      readonly referrals: readonly FeedPeer[];
+    }
+  | { readonly kind: 'word'; readonly word: Word }
+  /** `isOutdated`: the receiver is of an earlier generation, so its log may differ from the cluster's (O6). */
+  | { readonly kind: 'refusal'; readonly isOutdated: boolean }
+  /** Committed, and consecutive. */
+  | { readonly kind: 'entries'; readonly entries: readonly Entry[] }
+  | { readonly kind: 'snapshot'; readonly meta: SnapshotMeta }
+  | ({ readonly kind: 'readable'; readonly index: LogIndex } & ReadQuestion);
+
+export type FeedMessage = ChildMessage | ParentMessage;
+export type FeedMessageOf<Kind> = Extract<FeedMessage, { kind: Kind }>;
+
+type Field<Value> = readonly [
+  write: (writer: ByteWriter, value: Value) => void,
+  read: (reader: ByteReader) => Value,
+];
+type Fields<Value> = { readonly [Name in keyof Value]: Field<Value[Name]> };
+
+function listOf<Item>([write, read]: Field<Item>): Field<readonly Item[]> {
+  return [
+    (writer, items) => {
+      writer.varint(items.length);
+      for (const item of items) write(writer, item);
+    },
+    (reader) => Array.from({ length: readCount(reader, 1) }, () => read(reader)),
+  ];
+}
+
+function recordOf<Value>(fields: Fields<Value>): Field<Value> {
+  const names = Object.keys(fields) as (keyof Value)[];
+  return [
+    (writer, value) => {
+      for (const name of names) fields[name][0](writer, value[name]);
+    },
+    (reader) => {
+      const value = {} as Value;
+      for (const name of names) value[name] = fields[name][1](reader);
+      return value;
+    },
+  ];
+}
+
+const COUNT: Field<number> = [(writer, value) => writer.varint(value), (reader) => reader.varint()];
+const INDEX: Field<LogIndex> = [COUNT[0], readIndex];
+const FLAG: Field<boolean> = [writeFlag, readFlag];
+const TEXT: Field<string> = [(writer, text) => writer.latin1(text), (reader) => reader.latin1()];
+const ID: Field<MemberId> = [writeHexId, (reader) => memberId(readHexId(reader))];
+const ENTRY: Field<Entry> = [
+  (writer, entry) => {
+    writer.varint(entry.index);
+    writer.varint(entry.epoch);
+    writeValue(writer, entry);
+  },
+  (reader) => {
+    const index = readIndex(reader);
+    const epoch = readEpoch(reader);
+    const kind = readEntryKind(reader);
+    return { index, epoch, kind, payload: readPayload(reader, kind) };
+  },
+];
+const WORD = recordOf<Word>({
+  path: listOf(ID),
+  epoch: [COUNT[0], readEpoch],
+  leader: [writeMember, readMember],
+  commitIndex: INDEX,
+  ageMs: COUNT,
+  timeoutMs: COUNT,
+  zone: TEXT,
+  isReluctant: FLAG,
+});
+const SEEKER = { generation: COUNT, zone: TEXT, lastIndex: INDEX };
+
+/** The fields of each kind, in their order on the wire. */
+const BODIES: { readonly [Kind in FeedMessage['kind']]: Field<Omit<FeedMessageOf<Kind>, 'kind'>> } = {
+  seek: recordOf(SEEKER),
+  follow: recordOf({
+    ...SEEKER,
+    appliedIndex: INDEX,
+    hasGap: FLAG,
+    life: COUNT,
+    timeoutMs: COUNT,
+    address: TEXT,
+  }),
+  leave: recordOf({}),
+  read: recordOf({ life: COUNT, request: COUNT }),
+  offer: recordOf({
+    word: WORD,
+    hasRoom: FLAG,
+    referrals: listOf(recordOf<FeedPeer>({ id: ID, address: TEXT })),
+  }),
+  word: recordOf({ word: WORD }),
+  refusal: recordOf({ isOutdated: FLAG }),
+  entries: recordOf({ entries: listOf(ENTRY) }),
+  snapshot: recordOf<{ meta: SnapshotMeta }>({ meta: [writeSnapshotMeta, readSnapshotMeta] }),
+  readable: recordOf({ life: COUNT, request: COUNT, index: INDEX }),
+};
+
+export function createFeedCodec(): MessageCodec {
+  return createMessageCodec<FeedMessage>({
+    protocol: 'feed',
+    version: 1,
+    group: GROUP_ZERO,
+    kindCodes: {
+      seek: 1,
+      follow: 2,
+      leave: 3,
+      read: 4,
+      offer: 5,
+      word: 6,
+      refusal: 7,
+      entries: 8,
+      snapshot: 9,
+      readable: 10,
+    },
+    writeBody: (writer, message) => BODIES[message.kind][0](writer, message as never),
+    readBody: (reader, kind) => Object.assign(BODIES[kind][1](reader), { kind }) as FeedMessage,
+    isUrgent: ({ kind }) => kind !== 'entries',
+  });
+}
