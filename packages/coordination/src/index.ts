@@ -49,6 +49,7 @@ export * from './member/paces.ts';
 export * from './members/member-commands.ts';
 export { REPAIR_VERSION } from './members/members-module.ts';
 export * from './members/replacement-id.ts';
+export * from './observers/observers-module.ts';
 export * from './order/sorted-runs.ts';
 export type { AutoCompactionPlan } from './service/auto-compaction.ts';
 export {
@@ -61,6 +62,7 @@ export * from './service/machine-outputs.ts';
 export * from './service/member-measurements.ts';
 export * from './service/member-service.ts';
 export { MembershipSteps } from './service/membership-keeper.ts';
+export type { ObserverSighting } from './service/observers/sighting.ts';
 export * from './service/piece-queue.ts';
 export type { PlacementAccount, PlacementMove } from './service/placement/leader-placement.ts';
 export type { Advantage, Merit } from './service/placement/merit.ts';

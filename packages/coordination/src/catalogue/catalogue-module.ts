@@ -3,6 +3,7 @@
 import { type ByteReader, type ByteWriter, MalformedBytes, unreachable } from '@synod/consensus';
 import { authModule } from '../auth/auth-module.ts';
 import { membersModule } from '../members/members-module.ts';
+import { observersModule } from '../observers/observers-module.ts';
 import { sessionsModule } from '../sessions/sessions-module.ts';
 import {
   COUNT,
@@ -61,6 +62,7 @@ export const catalogueModule: StateModule<CatalogueCommand, CatalogueResult, Cat
       auth: state(authModule),
       cluster: state(versionsModule),
       members: state(membersModule),
+      observers: state(observersModule),
       sessions: state(sessionsModule),
     }),
   lead: superviseChecks,

@@ -7,6 +7,7 @@ import { crc32c, latin1Encode, unreachable } from '@synod/consensus';
 import type { Rights, RightsSource } from '../auth/rights.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
+import type { ObserverRoster } from '../observers/observers-module.ts';
 import {
   type CheckStatus,
   type Losses,
@@ -49,6 +50,7 @@ export interface CatalogueNeeds {
   readonly auth: Pick<RightsSource, 'user'> & { readonly rights: Rights };
   readonly cluster: Pick<ClusterVersion, 'current'>;
   readonly members: Pick<MemberDirectory, 'member' | 'list'>;
+  readonly observers: Pick<ObserverRoster, 'observer' | 'list'>;
   readonly sessions: Pick<Sessions, 'endOfNode' | 'endOfCheck' | 'useChecks' | 'hasAnyOn'>;
 }
 
@@ -63,21 +65,25 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   checkListener: ((check: CatalogueCheck, event: 'registered' | 'recovered') => void) | undefined;
   private readonly store: CatalogueStore;
   readonly rights: Rights;
-  private readonly members: Pick<MemberDirectory, 'member' | 'list'>;
+  /** With the observers, which are nodes like members. */
+  private readonly members: { has(id: string): boolean; list(): readonly { readonly name: string }[] };
   private readonly sessions: CatalogueNeeds['sessions'];
   private readonly auth: CatalogueNeeds['auth'];
   private readonly cluster: CatalogueNeeds['cluster'];
   /** A member is a node before it has described its machine. */
   private readonly memberNodes: NodeChecks;
 
-  constructor(backend: Backend, { auth, cluster, members, sessions }: CatalogueNeeds) {
+  constructor(backend: Backend, { auth, cluster, members, observers, sessions }: CatalogueNeeds) {
     this.store = new CatalogueStore(backend, this.waiters);
     this.rights = auth.rights;
     this.auth = auth;
     this.cluster = cluster;
-    this.members = members;
+    this.members = {
+      has: (id) => (members.member(id) ?? observers.observer(id)) !== undefined,
+      list: () => [...members.list(), ...observers.list()],
+    };
     this.sessions = sessions;
-    this.memberNodes = new MembersAsNodes(members);
+    this.memberNodes = new MembersAsNodes(this.members);
     sessions.useChecks(this);
   }
 
@@ -231,7 +237,7 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   nodesOfRemovedMembers(): readonly string[] {
     return this.store.nodes
       .inGroup('members')
-      .filter(({ facts }) => this.members.member(facts.member) === undefined)
+      .filter(({ facts }) => !this.members.has(facts.member))
       .map(({ facts }) => facts.name);
   }
 

@@ -40,6 +40,7 @@ import type { Leases } from '../leases/leases.ts';
 import { leasesModule } from '../leases/leases-module.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
 import { membersModule } from '../members/members-module.ts';
+import { FIRST_OBSERVER_LIFE, type ObserverRoster, observersModule } from '../observers/observers-module.ts';
 import { APPLY_LIMITS, type ApplyLimits, ApplyMeter } from '../state/apply-meter.ts';
 import type { Refusal } from '../state/caller.ts';
 import { encodeMeta, META_KEY, readMeta } from '../state/meta-row.ts';
@@ -108,6 +109,7 @@ export class CoordinationMachine implements Machine {
   readonly directory: MemberDirectory;
   private readonly versions: ClusterVersion;
   private readonly origins: Origins;
+  private readonly roster: ObserverRoster | undefined;
   private readonly meter: ApplyMeter;
   private underWay: EntryUnderWay | undefined = undefined;
   /** Jobs that wait until the machine is at rest. */
@@ -133,6 +135,8 @@ export class CoordinationMachine implements Machine {
     this.directory = this.state(membersModule);
     this.versions = this.state(versionsModule);
     this.origins = new Origins(options.backend);
+    this.roster = this.modules.has(observersModule.name) ? this.state(observersModule) : undefined;
+    if (this.roster !== undefined) this.roster.lifeEnded = (id) => this.origins.forget(id);
     this.meter = new ApplyMeter(options.applyLimits ?? APPLY_LIMITS);
     this.load();
     this.durable = this.applied;
@@ -395,7 +399,10 @@ export class CoordinationMachine implements Machine {
 
   /** @returns the failures, if no command of the entry may run */
   private begin(envelope: Envelope): EntryUnderWay | CommandResult[] {
-    if (!this.origins.admit(envelope)) return [this.failure({ code: 'duplicateProposal' })];
+    const { member, incarnation } = envelope;
+    const hasEnded =
+      incarnation >= FIRST_OBSERVER_LIFE && this.roster?.isEnrolled(member, incarnation) === false;
+    if (hasEnded || !this.origins.admit(envelope)) return [this.failure({ code: 'duplicateProposal' })];
     const commands = readCommands(envelope.body, this.modules);
     if (typeof commands === 'string') return [this.failure({ code: 'unknownCommand', detail: commands })];
     const tooNew = this.tooNew(commands);

@@ -23,11 +23,11 @@ interface Incarnation {
 }
 
 export class Origins {
-  private readonly backend: Pick<Backend, 'scan' | 'put'>;
+  private readonly backend: Pick<Backend, 'scan' | 'put' | 'remove'>;
   /** The latest incarnation of each member. */
   private readonly incarnations = new Map<string, Incarnation>();
 
-  constructor(backend: Pick<Backend, 'scan' | 'put'>) {
+  constructor(backend: Pick<Backend, 'scan' | 'put' | 'remove'>) {
     this.backend = backend;
   }
 
@@ -49,6 +49,11 @@ export class Origins {
     raiseFloor(latest, Math.min(origin.oldestPending, origin.sequence));
     latest.isDirty = true;
     return true;
+  }
+
+  /** Only for an observer whose life has ended, since the roster refuses its proposals from then on. */
+  forget(member: string): void {
+    if (this.incarnations.delete(member)) this.backend.remove(TABLE.origins, originRowKey(member));
   }
 
   /** The incarnation that a member's last applied proposal came from. */

@@ -12,6 +12,7 @@ import { importsModule } from '../imports/imports-module.ts';
 import { keyspaceModule } from '../keyspace/keyspace-module.ts';
 import { leasesModule } from '../leases/leases-module.ts';
 import { membersModule } from '../members/members-module.ts';
+import { observersModule } from '../observers/observers-module.ts';
 import { queueDirectoryModule } from '../queues/queue-directory.ts';
 import { queuesModule } from '../queues/queues-module.ts';
 import { sessionsModule } from '../sessions/sessions-module.ts';
@@ -47,6 +48,7 @@ export const MODULES = [
   topicDirectoryModule,
   topicsModule,
   setupModule,
+  observersModule,
 ] as const;
 
 /** The machine's own tables: the meta row, and which proposals were applied. */

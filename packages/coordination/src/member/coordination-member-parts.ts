@@ -9,6 +9,7 @@ import type { CorruptionCheckPlan } from '../service/corruption-checks/corruptio
 import type { CorruptionEvent } from '../service/corruption-checks/corruption-event.ts';
 import type { OtherGroups } from '../service/member-changes.ts';
 import type { MemberMeasurements } from '../service/member-measurements.ts';
+import type { EnrolmentTrouble } from '../service/observers/own-enrolment.ts';
 import type { PlacementMove } from '../service/placement/leader-placement.ts';
 import type { VoterReports } from '../service/placement/voter-reports.ts';
 import type { Reachable } from '../service/quorum-care.ts';
@@ -58,6 +59,14 @@ export interface CoordinationMemberParts {
   /** Those of group 0, if this is another group. */
   readonly voterReports?: VoterReports;
   readonly otherGroups?: OtherGroups;
+  /** Observers prefer a parent in their own zone. */
+  readonly zone?: string | undefined;
+  /** Whether there is a link to an observer, or at an observer to any peer. `peers` has neither. */
+  readonly isLinkedInTree?: (peer: string) => boolean;
+  /** False while this member may not know of a forced new cluster. Default: true. */
+  readonly mayFeed?: () => boolean;
+  /** Only for an observer, whose replica has an observer's core. The owner passes its `parents` events to `roleChanged` too. */
+  readonly observing?: Observing | undefined;
   /** The list of members or an address in it changed. */
   readonly membersChanged: () => void;
   readonly observe: (event: MemberEvent) => void;
@@ -65,7 +74,19 @@ export interface CoordinationMemberParts {
   readonly measurements?: MemberMeasurements;
 }
 
+export interface Observing {
+  /** Drawn for this start with `observerLife`. */
+  readonly life: number;
+  /** The same as its core has. */
+  readonly generation: number;
+  /** See `ObserverFacts`. */
+  readonly keptMs: number;
+  /** See `ObserverSighting`. */
+  readonly trouble?: () => string;
+}
+
 export type MemberEvent =
+  | { readonly kind: 'notEnrolled'; readonly trouble: EnrolmentTrouble }
   /** A peer sent a question or an answer that cannot be read. It was ignored. */
   | { readonly kind: 'malformedCall'; readonly from: MemberId; readonly detail: string }
   /** A peer runs a release that does not understand the cluster version: it gets no entries until it is upgraded. */

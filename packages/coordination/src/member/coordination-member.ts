@@ -11,6 +11,7 @@ import {
   MalformedBytes,
   type MemberId,
   Proposals,
+  type ProposalsOptions,
   type Replica,
 } from '@synod/consensus';
 import { isNamedCorrupt } from '../alarms/alarm.ts';
@@ -23,6 +24,7 @@ import {
 import type { Command, CommandResult } from '../machine/commands.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
 import type { ProposalOrigin } from '../machine/machine-api.ts';
+import { observersModule } from '../observers/observers-module.ts';
 import { AutoCompaction } from '../service/auto-compaction.ts';
 import { CorruptionChecks, handOver } from '../service/corruption-checks/corruption-checks.ts';
 import { KeyspaceHashCalls } from '../service/corruption-checks/keyspace-hash-calls.ts';
@@ -55,6 +57,7 @@ import { WatchHub } from '../watches/watch-hub.ts';
 import type { CoordinationMemberParts } from './coordination-member-parts.ts';
 import { LeaderlessNotice } from './leaderless-notice.ts';
 import { ModuleLeadership } from './module-leadership.ts';
+import { ObserverWork } from './observer-work.ts';
 import { Publication } from './publication.ts';
 import { SessionWork } from './session-work.ts';
 import { Upkeep } from './upkeep.ts';
@@ -74,6 +77,8 @@ export class CoordinationMember implements OutputReceivers {
   readonly simpleTokens: SimpleTokens;
   readonly voterReports: VoterReports;
   readonly placement: LeaderPlacement;
+  /** Undefined in a group other than 0. */
+  readonly observers: ObserverWork | undefined;
   private readonly parts: CoordinationMemberParts;
   private readonly pump: HubPump;
   private readonly calls: PeerCalls;
@@ -96,6 +101,7 @@ export class CoordinationMember implements OutputReceivers {
   private readonly leaderless: LeaderlessNotice;
   /** The leader that the replica reported last. */
   private leader: MemberId | undefined;
+  private wayUp: MemberId | undefined;
   private leaderlessTicks = 0;
   private stopped = false;
   /** The member takes part in consensus. Before that, it only exchanges questions with other members. Monotonic. */
@@ -107,10 +113,16 @@ export class CoordinationMember implements OutputReceivers {
     this.replica = replica;
     this.machine = machine;
     const { incarnation, life } = replica.status();
-    this.life = life;
+    this.life = parts.observing?.life ?? life;
     const timeoutTicks = (): number => this.timeoutTicks;
     const retryTicks = (): number => REQUEST_RETRY_ELECTIONS * replica.electionTimeoutTicks;
-    this.proposals = new Proposals({ replica, member: id, incarnation: life, timeoutTicks, retryTicks });
+    this.proposals = new Proposals({
+      replica: this.proposer(),
+      member: id,
+      incarnation: this.life,
+      timeoutTicks,
+      retryTicks,
+    });
     this.hub = new WatchHub(machine.history, paces.watchLimits);
     this.pump = new HubPump(this.hub, (job) => clock.defer(job), paces.catchUpRowsATurn);
     this.calls = new PeerCalls({
@@ -119,7 +131,8 @@ export class CoordinationMember implements OutputReceivers {
       send: (to, bytes) => transport.send(to, 'call', bytes, GROUP_ZERO, isUrgentCall(bytes)),
     });
     const leader = (): MemberId | undefined => this.leader;
-    this.leaderCalls = new LeaderCalls({ self: id, calls: this.calls, leader, timeoutTicks });
+    const parent = parts.observing && (() => this.wayUp);
+    this.leaderCalls = new LeaderCalls({ self: id, calls: this.calls, leader, parent, timeoutTicks });
     this.voterReports = parts.voterReports ?? this.makeVoterReports();
     this.placement = this.makePlacement();
     this.leaderMoves = this.makeLeaderMoves();
@@ -132,6 +145,7 @@ export class CoordinationMember implements OutputReceivers {
     this.space = this.makeSpaceGuard();
     this.sessionWork = this.makeSessionWork();
     this.service = this.makeService();
+    this.observers = this.makeObserverWork();
     this.simpleTokens = new SimpleTokens({
       ttlMs: parts.simpleTokenTtlMs,
       nowMs,
@@ -202,6 +216,7 @@ export class CoordinationMember implements OutputReceivers {
     this.leaseKeeper.tick();
     this.sessionWork?.tick();
     this.moduleLeadership.tick();
+    this.observers?.tick();
     this.versionAgreement.tick();
     this.space.tick();
     this.simpleTokens.tick();
@@ -218,7 +233,8 @@ export class CoordinationMember implements OutputReceivers {
     const told = (): void => {
       if (!this.stopped) done();
     };
-    this.publication.begin({ module: 'members', kind: 'publish', id: this.parts.id, ...facts }, told);
+    if (this.parts.observing !== undefined) this.observers!.enrol(facts, told);
+    else this.publication.begin({ module: 'members', kind: 'publish', id: this.parts.id, ...facts }, told);
   }
 
   receive(from: MemberId, lane: Lane, bytes: Uint8Array): void {
@@ -234,12 +250,15 @@ export class CoordinationMember implements OutputReceivers {
 
   roleChanged(): void {
     const { role, epoch, leader } = this.replica.status();
-    const before = this.leader;
+    const before = this.wayUp;
     this.leader = leader;
+    this.wayUp = this.replica.wayUp;
+    this.observers?.roleChanged(leader === this.parts.id);
     this.service.roleChanged(leader, epoch, this.isLearner());
     // Questions to the last leader are asked again at once, instead of after their timeout.
     this.proposals.leaderChanged(leader);
-    if (before !== undefined && before !== leader) this.calls.abandon(before);
+    if (role === 'observer' && before !== this.wayUp) this.proposals.resubmit();
+    if (before !== undefined && before !== this.wayUp) this.calls.abandon(before);
     this.leaderCalls.leaderChanged();
     this.placement.roleChanged(leader, epoch);
     this.leaderMoves.roleChanged();
@@ -310,6 +329,26 @@ export class CoordinationMember implements OutputReceivers {
     return this.parts
       .peers()
       .some(({ peer, connectedSinceMs }) => peer === member && connectedSinceMs !== undefined);
+  }
+
+  /** What an observer proposes before it is enrolled counts as lost, and is submitted again. */
+  private proposer(): ProposalsOptions['replica'] {
+    const { replica, observing } = this.parts;
+    if (observing === undefined) return replica;
+    return {
+      submit: (payload) => !this.observers!.isEnrolled || replica.submit(payload),
+      withdraw: (payload) => replica.withdraw(payload),
+      get delay() {
+        return replica.delay;
+      },
+    };
+  }
+
+  private makeObserverWork(): ObserverWork | undefined {
+    const { parts, calls, leaderCalls, service } = this;
+    if (!parts.machine.modules.has(observersModule.name) || parts.voterReports !== undefined)
+      return undefined;
+    return new ObserverWork({ ...parts, calls, leaderCalls, service });
   }
 
   private makeVoterReports(): VoterReports {
@@ -438,7 +477,8 @@ export class CoordinationMember implements OutputReceivers {
       replica,
       leaderCalls: this.leaderCalls,
       nowMs: this.nowMs,
-      reaches: (member) => member === id || this.isLinked(member),
+      reaches: (member) =>
+        member === id || this.observers?.registrar?.isPresent(member) || this.isLinked(member),
       submit: (command, done) => {
         const complete = (result: StateResult | ServiceFailure): void =>
           done(result.kind === 'serviceFailure' ? undefined : (result as StateResult));
@@ -454,7 +494,8 @@ export class CoordinationMember implements OutputReceivers {
       machine,
       replica,
       calls: this.calls,
-      reaches: (peer) => this.isLinked(peer),
+      reaches: (peer) => this.parts.isLinkedInTree?.(peer) || this.isLinked(peer),
+      observersVersion: () => this.observers?.registrar?.version,
       roundTicks: electionTimeoutTicks,
       submit: this.submitAsMember,
       admitted: (peer) => this.parts.agreedTransport.release(peer),

@@ -2,8 +2,16 @@
  * Asks the leader a question, whether that is this member or another one. Asks again if the leader changes, is not
  * known or does not answer, until a deadline in ticks. So use it only for questions that may be asked twice.
  */
-import { MalformedBytes, type MemberId, type Ticks, ticksNow, unreachable } from '@synod/consensus';
-import type { CallOutcome, Method, PeerCalls } from './peer-calls.ts';
+import {
+  ByteReader,
+  HOPS_MAX,
+  MalformedBytes,
+  type MemberId,
+  type Ticks,
+  ticksNow,
+  unreachable,
+} from '@synod/consensus';
+import { type AnswerCall, type CallOutcome, METHOD, type Method, type PeerCalls } from './peer-calls.ts';
 import type { ServiceErrorCode } from './service-api.ts';
 
 /**
@@ -30,6 +38,8 @@ export interface LeaderCallsOptions {
   readonly self: MemberId;
   readonly calls: PeerCalls;
   readonly leader: () => MemberId | undefined;
+  /** At an observer, questions go to its parent. Undefined from it: they wait. */
+  readonly parent?: (() => MemberId | undefined) | undefined;
   /** How long a question may take in all attempts together. */
   readonly timeoutTicks: Ticks;
 }
@@ -52,22 +62,13 @@ export class LeaderCalls {
 
   constructor(options: LeaderCallsOptions) {
     this.options = options;
+    options.calls.serve(METHOD.relay, (bytes, answer) => this.relay(bytes, answer));
   }
 
   /** Registers the handler for a kind of question, from this member or others. */
   serve<Question>(method: Method, handler: LeaderHandler<Question>): void {
-    const answerHere = (bytes: Uint8Array, answer: (payload: Uint8Array | undefined) => void): void =>
-      handler.answer(handler.read(bytes), answer);
-    this.handlers.set(method, answerHere);
-    this.options.calls.serve(method, (question, answer) => {
-      if (this.options.leader() !== this.options.self) {
-        answer(NOT_LEADER_ANSWER);
-        return;
-      }
-      answerHere(question, (payload) =>
-        answer(payload === undefined ? NOT_LEADER_ANSWER : withPrefix(payload)),
-      );
-    });
+    this.handlers.set(method, (bytes, answer) => handler.answer(handler.read(bytes), answer));
+    this.options.calls.serve(method, (question, answer) => this.answerPeer(method, question, answer));
   }
 
   /**
@@ -123,10 +124,40 @@ export class LeaderCalls {
       open.fail('stopped');
       return;
     }
-    const leader = this.options.leader();
-    if (leader === undefined) this.retries.push(open);
-    else if (leader === this.options.self) this.answerHere(open);
-    else this.options.calls.call(leader, open.method, open.question, (outcome) => this.called(open, outcome));
+    if (this.options.leader() === this.options.self) this.answerHere(open);
+    else this.sendUp(open.method, open.question, 0, (outcome) => this.called(open, outcome));
+  }
+
+  private sendUp(
+    method: Method,
+    question: Uint8Array,
+    hops: number,
+    done: (outcome: CallOutcome) => void,
+  ): void {
+    const { calls, leader, parent } = this.options;
+    const to = (parent ?? leader)();
+    if (to === undefined || hops >= HOPS_MAX) done({ kind: 'unreachable' });
+    else if (parent === undefined) calls.call(to, method, question, done);
+    else calls.call(to, METHOD.relay, withPrefix([hops + 1, method], question), done);
+  }
+
+  /** Makes one attempt for an observer, which asks again by itself. @throws MalformedBytes */
+  private relay(bytes: Uint8Array, answer: AnswerCall): void {
+    const reader = new ByteReader(bytes);
+    const [hops, method, question] = [reader.u8(), reader.u8() as Method, reader.raw(reader.remaining)];
+    if (this.options.leader() === this.options.self) this.answerPeer(method, question, answer);
+    else
+      this.sendUp(method, question, hops, (outcome) =>
+        answer(outcome.kind === 'answered' ? outcome.payload : NOT_LEADER_ANSWER),
+      );
+  }
+
+  private answerPeer(method: Method, question: Uint8Array, answer: AnswerCall): void {
+    if (this.options.leader() !== this.options.self) answer(NOT_LEADER_ANSWER);
+    else
+      this.handlers.get(method)?.(question, (payload) =>
+        answer(payload === undefined ? NOT_LEADER_ANSWER : withPrefix([AT_LEADER], payload)),
+      );
   }
 
   private answerHere(open: OpenQuestion): void {
@@ -176,9 +207,9 @@ export class LeaderCalls {
   }
 }
 
-function withPrefix(payload: Uint8Array): Uint8Array {
-  const prefixed = new Uint8Array(payload.length + 1);
-  prefixed[0] = AT_LEADER;
-  prefixed.set(payload, 1);
+function withPrefix(prefix: readonly number[], payload: Uint8Array): Uint8Array {
+  const prefixed = new Uint8Array(prefix.length + payload.length);
+  prefixed.set(prefix);
+  prefixed.set(payload, prefix.length);
   return prefixed;
 }

@@ -23,6 +23,10 @@ export const METHOD = {
   leaderMessage: 7,
   voterReport: 17,
   recentMove: 18,
+  relay: 24,
+  sightings: 25,
+  enrolObserver: 26,
+  presentObservers: 27,
 } as const;
 export type Method = (typeof METHOD)[keyof typeof METHOD];
 

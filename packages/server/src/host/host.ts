@@ -34,6 +34,8 @@ export interface Host {
   reaches(member: string): boolean;
   /** What the voters' reports say about this member's links. */
   readonly links: Pick<CoordinationMember['voterReports'], 'isCutOff' | 'betterLinked' | 'successor'>;
+  /** The roster, and the leader's account of who is present. */
+  readonly observers: Pick<NonNullable<CoordinationMember['observers']>, 'roster' | 'survey'>;
   /** For a capability that needs a replicated log of its own. */
   readonly groups: Groups;
   readonly streams: MemberStreams;

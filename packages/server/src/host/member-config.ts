@@ -42,6 +42,8 @@ export interface MemberConfig {
   readonly zone?: string;
   /** It votes in every group, and serves no clients. */
   readonly isWitness?: true;
+  /** It is an observer. Then the settings for founding or joining a cluster do not count, and it may have no peer URLs. */
+  readonly observe?: ObserveConfig;
   /** Its cluster was made by `synod init`. */
   readonly isManaged?: true;
   /** It can go back to former settings. So the start should fail for settings that would only fail later. */
@@ -148,6 +150,13 @@ export interface MemberConfig {
   readonly log: LogConfig;
   /** An absolute path, `stdout` or `stderr`. Undefined: there is no audit log. */
   readonly auditLog?: string;
+}
+
+export interface ObserveConfig {
+  /** Peer URLs of members or observers. At least one. */
+  readonly urls: readonly string[];
+  /** It lives and ends with an application. So it leaves the roster when it stops, and is soon forgotten when it is absent. */
+  readonly isTransient?: true;
 }
 
 export interface AuthConfig {

@@ -195,6 +195,9 @@ export function memberObserver(
         });
         return;
       }
+      case 'notEnrolled':
+        // An observer's start acts on it.
+        return;
       case 'commitFailed':
         react.onFatal(`the state could not be committed: ${event.detail}`);
         return;

@@ -201,6 +201,7 @@ export class ServingMember {
       links: this.member.voterReports,
       reaches: (member) =>
         member === this.id || this.parts.transport.connectedPeers.includes(toMemberId(member)),
+      observers: this.member.observers!,
       groups: this.groups,
       streams: this.parts.transport.streams,
       members: this.parts.members,
