@@ -3,13 +3,13 @@
  * to the consensus core. The leader changes the core's membership step by step until it matches this list
  * (../service/membership-keeper.ts).
  */
-import { unreachable } from '@synod/consensus';
+import { assert, unreachable } from '@synod/consensus';
 import type { Alarms } from '../alarms/alarms.ts';
 import type { Rights } from '../auth/rights.ts';
 import { type Backend, TABLE } from '../backend/backend.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
-import type { MemberFacts } from '../state/values.ts';
+import { isPlainLearner, type MemberFacts } from '../state/values.ts';
 import type { MemberCommand, MemberFailure, MemberResult } from './member-commands.ts';
 import {
   type DirectoryEntry,
@@ -139,6 +139,18 @@ export class MemberDirectory implements ModuleState<MemberCommand, MemberResult>
     }
   }
 
+  /** For autopilot: gives current members new roles, by id, as one change. */
+  assign(roles: readonly (readonly [id: string, role: 'voter' | 'spare' | 'removed'])[]): void {
+    for (const [id, role] of roles) {
+      const entry = this.entries.get(id);
+      assert(entry !== undefined, 'autopilot assigns roles to members');
+      const facts = { ...entry.facts, isLearner: role === 'spare', isEnlisted: true } as const;
+      this.set(role === 'removed' ? { ...entry, standing: 'leaving' } : { ...entry, facts });
+      if (role === 'removed') this.parts.alarms.forget(id);
+    }
+    this.parts.changed();
+  }
+
   private publish({ id, name, peerUrls, clientUrls }: Publish): void {
     const entry = this.entries.get(id);
     if (entry === undefined)
@@ -155,7 +167,7 @@ export class MemberDirectory implements ModuleState<MemberCommand, MemberResult>
     if (standing === 'member') return { code: 'memberExists' };
     if (standing !== undefined) return { code: 'memberNotFound' };
     if (this.isUrlTaken(peerUrls, id)) return { code: 'peerUrlExists' };
-    const learners = this.list().filter((member) => member.isLearner).length;
+    const learners = this.list().filter(isPlainLearner).length;
     if (isLearner && learners >= learnersMax) return { code: 'tooManyLearners' };
     this.wasChanged = true;
     this.set({

@@ -24,6 +24,8 @@ const IS_LEARNER = 1;
 const IS_REQUESTED = 2;
 const IS_LEAVING = 4;
 const IS_GONE = 8;
+/** From cluster version 7 on. */
+const IS_ENLISTED = 16;
 
 export function directoryRowKey(id: string): Uint8Array {
   const writer = new ByteWriter(8);
@@ -36,6 +38,7 @@ export function encodeDirectoryEntry({ facts, standing, isRequested }: Directory
   writer.u8(ROW_VERSION);
   writer.u8(
     (facts.isLearner ? IS_LEARNER : 0) |
+      (facts.isEnlisted ? IS_ENLISTED : 0) |
       (isRequested ? IS_REQUESTED : 0) |
       (standing === 'leaving' ? IS_LEAVING : 0) |
       (standing === 'gone' ? IS_GONE : 0),
@@ -60,6 +63,7 @@ export function decodeDirectoryEntry(key: Uint8Array, value: Uint8Array): Direct
       name: readText(reader),
       peerUrls: readTexts(reader),
       clientUrls: readTexts(reader),
+      ...((flags & IS_ENLISTED) !== 0 && { isEnlisted: true }),
     },
     standing: (flags & IS_GONE) !== 0 ? 'gone' : (flags & IS_LEAVING) !== 0 ? 'leaving' : 'member',
     isRequested: (flags & IS_REQUESTED) !== 0,

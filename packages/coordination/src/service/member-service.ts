@@ -407,7 +407,7 @@ export class MemberService implements CoordinationService {
       term: epoch,
       commitIndex,
       appliedIndex,
-      isLearner: this.isLearner,
+      isLearner: this.parts.machine.directory.member(this.memberId)?.isLearner ?? this.isLearner,
       storeBytes: totalBytes,
       storeBytesUsed: usedBytes,
       storeBytesMax: Number.isFinite(storeBytesMax) ? storeBytesMax : 0,

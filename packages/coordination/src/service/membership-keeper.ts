@@ -50,7 +50,7 @@ export class MembershipKeeper {
     const status = replica.status();
     // Only with everything committed applied: an outdated list could undo an acknowledged change.
     if (!this.steps.tick(status) || machine.appliedIndex !== status.commitIndex) return;
-    const change = this.steps.next(status, machine.directory.list());
+    const change = this.steps.next(status, machine.directory);
     if (change !== undefined) replica.changeMembership(change);
     else this.retire(status);
   }
@@ -91,15 +91,29 @@ export class MembershipSteps {
   }
 
   /** Undefined: nothing can be changed now. */
-  next(status: ReplicaStatus, members: readonly MemberFacts[]): MembershipChange | undefined {
-    const wanted = this.wanted(status, members);
+  next(status: ReplicaStatus, directory: Machine['directory']): MembershipChange | undefined {
+    const wanted = this.wanted(status, directory.list(), this.votersMin(status, directory));
     return isAsWanted(status, wanted) ? undefined : wanted;
+  }
+
+  /**
+   * O10: with autopilot, an outgoing voter stays until another one may vote in its place. That also holds for the leader of another
+   * group whose list is so old that it does not know of a voter's promotion.
+   */
+  private votersMin({ membership }: ReplicaStatus, directory: Machine['directory']): number {
+    const members = directory.list();
+    const isOld = membership.voters.some(
+      (id) => directory.standing(id) === undefined || directory.member(id)?.isLearner,
+    );
+    if (!isOld && !members.some(({ isEnlisted }) => isEnlisted)) return 0;
+    return members.filter(({ isLearner }) => !isLearner).length;
   }
 
   /** The membership to ask for: voters that keep up may vote, all others are learners. */
   private wanted(
     { membership, progress }: ReplicaStatus,
     members: readonly MemberFacts[],
+    votersMin: number,
   ): { voters: MemberId[]; learners: MemberId[] } {
     const mayVote = ({ id, name, isLearner }: MemberFacts): boolean => {
       if (isLearner) return false;
@@ -121,7 +135,9 @@ export class MembershipSteps {
       return replacement !== undefined && !mayVote(replacement);
     };
     const staying = membership.voters.filter((id) => !isEnough || awaitsReplacement(id));
-    return { voters: sortedIds([...voters, ...staying]), learners };
+    const next = new Set([...voters, ...staying]);
+    for (const id of membership.voters) if (next.size < votersMin) next.add(id);
+    return { voters: sortedIds([...next]), learners: learners.filter((id) => !next.has(id)) };
   }
 
   private notePace(lastIndex: number): void {

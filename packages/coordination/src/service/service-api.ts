@@ -264,6 +264,7 @@ export interface CoordinationService {
   /** The current revision of this member's keyspace. */
   readonly revision: Revision;
   readonly term: number;
+  /** It refuses most requests. False for a spare, which only `status` calls a learner. */
   readonly isLearner: boolean;
   readonly hasLeader: boolean;
   /** See `ReplicaApi.distanceFactor`. */

@@ -96,4 +96,16 @@ export interface MemberFacts {
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
   readonly isLearner: boolean;
+  /** Autopilot has decided its role. While such a member is a learner, it is a spare. Monotonic. */
+  readonly isEnlisted?: true;
+}
+
+/** A spare is a learner that serves clients, and waits for the place of a voter. */
+export function isSpare({ isLearner, isEnlisted }: MemberFacts): boolean {
+  return isLearner && isEnlisted === true;
+}
+
+/** A learner as in etcd, which refuses most requests. */
+export function isPlainLearner(member: MemberFacts): boolean {
+  return member.isLearner && !isSpare(member);
 }

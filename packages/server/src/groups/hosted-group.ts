@@ -169,7 +169,7 @@ export class HostedGroup {
     if (!directory.isInForce) return;
     const status = replica.status();
     if (!this.steps.tick(status)) return;
-    const change = this.steps.next(status, directory.list());
+    const change = this.steps.next(status, directory);
     if (change !== undefined) replica.changeMembership(change);
   }
 

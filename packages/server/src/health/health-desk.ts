@@ -1,4 +1,5 @@
 /** Offers the verdict to commands, pages, Prometheus and other members. The code that finds it is loaded when one first asks. */
+import type { SeenMember } from '@synod/coordination/autopilot/planner.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { JSON_TYPE, sendText, sendWhole } from '@synod/network/http1/text-answers.ts';
@@ -53,6 +54,10 @@ export class HealthDesk implements ClusterHealth {
   async recent(): Promise<HealthVerdict> {
     this.refreshIfDue();
     return this.last !== undefined && this.ageMs < OUTDATED_MS ? this.last.verdict : await this.refresh();
+  }
+
+  async seeMembers(): Promise<SeenMember[]> {
+    return await (await import('./judge.ts')).seeMembers(this.sources());
   }
 
   diskTrouble(): string | undefined {

@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { holdersOf, type MemberFacts } from '@synod/coordination';
+import type { SeenMember } from '@synod/coordination/autopilot/planner.ts';
 import type { GroupVerdict, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { listText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
@@ -16,6 +17,7 @@ import { memberVerdicts } from './network-verdict.ts';
 import { findingsOf } from './own-findings.ts';
 import { QUESTION } from './questions.ts';
 import { objectionToRemoval } from './removal.ts';
+import { seenMembers } from './seen-members.ts';
 import { siteFindings, sitesIn } from './site-findings.ts';
 import { among, Survey, type SurveyedGroup, type SurveyedMember, spareOf } from './survey.ts';
 import { whyLeader } from './why-leader.ts';
@@ -76,6 +78,10 @@ export async function judgeRemoval(sources: HealthSources, id: string): Promise<
     const objection = objectionToRemoval(await takeSurvey(sources), id);
     if (objection === undefined || performance.now() > endMs) return objection;
   }
+}
+
+export async function seeMembers(sources: HealthSources): Promise<SeenMember[]> {
+  return seenMembers(await takeSurvey(sources));
 }
 
 function idOf(members: readonly MemberFacts[], given: string): string {

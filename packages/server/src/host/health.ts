@@ -1,5 +1,7 @@
 /** The health of the cluster as capabilities see it: what they report, and the verdict that they can pass on. */
+
 import type { MemberFacts } from '@synod/coordination';
+import type { SeenMember } from '@synod/coordination/autopilot/planner.ts';
 import type {
   CoordinationService,
   MemberList,
@@ -26,6 +28,8 @@ export interface ClusterHealth {
   judge(without: readonly string[]): Promise<HealthVerdict>;
   /** For pages that ask often: the last verdict, if it is only some seconds old. */
   recent(): Promise<HealthVerdict>;
+  /** Asks all voters and spares, for autopilot. */
+  seeMembers(): Promise<SeenMember[]>;
   /** Why this member's disk counts as failing, if it does. */
   diskTrouble(): string | undefined;
   /** Gives the verdict over HTTP, also on addresses that give no access to data. */

@@ -1,4 +1,5 @@
 /** Root's calls in a managed cluster: settings, authorities, tokens and credentials. */
+import { AUTOPILOT_VERSION } from '@synod/coordination/autopilot/autopilot-module.ts';
 import {
   type ClusterSettings,
   type ClusterSetup,
@@ -16,7 +17,7 @@ import { answered, fieldIn, type OwnCall, OwnCallError, StaleCaller, textIn } fr
 import { read } from '../host/service-calls.ts';
 import { pinOf } from '../joining/join-token.ts';
 import { expiryOf, issue, newAuthority } from './authority.ts';
-import { checkSetting, needsRestart, switched } from './cluster-settings.ts';
+import { AUTOPILOT_SETTINGS, checkSetting, needsRestart, switched } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
 import { AUTHORITY_LIFETIME_MS, BRIDGES_MAX, TRIAL_TIMEOUT_MS } from './limits.ts';
 import type { MemberHome } from './member-home.ts';
@@ -45,6 +46,8 @@ export const CLUSTER_ACTIONS = {
     const values = listIn(call, 'values');
     const pairs = listIn(call, 'names').map((name, at) => [name, values[at] ?? ''] as const);
     for (const [name, text] of pairs) checkSetting(name, text);
+    if (pairs.some(([name]) => name in AUTOPILOT_SETTINGS) && call.host.clusterVersion() < AUTOPILOT_VERSION)
+      refuse('autopilot needs this release at every member. Finish the upgrade, and try again');
     const all = Object.entries({ ...call.setup.settings, ...Object.fromEntries(pairs) });
     return changeSettings(call, Object.fromEntries(all.filter(([, text]) => text !== '')));
   },

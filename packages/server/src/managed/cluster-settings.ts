@@ -1,6 +1,8 @@
-/** Which settings a managed cluster replicates: most flags of `synod start`, the capabilities that are on, and two for certificates. */
+/** Which settings a managed cluster replicates: most flags of `synod start`, the capabilities that are on, and those for certificates and autopilot. */
+
 import { isIP } from 'node:net';
 import { isAbsolute } from 'node:path';
+import type { AutopilotGoal } from '@synod/coordination/autopilot/planner.ts';
 import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
 import { closestWord } from '../config/closest-word.ts';
@@ -9,10 +11,14 @@ import type { Capability } from '../contract/capability.ts';
 import { refuse } from '../flags/config-problem.ts';
 import { type FlagKind, type GivenValue, works } from '../flags/flag-table.ts';
 import { booleanOf, durationMsOf, invalid, listOf, wholeNumberOf } from '../flags/flag-values.ts';
-import { AUTHORITY_WARNING_MS, CERTIFICATE_LIFETIME_MS_MIN } from './limits.ts';
+import {
+  AUTHORITY_WARNING_MS,
+  CERTIFICATE_LIFETIME_MS_MIN,
+  DEAD_AFTER_MS_MIN,
+  VOTERS_MAX,
+} from './limits.ts';
 
-/** A change of these needs no restart. */
-export const CERTIFICATE_SETTINGS = {
+const CERTIFICATE_SETTINGS = {
   'certificate-lifetime': works(
     'duration',
     '720h',
@@ -24,6 +30,19 @@ export const CERTIFICATE_SETTINGS = {
     'further names and addresses in the certificates, such as a load balancer’s',
   ),
 };
+
+export const AUTOPILOT_SETTINGS = {
+  voters: works('count', '', 'how many members vote; further ones become spares (default: all vote)'),
+  autopilot: works('boolean', 'true', 'let spares take the places of dead voters (default: true)'),
+  'autopilot-dead-after': works(
+    'duration',
+    '5m',
+    'a member that is silent for this long is dead (default: 5m)',
+  ),
+};
+
+/** These are no flags of `synod start`, and a change needs no restart. */
+export const LIVE_SETTINGS = { ...CERTIFICATE_SETTINGS, ...AUTOPILOT_SETTINGS };
 
 /** Flags that a managed member sets itself, or that would undo its security. */
 export const RESERVED_FLAGS =
@@ -45,7 +64,7 @@ const READERS: Partial<Record<FlagKind, (given: GivenValue) => unknown>> = {
 };
 
 export const SETTING_NAMES: readonly string[] = [
-  ...Object.keys(CERTIFICATE_SETTINGS),
+  ...Object.keys(LIVE_SETTINGS),
   ...Object.entries<StartFlag>(FLAGS)
     .filter(([name, { status }]) => status === 'works' && !RESERVED_FLAGS.test(name) && !OWN_FLAGS.test(name))
     .map(([name]) => name),
@@ -77,14 +96,28 @@ export function checkSetting(name: string, text: string): void {
   const flag: StartFlag | undefined = FLAGS[name as FlagName];
   if (flag?.status === 'works' && text !== '') READERS[flag.kind]?.({ text, origin: name });
   certificateSettings({ [name]: text });
+  autopilotSettings({ [name]: text });
+}
+
+function liveSetting(settings: ClusterSettings, name: keyof typeof LIVE_SETTINGS): GivenValue {
+  return { text: settings[name] || LIVE_SETTINGS[name].default, origin: name };
+}
+
+/** @throws ConfigFailure */
+export function autopilotSettings(settings: ClusterSettings): AutopilotGoal & { readonly isOn: boolean } {
+  const [count, silence] = [liveSetting(settings, 'voters'), liveSetting(settings, 'autopilot-dead-after')];
+  const voters = count.text === '' ? undefined : wholeNumberOf(count);
+  if (voters !== undefined && (voters < 1 || voters > VOTERS_MAX))
+    invalid(count, `it must be from 1 to ${VOTERS_MAX}. Most clusters need 3 or 5`);
+  const deadAfterMs = durationMsOf(silence);
+  if (deadAfterMs < DEAD_AFTER_MS_MIN)
+    invalid(silence, 'it must be at least 5s, and should be longer than a reboot');
+  return { isOn: booleanOf(liveSetting(settings, 'autopilot')), voters, deadAfterMs };
 }
 
 /** @throws ConfigFailure */
 export function certificateSettings(settings: ClusterSettings): { lifetimeMs: number; hosts: string[] } {
-  const given = (name: keyof typeof CERTIFICATE_SETTINGS) => ({
-    text: settings[name] || CERTIFICATE_SETTINGS[name].default,
-    origin: name,
-  });
+  const given = (name: keyof typeof CERTIFICATE_SETTINGS) => liveSetting(settings, name);
   const lifetimeMs = durationMsOf(given('certificate-lifetime'));
   if (lifetimeMs < CERTIFICATE_LIFETIME_MS_MIN || lifetimeMs > AUTHORITY_WARNING_MS)
     invalid(given('certificate-lifetime'), 'it must be from 10s to 8760h');
@@ -128,6 +161,6 @@ export function switched(
 /** Whether a member must start again to get from the one to the other. */
 export function needsRestart(one: ClusterSettings, other: ClusterSettings): boolean {
   return Object.keys({ ...one, ...other }).some(
-    (name) => !(name in CERTIFICATE_SETTINGS) && one[name] !== other[name],
+    (name) => !(name in LIVE_SETTINGS) && one[name] !== other[name],
   );
 }

@@ -1,5 +1,5 @@
 /** A user's file of credentials: variables for every client, for a shell to source. A copy of it needs no other file. */
-import type { MemberFacts } from '@synod/coordination';
+import { isPlainLearner, type MemberFacts } from '@synod/coordination';
 import type { ClusterSetup } from '@synod/coordination/setup/setup-module.ts';
 import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
 import type { ClientCredentials } from '../contract/managed.ts';
@@ -14,10 +14,10 @@ export interface CredentialsOrder
   readonly passphrases: readonly string[];
 }
 
-/** Those of the voters, with this member's first. */
+/** Those of the voters and spares, with this member's first. */
 export function clientUrlsOf(members: readonly MemberFacts[], self: string): string[] {
   return members
-    .filter(({ isLearner }) => !isLearner)
+    .filter((member) => !isPlainLearner(member))
     .sort((one, other) => Number(other.id === self) - Number(one.id === self))
     .flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
 }

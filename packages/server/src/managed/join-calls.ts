@@ -1,7 +1,8 @@
 /** A member's answers to `synod join`. `show` changes nothing, so the new machine can check itself before it enters. */
+
 import { hash } from 'node:crypto';
 import type { ProtocolName } from '@synod/consensus';
-import { type Failure, MEMBER_CALLER, type MemberFacts } from '@synod/coordination';
+import { type Failure, isPlainLearner, MEMBER_CALLER, type MemberFacts } from '@synod/coordination';
 import { membersModule } from '@synod/coordination/members/members-module.ts';
 import type { MembersChanged, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { type ClusterSetup, setupModule } from '@synod/coordination/setup/setup-module.ts';
@@ -83,14 +84,15 @@ async function idFor({ service }: Host, name: string): Promise<string> {
 }
 
 /** Only if no member has a link to it, and everything is served without it (MC6). */
-export async function removeDead(host: Host, { id, name, peerUrls, isLearner }: MemberFacts): Promise<void> {
+export async function removeDead(host: Host, dead: MemberFacts): Promise<void> {
+  const { id, name, peerUrls } = dead;
   const members = await standingsOf(host);
   const runs = `the member ${name || id} still runs at ${peerUrls}. Give this machine another --name, or stop that member to replace it.`;
   if (members.some((member) => member.id === id && member.standing !== undefined)) throw refusal(runs);
   // The links of a machine that has just died last some seconds, so the caller tries again.
   if (members.some(({ standing }) => standing?.reaches.includes(id)))
     throw new OwnCallError(STATUS.unavailable, runs);
-  const failures = isLearner ? [] : failuresBesideDisks(await host.health.judge([id]));
+  const failures = isPlainLearner(dead) ? [] : failuresBesideDisks(await host.health.judge([id]));
   if (failures.length > 0)
     throw new OwnCallError(
       STATUS.unavailable,

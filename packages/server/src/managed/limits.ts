@@ -26,3 +26,8 @@ export const EXPIRED_TOKEN_KEPT_MS = 7 * DAY_MS;
 
 /** A member uses this many ports, from its base port on. */
 export const PORT_COUNT = 10;
+
+/** Every further voter slows each write. */
+export const VOTERS_MAX = 7;
+/** An election and a restart must fit into the silence after which autopilot removes a member. */
+export const DEAD_AFTER_MS_MIN = 5_000;

@@ -2,11 +2,13 @@
  * Runs a member of a managed cluster, and keeps it in step with the cluster's setup: it renews the certificates, writes
  * `admin.env`, asks for its vote, and restarts within its process when the settings change.
  */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { AssertionFailure } from '@synod/consensus';
 import { MEMBER_CALLER } from '@synod/coordination';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
+import { autopilotModule } from '@synod/coordination/autopilot/autopilot-module.ts';
 import {
   type ClusterSettings,
   type ClusterSetup,
@@ -18,7 +20,7 @@ import { ConfigFailure } from '../flags/config-problem.ts';
 import { degraded, type HealthFinding, membersOf, warning } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import { answered, OwnCallError } from '../host/own-calls.ts';
-import { read } from '../host/service-calls.ts';
+import { read, submit } from '../host/service-calls.ts';
 import { AUTHORITY_PATH, pinOf } from '../joining/join-token.ts';
 import type { Log } from '../log/log.ts';
 import type { MemberTuning, RunningMember } from '../member/running-member.ts';
@@ -27,8 +29,9 @@ import { startMember } from '../member/start-member.ts';
 import { tryAddresses } from '../member/take-places.ts';
 import { takeDirectories } from '../member/taken-directories.ts';
 import { expiryOf } from './authority.ts';
+import { Autopilot } from './autopilot.ts';
 import { answerClusterCall } from './cluster-calls.ts';
-import { needsRestart } from './cluster-settings.ts';
+import { autopilotSettings, needsRestart } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
 import { answerJoinCall } from './join-calls.ts';
 import { AUTHORITY_WARNING_MS, QUESTION_TIMEOUT_MS, UPKEEP_MS } from './limits.ts';
@@ -54,13 +57,14 @@ export class ManagedMember {
   private readonly readiness = Promise.withResolvers<void>();
   private readonly failure = Promise.withResolvers<string>();
   private readonly removal = Promise.withResolvers<string>();
-  /** Resolves when the member serves, votes, and has written `admin.env`. */
+  /** Resolves when the member serves as a voter or a spare, and has written `admin.env`. */
   readonly ready = this.readiness.promise;
   readonly failed = this.failure.promise;
   readonly removed = this.removal.promise;
   /** Of the latest start. Defined once the member is ready. */
   host!: Host;
   private member!: RunningMember;
+  private autopilot!: Autopilot;
   private isServing = false;
   private wantsTurn = false;
   private isStopped = false;
@@ -94,6 +98,7 @@ export class ManagedMember {
       if (this.certificates.renewIfDue()) log.info('renewed its certificates');
     });
     void this.repeat('follow the setup of the cluster', () => this.isServing && this.follow());
+    void this.repeat('run autopilot', () => this.isServing && this.autopilot.steer());
   }
 
   async stop(): Promise<void> {
@@ -113,7 +118,9 @@ export class ManagedMember {
       beforeServing: () => secureCluster(this.host, home.record.setup),
     });
     void this.member.removed.then(() =>
-      this.removal.resolve(`this member has been removed from the cluster. To let it in again, ${REJOIN}`),
+      this.removal.resolve(
+        `this member has been removed from the cluster, by an operator or by autopilot after a long silence. To let it in again, ${REJOIN}`,
+      ),
     );
     void this.member.failed.then((reason) =>
       this.failure.resolve(
@@ -126,6 +133,7 @@ export class ManagedMember {
   private attach(host: Host): void {
     const { home } = this.parts;
     this.host = host;
+    this.autopilot = new Autopilot(host, () => (this.seen ?? home.record.setup).settings);
     this.isServing = false;
     void host.serving.then(() => {
       this.isServing = true;
@@ -171,7 +179,7 @@ export class ManagedMember {
     const isBehind = needsRestart(settings, setup.settings);
     if (setup !== this.seen) this.adopt(isBehind ? { ...setup, settings } : setup);
     this.seen = setup;
-    if (service.isLearner) await askForVote(this.host);
+    if (service.isLearner) await askForRole(this.host, autopilotSettings(setup.settings).voters);
     if (service.isLearner) return;
     if (await this.writeAdminFile(setup)) this.readiness.resolve();
     if (isBehind && this.unusable?.version !== setup.version) await this.restartInTurn(setup);
@@ -299,8 +307,11 @@ export class ManagedMember {
   }
 }
 
-/** The leader refuses until the learner has caught up. The log also arrives behind a firewall, but files and other streams do not. */
-async function askForVote({ service, members, config }: Host): Promise<void> {
+/** A learner votes only when it has caught up. The log also arrives behind a firewall, but files and other streams do not. */
+async function askForRole(
+  { service, members, config }: Host,
+  votersWanted: number | undefined,
+): Promise<void> {
   const { leader } = service.status();
   if (leader === undefined) return;
   await members
@@ -310,7 +321,16 @@ async function askForVote({ service, members, config }: Host): Promise<void> {
         `the leader cannot connect to ${config.advertisePeerUrls}, so this member gets no vote. Open its firewall, or correct --address`,
       );
     });
-  await new Promise((complete) => service.promoteMember(service.memberId, { complete }, MEMBER_CALLER));
+  const id = service.memberId;
+  if (votersWanted === undefined)
+    await new Promise((complete) => service.promoteMember(id, { complete }, MEMBER_CALLER));
+  else
+    await submit(
+      service,
+      autopilotModule,
+      { module: 'autopilot', kind: 'enlist', id, votersWanted },
+      MEMBER_CALLER,
+    );
 }
 
 function refuseCall(error: unknown): never {

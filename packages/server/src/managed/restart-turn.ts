@@ -1,5 +1,7 @@
 /** Decides whether a member may restart now, so that new settings reach one member at a time (MC5). */
+
 import { majoritySize } from '@synod/consensus';
+import { isPlainLearner } from '@synod/coordination';
 import type { Host } from '../host/host.ts';
 import { failuresBesideDisks, failuresIn, standingsOf } from './standings.ts';
 
@@ -10,7 +12,7 @@ const VOTERS_WITH_SPARE = 3;
 export async function isTurnToRestart(host: Host): Promise<boolean> {
   const self = host.service.memberId;
   const members = await standingsOf(host);
-  if (members.some(({ id, isLearner, standing }) => id !== self && !isLearner && standing?.isRestarting))
+  if (members.some((one) => one.id !== self && !isPlainLearner(one) && one.standing?.isRestarting))
     return false;
   // Settings that have failed at one member go no further.
   if (members.some(({ standing }) => standing?.failure !== undefined)) return false;

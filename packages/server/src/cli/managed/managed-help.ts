@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { CAPABILITIES } from '../../capabilities/list.ts';
 import { usualDirectory } from '../../flags/home-path.ts';
-import { CERTIFICATE_SETTINGS } from '../../managed/cluster-settings.ts';
+import { LIVE_SETTINGS } from '../../managed/cluster-settings.ts';
 
 const PLACE_OPTIONS = {
   address: ['host', 'how other machines reach this one (default: its IP address)'],
@@ -20,7 +20,7 @@ export const MANAGED_OPTIONS = {
     ...PLACE_OPTIONS,
     consensus: ['protocol', 'raft or paxos (default: raft)'],
     ...Object.fromEntries(
-      Object.entries(CERTIFICATE_SETTINGS).map(([name, { kind, help }]) => [name, [kind, help]]),
+      Object.entries(LIVE_SETTINGS).map(([name, { kind, help }]) => [name, [kind, help]]),
     ),
     restore: ['target', 'begin with the data of a backup in this directory or s3:// address'],
     backup: ['id', 'the backup to restore (default: the newest)'],

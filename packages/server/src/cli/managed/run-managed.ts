@@ -6,7 +6,7 @@ import { ConfigFailure, refuse } from '../../flags/config-problem.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { JoinRefusal, parseJoinToken } from '../../joining/join-token.ts';
-import { CERTIFICATE_SETTINGS } from '../../managed/cluster-settings.ts';
+import { LIVE_SETTINGS } from '../../managed/cluster-settings.ts';
 import { shellWord } from '../../managed/credentials.ts';
 import { SLOW_JOIN_MS, TOKEN_TTL_MS } from '../../managed/limits.ts';
 import {
@@ -118,9 +118,7 @@ function checkLaterStart(
   }
   const { settings } = record.setup;
   const wanted = settingsOf({ ...line, flags: new Map() }, settings);
-  for (const option of ['with', ...Object.keys(CERTIFICATE_SETTINGS)].filter(
-    (one) => wanted[one] !== settings[one],
-  ))
+  for (const option of ['with', ...Object.keys(LIVE_SETTINGS)].filter((one) => wanted[one] !== settings[one]))
     warn(
       `--${option} conflicts with the cluster, and counts only at its founding. Run \`synod ${option === 'with' ? 'enable' : 'config set'}\`.`,
     );
@@ -135,6 +133,9 @@ async function nextSteps(
   const steps = [
     `${name} is ready, with TLS and authentication. The cluster has: ${setup.settings['with']?.replaceAll(',', ', ')}.`,
   ];
+  if (host.service.status().isLearner)
+    steps.push('It is a spare: it works like the others, without a vote, and can take the place of a voter.');
+  else if (command === 'join') steps.push('It is a voter.');
   if (command === 'init' && (await membersOf(host.service)).length === 1) {
     const token = await createToken(
       host,

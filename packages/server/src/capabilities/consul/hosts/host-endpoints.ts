@@ -1,4 +1,5 @@
 /** What a member does for `synod agent` besides Consul's API: heartbeats, results of checks, and the names for its DNS. */
+
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import {
@@ -6,6 +7,7 @@ import {
   type CheckReport,
   catalogueModule,
   type GuardedName,
+  isPlainLearner,
   key,
   NODE_ALIVE,
   plain,
@@ -78,8 +80,8 @@ async function heartbeat(call: ConsulCall, agent: CallingAgent): Promise<ConsulA
   };
   if (!isRenewed) await changeCatalogue(call, await call.read(catalogueModule, claim, true));
   const { members } = await clusterOf(call);
-  const endpoints = members.flatMap(({ isLearner, clientUrls }) =>
-    isLearner ? [] : (clientUrls.find((url) => url.startsWith('http')) ?? []),
+  const endpoints = members.flatMap((member) =>
+    isPlainLearner(member) ? [] : (member.clientUrls.find((url) => url.startsWith('http')) ?? []),
   );
   return json({ endpoints } satisfies HostHeartbeatAnswer);
 }
