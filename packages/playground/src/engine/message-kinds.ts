@@ -3,7 +3,7 @@ import type { Lane } from '@synod/consensus';
 import type { PaxosMessageKind } from '@synod/consensus/paxos/messages.ts';
 import type { RaftMessageKind } from '@synod/consensus/raft/messages.ts';
 
-export type ShownMessageKind = RaftMessageKind | PaxosMessageKind | Exclude<Lane, 'consensus'>;
+export type ShownMessageKind = RaftMessageKind | PaxosMessageKind | Exclude<Lane, 'consensus' | 'feed'>;
 export type MessageFamily = 'routine' | 'election' | 'write' | 'read' | 'catch-up';
 
 export interface MessageMeaning {

@@ -61,6 +61,10 @@ export class WatchedCore implements ConsensusCore {
     return this.core.snapshotMeta(index);
   }
 
+  entryAt(index: LogIndex): Entry | undefined {
+    return this.core.entryAt?.(index);
+  }
+
   logBytes(): number {
     return this.core.logBytes();
   }
