@@ -4,6 +4,7 @@ import { assert, MalformedBytes } from '@synod/consensus';
 import { accessKeysModule } from '../access-keys/access-keys-module.ts';
 import { alarmsModule } from '../alarms/alarms-module.ts';
 import { authModule } from '../auth/auth-module.ts';
+import { autopilotModule } from '../autopilot/autopilot-module.ts';
 import { TABLE, type Table } from '../backend/backend.ts';
 import { batchesModule } from '../batches/batches-module.ts';
 import { catalogueModule } from '../catalogue/catalogue-module.ts';
@@ -49,6 +50,7 @@ export const MODULES = [
   topicsModule,
   setupModule,
   observersModule,
+  autopilotModule,
 ] as const;
 
 /** The machine's own tables: the meta row, and which proposals were applied. */

@@ -3,6 +3,7 @@
  * and background work, and passes events between them. The server runs it over sockets, files and timers, and the
  * simulator in simulated time.
  */
+
 import {
   allMembers,
   GROUP_ZERO,
@@ -52,6 +53,7 @@ import { MEMBER_CALLER } from '../state/caller.ts';
 import type { AuthChange, LeaseChange } from '../state/state-changes.ts';
 import type { StateResult } from '../state/state-module.ts';
 import type { KeyEvent, MemberFacts, Revision } from '../state/values.ts';
+import { isPlainLearner } from '../state/values.ts';
 import { treeModule } from '../tree/tree-module.ts';
 import { WatchHub } from '../watches/watch-hub.ts';
 import type { CoordinationMemberParts } from './coordination-member-parts.ts';
@@ -319,10 +321,11 @@ export class CoordinationMember implements OutputReceivers {
     this.replica.stop(done);
   }
 
-  /** Decided by the list of members: a future voter that is still catching up serves like a voter. */
+  /** Decided by the list of members: a spare, or a future voter that is still catching up, serves like a voter. */
   private isLearner(): boolean {
     const { id, machine, replica } = this.parts;
-    return machine.directory.member(id)?.isLearner ?? replica.status().role === 'learner';
+    const listed = machine.directory.member(id);
+    return listed === undefined ? replica.status().role === 'learner' : isPlainLearner(listed);
   }
 
   private isLinked(member: string): boolean {

@@ -372,7 +372,7 @@ export class ServingMember {
         ...machine.directory.list().map(({ id }) => [id, true] as const),
         ...machine.directory.removed().map(({ id }) => [id, false] as const),
       ],
-      isLearner: () => this.member.service.isLearner,
+      isLearner: () => this.member.service.status().isLearner,
     });
   }
 
