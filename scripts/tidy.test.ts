@@ -289,8 +289,10 @@ test('a capability has one name: for its folder, state, world, view, tests and p
   );
   const names = CAPABILITY_NAMES.toSorted();
   assert.deepEqual(folders.sort(), names, 'capabilities/list.ts');
-  // The worlds of locks, leaders and networks use keys. PostgreSQL needs the real server, which cannot be simulated.
-  const worlds = Object.keys(WORLDS).filter((name) => !['locks', 'leaders', 'networks'].includes(name));
+  // The worlds of locks, autopilot, leaders and networks use keys. PostgreSQL needs the real server, which cannot be simulated.
+  const worlds = Object.keys(WORLDS).filter(
+    (name) => !['locks', 'leaders', 'autopilot', 'networks'].includes(name),
+  );
   assert.deepEqual([...worlds, 'postgres'].sort(), names, 'WORLDS');
   const missing = names
     .flatMap((name) => [

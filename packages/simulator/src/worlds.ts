@@ -1,5 +1,7 @@
 /** The kinds of worlds, by the names that `synod sim --world` takes. PostgreSQL has none, because it needs the real server. */
+
 import type { WorldKind } from './run/world-kind.ts';
+import { autopilotWorld } from './worlds/autopilot.ts';
 import { consulWorld } from './worlds/consul.ts';
 import { filesWorld } from './worlds/files.ts';
 import { keysWorld } from './worlds/keys.ts';
@@ -18,6 +20,7 @@ export const WORLDS = {
   files: filesWorld,
   leaders: leadersWorld,
   networks: networksWorld,
+  autopilot: autopilotWorld,
 } as const satisfies Record<string, WorldKind>;
 
 export type WorldName = keyof typeof WORLDS;

@@ -63,6 +63,8 @@ export interface WorldOptions {
   readonly modules?: readonly SimulatedModule[] | undefined;
   /** False: members run the modules of the first release. Default: they run this release, and raise the cluster version to it. */
   readonly isCurrent?: boolean | undefined;
+  /** True: the consensus follows the list of members, whatever the faults. */
+  readonly isListed?: boolean | undefined;
   readonly listener?: TraceListener | undefined;
   readonly onlooker?: MemberOnlooker | undefined;
   /** False: a member that is down stays down until the caller starts it. */
@@ -130,7 +132,7 @@ export class World {
       driftMax: 2 * CLOCK_DRIFT_MAX,
       extensionMs: this.shape.electionTimeoutTicks * this.shape.tickMs,
     });
-    const listedFounders = this.changesMembersByList() ? this.listedFounders() : [];
+    const listedFounders = options.isListed || this.changesMembersByList() ? this.listedFounders() : [];
     const stateModules = options.isCurrent === false ? withModules(modules) : withCurrentModules(modules);
     this.reference = new ReferenceMachine(
       (id, expired) => this.leaseTimes.ended(id, expired),
