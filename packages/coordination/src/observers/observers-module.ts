@@ -10,7 +10,7 @@ import type { Caller, Refusal } from '../state/caller.ts';
 import { commandTable } from '../state/command-table.ts';
 import { COUNT, fieldsOf, LATIN1, listOf, rowOf, TEXT } from '../state/field-codec.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
-import type { Revision } from '../state/values.ts';
+import type { MemberFacts, Revision } from '../state/values.ts';
 
 /** The cluster version from which all members can feed observers. */
 export const OBSERVERS_VERSION = 7;
@@ -21,6 +21,11 @@ export const FIRST_OBSERVER_LIFE = 2 ** 52;
 /** @param random from 0 to below 1 */
 export function observerLife(random: number): number {
   return FIRST_OBSERVER_LIFE + Math.floor(random * FIRST_OBSERVER_LIFE);
+}
+
+/** What an observer says to a request that only a member can serve. */
+export function askAMember(members: readonly MemberFacts[]): string {
+  return `an observer does not serve this. Ask a member: ${members.flatMap(({ clientUrls }) => clientUrls).join()}`;
 }
 
 export interface ObserverFacts {
@@ -45,6 +50,8 @@ export interface Enrolment {
 export type ObserverCommand = { readonly module: 'observers' } & (
   | { readonly kind: 'enrol'; readonly enrolment: Enrolment }
   | { readonly kind: 'forget'; readonly id: string; readonly life: number }
+  /** Sets the first generation. A cluster that is founded again has the same id, and only this tells its observers. */
+  | { readonly kind: 'begin'; readonly generation: number }
   /** After a forced new cluster. The generation rises to at least this number. */
   | { readonly kind: 'forgetAll'; readonly generation: number }
 );
@@ -90,6 +97,7 @@ export const observersModule: StateModule<ObserverCommand, ObserversChanged, Obs
     enrol: [246, { enrolment: ENROLMENT }],
     forget: [247, { id: LATIN1, life: COUNT }],
     forgetAll: [248, { generation: COUNT }],
+    begin: [249, { generation: COUNT }],
   }),
   tables: [
     { number: ROSTER_TABLE, inNewCluster: 'dropped' },
@@ -166,6 +174,9 @@ export class ObserverRoster implements ModuleState<ObserverCommand, ObserversCha
         if (!this.isEnrolled(command.id, command.life)) return false;
         this.remove(this.observer(command.id)!);
         this.mark(index);
+        return true;
+      case 'begin':
+        if (this.generation === 0) this.mark(index, command.generation);
         return true;
       case 'forgetAll':
         for (const facts of this.list()) this.remove(facts);

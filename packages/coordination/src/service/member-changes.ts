@@ -18,6 +18,7 @@ import {
 import type { CommandResult, Failure } from '../machine/commands.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import type { MemberCommand } from '../members/member-commands.ts';
+import { askAMember } from '../observers/observers-module.ts';
 import type { Caller } from '../state/caller.ts';
 import type { LeaderCalls } from './leader-calls.ts';
 import { METHOD } from './peer-calls.ts';
@@ -169,7 +170,13 @@ export class MemberChanges {
         else this.waiting.push({ isDone, answer: result, completion, ageTicks: 0 });
       }
     };
-    this.parts.submit(command, { complete }, caller);
+    if (!this.isAtObserver) this.parts.submit(command, { complete }, caller);
+    else complete({ ...failure('unhealthy'), detail: askAMember(this.parts.machine.directory.list()) });
+  }
+
+  /** An observer has no links by which to judge whether a change endangers the quorum. */
+  private get isAtObserver(): boolean {
+    return this.parts.replica.status().role === 'observer';
   }
 
   /** Other groups may keep a removed member for long: one that runs hands over its data, and one that is down is waited for. */
@@ -187,7 +194,7 @@ export class MemberChanges {
 
   private danger<Found>(look: (care: QuorumCare) => Found): Found | undefined {
     const { self, machine, peers, nowMs, isStrict } = this.parts;
-    if (!isStrict) return undefined;
+    if (!isStrict || this.isAtObserver) return undefined;
     return look(new QuorumCare({ self, members: machine.directory.list(), peers: peers(), nowMs: nowMs() }));
   }
 

@@ -24,12 +24,14 @@ export interface FoundingSources {
 
 /** @throws ConfigFailure, but only for a member without data */
 export function foundingOf(values: Values, sources: FoundingSources): Founding {
+  const none = { memberId: '', clusterId: '', founders: [], advertisePeerUrls: sources.advertisePeerUrls };
+  if (values.hasText('observe')) return none;
   try {
     return foundingByFlags(values, sources);
   } catch (error) {
     if (!(error instanceof ConfigFailure && sources.hasData)) throw error;
     sources.warn(`ignored, because this member has data: ${error.message}`);
-    return { memberId: '', clusterId: '', founders: [], advertisePeerUrls: sources.advertisePeerUrls };
+    return none;
   }
 }
 

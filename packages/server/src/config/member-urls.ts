@@ -32,7 +32,10 @@ export function memberUrls(
   values: Values,
   { isFromFile, defaultHost, capabilityUrls }: UrlSources,
 ): MemberUrls {
-  const listenPeerUrls = listenUrlsOf(values.of('listen-peer-urls'));
+  // An observer needs a peer address only to feed others.
+  const isLeaf = values.hasText('observe') && !values.hasText('listen-peer-urls');
+  const listenPeerUrls = isLeaf ? [] : listenUrlsOf(values.of('listen-peer-urls'));
+  const advertisesAsItListens = values.hasText('observe') && !values.isGiven('initial-advertise-peer-urls');
   const isWitness = booleanOf(values.of('witness'));
   const listenClientUrls = isWitness ? [] : listenUrlsOf(values.of('listen-client-urls'));
   if (
@@ -61,7 +64,9 @@ export function memberUrls(
     advertiseClientUrls: isWitness
       ? []
       : advertisedUrls('advertise-client-urls', values, listenClientUrls, defaultHost),
-    advertisePeerUrls: advertisedUrls('initial-advertise-peer-urls', values, listenPeerUrls, defaultHost),
+    advertisePeerUrls: advertisesAsItListens
+      ? listenPeerUrls.map((url) => url.replace('//0.0.0.0:', `//${defaultHost() ?? 'localhost'}:`))
+      : advertisedUrls('initial-advertise-peer-urls', values, listenPeerUrls, defaultHost),
   };
 }
 

@@ -132,7 +132,7 @@ function memberConfig(
   });
   const protocol = values.choice('consensus', ['raft', 'paxos']);
   const tls = tlsConfigs({ flagValue, workingDirectory, dataDirectory, warn, ...urls });
-  if (!hasData) refuseUnequalPeers(tls, founding);
+  if (!hasData) refuseUnequalPeers(tls, founding, site.observe?.urls);
   return {
     name,
     ...site,
@@ -182,7 +182,15 @@ function memberConfig(
 
 function configureCapabilities(values: Values, context: ConfigureContext) {
   const all = CAPABILITIES.map((capability) => ({ ...capability, ...capability.configure(values, context) }));
-  const on = all.filter(({ settings }) => settings !== undefined);
+  const unserved = values.hasText('observe')
+    ? all.filter(({ isServedByObservers }) => !isServedByObservers)
+    : [];
+  for (const { name, urls } of unserved)
+    if (urls.length > 0)
+      refuse(
+        `an observer does not serve ${name}. Leave out the flag with ${urls}, and send those clients to the members.`,
+      );
+  const on = all.filter((one) => one.settings !== undefined && !unserved.includes(one));
   const forClients = [
     'max-request-bytes',
     'max-txn-ops',
@@ -230,9 +238,13 @@ function journalDirectory(
  * A member needs TLS of its own to connect to peers with https:// addresses. Its own https:// address may belong to a proxy
  * that terminates TLS.
  */
-function refuseUnequalPeers({ peerTls }: TlsConfigs, { founders, memberId }: Founding): void {
+function refuseUnequalPeers(
+  { peerTls }: TlsConfigs,
+  { founders, memberId }: Founding,
+  observed: readonly string[] = [],
+): void {
   const others = founders.filter(({ id }) => id !== memberId);
-  const secureUrl = others.flatMap(({ peerUrls }) => peerUrls).find(isSecureUrl);
+  const secureUrl = [...others.flatMap(({ peerUrls }) => peerUrls), ...observed].find(isSecureUrl);
   if (secureUrl !== undefined && peerTls === undefined)
     refuse(
       `TLS key/cert (--peer-cert-file, --peer-key-file) must be provided for peer url ${secureUrl} with HTTPS scheme`,

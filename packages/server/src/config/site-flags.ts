@@ -1,6 +1,6 @@
-/** `--zone`, `--leader-rank` and `--witness`, and the flags that a witness must not have. */
+/** `--zone`, `--leader-rank`, `--witness` and `--observe`, and the flags that a witness or an observer must not have. */
 import { refuse } from '../flags/config-problem.ts';
-import { booleanOf, countOf, invalid } from '../flags/flag-values.ts';
+import { booleanOf, countOf, invalid, urlsOf } from '../flags/flag-values.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { FLAGS, type WorkingFlagName } from './flags.ts';
 import type { Values } from './values.ts';
@@ -8,14 +8,39 @@ import type { Values } from './values.ts';
 const NO_CLIENTS = 'a witness serves no clients. For its health and metrics, use --listen-metrics-urls';
 const PORTS_OF_WITNESS = ['listen-peer-urls', 'listen-metrics-urls'];
 
-export function siteFlags(values: Values): Pick<MemberConfig, 'zone' | 'leaderRank' | 'isWitness'> {
+export function siteFlags(
+  values: Values,
+): Pick<MemberConfig, 'zone' | 'leaderRank' | 'isWitness' | 'observe'> {
   const zone = values.of('zone');
   if (!/^[\w.-]{0,63}$/.test(zone.text))
     invalid(zone, 'it must have at most 63 letters, digits, dots, hyphens and underscores');
   const isWitness = booleanOf(values.of('witness'));
   const leaderRank = isWitness ? 0 : countOf(values.of('leader-rank'), 0);
   if (isWitness) refuseContradictions(values);
-  return { leaderRank, ...(zone.text !== '' && { zone: zone.text }), ...(isWitness && { isWitness }) };
+  return {
+    leaderRank,
+    ...(zone.text !== '' && { zone: zone.text }),
+    ...(isWitness && { isWitness }),
+    ...observeFlag(values),
+  };
+}
+
+const FOUNDS = 'an observer neither founds nor joins the membership. Leave the flag out';
+const NOT_FOR_OBSERVERS: Partial<Record<WorkingFlagName, string>> = {
+  witness: 'an observer has no vote. Leave one of them out',
+  'initial-cluster': FOUNDS,
+  'discovery-srv': FOUNDS,
+  'discovery-endpoints': FOUNDS,
+  'force-new-cluster': 'an observer cannot go on alone. Run synod recover at a member',
+  'backup-target': 'an observer lacks queues, files and PostgreSQL. Give it to the members',
+};
+
+function observeFlag(values: Values): Pick<MemberConfig, 'observe'> {
+  if (!values.hasText('observe')) return {};
+  for (const [name, reason] of Object.entries(NOT_FOR_OBSERVERS) as [WorkingFlagName, string][])
+    if (FLAGS[name].kind === 'boolean' ? booleanOf(values.of(name)) : values.hasText(name))
+      refuse(`${values.of(name).origin} contradicts --observe: ${reason}.`);
+  return { observe: { urls: urlsOf(values.of('observe')) } };
 }
 
 function refuseContradictions(values: Values): void {

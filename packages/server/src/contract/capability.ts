@@ -51,6 +51,8 @@ export interface Capability<Settings = unknown> {
    * listen yet.
    */
   load(settings: Settings): Promise<(host: Host) => RunningCapability>;
+  /** All its data is in group 0. */
+  readonly isServedByObservers?: true;
   /** In the place of `load`, for a capability that is off at a witness and has a group in which the witness must vote. */
   loadForWitness?(): Promise<(host: Host) => RunningCapability>;
 }

@@ -36,6 +36,10 @@ export interface DiskFloorParts {
   readonly log: Log;
   /** Sends to all other members. The message may be lost. */
   readonly tell: (message: Uint8Array) => void;
+  /** Sends the same to the observers that this one feeds, because their clients fill the members' disks too. */
+  readonly tellObservers?: (message: Uint8Array) => void;
+  /** Its own disk stops only its own clients. */
+  readonly isObserver?: boolean;
   /** For tests: replaces what the file system says. */
   readonly space?: ((directory: string) => VolumeSpace) | undefined;
 }
@@ -177,8 +181,9 @@ export class DiskFloor implements HostDisk {
       );
     this.sumUp();
     const volumes = own.map(({ last }) => last);
-    if (volumes.some((volume) => roomIn(volume) < (NEAR_FACTOR - 1) * volume.floorBytes + TELL_MARGIN_BYTES))
-      parts.tell(Buffer.concat([Buffer.of(FORMAT_VERSION), Buffer.from(JSON.stringify(volumes))]));
+    const ofMembers = this.volumes.slice(parts.isObserver ? own.length : 0);
+    if (!parts.isObserver && volumes.some(isWorthTelling)) parts.tell(encodeVolumes(volumes));
+    if (ofMembers.some(isWorthTelling)) parts.tellObservers?.(encodeVolumes(ofMembers));
     this.logChange(volumes.find(({ freeBytes, floorBytes }) => freeBytes < floorBytes));
     const mayGrow = this.measuredMs - this.startedMs > RESERVE_DELAY_MS;
     for (const { reserve, last } of own)
@@ -228,6 +233,14 @@ export class DiskFloor implements HostDisk {
     if (short === undefined && this.wasShort) log.info('the disk has room again');
     this.wasShort = short !== undefined;
   }
+}
+
+function isWorthTelling(volume: Volume): boolean {
+  return roomIn(volume) < (NEAR_FACTOR - 1) * volume.floorBytes + TELL_MARGIN_BYTES;
+}
+
+function encodeVolumes(volumes: readonly Volume[]): Uint8Array {
+  return Buffer.concat([Buffer.of(FORMAT_VERSION), Buffer.from(JSON.stringify(volumes))]);
 }
 
 export function describeFigures({ directory, freeBytes, floorBytes }: DiskFigures): string {

@@ -153,7 +153,7 @@ export interface MemberConfig {
 }
 
 export interface ObserveConfig {
-  /** Peer URLs of members or observers. At least one. */
+  /** Peer URLs of members. At least one. */
   readonly urls: readonly string[];
   /** It lives and ends with an application. So it leaves the roster when it stops, and is soon forgotten when it is absent. */
   readonly isTransient?: true;

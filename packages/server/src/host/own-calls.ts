@@ -117,6 +117,8 @@ const DEFAULT_AUDIT_RULES: AuditRules = {
 
 export class OwnCalls {
   keys: ComputedKeys | undefined;
+  /** At an observer: where to find the services that it lacks. */
+  elsewhere: (() => string) | undefined;
   private readonly services = new Map<string, (call: OwnCall) => Promise<object>>();
   private readonly auditRules = new Map<string, AuditRules>();
 
@@ -138,7 +140,7 @@ export class OwnCalls {
     if (answer === undefined)
       throw new OwnCallError(
         STATUS.unimplemented,
-        `this member serves only ${[...this.services.keys()].join(', ')}`,
+        this.elsewhere?.() ?? `this member serves only ${[...this.services.keys()].join(', ')}`,
       );
     return await answer(call);
   }

@@ -23,6 +23,13 @@ export class Damage extends StartFailure {
   }
 }
 
+/** An observer's files are sound, but it must not go on with them. */
+export class Superseded extends Damage {
+  constructor(reason: string) {
+    super('journal', reason);
+  }
+}
+
 export function journalFailure(error: JournalError): StartFailure {
   const message = describeJournalError(error);
   switch (error.kind) {

@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ProtocolName } from '@synod/consensus';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
 import { isClusterFacts, type ListedMember } from '../transport/cluster-question.ts';
 import { StartFailure } from './start-failure.ts';
@@ -18,10 +19,14 @@ export interface MemberIdentity {
   readonly acquaintances: readonly ListedMember[];
   /** This member's id before its last repair. */
   readonly replaces?: string;
+  /** Only an observer has it. See `ObserverOptions`. */
+  readonly observes?: { readonly name: string; readonly protocol: ProtocolName; readonly generation: number };
 }
 
 export const IDENTITY_FILE = 'member.json';
 const VERSION = 1;
+/** An earlier release must not take an observer for a member. */
+const OBSERVER_VERSION = 2;
 
 export function hasIdentityFile(directory: string): boolean {
   return existsSync(join(directory, IDENTITY_FILE));
@@ -47,19 +52,27 @@ export function readIdentityFile(directory: string): MemberIdentity | undefined 
 
 /** The file is durable when this returns. */
 export function writeIdentityFile(directory: string, identity: MemberIdentity, name = IDENTITY_FILE): void {
-  const text = JSON.stringify({ version: VERSION, ...identity }, undefined, 2);
+  const version = identity.observes === undefined ? VERSION : OBSERVER_VERSION;
+  const text = JSON.stringify({ version, ...identity }, undefined, 2);
   writeWhole(join(directory, name), `${text}\n`);
 }
 
 function parsed(text: string): MemberIdentity | undefined {
   try {
-    const { version, memberId, clusterId, founders, acquaintances, replaces } = JSON.parse(text);
+    const { version, memberId, clusterId, founders, acquaintances, replaces, observes } = JSON.parse(text);
     const isSound =
-      version === VERSION &&
+      (version === OBSERVER_VERSION ? Number.isSafeInteger(observes.generation) : version === VERSION) &&
       /^[0-9a-f]{16}$/.test(memberId) &&
-      isClusterFacts({ protocol: 'raft', clusterId, founders, members: acquaintances });
+      isClusterFacts({ protocol: observes?.protocol ?? 'raft', clusterId, founders, members: acquaintances });
     return isSound
-      ? { memberId, clusterId, founders, acquaintances, ...(replaces === undefined ? {} : { replaces }) }
+      ? {
+          memberId,
+          clusterId,
+          founders,
+          acquaintances,
+          ...(replaces && { replaces }),
+          ...(observes && { observes }),
+        }
       : undefined;
   } catch {
     return undefined;

@@ -49,11 +49,15 @@ export async function joinCluster(
     throw new ConfigurationFault(
       '--initial-cluster names no other member, so there is none to ask about the existing cluster. Add the existing members to it.',
     );
-  const dialer = config.peerTls === undefined ? undefined : new SecureDialer(config.peerTls);
   log.info('joining a cluster', { asking: urls });
   const begunMs = performance.now();
   for (;;) {
-    const round = await askAll(urls, dialer, paces.answerMs);
+    const round = await askAll(urls, config.peerTls, paces.answerMs);
+    const clusters = new Set(round.told.map(({ clusterId }) => clusterId));
+    if (clusters.size > 1)
+      throw new ConfigurationFault(
+        `--initial-cluster names members of different clusters (${[...clusters].join(', ')}). Name those of one.`,
+      );
     const self = ownPlace(round.told, config.advertisePeerUrls);
     if (self !== undefined) return identityAt(self.facts, self.member, config);
     const passedMs = performance.now() - begunMs;
@@ -66,11 +70,12 @@ export async function joinCluster(
   }
 }
 
-async function askAll(
+export async function askAll(
   urls: readonly string[],
-  dialer: SecureDialer | undefined,
+  tls: JoinConfig['peerTls'],
   timeoutMs: number,
 ): Promise<Round> {
+  const dialer = tls && new SecureDialer(tls);
   const told: ClusterFacts[] = [];
   const failures: string[] = [];
   await Promise.all(
@@ -82,11 +87,6 @@ async function askAll(
       }
     }),
   );
-  const clusters = new Set(told.map(({ clusterId }) => clusterId));
-  if (clusters.size > 1)
-    throw new ConfigurationFault(
-      `--initial-cluster names members of different clusters (${[...clusters].join(', ')}). Name those of one.`,
-    );
   return { told, failures };
 }
 

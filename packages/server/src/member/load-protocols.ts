@@ -16,7 +16,8 @@ export async function loadProtocols(config: MemberConfig): Promise<LoadedProtoco
     const refusal = capability.refuseDirectory?.(config.dataDirectory);
     if (refusal !== undefined) throw new ConfigurationFault(refusal);
   }
-  const loading = CAPABILITIES.map(async ({ name, load, loadForWitness }) => {
+  const served = CAPABILITIES.filter(({ isServedByObservers }) => isServedByObservers || !config.observe);
+  const loading = served.map(async ({ name, load, loadForWitness }) => {
     const settings = config.capabilities[name];
     const open = await (settings !== undefined ? load(settings) : config.isWitness && loadForWitness?.());
     return open ? [[name, open] as const] : [];

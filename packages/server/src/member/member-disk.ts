@@ -29,6 +29,10 @@ export function openDiskFloor({ config, tuning, log, transport, metrics }: Membe
     directories: journalDirectory === undefined ? [dataDirectory] : [dataDirectory, journalDirectory],
     floorBytes: config.diskFloorBytes,
     space: tuning.diskSpace,
+    isObserver: config.observe !== undefined,
+    tellObservers(message) {
+      for (const guest of transport.guests) transport.send(guest, 'call', message, DISK_GROUP);
+    },
     tell(message) {
       for (const peer of transport.connectedPeers) transport.send(peer, 'call', message, DISK_GROUP);
     },

@@ -4,6 +4,7 @@ import {
   allMembers,
   type Clock,
   type ConsensusCore,
+  createObserverCore,
   createPaxosCore,
   createRaftCore,
   type Disk,
@@ -31,6 +32,7 @@ import { findLostEnd } from '../storage/journal-end.ts';
 import { CLOCK } from './clock.ts';
 import { findMissingEntry, journalFailure } from './damage.ts';
 import type { MemberIdentity } from './identity-file.ts';
+import { feedAddressOf, type PeerBook } from './peer-book.ts';
 import type { MemberTuning } from './running-member.ts';
 
 /** What all replicas of a member have in common. */
@@ -39,6 +41,8 @@ export interface ReplicaOwner {
   readonly identity: MemberIdentity;
   readonly tuning: MemberTuning;
   readonly electionTicks: number;
+  /** An observer needs it. */
+  readonly peers?: Pick<PeerBook, 'memberIds'>;
 }
 
 export interface MemberReplicaParts extends ReplicaOwner {
@@ -112,7 +116,7 @@ function isOnlyMember({ snapshot, entries }: RecoveredLog): boolean {
 }
 
 function makeCore(
-  { config, identity, electionTicks }: ReplicaOwner,
+  { config, identity, electionTicks, peers }: ReplicaOwner,
   { group, diskTimeoutMs = 0 }: GroupReplicaRequest,
   recovered: RecoveredLog,
   incarnation: number,
@@ -131,6 +135,15 @@ function makeCore(
       ? { initialElectionTicks: isOnlyMember(recovered) ? 1 - electionTicks : 1 }
       : {}),
   };
+  if (identity.observes !== undefined)
+    return createObserverCore({
+      ...common,
+      ...identity.observes,
+      tickMs: config.heartbeatMs,
+      zone: config.zone ?? '',
+      address: config.listenPeerUrls.length === 0 ? '' : feedAddressOf(config.advertisePeerUrls),
+      members: () => peers!.memberIds(),
+    });
   const makers: Readonly<Record<ProtocolName, () => ConsensusCore>> = {
     raft: () => createRaftCore({ ...common, preVote: config.preVote }),
     // Multi-Paxos always asks before it campaigns.

@@ -3,13 +3,23 @@
  * has just joined, or was down while others joined, has an old list. So it also accepts the members that it learned of when it
  * joined, and peers that connect and give their addresses.
  */
-import { type MemberId, memberId as toMemberId } from '@synod/consensus';
+import { type FeedPeer, type MemberId, memberId as toMemberId } from '@synod/consensus';
 import { type DirectoryFacts, replacementIn } from '@synod/coordination';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import type { ListedMember } from '../transport/cluster-question.ts';
 import type { PeerStanding } from '../transport/handshake.ts';
+import { decodeIntroduction } from '../transport/introduction.ts';
 import { INTRODUCED_PEERS_MAX } from './limits.ts';
+
+/** An observer's URLs as `FeedPeer.address`. */
+export function feedAddressOf(urls: readonly string[]): string {
+  return Buffer.from(urls.join('\n')).toString('latin1');
+}
+
+function urlsIn(address: string): readonly string[] {
+  return decodeIntroduction(Buffer.from(address, 'latin1')).urls;
+}
 
 export class PeerBook {
   private readonly self: string;
@@ -20,7 +30,14 @@ export class PeerBook {
   /** Peer URLs, by id, of peers that are in neither list. */
   private readonly introduced = new Map<string, readonly string[]>();
 
+  /** Only at an observer, which connects to these instead of all members. */
+  parents: readonly FeedPeer[] | undefined;
+  /** At an observer: the members that one of them named while it was cut off. */
+  told: readonly ListedMember[] = [];
+  private readonly observerName: (id: string) => string | undefined;
+
   constructor(parts: {
+    readonly observerName?: PeerBook['observerName'];
     readonly self: string;
     readonly directory: DirectoryFacts;
     readonly acquaintances: readonly ListedMember[];
@@ -31,6 +48,7 @@ export class PeerBook {
   }) {
     this.isLost = parts.isLost ?? (() => false);
     this.moved = parts.moved ?? [];
+    this.observerName = parts.observerName ?? (() => undefined);
     this.self = parts.self;
     this.directory = parts.directory;
     this.acquaintances = new Map(parts.acquaintances.map((member) => [member.id, member]));
@@ -38,6 +56,20 @@ export class PeerBook {
 
   /** The addresses of all peers that the consensus may need. */
   addresses(): Map<MemberId, readonly SocketAddress[]> {
+    const members = this.members();
+    const wanted = this.parents?.map(({ id, address }) => [id, members.get(id) ?? urlsIn(address)] as const);
+    return new Map((wanted ?? [...members]).map(([id, urls]) => [toMemberId(id), urls.map(addressOf)]));
+  }
+
+  memberIds(): MemberId[] {
+    return [...this.members().keys()].map(toMemberId);
+  }
+
+  memberUrls(): string[] {
+    return [...this.members().values()].flat();
+  }
+
+  private members(): Map<string, readonly string[]> {
     const urls = new Map<string, readonly string[]>();
     for (const [id, peerUrls] of this.introduced) urls.set(id, peerUrls);
     for (const [id, { peerUrls }] of this.acquaintances) urls.set(id, peerUrls);
@@ -46,8 +78,14 @@ export class PeerBook {
       const moved = this.moved.find((member) => member.name === name)?.peerUrls ?? [];
       urls.set(id, [...new Set([...moved, ...peerUrls])]);
     }
+    // An observer's list may be from before a member moved.
+    for (const { id, peerUrls } of this.parents === undefined
+      ? []
+      : [...this.acquaintances.values(), ...this.told])
+      if (this.directory.standing(id) !== 'gone')
+        urls.set(id, [...new Set([...(urls.get(id) ?? []), ...peerUrls])]);
     for (const id of urls.keys()) if (id === this.self || this.isLost(id)) urls.delete(id);
-    return new Map([...urls].map(([id, peerUrls]) => [toMemberId(id), peerUrls.map(addressOf)]));
+    return urls;
   }
 
   standing(id: string): PeerStanding {
@@ -74,7 +112,7 @@ export class PeerBook {
 
   /** For the log; undefined if the name is not known. */
   nameOf(id: string): string | undefined {
-    return this.directory.member(id)?.name ?? this.acquaintances.get(id)?.name;
+    return this.directory.member(id)?.name ?? this.acquaintances.get(id)?.name ?? this.observerName(id);
   }
 
   /** Name and addresses, for the log. */

@@ -36,10 +36,10 @@ export class RepairProgress {
     // The old id retires when no group needs it any more (GR3).
     if (replaces !== undefined && directory.standing(replaces) !== 'gone') return;
     const id = toMemberId(this.identity.memberId);
-    const isLearner = directory.member(id)?.isLearner === true;
+    const hasNoVote = this.identity.observes !== undefined || directory.member(id)?.isLearner === true;
     const hasItsRole = (one: Replica): boolean => {
       const { membership } = one.status();
-      return !isJoint(membership) && (isLearner || membership.voters.includes(id));
+      return !isJoint(membership) && (hasNoVote || membership.voters.includes(id));
     };
     if (!hasItsRole(replica) || !groups.every(hasItsRole)) return;
     this.metrics.isInProgress = false;

@@ -17,6 +17,7 @@ import { TRANSPORT_TIMING } from '../transport/limits.ts';
 import type { Damage } from './damage.ts';
 import { type MemberIdentity, readIdentityFile } from './identity-file.ts';
 import { JOIN_PACES, type JoinPaces } from './join-cluster.ts';
+import { newObserver } from './observer-identity.ts';
 import { beginReplacement } from './replace-identity.ts';
 import { StartFailure } from './start-failure.ts';
 import { takeDirectories } from './taken-directories.ts';
@@ -38,6 +39,7 @@ export async function repair(damage: Damage, parts: RepairParts): Promise<void> 
     throw refusal(damage, 'it knows no other member');
   const directories = takeDirectories(config);
   try {
+    if (identity.observes !== undefined) return await beginAnew(damage, identity, parts);
     log.warn('found damage: this member takes no part until the others agree to repair it', {
       part: damage.part,
       group: damage.group,
@@ -47,6 +49,20 @@ export async function repair(damage: Damage, parts: RepairParts): Promise<void> 
     setAside(damage, identity, await awaitGrant(damage, identity, parts), parts);
   } finally {
     directories.release();
+  }
+}
+
+/** An observer has promised nothing, so it needs no grant. */
+async function beginAnew(damage: Damage, old: MemberIdentity, parts: RepairParts): Promise<void> {
+  const { config, log } = parts;
+  log.warn(`this observer fetches all data again, under a new id: ${damage.message.split('. ')[0]}`, {
+    'kept-in': join(config.dataDirectory, DAMAGED_DIRECTORY),
+  });
+  const next = await newObserver(parts, otherUrls(old, parts));
+  try {
+    beginReplacement(config, next);
+  } catch (error) {
+    throw new StartFailure(describeDiskError(toDiskError(config.dataDirectory, error as Error)));
   }
 }
 

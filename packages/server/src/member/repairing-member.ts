@@ -4,7 +4,7 @@ import { AssertionFailure } from '@synod/consensus';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import type { ListedMember } from '../transport/cluster-question.ts';
-import { Damage } from './damage.ts';
+import { Damage, Superseded } from './damage.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import { JOIN_PACES } from './join-cluster.ts';
 import { type RepairParts, refusal, repair, wasReplaced } from './repair.ts';
@@ -136,6 +136,8 @@ export class RepairingMember implements RunningMember {
   private async repairAndStart(damage: Damage): Promise<void> {
     const { repaired } = this.history;
     const { autoRepair, forceNewCluster } = this.parts.config;
+    if (damage instanceof Superseded)
+      return await repair(damage, this.repairParts()).then(() => this.start());
     if (!autoRepair || forceNewCluster) throw damage;
     if (repaired.some(({ part, group }) => part === damage.part && group === damage.group))
       throw refusal(damage, 'the damage came back after a repair, so check its disk');

@@ -5,10 +5,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { assert, type MemberId, type Replica, memberId as toMemberId } from '@synod/consensus';
 import {
   type AgreedTransport,
+  askAMember,
   type CoordinationMachine,
   CoordinationMember,
   type CoordinationMemberParts,
   DEFAULT_LEADER_RANK,
+  MEMBER_CALLER,
   SHIPPED_PACES,
 } from '@synod/coordination';
 import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
@@ -29,7 +31,9 @@ import { OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
 import type { Log } from '../log/log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
+import { addObserverMetrics } from '../metrics/observer-metrics.ts';
 import { PasswordHasher } from '../passwords/password-hasher.ts';
+import { isRecovering } from '../recovery/list-changes.ts';
 import type { MemberRecovery } from '../recovery/member-recovery.ts';
 import { SimpleTokenKind } from '../tokens/simple-token-kind.ts';
 import { type WebTokenKeys, WebTokenKind } from '../tokens/web-token-kind.ts';
@@ -49,6 +53,7 @@ import {
 } from './limits.ts';
 import type { LoadedProtocols } from './load-protocols.ts';
 import { diskFindings, openDiskFloor } from './member-disk.ts';
+import type { ObserverLife } from './observer-life.ts';
 import { openAudit } from './open-audit.ts';
 import type { PeerBook } from './peer-book.ts';
 import type { MemberTuning } from './running-member.ts';
@@ -78,6 +83,7 @@ export interface ServingMemberParts {
   readonly damaged: (damage: Damage) => void;
   readonly ticked: () => void;
   readonly recovery: MemberRecovery;
+  readonly observing: ObserverLife | undefined;
   /** Stops the member, and starts it again in this process. */
   readonly restart: () => void;
 }
@@ -90,6 +96,8 @@ export class ServingMember {
   readonly capabilities: ReadonlyMap<string, RunningCapability>;
   private readonly parts: ServingMemberParts;
   private readonly id: MemberId;
+  private readonly host: Host;
+  private isServing = false;
   private readonly passwords: PasswordHasher;
   private readonly health: HealthDesk;
   private readonly protocols: readonly Protocol[];
@@ -99,12 +107,71 @@ export class ServingMember {
   private endReminders: () => void = () => {};
 
   constructor(parts: ServingMemberParts) {
-    const { config, identity, machine, replica, transport, storage, electionTicks, peers } = parts;
+    const { config, identity, transport, storage, observing } = parts;
     this.parts = parts;
     this.id = toMemberId(identity.memberId);
     this.disk = openDiskFloor(parts);
     this.disk.expect(() => storage.backend.pendingBytes);
-    const settings: CoordinationMemberParts = {
+    const settings = this.settings();
+    this.member = new CoordinationMember({
+      ...settings,
+      zone: config.zone,
+      observing,
+      isLinkedInTree: (peer) => transport.reaches(peer as MemberId),
+      mayFeed: () => this.isServing && !isRecovering(this.member, parts.recovery.file),
+      otherGroups: {
+        need: (id) => this.groups.needs(id),
+        dependOn: (id) => this.groups.dependOn(id),
+        objectToRemoval: (id, done) => this.health.objectToRemoval(id, done),
+      },
+    });
+    this.groups = hostGroups({ ...parts, disk: this.disk }, this.member, settings);
+    this.passwords = passwordHasher(parts);
+    this.listeners = new Listeners({
+      log: parts.log,
+      tls: config.clientTls,
+      limits: config,
+      explain: (urls, error) => cannotListen('clients', urls, error),
+    });
+    const calls = new OwnCalls();
+    this.health = new HealthDesk({ calls, members: parts.members, metrics: parts.metrics.families }, () => ({
+      host,
+      cluster: this.member,
+      transport,
+      groups: this.groups,
+      capabilities: this.capabilities,
+    }));
+    const host: Host = this.makeHost(calls);
+    this.host = host;
+    host.checks.ofMember.push(() => diskFindings(this.disk.ownFigures));
+    if (observing !== undefined) calls.elsewhere = () => askAMember(parts.machine.directory.list());
+    else
+      parts.recovery.serve(host.calls, {
+        cluster: this.member,
+        members: host.members,
+        replicaOf: (name) => this.groups.partsOf(name)?.replica,
+        connectedPeers: () => transport.connectedPeers,
+        restart: parts.restart,
+      });
+    parts.tuning.onHost?.(host);
+    const { capabilities, dashboard } = parts.protocols;
+    this.capabilities = new Map(capabilities.map(([name, open]) => [name, open(host)]));
+    this.protocols = [
+      ...this.capabilities.values(),
+      ...(observing ? [] : [new MemberBackups(host, this.capabilities)]),
+      ...(dashboard ? [dashboard(host)] : []),
+    ];
+  }
+
+  /** What all groups of this member have in common. */
+  private settings(): CoordinationMemberParts {
+    const { parts } = this;
+    const { config, identity, machine, replica, transport, storage, electionTicks, peers } = parts;
+    const observe = memberObserver(parts.log, peers, {
+      onFatal: parts.failed,
+      onMalformed: (from) => parts.metrics.peers.receiveFailed(from),
+    });
+    return {
       id: this.id,
       clusterId: identity.clusterId,
       replica,
@@ -129,56 +196,12 @@ export class ServingMember {
       simpleTokenTtlMs: config.auth.simpleTokenTtlMs,
       paces: { ...SHIPPED_PACES, ...config.paces },
       membersChanged: () => transport.setPeers(peers.addresses()),
-      observe: memberObserver(parts.log, peers, {
-        onFatal: parts.failed,
-        onMalformed: (from) => parts.metrics.peers.receiveFailed(from),
-      }),
+      observe: (event) => parts.observing?.takes(event) || observe(event),
       measurements: parts.metrics.requests,
     };
-    this.member = new CoordinationMember({
-      ...settings,
-      otherGroups: {
-        need: (id) => this.groups.needs(id),
-        dependOn: (id) => this.groups.dependOn(id),
-        objectToRemoval: (id, done) => this.health.objectToRemoval(id, done),
-      },
-    });
-    this.groups = hostGroups({ ...parts, disk: this.disk }, this.member, settings);
-    this.passwords = passwordHasher(parts);
-    this.listeners = new Listeners({
-      log: parts.log,
-      tls: config.clientTls,
-      limits: config,
-      explain: (urls, error) => cannotListen('clients', urls, error),
-    });
-    const calls = new OwnCalls();
-    this.health = new HealthDesk({ calls, members: parts.members, metrics: parts.metrics.families }, () => ({
-      host,
-      cluster: this.member,
-      transport,
-      groups: this.groups,
-      capabilities: this.capabilities,
-    }));
-    const host: Host = this.host(calls);
-    host.checks.ofMember.push(() => diskFindings(this.disk.ownFigures));
-    parts.recovery.serve(host.calls, {
-      cluster: this.member,
-      members: host.members,
-      replicaOf: (name) => this.groups.partsOf(name)?.replica,
-      connectedPeers: () => transport.connectedPeers,
-      restart: parts.restart,
-    });
-    parts.tuning.onHost?.(host);
-    const { capabilities, dashboard } = parts.protocols;
-    this.capabilities = new Map(capabilities.map(([name, open]) => [name, open(host)]));
-    this.protocols = [
-      ...this.capabilities.values(),
-      new MemberBackups(host, this.capabilities),
-      ...(dashboard ? [dashboard(host)] : []),
-    ];
   }
 
-  private host(calls: OwnCalls): Host {
+  private makeHost(calls: OwnCalls): Host {
     const { config, log, metrics, webTokenKeys } = this.parts;
     const { service, simpleTokens } = this.member;
     calls.serve('access-keys', async (call) => {
@@ -252,6 +275,7 @@ export class ServingMember {
   /** Starts the ticks and takes part in the cluster. */
   begin(): void {
     this.connectMetrics();
+    addObserverMetrics(this.parts.metrics.families, this.member);
     this.reportRole();
     this.member.begin();
     this.startTicks();
@@ -269,6 +293,7 @@ export class ServingMember {
       }
       this.member.tick();
       this.groups.tick();
+      this.parts.observing?.tick(this.host);
       this.parts.ticked();
     };
     // After a stall, messages that have arrived are handled before the tick (pitfall 37).
@@ -283,6 +308,7 @@ export class ServingMember {
     const { name, advertisePeerUrls: peerUrls, advertiseClientUrls: clientUrls } = this.parts.config;
     const serve = (): void => {
       if (this.stopped.signal.aborted) return;
+      this.isServing = true;
       this.serving.resolve();
       for (const protocol of this.protocols) protocol.serve?.();
       done();
@@ -314,6 +340,7 @@ export class ServingMember {
     await within(DRAIN_TIMEOUT_MS, () => this.member.service.pendingCount === 0);
     // Watches never end by themselves.
     await Promise.race([clientsGone, delay(SHUTDOWN_TIMEOUT_MS)]);
+    if (this.parts.config.observe?.isTransient && this.member.observers!.isEnrolled) await this.leaveRoster();
     await this.abandon();
     const { machine } = this.parts;
     // Not needed for safety, but the next start has less to replay. Does not wait for an entry that is half applied.
@@ -331,6 +358,27 @@ export class ServingMember {
     await this.disk.close();
     await this.passwords.stop();
     await new Promise<void>((resolve) => this.member.stop(resolve));
+  }
+
+  /** If that fails, the leader forgets this observer later. */
+  private async leaveRoster(): Promise<void> {
+    let hasLeft = false;
+    this.member.observers!.leave(() => {
+      hasLeft = true;
+    });
+    await within(HANDOVER_TIMEOUT_MS, () => hasLeft || !this.member.service.hasLeader);
+  }
+
+  /** The generation for a new observer. The first question has the cluster draw one. */
+  offerGeneration(): number | undefined {
+    const { service, observers } = this.member;
+    if (observers!.generation !== 0) return observers!.generation;
+    service.submit(
+      { module: 'observers', kind: 'begin', generation: Date.now() },
+      { complete() {} },
+      MEMBER_CALLER,
+    );
+    return undefined;
   }
 
   private reportRole(): void {

@@ -5,6 +5,7 @@ import type { Log } from '../log/log.ts';
 import type { DiscoveryOptions, discoverFounders } from './discover-founders.ts';
 import { type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
 import { type JoinPaces, joinCluster } from './join-cluster.ts';
+import { ConfigurationFault } from './start-failure.ts';
 import { hasTakenPart, type ReadableStorage, removeJournal } from './taken-part.ts';
 
 export type IdentityConfig = Pick<
@@ -40,6 +41,10 @@ export async function settleIdentity(
   const { dataDirectory } = config;
   const known = readIdentityFile(dataDirectory);
   if (known === undefined) return identityByFlags(config, storage, log, options);
+  if (known.observes !== undefined)
+    throw new ConfigurationFault(
+      `${dataDirectory} has the data of an observer, and an observer cannot become a member. Start it with --observe, or give an empty --data-dir.`,
+    );
   if (isMeant(known, config)) {
     if (config.discovery !== undefined)
       log.info('discovery token is ignored since this member has data', { 'data-dir': dataDirectory });

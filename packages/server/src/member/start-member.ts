@@ -1,56 +1,23 @@
-/** Assembles a member from its parts and runs it. What one part needs of another is passed in here, as a port or a callback. */
+/** Starts a member or an observer: opens its storage, and settles who it is. */
 
-import type { Duplex } from 'node:stream';
-import {
-  assert,
-  GROUP_ZERO,
-  type GroupNumber,
-  type Lane,
-  type MemberId,
-  type Replica,
-  memberId as toMemberId,
-} from '@synod/consensus';
-import {
-  AgreedTransport,
-  ConnectedOutputs,
-  type CoordinationMachine,
-  createMachine,
-} from '@synod/coordination';
-import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
 import type { FeatureGates } from '../config/feature-gates.ts';
-import { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import { SlowRequests } from '../log/slow-requests.ts';
 import { MemberMetrics } from '../metrics/member-metrics.ts';
-import type { MemberRecovery } from '../recovery/member-recovery.ts';
-import { forgetAwaitedState, isStateAwaited } from '../storage/replaced-state.ts';
-import type { WebTokenKeys } from '../tokens/web-token-kind.ts';
-import type { ClusterFacts } from '../transport/cluster-question.ts';
-import { PeerTransport } from '../transport/peer-transport.ts';
 import { ensureCertificate } from './automatic-certificate.ts';
-import { AwaitingState, livesInLog } from './awaiting-state.ts';
-import { Damage, markOutdated, refuseOutdated } from './damage.ts';
-import { replicaObserver, reportSnapshot, transportObserver } from './events.ts';
-import { grantRepair } from './grant-repair.ts';
-import type { MemberIdentity } from './identity-file.ts';
-import { type LoadedProtocols, loadProtocols } from './load-protocols.ts';
-import { DISK_GROUP } from './member-disk.ts';
-import { OldCopyCheck, REPORTS_GROUP } from './old-copy-check.ts';
+import { refuseOutdated } from './damage.ts';
+import { loadProtocols } from './load-protocols.ts';
+import { Member } from './member.ts';
+import { observerConfig, settleObserver } from './observer-identity.ts';
 import { auditOutput } from './open-audit.ts';
-import { type OpenedReplica, openMemberReplica } from './open-member-replica.ts';
-import { failStart, openRecovery, recoverAtStart } from './open-recovery.ts';
-import { PeerBook } from './peer-book.ts';
-import { RepairProgress } from './repair-progress.ts';
 import { type MemberLife, type RepairHistory, RepairingMember } from './repairing-member.ts';
 import type { MemberTuning, RunningMember } from './running-member.ts';
-import { ServingMember } from './serving-member.ts';
-import { keepIdentity, settleIdentity } from './settle-identity.ts';
-import { ConfigurationFault, StartFailure } from './start-failure.ts';
-import { type MemberStorage, openStorage } from './storage.ts';
-import { listening, takePlaces } from './take-places.ts';
-import { readWebTokenKeys } from './web-token-keys.ts';
+import { settleIdentity } from './settle-identity.ts';
+import { ConfigurationFault } from './start-failure.ts';
+import { openStorage } from './storage.ts';
+import { takePlaces } from './take-places.ts';
 
 /** @throws StartFailure (as a rejection) */
 export async function startMember(
@@ -100,15 +67,26 @@ async function startLife(
     makeCertificates(config, log);
     // A wrong path must end the start before the member joins.
     if (config.auditLog !== undefined) auditOutput(config.auditLog, log);
-    const identity = await settleIdentity(config, storage, log, {
-      joinPaces: tuning.joinPaces,
-      discovery: { paces: tuning.discoveryPaces, signal: tuning.stopping },
-    });
+    const identity = config.observe
+      ? await settleObserver({ config, log, paces: tuning.joinPaces, stopping: tuning.stopping }, storage)
+      : await settleIdentity(config, storage, log, {
+          joinPaces: tuning.joinPaces,
+          discovery: { paces: tuning.discoveryPaces, signal: tuning.stopping },
+        });
     metrics = new MemberMetrics(
       { memberId: identity.memberId, features: featuresOf(config) },
       new SlowRequests(config.slowRequests, log, () => performance.now()),
     );
-    member = new Member({ config, protocols, identity, log, metrics, storage, tuning, history });
+    member = new Member({
+      config: observerConfig(config, identity),
+      protocols,
+      identity,
+      log,
+      metrics,
+      storage,
+      tuning,
+      history,
+    });
     member.checkName();
     refuseOutdated(config.dataDirectory, config.forceNewCluster);
     await member.start();
@@ -136,440 +114,4 @@ function makeCertificates({ clientTls, peerTls }: MemberConfig, log: Log): void 
   for (const tls of [clientTls, peerTls])
     if (tls !== undefined && ensureCertificate(tls, Date.now()))
       log.warn('automatically generate certificates', { 'cert-file': tls.own.certificateFile });
-}
-
-interface MemberParts {
-  readonly config: MemberConfig;
-  readonly protocols: LoadedProtocols;
-  readonly identity: MemberIdentity;
-  readonly log: Log;
-  readonly metrics: MemberMetrics;
-  readonly storage: MemberStorage;
-  readonly tuning: MemberTuning;
-  readonly history: RepairHistory;
-}
-
-class Member implements MemberLife {
-  private readonly config: MemberConfig;
-  private readonly protocols: LoadedProtocols;
-  readonly identity: MemberIdentity;
-  private readonly log: Log;
-  private readonly metrics: MemberMetrics;
-  private readonly storage: MemberStorage;
-  private readonly tuning: MemberTuning;
-  private readonly id: MemberId;
-  private readonly outputs = new ConnectedOutputs();
-  private readonly machine: CoordinationMachine;
-  private readonly peers: PeerBook;
-  private readonly transport: PeerTransport;
-  private readonly agreedTransport: AgreedTransport;
-  /** Answers from the start, so that the others can tell a member that is not ready from one of an older release. */
-  private readonly members: MemberCalls;
-  private readonly electionTicks: number;
-  /** Undefined until the replica is open and the state is there. */
-  private serving: ServingMember | undefined;
-  /** Defined while this member waits for another member's state. */
-  private awaiting: AwaitingState | undefined;
-  /** Undefined until the replica is open. */
-  private oldCopyCheck: OldCopyCheck | undefined;
-  /** Whether the journal had no entry at the start. */
-  private wasEmpty = true;
-  private isDamaged = false;
-  private hasKnownLeader = false;
-  private readonly repairProgress: RepairProgress;
-  private readonly recovery: MemberRecovery;
-  private readonly interruption = Promise.withResolvers<Damage | undefined>();
-  readonly interrupted = this.interruption.promise;
-  private announceState: () => void = () => {};
-  private stopping: Promise<void> | undefined;
-  private announceFailure: (reason: string) => void = () => {};
-  private announceRemoval: (advice: string) => void = () => {};
-  private announceReady: () => void = () => {};
-  readonly failed: Promise<string>;
-  readonly removed: Promise<string>;
-  readonly ready: Promise<void>;
-
-  constructor({ config, protocols, identity, log, metrics, storage, tuning, history }: MemberParts) {
-    this.config = config;
-    this.protocols = protocols;
-    this.identity = identity;
-    this.log = log;
-    this.metrics = metrics;
-    this.storage = storage;
-    this.tuning = tuning;
-    this.id = toMemberId(identity.memberId);
-    this.electionTicks = Math.max(2, Math.round(config.electionTimeoutMs / config.heartbeatMs));
-    this.failed = new Promise((resolve) => {
-      this.announceFailure = resolve;
-    });
-    this.removed = new Promise((resolve) => {
-      this.announceRemoval = resolve;
-    });
-    this.ready = new Promise((resolve) => {
-      this.announceReady = resolve;
-    });
-    const founders = identity.founders.map((founder) => ({ ...founder, clientUrls: [], isLearner: false }));
-    const { outputs } = this;
-    this.machine = storage.load(() =>
-      createMachine({ backend: storage.backend, outputs, observer: metrics.applies, founders }),
-    );
-    const { directory } = this.machine;
-    history.members = () => directory.list();
-    this.repairProgress = new RepairProgress(identity, history.repaired, log, metrics.repairs);
-    const { machine, electionTicks } = this;
-    this.recovery = openRecovery({ config, identity, tuning, electionTicks }, machine, log);
-    this.peers = new PeerBook({
-      self: this.id,
-      directory,
-      acquaintances: identity.acquaintances,
-      isLost: (id) => this.recovery.file.isLost(id),
-      moved: config.updatesPeerUrls ? config.founders : [],
-    });
-    this.transport = this.makeTransport();
-    this.agreedTransport = new AgreedTransport(this.transport);
-    this.members = new MemberCalls(this.id, this.transport.streams);
-  }
-
-  private makeTransport(): PeerTransport {
-    const { config, identity, log, metrics, tuning, peers } = this;
-    const observer = transportObserver(log, (peer) => this.peers.nameOf(peer), metrics.peers);
-    return new PeerTransport({
-      ...(config.peerTls === undefined ? {} : { tls: config.peerTls }),
-      id: this.id,
-      clusterId: identity.clusterId,
-      // A forced start declares members lost before it connects.
-      get peers() {
-        return peers.addresses();
-      },
-      ownUrls: config.advertisePeerUrls,
-      standing: (peer) => this.peers.standing(peer),
-      onIntroduced: (peer, urls) => {
-        if (this.peers.introduce(peer, urls)) this.transport.setPeers(this.peers.addresses());
-      },
-      clusterFacts: () => this.clusterFacts(),
-      grantRepair: (request) => {
-        if (this.serving === undefined) return undefined;
-        const { member, groups } = this.serving;
-        const isConnected = (peer: string) => this.transport.connectedPeers.includes(toMemberId(peer));
-        return grantRepair(request, { member, groups, isConnected, log });
-      },
-      onReceive: (from, lane, bytes, group) => this.receive(from, lane, bytes, group),
-      // A peer may open a group before this member knows of it.
-      hostsGroup: () => true,
-      onUnreachable: (peer) => (this.serving ?? this.awaiting)?.peerUnreachable(peer),
-      takesPeers: () => (this.serving ?? this.awaiting) !== undefined,
-      knownLife: (peer) => this.machine.latestIncarnation(peer) ?? this.awaiting?.lives.get(peer),
-      onDisowned: (reason) => this.disowned(reason),
-      onRemoved: () =>
-        this.announceRemoval(
-          `this member has been removed from the cluster. To let it in again: empty its data directory (${config.dataDirectory}), add it with synod member add unless you have, and start it with --initial-cluster-state existing.`,
-        ),
-      onRefused: (peer, refusal) => {
-        if (!this.peers.isReplaced(peer)) tuning.onRefused?.(peer, refusal);
-      },
-      observer: {
-        ...observer,
-        refused: (peer, reason) => {
-          if (!this.peers.isReplaced(peer)) observer.refused(peer, reason);
-        },
-        connected: (peer) => {
-          observer.connected(peer);
-          this.oldCopyCheck?.connected(toMemberId(peer));
-        },
-      },
-    });
-  }
-
-  private receive(from: MemberId, lane: Lane, bytes: Uint8Array, group: GroupNumber): void {
-    const { oldCopyCheck } = this;
-    if (this.isDamaged || oldCopyCheck === undefined || this.recovery.ignores(from, group)) return;
-    if (group === REPORTS_GROUP) {
-      oldCopyCheck.receive(from, bytes);
-      return;
-    }
-    // A peer may rely on data that this member lost with an earlier disk. So it is ignored until it has accepted this life.
-    if (!this.transport.isWelcomeAt(from)) return;
-    // Calls are not part of consensus, and an older release can answer only those.
-    if (lane !== 'call' && !oldCopyCheck.mayListenTo(from)) return;
-    if (group === GROUP_ZERO) (this.serving?.member ?? this.awaiting)?.receive(from, lane, bytes);
-    else if (group === DISK_GROUP) this.serving?.disk.hear(from, bytes);
-    else this.serving?.groups.receive(group, from, lane, bytes);
-  }
-
-  disowned(reason: string): void {
-    const { dataDirectory } = this.config;
-    const message = `${reason}. Give it back its data directory (${dataDirectory}). If that is lost, replace the member: synod member remove, synod member add, and a start with an empty directory and --initial-cluster-state existing.`;
-    // An empty directory is not repaired, because the right one may be on a disk that is not mounted.
-    if (this.wasEmpty) this.announceFailure(message);
-    else if (!this.isDamaged && this.stopping === undefined) {
-      markOutdated(dataDirectory, reason, this.log);
-      this.announceDamage(new Damage('journal', message));
-    }
-  }
-
-  private announceDamage(damage: Damage): void {
-    this.isDamaged = true;
-    this.interruption.resolve(damage);
-  }
-
-  get clientPorts(): readonly number[] {
-    return this.protocolPorts['clients'] ?? [];
-  }
-
-  get httpPorts(): readonly number[] {
-    return this.protocolPorts['http'] ?? [];
-  }
-
-  get metricsPorts(): readonly number[] {
-    return this.protocolPorts['metrics'] ?? [];
-  }
-
-  get protocolPorts(): Readonly<Record<string, readonly number[]>> {
-    return this.serving?.listeners.ports ?? {};
-  }
-
-  get capabilities(): RunningMember['capabilities'] {
-    return this.serving?.capabilities ?? new Map();
-  }
-
-  get memberNames(): readonly string[] {
-    return this.machine.directory.list().map(({ name }) => name);
-  }
-
-  connect(): Duplex {
-    assert(this.serving !== undefined, 'a client in this process connects to a member that is ready');
-    return this.serving.connect();
-  }
-
-  get peerPorts(): readonly number[] {
-    return this.transport.ports;
-  }
-
-  /** @throws ConfigurationFault if the data directory is of another member */
-  checkName(): void {
-    const { name, dataDirectory } = this.config;
-    const known = this.machine.directory.member(this.id)?.name;
-    if (known !== undefined && this.tuning.otherNames?.includes(known) === true)
-      throw new ConfigurationFault(
-        `the data directory ${dataDirectory} belongs to member ${known}, not ${name}. Each member needs a data directory of its own.`,
-      );
-  }
-
-  async start(): Promise<void> {
-    const { config, identity } = this;
-    const awaitsState = this.awaitsState();
-    await listening(
-      'peers',
-      config.listenPeerUrls,
-      this.transport.listen(config.listenPeerUrls.map(addressOf)),
-    );
-    const webTokenKeys = await readWebTokenKeys(config.auth.tokens);
-    await recoverAtStart(this.recovery, {
-      config,
-      identity,
-      machine: this.machine,
-      disk: this.storage.disk,
-      awaitsState,
-    });
-    const { replica, entries } = await this.openReplica(awaitsState);
-    keepIdentity(config.dataDirectory, identity);
-    this.wasEmpty = replica.status().lastIndex === 0;
-    this.oldCopyCheck = new OldCopyCheck({
-      machine: this.machine,
-      replica,
-      hasKnownLeader: () => this.hasKnownLeader,
-      connectedPeers: () => this.transport.connectedPeers,
-      send: (to, bytes) => this.transport.send(to, 'call', bytes, REPORTS_GROUP),
-      found: (evidence) =>
-        this.disowned(
-          `this member has already been bootstrapped, and its data directory is new or an old copy: ${evidence}`,
-        ),
-    });
-    if (awaitsState) this.inBackground(this.regainState(replica, livesInLog(entries), webTokenKeys));
-    else await this.run(replica, webTokenKeys);
-  }
-
-  /** True if the state was set aside. If there is one again, it arrived before the mark could be removed. */
-  private awaitsState(): boolean {
-    const { dataDirectory } = this.config;
-    if (!isStateAwaited(dataDirectory)) return false;
-    if (this.machine.appliedIndex === 0) return true;
-    forgetAwaitedState(dataDirectory);
-    return false;
-  }
-
-  /** Takes part without serving clients until another member's state is installed, and then runs as usual. */
-  private async regainState(
-    replica: Replica,
-    lives: ReadonlyMap<string, number>,
-    webTokenKeys: WebTokenKeys | undefined,
-  ): Promise<void> {
-    const { config, log } = this;
-    const regained = new Promise<void>((resolve) => {
-      this.announceState = resolve;
-    });
-    const awaiting = new AwaitingState({
-      replica,
-      send: (to, lane, bytes) => this.transport.send(to, lane, bytes),
-      tickMs: config.heartbeatMs,
-      version: this.machine.modules.version,
-      lives,
-    });
-    this.awaiting = awaiting;
-    log.info(
-      'the state of this member was set aside: getting it from the other members, and serving no clients until then',
-    );
-    this.transport.start(replica.status().life);
-    await regained;
-    if (this.stopping !== undefined) return;
-    forgetAwaitedState(config.dataDirectory);
-    awaiting.end();
-    await this.run(replica, webTokenKeys);
-    this.awaiting = undefined;
-  }
-
-  private async run(replica: Replica, webTokenKeys: WebTokenKeys | undefined): Promise<void> {
-    const { config, log } = this;
-    const serving = new ServingMember({
-      config,
-      protocols: this.protocols,
-      identity: this.identity,
-      tuning: this.tuning,
-      peers: this.peers,
-      log,
-      metrics: this.metrics,
-      machine: this.machine,
-      replica,
-      transport: this.transport,
-      agreedTransport: this.agreedTransport,
-      members: this.members,
-      storage: this.storage,
-      electionTicks: this.electionTicks,
-      webTokenKeys,
-      failed: (reason) => this.announceFailure(reason),
-      damaged: (damage) => this.announceDamage(damage),
-      recovery: this.recovery,
-      restart: () => this.interruption.resolve(undefined),
-      ticked: () => {
-        this.oldCopyCheck?.tick();
-        this.repairProgress.tick(replica, serving);
-      },
-    });
-    this.serving = serving;
-    this.outputs.connect(serving.member);
-    // The list of members may have arrived with another member's state.
-    this.transport.setPeers(this.peers.addresses());
-    // A state that has just arrived from another member need not be compared with the others'.
-    if (config.corruptionChecks.atStart && this.awaiting === undefined) {
-      this.transport.start(replica.status().life);
-      this.inBackground(this.serveIfSound(serving));
-      return;
-    }
-    await serving.listen();
-    if (this.awaiting === undefined) this.transport.start(replica.status().life);
-    this.serve(serving);
-  }
-
-  /** `--feature-gates=InitialCorruptCheck=true`: compares this member's data with the others' before it serves clients. */
-  private async serveIfSound(serving: ServingMember): Promise<void> {
-    if (!(await serving.isSound()))
-      throw new StartFailure(
-        `${this.id} found data inconsistency with peers. The lines above tell who holds what; a member that is wrong is mended by stopping it and "synod rebuild --data-dir ${this.config.dataDirectory}" (its own directory), and then started.`,
-      );
-    if (this.stopping !== undefined) return;
-    await serving.listen();
-    this.serve(serving);
-  }
-
-  /** Continues the start after `startMember` has resolved, so that the member can be stopped meanwhile. */
-  private inBackground(work: Promise<void>): void {
-    work.catch((error) => {
-      if (!(error instanceof StartFailure || error instanceof CertificateFailure)) throw error;
-      this.announceFailure(error.message);
-    });
-  }
-
-  private serve(serving: ServingMember): void {
-    const { config, identity, log } = this;
-    serving.begin();
-    log.info('started', {
-      name: config.name,
-      'member-id': identity.memberId,
-      'cluster-id': identity.clusterId,
-      'data-dir': config.dataDirectory,
-      ...(config.journalDirectory === undefined ? {} : { 'dedicated-wal-dir': config.journalDirectory }),
-      'listen-client-urls': config.listenClientUrls,
-      'listen-peer-urls': config.listenPeerUrls,
-    });
-    const ready = (): void => {
-      log.info('ready to serve client requests');
-      serving.groups.begin();
-      this.repairProgress.isServing = true;
-      this.announceReady();
-    };
-    serving.publish(() =>
-      this.inBackground(
-        this.recovery.beforeServing(serving.member).then(() => this.stopping ?? ready(), failStart),
-      ),
-    );
-  }
-
-  stop(): Promise<void> {
-    this.stopping ??= this.stopOnce();
-    return this.stopping;
-  }
-
-  /** Releases everything but the storage, after a failed start. */
-  async abandon(): Promise<void> {
-    await (this.serving === undefined ? this.awaiting?.stop() : this.serving.abandon());
-    await this.transport.close();
-  }
-
-  private async stopOnce(): Promise<void> {
-    this.log.info('stopping');
-    if (this.serving === undefined) await this.awaiting?.stop();
-    else await (this.isDamaged ? this.serving.abandon() : this.serving.stop());
-    this.oldCopyCheck?.tick();
-    await this.transport.close();
-    await this.storage.close();
-    this.log.info('stopped');
-  }
-
-  private clusterFacts(): ClusterFacts | undefined {
-    if (this.serving === undefined) return undefined;
-    const { clusterId, founders } = this.identity;
-    return {
-      clusterId,
-      protocol: this.config.protocol,
-      founders,
-      members: this.machine.directory.list().map(({ id, name, peerUrls }) => ({ id, name, peerUrls })),
-    };
-  }
-
-  private openReplica(awaitsState: boolean): Promise<OpenedReplica> {
-    const { disk, peers } = this.metrics;
-    const observer = replicaObserver(this.log, {
-      onFatal: (reason) => this.announceFailure(reason),
-      onSynced: (bytes) => disk.journalWritten(bytes),
-      onSnapshot: (event) => reportSnapshot(event, disk, peers),
-      onMalformed: (from) => peers.receiveFailed(from),
-    });
-    return openMemberReplica({
-      config: this.config,
-      identity: this.identity,
-      tuning: this.tuning,
-      disk: this.storage.disk,
-      transport: this.agreedTransport,
-      machine: this.machine,
-      electionTicks: this.electionTicks,
-      awaitsState,
-      stateBytes: () => this.storage.backend.sizes().usedBytes,
-      observe: (event) => {
-        observer.observe(event);
-        if (event.kind === 'roleChanged' && event.leader !== undefined) this.hasKnownLeader = true;
-        if (event.kind === 'roleChanged') this.serving?.roleChanged();
-        if (event.kind === 'stateRegained') this.announceState();
-      },
-    });
-  }
 }

@@ -1,6 +1,11 @@
 /** Changes of the list of members that a starting member makes by itself, after a recovery or a move. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { type CommandResult, type CoordinationMember, MEMBER_CALLER } from '@synod/coordination';
+import {
+  type Command,
+  type CommandResult,
+  type CoordinationMember,
+  MEMBER_CALLER,
+} from '@synod/coordination';
 import type { MemberCommand } from '@synod/coordination/members/member-commands.ts';
 import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import type { Log } from '../log/log.ts';
@@ -15,6 +20,12 @@ const RETRY_MS = 100;
 export async function dismissLost(member: CoordinationMember, file: RecoveryFile, log: Log): Promise<void> {
   const { directory } = member.machine;
   const { survivors } = file.facts;
+  // O6: observers may have entries that no survivor has.
+  while (isRecovering(member, file) && member.observers!.roster.generation > 0) {
+    const outcome = await submit(member, { module: 'observers', kind: 'forgetAll', generation: Date.now() });
+    if (outcome === 'stopped') return;
+    if (outcome === 'done') break;
+  }
   if (survivors !== undefined) {
     const listed = [...directory.list(), ...directory.leaving()].map(({ id }) => id);
     file.update({ lost: listed.filter((id) => !survivors.includes(id)), survivors: undefined });
@@ -34,6 +45,12 @@ export async function dismissLost(member: CoordinationMember, file: RecoveryFile
     if (outcome === 'done' && command.kind === 'remove')
       log.warn('removed a member that is gone for good', { 'member-id': command.id, name });
   }
+}
+
+/** From the first step of a recovery until the list has no lost member. */
+export function isRecovering(member: CoordinationMember, file: RecoveryFile): boolean {
+  const { survivors, lost } = file.facts;
+  return survivors !== undefined || (lost.length > 0 && nextDismissal(member, file) !== undefined);
 }
 
 /** Undefined: the list has no lost member. */
@@ -74,7 +91,7 @@ export async function updateOwnUrls(
 }
 
 /** Pauses after a failure. @returns `done`, or the code of the failure */
-async function submit({ service }: CoordinationMember, command: MemberCommand): Promise<string> {
+async function submit({ service }: CoordinationMember, command: Command): Promise<string> {
   const result = await new Promise<CommandResult | ServiceFailure>((complete) =>
     service.submit(command, { complete }, MEMBER_CALLER),
   );

@@ -28,6 +28,10 @@ export interface ClusterFacts {
   readonly founders: readonly ListedMember[];
   /** The current members, as far as the answering member knows. */
   readonly members: readonly ListedMember[];
+  /** Undefined: the member runs an earlier release. */
+  readonly clusterVersion?: number;
+  /** For a new observer. Undefined: the member takes none at present. */
+  readonly generation?: number | undefined;
   /** Only in the answer to a request. */
   readonly repair?: RepairVerdict;
 }
@@ -119,11 +123,17 @@ function checkedFacts(json: string): ClusterFacts {
 /** Checks a value from a peer or a file. */
 export function isClusterFacts(value: unknown): value is ClusterFacts {
   if (typeof value !== 'object' || value === null) return false;
-  const { clusterId, protocol, founders, members, repair } = value as Partial<
-    Record<keyof ClusterFacts, unknown>
-  >;
+  const {
+    clusterId,
+    protocol,
+    founders,
+    members,
+    repair,
+    generation = 0,
+  } = value as Partial<Record<keyof ClusterFacts, unknown>>;
   return (
     isId(clusterId) &&
+    Number.isSafeInteger(generation) &&
     (repair === undefined || isVerdict(repair)) &&
     (protocol === 'raft' || protocol === 'paxos') &&
     [founders, members].every((list) => Array.isArray(list) && list.length > 0 && list.every(isListedMember))

@@ -12,6 +12,7 @@ import {
   readHexId,
   writeHexId,
 } from '@synod/consensus';
+import { FIRST_OBSERVER_LIFE } from '@synod/coordination';
 
 export interface Hello {
   readonly kind: LinkKind;
@@ -20,6 +21,10 @@ export interface Hello {
   readonly to: string;
   /** The life of the connecting member: see `lifeOf` in the engine. */
   readonly life: number;
+}
+
+export function isOfObserver(hello: Hello | undefined): boolean {
+  return hello !== undefined && hello.life >= FIRST_OBSERVER_LIFE;
 }
 
 export type Answer =
@@ -187,6 +192,8 @@ export function judgeHello(
   if ('version' in hello) return { kind: 'wrongVersion', version: PROTOCOL_VERSION };
   if (hello.clusterId !== here.clusterId) return { kind: 'wrongCluster', clusterId: here.clusterId };
   if (hello.to !== here.id) return { kind: 'wrongMember', memberId: here.id };
+  // An observer has no vote to forget.
+  if (isOfObserver(hello)) return { kind: 'welcome' };
   const standing = here.standing(hello.from);
   if (standing === 'unknown') return { kind: 'unknownMember' };
   if (standing === 'removed') return { kind: 'removed' };

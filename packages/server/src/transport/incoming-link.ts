@@ -36,6 +36,7 @@ import {
   type ForeignHello,
   HELLO_BYTES,
   type Hello,
+  isOfObserver,
   mayBeHello,
 } from './handshake.ts';
 import { decodeIntroduction, encodeIntroduction, type Introduction } from './introduction.ts';
@@ -273,7 +274,7 @@ export class IncomingLink {
   }
 
   private introduced({ urls, takesFrames, knowsAllLinks }: Introduction): void {
-    this.owner.introduced(this.hello!.from, urls);
+    if (!isOfObserver(this.hello)) this.owner.introduced(this.hello!.from, urls);
     this.takesFrames = takesFrames;
     if (knowsAllLinks) {
       this.queue.put('introduction', encodeIntroduction([]));

@@ -3,6 +3,7 @@
  * closed ones.
  */
 import type { LinkKind } from '@synod/consensus';
+import { isOfObserver } from './handshake.ts';
 import type { IncomingLink } from './incoming-link.ts';
 
 export interface LinkTraffic {
@@ -27,9 +28,16 @@ export class IncomingLinks implements Iterable<IncomingLink> {
 
   forget(link: IncomingLink): void {
     this.links.delete(link);
-    if (link.hello === undefined) return;
+    if (link.hello === undefined || isOfObserver(link.hello)) return;
     const { from } = link.hello;
     this.past.set(from, sum(this.past.get(from) ?? NO_TRAFFIC, link));
+  }
+
+  /** The ids of the observers that have connected. */
+  get observers(): string[] {
+    return [...this.links].flatMap(({ hello }) =>
+      hello?.kind === 'prompt' && isOfObserver(hello) ? hello.from : [],
+    );
   }
 
   /** Links without a hello yet. */

@@ -24,7 +24,14 @@ import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { type ConnectionRefusal, RefusalLog } from '../log/refusal-log.ts';
 import type { ClusterFacts, RepairRequest, RepairVerdict } from './cluster-question.ts';
 import type { ReplicaFrame } from './frames.ts';
-import { type Answer, type ForeignHello, type Hello, judgeHello, type PeerStanding } from './handshake.ts';
+import {
+  type Answer,
+  type ForeignHello,
+  type Hello,
+  isOfObserver,
+  judgeHello,
+  type PeerStanding,
+} from './handshake.ts';
 import { IncomingLink } from './incoming-link.ts';
 import { IncomingLinks } from './incoming-links.ts';
 import { encodeIntroduction } from './introduction.ts';
@@ -95,6 +102,9 @@ export class PeerTransport implements Transport {
   readonly streams: PeerStreams;
   private readonly options: PeerTransportOptions;
   private readonly links = new Map<MemberId, PeerLinks>();
+  private wanted: PeerTransportOptions['peers'] = new Map();
+  /** Observers that have connected by themselves. This member never connects to them, and they do not count among its peers. */
+  guests: ReadonlySet<MemberId> = new Set();
   private readonly incoming = new IncomingLinks();
   /** Peers that accepted this member since it started. */
   private readonly welcomedBy = new Set<string>();
@@ -156,14 +166,19 @@ export class PeerTransport implements Transport {
   }
 
   /** Connects to these peers only, and disconnects from all others. */
-  setPeers(peers: ReadonlyMap<MemberId, readonly SocketAddress[]>): void {
+  setPeers(wanted: PeerTransportOptions['peers']): void {
     if (this.life === undefined || this.closed) return;
+    this.wanted = wanted;
+    this.guests = new Set((this.incoming.observers as MemberId[]).filter((id) => !wanted.has(id)));
+    const peers = new Map(wanted);
+    for (const guest of this.guests) peers.set(guest, []);
     for (const [peer, links] of this.links)
       if (!peers.has(peer) || describe(peers.get(peer)!) !== describe(links.route.addresses))
         this.disconnect(peer, links);
     for (const [peer, addresses] of peers)
       if (peer !== this.options.id && !this.links.has(peer))
         this.links.set(peer, this.connectTo(peer, addresses, this.life));
+    for (const guest of this.guests) this.linksChanged(guest);
     for (const link of this.incoming)
       if (link.hello !== undefined && this.options.standing(link.hello.from) === 'removed') link.destroy();
   }
@@ -201,11 +216,17 @@ export class PeerTransport implements Transport {
   }
 
   get connectedPeers(): MemberId[] {
-    return [...this.reached];
+    return [...this.reached].filter((peer) => !this.guests.has(peer));
+  }
+
+  /** Also for guests. */
+  reaches(peer: MemberId): boolean {
+    return this.reached.has(peer);
   }
 
   traffic(): PeerTraffic[] {
-    return [...this.links].map(([peer, { traffic, reachedSinceMs }]) => {
+    const peers = [...this.links].filter(([peer]) => !this.guests.has(peer));
+    return peers.map(([peer, { traffic, reachedSinceMs }]) => {
       const { sent, received } = this.incoming.trafficOf(peer);
       return {
         peer,
@@ -232,16 +253,16 @@ export class PeerTransport implements Transport {
 
   /** A link to a peer opened or closed. Reports when the first one opens and the last one closes. */
   private linksChanged(peer: MemberId): void {
-    const { observer } = this.options;
+    const observer = this.guests.has(peer) ? undefined : this.options.observer;
     const isReached = this.links.get(peer)?.reachedSinceMs !== undefined;
     if (this.closed || !this.links.has(peer) || isReached === this.reached.has(peer)) return;
     if (isReached) {
       this.reached.add(peer);
-      observer.connected(peer);
+      observer?.connected(peer);
     } else {
       this.reached.delete(peer);
       this.streams.destroyAllOf(peer);
-      observer.disconnected(peer);
+      observer?.disconnected(peer);
     }
   }
 
@@ -278,7 +299,9 @@ export class PeerTransport implements Transport {
           if (this.links.get(peer) === links) this.linkBroke(peer);
         },
         refused: (refusal) => this.refusedBy(peer, refusal),
-        roundTrip: (milliseconds) => observer.roundTrip(peer, milliseconds),
+        roundTrip: (milliseconds) => {
+          if (!this.guests.has(peer)) observer.roundTrip(peer, milliseconds);
+        },
       },
     });
     return links;
@@ -336,11 +359,12 @@ export class PeerTransport implements Transport {
         heardOfBacklog: (from, bytes) => this.links.get(from as MemberId)?.heardOfBacklog(bytes),
         pingEvents: (hello) => this.pingEvents(hello),
         opened: ({ hello }) => {
-          this.welcomedBy.add(hello!.from);
+          if (!isOfObserver(hello)) this.welcomedBy.add(hello!.from);
           this.linksChanged(hello!.from as MemberId);
         },
         refusedBy: ({ hello }, refusal) => {
-          if (hello!.kind === 'prompt') this.refusedBy(hello!.from, refusal);
+          // What an observer knows of this member may be from a history that a recovery has cut off.
+          if (hello!.kind === 'prompt' && !isOfObserver(hello)) this.refusedBy(hello!.from, refusal);
         },
         life: () => this.life,
         clusterFacts,
@@ -376,12 +400,14 @@ export class PeerTransport implements Transport {
   private accepted(link: IncomingLink): void {
     this.incoming.replaceOlder(link);
     const { from, kind } = link.hello!;
+    if (isOfObserver(link.hello)) this.setPeers(this.wanted);
     // A member listens before it connects, so it can be connected to now.
     this.links.get(from as MemberId)?.retryNow(kind);
   }
 
   private forget(link: IncomingLink): void {
     this.incoming.forget(link);
+    if (isOfObserver(link.hello)) this.setPeers(this.wanted);
     if (link.openSinceMs === undefined || link.hello!.kind !== 'prompt') return;
     const peer = link.hello!.from as MemberId;
     // If this member's own link is connected, nothing was in flight on this one.

@@ -132,7 +132,7 @@ export class TestCluster {
   private readonly options: ClusterOptions;
   /** How many members ever had a name. */
   private named: number;
-  /** Members that were removed from the cluster. */
+  /** Observers, and members that were removed from the cluster. */
   private readonly former: TestMember[] = [];
 
   private constructor(directory: string, members: TestMember[], options: ClusterOptions) {
@@ -258,6 +258,23 @@ export class TestCluster {
     const added = new TestMember({ ...config, initialClusterState: 'existing' }, relay);
     this.members.push(added);
     return added;
+  }
+
+  /** Prepares an observer, without starting it. */
+  async observer(name: string, changes: Partial<MemberConfig> = {}): Promise<TestMember> {
+    const relay = await new Relay().listen();
+    const place = [{ id: founderId([relay.url], name), name, peerUrls: [relay.url] }];
+    const config = configOf(join(this.directory, `o${++this.named}`), place, 0, {
+      electionTimeoutMs: 500,
+      ...this.options,
+    });
+    const observe = { urls: this.members.flatMap((member) => member.config.advertisePeerUrls) };
+    const observer = new TestMember(
+      { ...config, protocol: 'raft', founders: [], observe, ...changes },
+      relay,
+    );
+    this.former.push(observer);
+    return observer;
   }
 
   /** Removes a member from the cluster by asking `asked`. The removed member keeps running. */

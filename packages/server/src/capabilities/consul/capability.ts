@@ -5,6 +5,7 @@ import { CONSUL_FLAGS, configureConsul } from './flags.ts';
 
 export const consul: Capability<ConsulSettings> = {
   name: 'consul',
+  isServedByObservers: true,
   flags: CONSUL_FLAGS,
   sharedFlags: ['consul-datacenter', 'consul-kv-prefix'],
   clientCertificates: { consul: 'usual' },

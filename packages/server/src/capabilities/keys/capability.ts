@@ -6,6 +6,7 @@ import type { Capability } from '../../contract/capability.ts';
 
 export const keys: Capability<object> = {
   name: 'keys',
+  isServedByObservers: true,
   flags: {},
   clientCertificates: { etcd: 'usual', metrics: 'usual' },
   configure: () => ({ settings: {}, urls: [] }),

@@ -5,6 +5,7 @@ import type { ZooKeeperSettings } from './settings/settings.ts';
 
 export const zookeeper: Capability<ZooKeeperSettings> = {
   name: 'zookeeper',
+  isServedByObservers: true,
   flags: ZOOKEEPER_FLAGS,
   clientCertificates: { zookeeper: 'usual' },
   configure: configureZooKeeper,

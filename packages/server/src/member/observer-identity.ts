@@ -1,0 +1,75 @@
+/** How an observer gets its identity: it draws an id, and asks the members for the rest. */
+import { randomBytes } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
+import { JOURNAL_DIRECTORY } from '@synod/consensus';
+import type { MemberConfig } from '../host/member-config.ts';
+import type { Log } from '../log/log.ts';
+import { Superseded } from './damage.ts';
+import { type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
+import { askAll, JOIN_PACES, type JoinPaces } from './join-cluster.ts';
+import { ConfigurationFault, StartFailure } from './start-failure.ts';
+import type { MemberStorage } from './storage.ts';
+
+export interface ObserverStart {
+  readonly config: MemberConfig;
+  readonly log: Log;
+  readonly paces?: JoinPaces | undefined;
+  readonly stopping?: AbortSignal | undefined;
+}
+
+/** @throws StartFailure (as a rejection) */
+export async function settleObserver(start: ObserverStart, { disk }: MemberStorage): Promise<MemberIdentity> {
+  const { name, dataDirectory } = start.config;
+  const known = readIdentityFile(dataDirectory);
+  if (known === undefined && disk.list(JOURNAL_DIRECTORY).length === 0) {
+    const identity = await newObserver(start);
+    writeIdentityFile(dataDirectory, identity);
+    return identity;
+  }
+  if (known?.observes === undefined)
+    throw new ConfigurationFault(
+      `${dataDirectory} has the data of a member, and a member cannot become an observer. Leave --observe out, or give an empty --data-dir.`,
+    );
+  // It may be a copy, as in an image of a machine, and the original may still run.
+  if (known.observes.name !== name)
+    throw new Superseded(`its data is that of the observer ${known.observes.name}`);
+  return known;
+}
+
+/** @throws StartFailure (as a rejection) */
+export async function newObserver(
+  { config, log, paces = JOIN_PACES, stopping }: ObserverStart,
+  knownUrls: readonly string[] = [],
+): Promise<MemberIdentity> {
+  const { urls } = config.observe!;
+  log.info('asking for the cluster to observe', { asking: urls });
+  for (const deadlineMs = performance.now() + paces.silenceMaxMs; ; await delay(paces.pauseMs)) {
+    const given = await askAll(urls, config.peerTls, paces.answerMs);
+    const { told } = given.told.length > 0 ? given : await askAll(knownUrls, config.peerTls, paces.answerMs);
+    if (new Set(told.map(({ clusterId }) => clusterId)).size > 1)
+      throw new ConfigurationFault('--observe names members of different clusters. Name those of one.');
+    const [facts] = told.toSorted((one, other) => (other.generation ?? 0) - (one.generation ?? 0));
+    if (facts?.generation !== undefined) {
+      const { clusterId, founders, members: acquaintances, protocol, generation } = facts;
+      const observes = { name: config.name, protocol, generation };
+      return { memberId: randomBytes(8).toString('hex'), clusterId, founders, acquaintances, observes };
+    }
+    if (stopping?.aborted || performance.now() > deadlineMs)
+      throw new StartFailure(
+        facts === undefined
+          ? `no member answers (${given.failures.join('; ')}). Give --observe the peer URLs of running members, as \`synod member list\` shows them.`
+          : 'the cluster takes no observers yet. It needs a quorum, and this release on all members: see `synod health`.',
+      );
+  }
+}
+
+/** An observer raises no alarm for the cluster, and has no links over which to compare its data. */
+export function observerConfig(config: MemberConfig, { observes }: MemberIdentity): MemberConfig {
+  if (observes === undefined) return config;
+  return {
+    ...config,
+    protocol: observes.protocol,
+    storeBytesMax: Number.POSITIVE_INFINITY,
+    corruptionChecks: { atStart: false, periodMs: undefined, compactionPeriodMs: undefined },
+  };
+}

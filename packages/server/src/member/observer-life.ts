@@ -1,0 +1,120 @@
+/** What one start of an observer does beyond a member's: it links to the parents that its core wants, and finds out why it is cut off. */
+import { randomInt } from 'node:crypto';
+import type { ObserverNews } from '@synod/consensus';
+import { type MemberEvent, type Observing, observerLife, SHIPPED_MODULES } from '@synod/coordination';
+import type { Host } from '../host/host.ts';
+import type { ClusterFacts } from '../transport/cluster-question.ts';
+import { Superseded } from './damage.ts';
+import type { MemberIdentity } from './identity-file.ts';
+import { askAll, JOIN_PACES } from './join-cluster.ts';
+import type { ObserverStart } from './observer-identity.ts';
+import type { PeerBook } from './peer-book.ts';
+
+const KEPT_MS = 24 * 3_600_000;
+const TRANSIENT_KEPT_MS = 5 * 60_000;
+/** How often it checks itself, and how often it asks the members while it is cut off. */
+const CHECK_MS = 5_000;
+const RANDOM_RANGE = 2 ** 47;
+
+export interface ObserverLifeParts extends ObserverStart {
+  readonly identity: MemberIdentity;
+  readonly peers: PeerBook;
+  readonly peersChanged: () => void;
+  /** Starts the observer again. With a reason, it gives up its id and its data first. */
+  readonly restart: (reason?: Superseded) => void;
+  readonly failed: (reason: string) => void;
+}
+
+export class ObserverLife implements Observing {
+  readonly life = observerLife(randomInt(RANDOM_RANGE) / RANDOM_RANGE);
+  readonly generation: number;
+  readonly keptMs: number;
+  private readonly parts: ObserverLifeParts;
+  private parent: string | undefined;
+  private worstFinding = '';
+  private checkAtMs = performance.now() + CHECK_MS;
+  private nameTakenSinceMs: number | undefined;
+
+  constructor(parts: ObserverLifeParts) {
+    this.parts = parts;
+    this.generation = parts.identity.observes!.generation;
+    this.keptMs = parts.config.observe!.isTransient ? TRANSIENT_KEPT_MS : KEPT_MS;
+    parts.peers.parents = [];
+  }
+
+  trouble(): string {
+    return this.worstFinding;
+  }
+
+  hear(news: ObserverNews): void {
+    const { peers, peersChanged, restart, log } = this.parts;
+    if (news.kind === 'outdated') {
+      restart(new Superseded('the cluster was recovered or founded anew, so its log may differ'));
+      return;
+    }
+    peers.parents = news.peers;
+    peersChanged();
+    if (news.parent !== this.parent && news.parent !== undefined)
+      log.info('has a new parent', { parent: peers.nameOf(news.parent) ?? news.parent });
+    this.parent = news.parent;
+  }
+
+  /** @returns false if the event means the same as at a member */
+  takes(event: MemberEvent): boolean {
+    const { config, log, peers, restart, failed, paces = JOIN_PACES } = this.parts;
+    if (event.kind === 'leaderless')
+      log.warn(
+        `cut off from the leader for ${Math.round(event.leaderlessMs / 1_000)} s, so it serves only stale reads; check the network to the members, and run synod health at one of them`,
+        { members: peers.memberIds().map((id) => peers.describe(id)) },
+      );
+    else if (event.kind !== 'notEnrolled') return false;
+    else if (event.trouble === 'forgotten') {
+      log.warn('the cluster has forgotten this observer, which now enrols again');
+      restart();
+    } else if (event.trouble === 'displaced')
+      failed(`another observer has taken the name ${config.name}. Give each its own --name.`);
+    else if (this.nameTakenSinceMs === undefined) {
+      log.warn(`the name ${config.name} is in use: waiting to see whether its holder still runs`);
+      this.nameTakenSinceMs = performance.now();
+    } else if (performance.now() - this.nameTakenSinceMs > paces.silenceMaxMs)
+      failed(`a member or a running observer has the name ${config.name}. Give this one another --name.`);
+    return true;
+  }
+
+  tick(host: Host): void {
+    if (performance.now() < this.checkAtMs) return;
+    this.checkAtMs = Number.POSITIVE_INFINITY;
+    void this.check(host)
+      .catch(({ message }: Error) => host.log.warn(`could not ask the members: ${message}`))
+      .then(() => {
+        this.checkAtMs = performance.now() + CHECK_MS * (1 + Math.random());
+      });
+  }
+
+  private async check(host: Host): Promise<void> {
+    const findings = await (await import('../health/own-findings.ts')).ownFindings(host);
+    const worst = findings.find(({ severity }) => severity === 'failure') ?? findings[0];
+    this.worstFinding = worst === undefined ? '' : JSON.stringify(worst);
+    if (!host.service.hasLeader) await this.askMembers();
+  }
+
+  /** All members that it knows may have been replaced, and `--observe` may lead to a restored cluster. */
+  private async askMembers(): Promise<void> {
+    const { config, identity, peers, peersChanged, restart, failed, paces = JOIN_PACES } = this.parts;
+    const isOwn = ({ clusterId }: ClusterFacts): boolean => clusterId === identity.clusterId;
+    const given = (await askAll(config.observe!.urls, config.peerTls, paces.answerMs)).told;
+    const own =
+      given.find(isOwn) ??
+      (await askAll(peers.memberUrls(), config.peerTls, paces.answerMs)).told.find(isOwn);
+    const other = given.find(({ generation }) => generation !== undefined);
+    if (own === undefined) {
+      if (other !== undefined)
+        restart(new Superseded(`--observe now leads to the cluster ${other.clusterId}`));
+    } else if ((own.clusterVersion ?? 0) > SHIPPED_MODULES.version)
+      failed('the cluster was upgraded while this observer was away. Install the release of the members.');
+    else {
+      peers.told = own.members;
+      peersChanged();
+    }
+  }
+}
