@@ -56,7 +56,7 @@ async function runInChild(
   const [command, ...words] = [
     ...(assignment.abilities.includes('namespaces') ? UNSHARE : []),
     process.execPath,
-    join(import.meta.dirname, 'run.ts'),
+    join(import.meta.dirname, assignment.plan.autopilot ? 'autopilot/run.ts' : 'run.ts'),
     JSON.stringify(assignment),
   ];
   const child = spawn(command!, words, {

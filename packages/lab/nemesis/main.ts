@@ -1,4 +1,5 @@
 /** `npm run nemesis`: runs real members and clients under faults, and judges what the clients saw. See docs/internals/nemesis.md. */
+
 import { randomInt } from 'node:crypto';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { installTools } from './cluster/abilities.ts';
@@ -6,6 +7,7 @@ import { FAULTS, faultsNamed } from './faults/catalogue.ts';
 import { launch } from './launch.ts';
 import { PLAN_DEFAULTS, type Plan } from './plan.ts';
 import { huntFor } from './planted/hunts.ts';
+import type { Report } from './report.ts';
 import { describeReport } from './report.ts';
 
 interface Flags extends Omit<Plan, 'consensus' | 'seconds'> {
@@ -35,6 +37,14 @@ const command = new Command('npm run nemesis --')
     'also queues, files and PostgreSQL; a swarm then destroys members in each round',
     false,
   )
+  .addOption(
+    new Option(
+      '--autopilot',
+      'instead of the faults, destroy two voters of a managed cluster with two spares',
+    )
+      .implies({ everything: true })
+      .conflicts(['faults', 'minutes', 'rate', 'plant']),
+  )
   .option('--secure', 'TLS for clients and peers, and authentication', false)
   .option('--keep', 'keep the history and logs of a run that passes', PLAN_DEFAULTS.keep)
   .option(
@@ -54,18 +64,24 @@ if (install) installTools();
 
 console.log(`Seed ${flags.seed}`);
 const protocols = consensus === 'both' ? (['raft', 'paxos'] as const) : [consensus];
-const reports = await Promise.all(
-  protocols.map(async (protocol) => {
-    const plan = { ...PLAN_DEFAULTS, ...flags, consensus: protocol, seconds: minutes * 60 };
-    const report = await launch(plan, (line) => console.log(`${protocol.padEnd(5)} ${line}`));
-    console.log(describeReport(plan, report));
-    return report;
-  }),
-);
+const runs: Promise<Report>[] = [];
+for (const protocol of protocols) {
+  runs.push(runOn(protocol));
+  // It judges times, which a second cluster would disturb.
+  if (flags.autopilot) await runs.at(-1);
+}
+const reports = await Promise.all(runs);
 const passed = reports.every((report) => report.passed);
-const judged = reports.reduce((sum, { verdict }) => sum + (verdict?.judged ?? 0), 0);
+const judged = reports.reduce((sum, report) => sum + ((report.verdict ?? report).judged ?? 0), 0);
 console.log(`${passed ? 'Passed' : 'FAILED'}: ${judged} operations judged`);
 process.exitCode = passed ? 0 : 1;
+
+async function runOn(protocol: Plan['consensus']): Promise<Report> {
+  const plan = { ...PLAN_DEFAULTS, ...flags, consensus: protocol, seconds: minutes * 60 };
+  const report = await launch(plan, (line) => console.log(`${protocol.padEnd(5)} ${line}`));
+  console.log(describeReport(plan, report));
+  return report;
+}
 
 function numberIn(low: number, high: number): (text: string) => number {
   return (text) => {

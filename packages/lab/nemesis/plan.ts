@@ -14,6 +14,8 @@ export interface Plan {
   readonly members: number;
   /** Members also serve queues, files and PostgreSQL, and those have clients. */
   readonly everything: boolean;
+  /** Instead of the faults: a managed cluster with two spares loses two voters for good. */
+  readonly autopilot?: boolean;
   /** TLS for clients and peers, and authentication. */
   readonly secure: boolean;
   /** Further arguments for each member's Node, and further flags for `synod start`. */

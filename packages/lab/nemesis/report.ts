@@ -9,6 +9,9 @@ export interface Report {
   readonly problems: readonly string[];
   /** Missing if the run ended before the clients were judged. */
   readonly verdict?: Verdict | undefined;
+  /** What a run with `--autopilot` has instead of a verdict: lines with measurements, and the number of writes that it checked. */
+  readonly figures?: readonly string[];
+  readonly judged?: number;
   readonly faults: Readonly<Record<string, Tally>>;
   /** How often the members logged starts, elections and the like, and what `synod health --without` answered. */
   readonly events: Readonly<Record<string, number>>;
@@ -38,7 +41,7 @@ export function describeReport(plan: Plan, report: Report): string {
       ...verdict.violations.map(({ rule, detail }) => `VIOLATION of ${rule}: ${detail}`),
       ...verdict.shortfalls.map((shortfall) => `The run does not count: ${shortfall}`),
     );
-  lines.push(...report.problems.map((problem) => `PROBLEM: ${problem}`));
+  lines.push(...(report.figures ?? []), ...report.problems.map((problem) => `PROBLEM: ${problem}`));
   if (report.directory !== undefined) lines.push(`History, logs and data: ${report.directory}`);
   if (!report.passed) lines.push(`Run it again: ${commandOf(plan)}`);
   return `\n${plan.consensus}: ${report.passed ? 'passed' : 'FAILED'}\n${lines.join('\n')}\n`;
@@ -54,7 +57,9 @@ function commandOf({
   plant,
   everything,
   secure,
+  autopilot,
 }: Plan): string {
+  if (autopilot) return `npm run nemesis -- --autopilot --consensus ${consensus} --members ${members}`;
   const flags = Object.entries({
     minutes: seconds / 60,
     seed,

@@ -11,6 +11,7 @@ const ALARMING =
 const EVENTS: Readonly<Record<string, RegExp>> = {
   'elections won': /"is now leader"/,
   'snapshots received': /"received a snapshot"/,
+  'autopilot swaps': /"autopilot removes .* gives its vote/,
   repairs: /"repaired:/,
 };
 const LOG_CHECK_MS = 2_000;
@@ -25,13 +26,13 @@ export class Life {
   private checkedLines = 0;
   private hasEnded = false;
 
-  constructor(options: MemberOptions, watchdog: Watchdog) {
+  constructor(options: MemberOptions, watchdog: Watchdog, flags?: readonly string[]) {
     this.watchdog = watchdog;
     this.name = basename(options.logFile, '.log');
     this.requestFile = `${options.logFile}.request`;
     const commandPrefix = ['env', `NEMESIS_REQUEST=${this.requestFile}`, ...options.commandPrefix];
     this.process = new MemberProcess({ ...options, commandPrefix });
-    this.process.spawn();
+    this.process.spawn(flags);
     watchdog.count('starts');
     const checks = setInterval(() => this.checkLog(), LOG_CHECK_MS);
     this.process.untilExit(TIMER_MS_MAX).then((exit) => {
@@ -50,6 +51,10 @@ export class Life {
 
   get isReady(): boolean {
     return this.hasLogged(/ready to serve client requests/);
+  }
+
+  log(): string {
+    return this.process.log();
   }
 
   hasLogged(pattern: RegExp): boolean {

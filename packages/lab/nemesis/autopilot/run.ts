@@ -1,0 +1,168 @@
+/** The process of a run with `--autopilot`: destroys one voter after the other under load, and only watches what the cluster does. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { inspect } from 'node:util';
+import { shell } from '../../harness/namespaces.ts';
+import { removeData } from '../../harness/remove-data.ts';
+import { KEYS } from '../../harness/stores/keys.ts';
+import { Load, STORES, STORES_OF_VERSION_5 } from '../../harness/stores/load.ts';
+import { ROWS } from '../../harness/stores/rows.ts';
+import type { Store } from '../../harness/stores/store.ts';
+import { Problem, Watchdog } from '../cluster/watchdog.ts';
+import type { Report } from '../report.ts';
+import type { Assignment } from '../run.ts';
+import { ManagedCluster } from './managed-cluster.ts';
+
+/** Each spare takes the place of the member that leads one of these groups. */
+const VICTIMS_LEAD = ['postgres', '0'];
+const DEAD_AFTER_MS = 15_000;
+/** The randomised timeout lasts up to 2 s. The rest is for the votes and a client's new connection. */
+const ELECTION_MS = 3_000;
+/** After its group's election, a standby of PostgreSQL must also be promoted. */
+const PROMOTION_MS = 3_000;
+const CALM_MS = 10_000;
+
+if (!process.connected) process.exit();
+// Exit handlers kill the members.
+for (const event of ['disconnect', 'SIGINT', 'SIGTERM', 'SIGHUP']) process.on(event, () => process.exit());
+
+const { plan, directory } = JSON.parse(process.argv[2]!) as Assignment;
+const watchdog = new Watchdog(plan.patienceSeconds);
+const cluster = new ManagedCluster(plan, directory, watchdog);
+const destroyed = { tried: 0, effective: 0 };
+const problems: string[] = [];
+const figures: string[] = [];
+let judged = 0;
+/** By a member's address for clients: ends the latest client of keys there. */
+const hangUps = new Map<string, () => void>();
+
+try {
+  await Promise.race([run(), watchdog.failed]);
+} catch (error) {
+  problems.push(error instanceof Problem ? error.message : inspect(error));
+}
+process.send!({
+  passed: problems.length === 0,
+  problems,
+  figures,
+  judged,
+  faults: { destroy: destroyed },
+  events: watchdog.events,
+} satisfies Report);
+
+async function run(): Promise<void> {
+  if (process.pid !== 1)
+    throw new Problem('--autopilot needs a network namespace. Run it as root, with unshare and iproute2');
+  shell('ip link set lo up');
+  await cluster.found(plan.members + VICTIMS_LEAD.length, [
+    `--voters=${plan.members}`,
+    `--autopilot-dead-after=${DEAD_AFTER_MS}ms`,
+  ]);
+  const load = new Load({
+    members: () => cluster.running.map(({ addresses }) => addresses),
+    access: cluster.access,
+    pauseMs: 100,
+  });
+  await load.add(
+    [...STORES, ...STORES_OF_VERSION_5].map((store) => (store === KEYS ? leavingTheDead(store) : store)),
+  );
+  await cluster.untilWhole();
+  load.start();
+  await load.progress(20);
+  figures.push('Longest time between two acknowledged writes, in seconds:');
+  await measure(load, 'calm', () => sleep(CALM_MS));
+  for (const group of VICTIMS_LEAD) await destroyLeader(load, group);
+  await load.stop();
+  await checkData(load);
+  checkVoters();
+}
+
+/** Each client knows one member. That of keys would dial a destroyed one for ten seconds, where a client with all addresses moves on. */
+function leavingTheDead(store: Store): Store {
+  return {
+    ...store,
+    open(at, ...rest) {
+      const client = store.open(at, ...rest);
+      const { promise: gone, reject } = Promise.withResolvers<never>();
+      gone.catch(() => {});
+      hangUps.set(at.client, () => reject(new Error('its member is destroyed')));
+      const put = (name: string, value: string) => Promise.race([client.create(name, value), gone]);
+      return {
+        ...client,
+        create: put,
+        replace: put,
+        delete: (name) => Promise.race([client.delete!(name), gone]),
+      };
+    },
+  };
+}
+
+async function destroyLeader(load: Load, group: string): Promise<void> {
+  const { leader } = (await cluster.untilWhole()).groups.find(({ name }) => name === group)!;
+  const { life, dataDir, addresses } = cluster.running.find(({ name }) => name === leader)!;
+  const startMs = performance.now();
+  destroyed.tried++;
+  await measure(load, `${leader}, the leader of group ${group}, is destroyed`, async () => {
+    await life.kill();
+    hangUps.get(addresses.client)?.();
+    await Promise.all([removeData(dataDir), sleep(DEAD_AFTER_MS * 0.8)]);
+  });
+  await measure(load, `autopilot replaces ${leader}`, async () => {
+    await cluster.untilWhole();
+    destroyed.effective++;
+    process.send!(
+      `the cluster is whole ${seconds(performance.now() - startMs)} s after the loss of ${leader}`,
+    );
+    await load.progress(10);
+  });
+}
+
+async function measure({ writers }: Load, phase: string, work: () => Promise<void>): Promise<void> {
+  process.send!(phase);
+  for (const writer of writers) Object.assign(writer, { pauseMsMax: 0, lastError: undefined });
+  await work();
+  const failed = writers.filter(({ lastError }) => lastError !== undefined).map(({ store }) => store.name);
+  figures.push(
+    `  ${phase}: ${failed.length === 0 ? 'no write failed' : `writes of ${failed.join(', ')} failed`}`,
+    `    ${writers.map(({ store, pauseMsMax }) => `${store.name} ${seconds(pauseMsMax)}`).join(', ')}`,
+  );
+  for (const { store, pauseMsMax, lastError } of writers)
+    if (pauseMsMax > ELECTION_MS + (store === ROWS ? PROMOTION_MS : 0))
+      problems.push(
+        `${phase}: ${store.name} waited ${seconds(pauseMsMax)} s, longer than an election (${lastError ?? 'no write failed'})`,
+      );
+}
+
+async function checkData(load: Load): Promise<void> {
+  const before = problems.length;
+  for (const { name, addresses } of cluster.running)
+    for (const comparison of await load.compare(undefined, addresses))
+      problems.push(
+        ...comparison.problems.map((problem) => `among the ${comparison.store.name} at ${name}, ${problem}`),
+      );
+  judged = load.writers.reduce((sum, { ledger }) => sum + ledger.acknowledgedCount, 0);
+  figures.push(`Acknowledged writes: ${judged}. Lost or wrong at any member: ${problems.length - before}.`);
+}
+
+/** O10, from every membership that a member has logged. */
+function checkVoters(): void {
+  const groups = new Set<string>();
+  let falls = 0;
+  for (const { name, life } of cluster.members) {
+    const counts = new Map<string, number>();
+    for (const line of life.log().match(/^.*"the membership changed".*\n/gm) ?? []) {
+      const { group = '0', voters } = JSON.parse(line) as { group?: string; voters: string[] };
+      if (voters.length < (counts.get(group) ?? 0)) {
+        falls++;
+        problems.push(`the number of voters fell at ${name}: ${line}`);
+      }
+      counts.set(group, voters.length);
+      groups.add(group);
+    }
+  }
+  figures.push(`The number of voters fell ${falls} times in the groups ${[...groups].sort().join(', ')}.`);
+}
+
+function seconds(ms: number): string {
+  return (ms / 1000).toFixed(1);
+}
