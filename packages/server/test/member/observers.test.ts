@@ -1,0 +1,155 @@
+/** Observers on real sockets and files. The simulator has the large trees and the random faults. */
+
+import assert from 'node:assert/strict';
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
+import { readIdentityFile } from '../../src/member/identity-file.ts';
+import { PATIENT, TestCluster, TestMember } from './test-cluster.ts';
+
+const MIB = 2 ** 20;
+
+async function started(cluster: TestCluster, member: TestMember): Promise<TestMember> {
+  const { ready, failed } = await cluster.start(member, PATIENT);
+  assert.equal(await Promise.race([ready, failed]), undefined);
+  return member;
+}
+
+async function observing(cluster: TestCluster, ...place: Parameters<TestCluster['observer']>) {
+  return await started(cluster, await cluster.observer(...place));
+}
+
+async function gauge({ running }: TestMember, name: string): Promise<number> {
+  const page = await (await fetch(`http://127.0.0.1:${running!.clientPorts[0]}/metrics`)).text();
+  return Number(
+    page
+      .split('\n')
+      .find((line) => line.startsWith(`${name} `))!
+      .split(' ')[1],
+  );
+}
+
+function idOf({ config }: TestMember): string {
+  return readIdentityFile(config.dataDirectory)!.memberId;
+}
+
+function readyAgain({ lines }: TestMember): Promise<unknown> {
+  const isReady = (line: string) => line === 'ready to serve client requests';
+  return lines.until(isReady, lines.count(isReady) + 1);
+}
+
+describe('observers', { concurrency: 3 }, () => {
+  for (const protocol of ['raft', 'paxos'] as const)
+    test(`${protocol}: one on the second level serves, outlives its parent, and says when it is cut off`, async (t) => {
+      const cluster = await TestCluster.started(t, { protocol });
+      const member = cluster.members[0]!;
+      const parent = await observing(cluster, 'parent', { zone: 'far' });
+      const leaf = await observing(cluster, 'leaf', { zone: 'far', listenPeerUrls: [] });
+      await until(async () => (await gauge(leaf, 'synod_observer_level')) === 2);
+      const heard: Record<string, unknown>[] = [];
+      leaf.client
+        .stream('Watch', 'Watch', (message) => heard.push(message))
+        .send({ create_request: { key: Buffer.from('key') } });
+      await until(() => heard.length > 0);
+
+      for (let count = 0; count < 10; count++) {
+        const [writer, reader] = count % 2 === 0 ? [member, leaf] : [leaf, member];
+        await writer.client.put('key', `${count}`);
+        assert.equal(await reader.client.get('key'), `${count}`);
+      }
+      const { ID } = await leaf.client.call('Lease', 'LeaseGrant', { TTL: 600n });
+      assert.equal((await leaf.client.call('Lease', 'LeaseTimeToLive', { ID }))['grantedTTL'], 600n);
+      assert.equal(((await leaf.client.call('Cluster', 'MemberList', {}))['members'] as []).length, 3);
+      await assert.rejects(cluster.removeMember(leaf, member), /Ask a member: http:\/\/m\d/);
+
+      await cluster.stop(parent);
+      await leaf.client.put('key', 'orphaned');
+      await until(() => heard.flatMap(({ events = [] }) => events).length === 11);
+
+      await Promise.all(cluster.members.map((one) => cluster.stop(one)));
+      await until(async () => (await gauge(leaf, 'etcd_server_has_leader')) === 0);
+      assert.equal(await leaf.client.get('key', { serializable: true }), 'orphaned');
+      await assert.rejects(leaf.client.call('KV', 'Range', { key: Buffer.from('key') }, 300));
+    });
+
+  test('a restart keeps the id, and a lost journal or a copy under another name gets a new one', async (t) => {
+    const cluster = await TestCluster.started(t, { size: 1 });
+    const urls = [cluster.members[0]!.relay.url];
+    const first = await observing(cluster, 'first', { observe: { urls, isTransient: true } });
+    const id = idOf(first);
+    await first.client.put('key', '1');
+    await cluster.stop(first);
+    const copy = await cluster.observer('copy');
+    cpSync(first.config.dataDirectory, copy.config.dataDirectory, { recursive: true });
+    await Promise.all([started(cluster, first), started(cluster, copy)]);
+    assert.equal(idOf(first), id);
+    assert.notEqual(idOf(copy), id);
+
+    await cluster.stop(first);
+    rmSync(join(first.config.dataDirectory, 'journal'), { recursive: true });
+    await started(cluster, first);
+    assert.notEqual(idOf(first), id);
+    await first.client.put('key', '2');
+    assert.equal(await copy.client.get('key'), '2');
+  });
+
+  for (const way of ['forced from an old copy', 'founded again'])
+    test(`one that is ahead of a cluster ${way} gives up its data`, async (t) => {
+      const cluster = await TestCluster.started(t, { size: 1, electionTimeoutMs: 500 });
+      const member = cluster.members[0]!;
+      const { dataDirectory } = member.config;
+      const observer = await observing(cluster, 'ahead');
+      await cluster.stop(member);
+      cpSync(dataDirectory, `${dataDirectory}.old`, { recursive: true });
+      await started(cluster, member);
+      await observer.client.put('lost', 'yes');
+      await cluster.stop(member);
+      rmSync(dataDirectory, { recursive: true });
+      const forceNewCluster = way.startsWith('forced');
+      if (forceNewCluster) cpSync(`${dataDirectory}.old`, dataDirectory, { recursive: true });
+
+      const anew = readyAgain(observer);
+      cluster.members[0] = new TestMember({ ...member.config, forceNewCluster }, member.relay);
+      const { client } = await started(cluster, cluster.members[0]);
+      for (let count = 0; count < 20; count++) await client.put('new', `${count}`);
+      await anew;
+      assert.deepEqual(
+        [await observer.client.get('lost'), await observer.client.get('new')],
+        [undefined, '19'],
+      );
+    });
+
+  test('the floor of a member’s disk stops bulk writes at an observer, but not the other way round', async (t) => {
+    const cluster = await TestCluster.create(t, { size: 1 });
+    const [member, observer] = [cluster.members[0]!, await cluster.observer('small')];
+    let full: TestMember | undefined = observer;
+    for (const one of [member, observer]) {
+      const diskSpace = () => ({ totalBytes: 500 * MIB, freeBytes: (one === full ? 90 : 500) * MIB });
+      await (await cluster.start(one, { ...PATIENT, diskSpace })).ready;
+    }
+    const refusal = ({ client }: TestMember) =>
+      client.put('large', 'x'.repeat(MIB / 2)).then(() => '', String);
+    assert.match(await refusal(observer), /member small is too full/);
+    assert.equal(await refusal(member), '');
+    full = member;
+    await until(async () => /member m1 is too full/.test(await refusal(observer)));
+  });
+
+  test('a name in use, and the directory of the other role, are refused', async (t) => {
+    const cluster = await TestCluster.started(t, { size: 1 });
+    const member = cluster.members[0]!;
+    const holder = await observing(cluster, 'twin');
+    const rivals = ['twin', 'm1'].map(
+      async (name) => (await cluster.start(await cluster.observer(name))).failed,
+    );
+    for (const reason of await Promise.all(rivals)) assert.match(reason, /Give this one another --name/);
+    await holder.client.put('still', 'here');
+
+    await Promise.all([cluster.stop(holder), cluster.stop(member)]);
+    const on = (one: TestMember, { config: { dataDirectory } }: TestMember) =>
+      cluster.start(new TestMember({ ...one.config, dataDirectory }, one.relay));
+    await assert.rejects(on(holder, member), /a member cannot become an observer/);
+    await assert.rejects(on(member, holder), /an observer cannot become a member/);
+  });
+});
