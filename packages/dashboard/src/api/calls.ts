@@ -2,8 +2,10 @@
  * The calls between the page and the member that served it. Each is a POST of JSON to `api/v1/NAME`. A refusal has an HTTP status
  * and a sentence in plain text.
  */
+
 import type { ClusterGlance } from '../glance/glance.ts';
 import type { MemberLoad } from '../glance/member-load.ts';
+import type { ListedObserver } from '../glance/observer-tree.ts';
 import type { ByteString } from '../text/byte-text.ts';
 import type {
   FileName,
@@ -34,6 +36,7 @@ export interface DashboardCalls {
   signOut(request: Nothing): Nothing;
   /** `historyMs`: how far back the samples reach. */
   overview(request: { historyMs: number }): OverviewFacts;
+  observers(request: Nothing): { readonly observers: readonly ListedObserver[] };
   keys(request: { prefix: ByteString; from: ByteString }): TreeLevel;
   /** `revision` 0: the current one. */
   key(request: { key: ByteString; revision: number }): KeyDetails;

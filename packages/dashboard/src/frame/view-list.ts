@@ -1,4 +1,5 @@
 /** The views in the order of the menu, one line each. */
+
 import type { FunctionComponent } from 'preact';
 import type { ViewProps } from '../page/live-overview.ts';
 import type { IconName } from '../parts/icon.tsx';
@@ -10,6 +11,7 @@ import { Groups } from '../views/groups.tsx';
 import { Keys } from '../views/keys.tsx';
 import { Leases } from '../views/leases.tsx';
 import { Locks } from '../views/locks.tsx';
+import { Observers } from '../views/observers.tsx';
 import { Overview } from '../views/overview.tsx';
 import { Postgres } from '../views/postgres.tsx';
 import { Queues } from '../views/queues.tsx';
@@ -33,6 +35,7 @@ export interface ListedView {
 export const VIEWS: readonly ListedView[] = [
   { section: 'Cluster', name: '', title: 'Overview', icon: 'overview', View: Overview, showsOverview: true },
   { section: 'Cluster', name: 'groups', title: 'Groups', icon: 'groups', View: Groups, showsOverview: true },
+  { section: 'Cluster', name: 'observers', title: 'Observers', icon: 'tree', View: Observers },
   { section: 'Data', name: 'keys', title: 'Keys', icon: 'key', View: Keys },
   { section: 'Data', name: 'watch', title: 'Watch', icon: 'watch', View: Watch },
   { section: 'Data', name: 'queues', title: 'Queues', icon: 'queue', View: Queues },

@@ -1,4 +1,4 @@
-/** Says what is wrong with a cluster, and what to do about it: the verdict of its members, and what only the observer sees. */
+/** Says what is wrong with a cluster, and what to do about it: the verdict of its members, and what only the one who asks sees. */
 import { counted, listText, millisecondsText } from '../text/quantities.ts';
 import { type ClusterGlance, type GlanceMember, leaderOf, majorityOf } from './glance.ts';
 
@@ -22,7 +22,7 @@ const NO_ANSWER: ClusterFinding = {
 /** The first finding gives the verdict. There is always one. */
 export function diagnose(glance: ClusterGlance): ClusterFinding[] {
   const { members, health } = glance;
-  if (!members.some(({ isReachable }) => isReachable)) return [NO_ANSWER];
+  if (health === undefined && !members.some(({ isReachable }) => isReachable)) return [NO_ANSWER];
   const voters = members.filter(({ isLearner }) => !isLearner);
   const spare = health?.spare ?? voters.filter(({ isReachable }) => isReachable).length - majorityOf(voters);
   const margin =

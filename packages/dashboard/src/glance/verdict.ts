@@ -1,4 +1,5 @@
 /** The answer of `synod health`, as `-w json` prints it. `synod top` and the dashboard show the same. */
+import type { ObserverSummary } from './observer-tree.ts';
 
 export interface HealthFinding {
   /**
@@ -19,7 +20,7 @@ export interface HealthVerdict {
   readonly version: 1;
   /** Everything is served with all its copies. With `without`: everything would still be served. */
   readonly isOk: boolean;
-  /** Names of members. */
+  /** Names of members and observers. */
   readonly without: readonly string[];
   /** The worst come first. */
   readonly findings: readonly HealthFinding[];
@@ -35,6 +36,10 @@ export interface HealthVerdict {
   readonly members?: readonly MemberVerdict[];
   /** The running members that have a zone or are witnesses. Undefined: there is none. */
   readonly sites?: readonly MemberSite[];
+  /** Undefined: there is none. */
+  readonly observers?: ObserverSummary;
+  /** An observer was asked, and it has no leader. The first finding says so, and `groups` may be empty. */
+  readonly isCutOff?: true;
 }
 
 export interface MemberSite {

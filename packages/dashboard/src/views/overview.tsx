@@ -1,4 +1,5 @@
 /** The cluster at a glance: what is wrong, the members, their links and their load. */
+
 import { useState } from 'preact/hooks';
 import { type OverviewFacts, SAMPLE_INTERVAL_MS } from '../api/calls.ts';
 import { diagnose } from '../glance/diagnosis.ts';
@@ -23,6 +24,7 @@ import {
   percentText,
   UNKNOWN,
 } from '../text/quantities.ts';
+import { ObserverTallies } from './observers.tsx';
 
 const ROLE_TONES = {
   leader: 'accent',
@@ -67,6 +69,12 @@ export function Overview({ overview }: ViewProps) {
           </p>
         )}
       </Card>
+      {overview.health?.observers && (
+        <ObserverTallies
+          summary={overview.health.observers}
+          tools={<a href={linkTo('observers')}>Show the tree</a>}
+        />
+      )}
       {overview.health && <Network health={overview.health} />}
       <Charts overview={overview} />
     </>

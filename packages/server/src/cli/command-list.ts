@@ -38,6 +38,10 @@ const CLIENT_COMMANDS = {
     'member update': ['memberUpdate', 'change the peer addresses of a member'],
     'member promote': ['memberPromote', 'make a learner a voting member'],
   }),
+  ...commandsOf(() => import('./client/commands/observer.ts'), {
+    'observer list': ['observerList', 'list the observers, with their parents and their lag'],
+    'observer remove': ['observerRemove', 'forget an observer that is gone for good'],
+  }),
   ...commandsOf(() => import('./client/commands/endpoint.ts'), {
     'endpoint health': ['endpointHealth', 'check that members answer, and how fast'],
     'endpoint status': ['endpointStatus', 'show version, size, role and log position of members'],

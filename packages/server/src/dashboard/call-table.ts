@@ -22,6 +22,7 @@ import { askForRun, ScheduleViews } from './views/schedules.ts';
 export const LEADERLESS_CALLS: ReadonlySet<string> = new Set<DashboardCallName>([
   'visit',
   'overview',
+  'observers',
   'backups',
   'backupHistory',
 ]);
@@ -63,6 +64,7 @@ function ownCalls({ host, settings, capabilities, clock, reports, backups }: Das
       optionalViews: capabilities.flatMap(({ optionalView }) => optionalView ?? []),
     }),
     overview: ({ fields }) => reports.overview(fields.count('historyMs')),
+    observers: (call) => actionsOf(host.calls, 'observers')(call, 'list'),
     keys: listKeys,
     key: readKey,
     keyHistory: (call) => readKeyHistory(call, clock),

@@ -1,4 +1,5 @@
 /** Offers the verdict to commands, pages, Prometheus and other members. The code that finds it is loaded when one first asks. */
+
 import type { SeenMember } from '@synod/coordination/autopilot/planner.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
@@ -7,6 +8,7 @@ import type { ClusterHealth } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import type { HttpRoute, RouteHandler } from '../host/http/http-routes.ts';
 import { OwnCallError } from '../host/own-calls.ts';
+import { Uplink } from '../host/uplink.ts';
 import type { HealthSources } from './member-report.ts';
 import { addPlacementMetrics } from './placement-metrics.ts';
 import { QUESTION } from './questions.ts';
@@ -17,6 +19,7 @@ const REFRESH_MS = 1_000;
 const OUTDATED_MS = 10_000;
 /** The route needs no rights, and each verdict asks all members. */
 const ROUTE_REQUESTS_MAX = 8;
+const OBSERVER_CALL_MS = 15_000;
 
 export class HealthDesk implements ClusterHealth {
   readonly route: HttpRoute = {
@@ -24,6 +27,7 @@ export class HealthDesk implements ClusterHealth {
     path: '/health/cluster',
     handler: (...request) => void this.answerRoute(...request),
   };
+  readonly uplink: Uplink;
   private readonly sources: () => HealthSources;
   private last: { readonly verdict: HealthVerdict; readonly atMs: number } | undefined;
   private refreshing: Promise<HealthVerdict> | undefined;
@@ -38,9 +42,18 @@ export class HealthDesk implements ClusterHealth {
       QUESTION.capability,
       ({ name, without }) => sources().capabilities.get(name)?.health?.(without) ?? [],
     );
+    this.uplink = new Uplink(host.members, host.calls, () => placeInTree(sources()));
+    host.members.serve(QUESTION.expectedObservers, () => expectedObservers(sources()));
+    host.calls.serve('observers', async (call) =>
+      this.isObserver
+        ? this.uplink.call(call, OBSERVER_CALL_MS)
+        : (await import('./observer-list.ts')).answerObserverCall(sources().host, call),
+    );
     addPlacementMetrics(host.metrics, sources);
     // A scrape must not wait for other members. So it shows the verdict that the scrape before it started.
     host.metrics.gauges('synod_health_findings', 'Findings of `synod health`, by severity.', () => {
+      // A thousand scraped observers must not each have the cluster judged.
+      if (this.isObserver) return [];
       this.refreshIfDue();
       const findings = this.last?.verdict.findings;
       if (findings === undefined) return [];
@@ -79,6 +92,10 @@ export class HealthDesk implements ClusterHealth {
         .then(done, ({ message }: Error) => done(`the groups could not be checked: ${message}`));
   }
 
+  private get isObserver(): boolean {
+    return this.sources().host.config.observe !== undefined;
+  }
+
   private get ageMs(): number {
     return performance.now() - (this.last?.atMs ?? Number.NEGATIVE_INFINITY);
   }
@@ -98,7 +115,9 @@ export class HealthDesk implements ClusterHealth {
   }
 
   async judge(without: readonly string[]): Promise<HealthVerdict> {
-    const verdict = await (await import('./judge.ts')).judge(this.sources(), without);
+    const verdict = this.isObserver
+      ? await (await import('./observer-verdict.ts')).verdictAtObserver(this.sources().host, without)
+      : await (await import('./judge.ts')).judge(this.sources(), without);
     if (without.length === 0) this.last = { verdict, atMs: performance.now() };
     return verdict;
   }
@@ -125,6 +144,21 @@ export class HealthDesk implements ClusterHealth {
       this.routeRequests--;
     }
   }
+}
+
+function placeInTree({ host, cluster }: HealthSources) {
+  const self = host.service.memberId;
+  const { source } = cluster.replica.status();
+  const next = source === undefined ? self : source.parent;
+  return { self, next: next !== undefined && host.reaches(next) ? next : undefined };
+}
+
+function expectedObservers({ cluster }: HealthSources): string[] | undefined {
+  const { registrar, roster } = cluster.observers!;
+  // The version is 0 until all have had time to report.
+  if (registrar === undefined || registrar.version === 0) return undefined;
+  const seen = new Set(registrar.sightings.map(({ id }) => id));
+  return roster.list().flatMap(({ id }) => (registrar.isPresent(id) && !seen.has(id) ? id : []));
 }
 
 function namesIn(input: unknown): string[] {

@@ -3,6 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { holdersOf, type MemberFacts } from '@synod/coordination';
 import type { SeenMember } from '@synod/coordination/autopilot/planner.ts';
+import { summaryOf } from '@synod/dashboard/glance/observer-tree.ts';
 import type { GroupVerdict, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { listText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
@@ -14,6 +15,8 @@ import { groupFindings, isOutOfUse } from './group-findings.ts';
 import { lagIn, memberFindings, reportedFindings } from './member-findings.ts';
 import { type HealthSources, keepsUpMs, type MemberReport } from './member-report.ts';
 import { memberVerdicts } from './network-verdict.ts';
+import { observerFindings } from './observer-findings.ts';
+import { findObserver, listObservers } from './observer-list.ts';
 import { findingsOf } from './own-findings.ts';
 import { QUESTION } from './questions.ts';
 import { objectionToRemoval } from './removal.ts';
@@ -32,10 +35,14 @@ const OBJECTION_MS = 2_000;
 const OBJECTION_POLL_MS = 200;
 const WORST_FIRST = ['failure', 'degraded', 'warning'];
 
-/** @param given names or ids of members. Rejects with OwnCallError if one is not known. */
+/** @param given names or ids of members and observers. Rejects with OwnCallError if one is not known. */
 export async function judge(sources: HealthSources, given: readonly string[]): Promise<HealthVerdict> {
-  const without = [...new Set(given.map((one) => idOf(sources.cluster.machine.directory.list(), one)))];
-  const survey = await takeSurvey(sources);
+  const members = sources.cluster.machine.directory.list();
+  const observerOf = (one: string) =>
+    members.some(({ name }) => name === one) ? undefined : findObserver(sources.host, one);
+  const without = [...new Set(given.filter((one) => !observerOf(one)).map((one) => idOf(members, one)))];
+  const withoutObservers = new Set(given.flatMap((one) => observerOf(one)?.name ?? []));
+  const [survey, observers] = await Promise.all([takeSurvey(sources), listObservers(sources.host)]);
   const [ofCapabilities, ofCluster, backupMs] = await Promise.all([
     capabilityFindings(sources, survey, without),
     findingsOf(sources.host.checks.ofCluster),
@@ -48,6 +55,7 @@ export async function judge(sources: HealthSources, given: readonly string[]): P
     ...siteFindings(survey),
     ...ofCapabilities.filter(({ isCaveat }) => !isCaveat),
     ...ofCluster,
+    ...observerFindings(observers.filter(({ name }) => !withoutObservers.has(name))),
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
   const caveats = ofCapabilities.filter(({ isCaveat }) => isCaveat).map(({ problem }) => problem);
   const sites = sitesIn(survey);
@@ -61,8 +69,8 @@ export async function judge(sources: HealthSources, given: readonly string[]): P
   );
   return {
     version: 1,
-    isOk: worst !== 'failure' && (without.length > 0 || worst !== 'degraded'),
-    without: without.map((id) => survey.nameOf(id)),
+    isOk: worst !== 'failure' && (given.length > 0 || worst !== 'degraded'),
+    without: [...without.map((id) => survey.nameOf(id)), ...withoutObservers],
     findings,
     spare: Math.max(0, Math.min(...spares)),
     ...(caveats.length > 0 && { caveats }),
@@ -70,6 +78,7 @@ export async function judge(sources: HealthSources, given: readonly string[]): P
     groups: used.map((group) => groupVerdict(survey, group)),
     ...(sites.length > 0 && { sites }),
     members: memberVerdicts(survey),
+    ...(observers.length > 0 && { observers: summaryOf(observers) }),
   };
 }
 

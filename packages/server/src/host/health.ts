@@ -10,6 +10,7 @@ import type {
 import type { HealthFinding, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import type { HttpRoute } from './http/http-routes.ts';
 import { isServiceFailure } from './service-calls.ts';
+import type { Uplink } from './uplink.ts';
 
 export type { HealthFinding };
 
@@ -30,6 +31,8 @@ export interface ClusterHealth {
   recent(): Promise<HealthVerdict>;
   /** Asks all voters and spares, for autopilot. */
   seeMembers(): Promise<SeenMember[]>;
+  /** For what an observer cannot answer itself. */
+  readonly uplink: Uplink;
   /** Why this member's disk counts as failing, if it does. */
   diskTrouble(): string | undefined;
   /** Gives the verdict over HTTP, also on addresses that give no access to data. */

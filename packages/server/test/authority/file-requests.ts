@@ -155,6 +155,7 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
       'services healthy',
       'join-agent enrol',
       ...(await known('imports unknown')).map((action) => `imports ${action}`),
+      ...(await known('observers unknown')).map((action) => `observers ${action}`),
       ...(await known('unknown call')).filter(
         (service) =>
           ![
@@ -163,6 +164,7 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
             'queues',
             'backup',
             'health',
+            'observers',
             'recover',
             'imports',
             'services',
@@ -199,6 +201,7 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
           keys: [{ name: bucket, value: '', createRevision: 1, modRevision: 1 }],
         },
         'join-agent enrol': { tokenId: 'unknown', tokenSecret: 'wrong' },
+        'observers remove': { name: 'unknown' },
         'services healthy': { name: 'web' },
         'access-keys add': { user: 'root' },
         'access-keys delete': { id },

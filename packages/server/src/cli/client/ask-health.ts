@@ -45,7 +45,10 @@ export async function askHealth(
         .finally(() => only.close());
     }),
   );
-  return others.find(seesLeader) ?? first ?? others.find((verdict) => verdict !== undefined);
+  const better = others.find((verdict) => seesLeader(verdict) && !verdict?.isCutOff);
+  if (better !== undefined && first?.isCutOff)
+    return { ...better, isOk: false, isCutOff: true, findings: [first.findings[0]!, ...better.findings] };
+  return better ?? first ?? others.find((verdict) => verdict !== undefined);
 }
 
 function seesLeader(verdict: HealthVerdict | undefined): boolean {

@@ -9,15 +9,24 @@ import { table } from './writers/table.ts';
 
 export type OwnContext = Pick<CommandContext, 'client' | 'globals' | 'words' | 'say'>;
 
-export async function callAccessKeys<Output extends object>(
+export function callAccessKeys<Output extends object>(
   context: OwnContext,
+  action: string,
+  input: object,
+): Promise<Output> {
+  return callService(context, 'access-keys', action, input);
+}
+
+export async function callService<Output extends object>(
+  context: OwnContext,
+  service: string,
   action: string,
   input: object,
 ): Promise<Output> {
   checkFormat(context);
   const rpc = { ...OWN_CALL, isRepeatable: action === 'list' };
   return JSON.parse(
-    (await context.client.call(rpc, { service: 'access-keys', action, input: JSON.stringify(input) })).output,
+    (await context.client.call(rpc, { service, action, input: JSON.stringify(input) })).output,
   );
 }
 

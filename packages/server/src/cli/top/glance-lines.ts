@@ -5,7 +5,8 @@ import { diagnose } from '@synod/dashboard/glance/diagnosis.ts';
 import { type ClusterGlance, roleOf } from '@synod/dashboard/glance/glance.ts';
 import { clusterFigures, MEMBER_FIGURES } from '@synod/dashboard/glance/glance-figures.ts';
 import { countText, decimalText, UNKNOWN } from '@synod/dashboard/text/quantities.ts';
-import { printable } from '../process/help-layout.ts';
+import { observerLines } from '../client/observer-lines.ts';
+import { alignedRows, printable } from '../process/help-layout.ts';
 
 const TONE_STYLES = { good: 'green', warn: 'yellow', bad: 'red' } as const;
 const ROLE_STYLES = {
@@ -34,7 +35,12 @@ export function glanceLines(glance: ClusterGlance, width: number): string[] {
     ...filled(advice.split(' '), ' ', width),
   ]);
   const figures = Object.entries(clusterFigures(glance)).map(([name, value]) => `${name}: ${value}`);
-  return [...findings, '', ...filled(figures, GAP, width), '', ...memberTable(glance, width)];
+  const observers = observerLines(glance.health?.observers, (titles, rows) =>
+    alignedRows([titles.map((title) => title.toUpperCase()), ...rows]).map((line, at) =>
+      styleText(at === 0 ? 'inverse' : 'reset', line.slice(0, width)),
+    ),
+  );
+  return [...findings, '', ...filled(figures, GAP, width), '', ...memberTable(glance, width), ...observers];
 }
 
 /** Leaves out the columns that do not fit. */

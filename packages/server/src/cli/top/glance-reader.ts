@@ -59,8 +59,11 @@ export class GlanceReader {
 
   async read(interrupted?: AbortSignal): Promise<ClusterGlance> {
     const answers = await this.askAll(this.endpoints(), interrupted);
-    const { id: leader } = answers.find(({ id, vitals }) => vitals.leader === id) ?? answers[0] ?? {};
-    const judge = [...this.sources.values()].find(({ id }) => leader !== undefined && id === leader);
+    // Only an observer can say that it is cut off.
+    const observer = answers.find(({ id }) => !this.members.some(({ ID }) => ID === id));
+    const { id: asked } =
+      observer ?? answers.find(({ id, vitals }) => vitals.leader === id) ?? answers[0] ?? {};
+    const judge = [...this.sources.values()].find(({ id }) => asked !== undefined && id === asked);
     const health = judge && (await askHealth(judge.client, [], interrupted).catch(ignoreFailedCall));
     const members = this.members.map(({ ID: id, name, isLearner, peerURLs }) => {
       const vitals = answers.find((answer) => answer.id === id)?.vitals;

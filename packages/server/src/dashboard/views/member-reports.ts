@@ -23,6 +23,13 @@ import { type LoadHistory, metricRows } from '../history/load-history.ts';
 /** The number is the version of the format. Fields may be added without a new one. */
 const STREAM_NAME = 'dashboard-1';
 const QUESTION_BYTES = 4;
+/** An observer asks this of the member above it. */
+const MEMBER_REPORTS = 'dashboard-reports';
+
+interface Wanted {
+  readonly ids: readonly string[];
+  readonly historyMs: number;
+}
 
 interface Report {
   readonly isReachable: boolean;
@@ -40,6 +47,7 @@ export class MemberReports {
     this.host = host;
     this.capabilities = capabilities;
     this.history = history;
+    host.members.serve<Wanted>(MEMBER_REPORTS, (wanted) => this.gather(wanted));
     host.streams.serve(
       STREAM_NAME,
       (stream, from) => void this.answer(stream, from).catch(() => stream.destroy()),
@@ -50,16 +58,20 @@ export class MemberReports {
     const { service, metrics } = this.host;
     const historyMs = Math.min(wantedMs, HISTORY_MS);
     const { members } = await resultOf<MemberList>((completion) => service.members(false, completion));
-    const reports = await Promise.all(
-      members.map(({ id }) => (id === service.memberId ? this.own(historyMs) : this.ofPeer(id, historyMs))),
-    );
+    const [gathered, health] = await Promise.all([
+      this.gather({ ids: members.map(({ id }) => id), historyMs }),
+      this.host.health.recent(),
+    ]);
+    const reports =
+      gathered ??
+      members.map(({ name }): Report => ({ isReachable: health.groups[0]?.lag[name] !== undefined }));
     const [clusterVersion] = await metricRows(metrics, 'synod_cluster_version');
     return {
       clusterId: service.clusterId,
       consensus: this.host.config.protocol,
       clusterVersion: clusterVersion?.value,
       alarms: service.activeAlarms(),
-      health: await this.host.health.recent(),
+      health,
       members: members
         .map(({ id, name, isLearner, peerUrls }, at) => {
           const { isReachable, vitals } = reports[at]!;
@@ -68,6 +80,19 @@ export class MemberReports {
         .sort(byName),
       samples: Object.fromEntries(members.map(({ id }, at) => [id, reports[at]!.samples ?? []])),
     };
+  }
+
+  /** Undefined: this observer is cut off, or the member above it has no dashboard. */
+  private gather(wanted: Wanted): Promise<Report[] | undefined> {
+    const { service, config, health } = this.host;
+    const { ids, historyMs } = wanted;
+    if (config.observe !== undefined)
+      return health.uplink
+        .ask<Report[]>(MEMBER_REPORTS, wanted, 2 * REPORT_TIMEOUT_MS)
+        .catch(() => undefined);
+    return Promise.all(
+      ids.map((id) => (id === service.memberId ? this.own(historyMs) : this.ofPeer(id, historyMs))),
+    );
   }
 
   private async own(historyMs: number): Promise<Report> {

@@ -1,4 +1,5 @@
 /** `synod health`. */
+
 import { addAbortListener } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
@@ -12,6 +13,7 @@ import { askHealth, SLOW_NETWORK_GRACE_MS } from '../ask-health.ts';
 import { type CommandContext, clientCommand } from '../client-command.ts';
 import { badArguments, CommandFailure } from '../command-failure.ts';
 import { booleanFlag, durationFlag, textFlag } from '../flags.ts';
+import { observerLines } from '../observer-lines.ts';
 import { checkFormat, columns, firstWord, type OwnContext, report } from '../own-commands.ts';
 
 const PAUSE_MS = 1_000;
@@ -23,7 +25,7 @@ export const health = clientCommand({
   description:
     'The exit code is 0 if everything is served with all its copies. With --without it is 0 if everything would still be served.',
   flags: {
-    without: textFlag('ask whether these members may be stopped or destroyed', { isList: true }),
+    without: textFlag('ask whether these members or observers may be stopped or destroyed', { isList: true }),
     wait: booleanFlag('ask again until the exit code is 0'),
     'wait-timeout': durationFlag('give up waiting after this time; 0: never', { default: 0 }),
   },
@@ -99,6 +101,8 @@ function linesOf(context: OwnContext, verdict: HealthVerdict): string[] {
     `${voting.length} of ${voterCount}: ${voting.join(' ')}`,
     countText(Math.max(0, ...Object.values(lag))),
   ]);
+  const layOut = (titles: string[], cells: string[][]) =>
+    columns(context, titles, cells).flatMap((text) => text.split('\n'));
   return [
     headline(verdict),
     ...(verdict.backupAgeSeconds === undefined
@@ -109,9 +113,9 @@ function linesOf(context: OwnContext, verdict: HealthVerdict): string[] {
       `${severity}: ${problem}`,
       `  ${remedy}`,
     ]),
-    '',
-    ...columns(context, ['Group', 'Leader', 'Voting', 'Lag'], rows).flatMap((text) => text.split('\n')),
+    ...(rows.length === 0 ? [] : ['', ...layOut(['Group', 'Leader', 'Voting', 'Lag'], rows)]),
     ...networkLines(context, verdict),
+    ...observerLines(verdict.observers, layOut),
   ];
 }
 

@@ -1,0 +1,131 @@
+/** The roster joined with what the leader has heard, and the calls behind `synod observer`. Runs at members only. */
+
+import { setTimeout as delay } from 'node:timers/promises';
+import { HOPS_MAX } from '@synod/consensus';
+import { type ObserverFacts, observersModule } from '@synod/coordination/observers/observers-module.ts';
+import type { ObserverSighting } from '@synod/coordination/service/observers/sighting.ts';
+import type { ListedObserver, ObserverState } from '@synod/dashboard/glance/observer-tree.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { membersOf } from '../host/health.ts';
+import type { Host } from '../host/host.ts';
+import { parseJsonInput } from '../host/json-input.ts';
+import { answered, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
+import { read, submit } from '../host/service-calls.ts';
+import { QUESTION } from './questions.ts';
+
+/** Under full load, a sound observer is some hundred entries behind. */
+const LAG_MAX = 5_000;
+const LEADER_TIMEOUT_MS = 3_000;
+
+export interface ObserverCensus {
+  readonly members: readonly { readonly id: string; readonly name: string }[];
+  readonly roster: readonly ObserverFacts[];
+  readonly sightings: readonly ObserverSighting[];
+  /** Ids of those whose first sighting may be on its way. Undefined: that holds for all. */
+  readonly expected: ReadonlySet<string> | undefined;
+}
+
+export async function listObservers({ observers, service, members }: Host): Promise<ListedObserver[]> {
+  if (observers.roster.size === 0) return [];
+  const { leader } = service.status();
+  const [heard, expected] =
+    leader === undefined
+      ? []
+      : await Promise.all([
+          Promise.race([
+            new Promise<readonly ObserverSighting[] | string>((done) => observers.survey(done)),
+            delay(LEADER_TIMEOUT_MS, undefined, { ref: false }),
+          ]),
+          members
+            .ask<string[]>(leader, QUESTION.expectedObservers, {}, LEADER_TIMEOUT_MS)
+            .catch(() => undefined),
+        ]);
+  const sightings = typeof heard === 'object' ? heard : undefined;
+  return listedIn({
+    members: await membersOf(service),
+    roster: observers.roster.list(),
+    sightings: sightings ?? [],
+    expected: sightings && expected && new Set(expected),
+  });
+}
+
+/** In the order of their names. */
+export function listedIn({ members, roster, sightings, expected }: ObserverCensus): ListedObserver[] {
+  const enrolled = new Map(roster.map((facts) => [facts.id, facts]));
+  const seen = new Map(sightings.map((sighting) => [sighting.id, sighting]));
+  const memberNames = new Map(members.map(({ id, name }) => [id, name || id]));
+  const topOf = (id = '', hops = 0): string | undefined =>
+    memberNames.get(id) ?? (hops < HOPS_MAX ? topOf(seen.get(id)?.parent, hops + 1) : undefined);
+  const listed = [...new Set([...enrolled.keys(), ...seen.keys()])].map((id): ListedObserver => {
+    const { name = id, zone = '', clientUrls = [] } = enrolled.get(id) ?? {};
+    const facts = { id, name, zone, clientUrls };
+    const sighting = seen.get(id);
+    if (sighting === undefined)
+      return { ...facts, state: expected?.has(id) === false ? 'absent' : 'unknown' };
+    const { parent, level, lag, trouble } = sighting;
+    return {
+      ...facts,
+      state: enrolled.has(id) ? stateOf(sighting) : 'joining',
+      parent: memberNames.get(parent) ?? enrolled.get(parent)?.name ?? parent,
+      member: topOf(parent),
+      level,
+      lag,
+      trouble: trouble === '' ? undefined : (parseJsonInput(trouble) as ListedObserver['trouble']),
+    };
+  });
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  // The leader still has the last sighting of one that has just left.
+  return listed
+    .filter(({ state, lag }) => state !== 'joining' || lag !== 0)
+    .sort((a, b) => compare(a.name, b.name));
+}
+
+function stateOf({ hasLeader, lag, trouble }: ObserverSighting): ObserverState {
+  if (!hasLeader) return 'leaderless';
+  if (lag > LAG_MAX) return 'lagging';
+  return trouble === '' ? 'current' : 'troubled';
+}
+
+export function findObserver({ observers: { roster } }: Host, nameOrId: string): ObserverFacts | undefined {
+  return roster.named(nameOrId) ?? roster.observer(nameOrId.padStart(16, '0'));
+}
+
+/** Rejects with OwnCallError. */
+export async function answerObserverCall(host: Host, call: OwnCall): Promise<object> {
+  if (call.action === 'list') return { observers: await listObservers(host) };
+  if (call.action !== 'remove')
+    throw new OwnCallError(STATUS.unimplemented, 'the actions of observers are list, remove');
+  const refusal = answered(
+    await read(host.service, observersModule, true, (roster) => roster.refusal(call.caller)),
+  );
+  if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
+  if (refusal !== undefined)
+    throw new OwnCallError(
+      STATUS.permissionDenied,
+      'permission denied: sign in as a user with the root role',
+    );
+  const given = textIn(call, 'name');
+  const found = findObserver(host, given);
+  if (found === undefined)
+    throw new OwnCallError(
+      STATUS.notFound,
+      `there is no observer ${JSON.stringify(given)}: see \`synod observer list\``,
+    );
+  if (await forgetIfAbsent(host, found, call.caller)) return { id: found.id, name: found.name };
+  throw new OwnCallError(
+    STATUS.failedPrecondition,
+    `the observer ${JSON.stringify(found.name)} may still run, and would enrol again. Stop it, and wait until \`synod observer list\` calls it absent`,
+  );
+}
+
+/** Resolves to whether it did. Rejects with OwnCallError. */
+export async function forgetIfAbsent(
+  host: Host,
+  { id, life }: ObserverFacts,
+  caller: OwnCall['caller'],
+): Promise<boolean> {
+  if ((await listObservers(host)).find((one) => one.id === id)?.state !== 'absent') return false;
+  return answered(
+    await submit(host.service, observersModule, { module: 'observers', kind: 'forget', id, life }, caller),
+  ).isDone;
+}
