@@ -9,7 +9,14 @@ import type { Transport } from '../core/ports.ts';
 import { type Entry, entryBytes } from '../vocabulary/entry.ts';
 import { GROUP_ZERO, type LogIndex, logIndex, type MemberId } from '../vocabulary/numbers.ts';
 import { FedChild } from './fed-child.ts';
-import { CHILDREN_MAX, FRESH_TIMEOUTS, LEVELS_MAX, MESSAGE_BYTES, SNAPSHOTS_AT_ONCE } from './limits.ts';
+import {
+  CHILDREN_MAX,
+  FRESH_TIMEOUTS,
+  LEVELS_MAX,
+  MESSAGE_BYTES,
+  READS_AT_ONCE,
+  SNAPSHOTS_AT_ONCE,
+} from './limits.ts';
 import {
   createFeedCodec,
   type FeedMessage,
@@ -22,6 +29,8 @@ export interface FeedOptions {
   readonly zone: string;
   /** See `Word`. A leader always is. */
   readonly isReluctant: boolean;
+  /** Default: `CHILDREN_MAX`. */
+  readonly childrenMax?: number | undefined;
   /** See `ObserverOptions`. Undefined: this replica must feed nobody at present. */
   readonly generation: () => number | undefined;
 }
@@ -61,6 +70,8 @@ export class Feed {
   private isConfirming = false;
   /** A batch has just left. Until the timer fires, only eager children get entries. */
   private isResting = false;
+  private readonly questions: (readonly [MemberId, FeedMessageOf<'read'>])[] = [];
+  private openReads = 0;
   private announced = '';
   private referralCount = 0;
   /** The last message of entries. Most children get the same one, which is then encoded once. */
@@ -136,6 +147,7 @@ export class Feed {
     const { core, thriftyTimer, wake } = this.ports;
     const { appliedIndex, trimmedIndex } = core.status();
     this.checkGeneration();
+    this.readForChildren();
     for (const child of this.children.values()) {
       if (child.sentIndex < trimmedIndex) this.sendSnapshot(child.id, trimmedIndex);
       else if (!this.isResting || child.eagerTicks > 0) this.sendEntries(child, appliedIndex);
@@ -213,19 +225,33 @@ export class Feed {
 
   private hasRoomFor(id: MemberId, lastIndex: LogIndex): boolean {
     const { core, snapshots, hasRoomForSnapshot } = this.ports;
-    if (this.children.size >= CHILDREN_MAX && !this.children.has(id)) return false;
+    if (this.children.size >= (this.options.childrenMax ?? CHILDREN_MAX) && !this.children.has(id))
+      return false;
     return (
       lastIndex >= core.status().trimmedIndex || snapshots.isSendingTo(id) || hasRoomForSnapshot?.() !== false
     );
   }
 
-  /** The replica asks once for all reads of a turn, and only after they have arrived (O2). */
-  private read(from: MemberId, { life, request }: FeedMessageOf<'read'>): void {
+  private read(from: MemberId, question: FeedMessageOf<'read'>): void {
     if (!this.hurry(from)) return;
-    this.ports.read((failure) => {
+    this.questions.push([from, question]);
+    this.ports.wake();
+  }
+
+  /** One read serves all questions that have arrived before it (O2). */
+  private readForChildren(): void {
+    if (this.questions.length === 0 || this.openReads >= READS_AT_ONCE) return;
+    const { read, machine, wake } = this.ports;
+    const questions = this.questions.splice(0);
+    this.openReads++;
+    read((failure) => {
+      this.openReads--;
+      if (this.questions.length > 0) wake();
+      if (failure !== undefined) return;
       this.checkGeneration();
-      if (failure === undefined && this.hurry(from))
-        this.send(from, { kind: 'readable', life, request, index: this.ports.machine.appliedIndex });
+      for (const [from, { life, request }] of questions)
+        if (this.hurry(from))
+          this.send(from, { kind: 'readable', life, request, index: machine.appliedIndex });
     });
   }
 

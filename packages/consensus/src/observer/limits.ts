@@ -13,4 +13,7 @@ export const FRESH_TIMEOUTS = 3;
 export const WINDOW_BYTES = 8 * 1024 * 1024;
 export const MESSAGE_BYTES = 512 * 1024;
 
+/** Reads of a parent for its children. Every level repeats a late read, so without a limit the levels would multiply them. */
+export const READS_AT_ONCE = 4;
+
 export const SNAPSHOTS_AT_ONCE = 2;

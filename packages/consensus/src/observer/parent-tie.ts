@@ -80,6 +80,8 @@ export class ParentTie {
     this.wordTicks++;
     const flaws = this.flawsNow();
     if (flaws !== this.flaws) {
+      // A search for a nicer parent takes its time, and its offers may be from below the silent one.
+      if (flaws === FLAW.silent) this.search = undefined;
       this.flaws = flaws;
       this.failures = 0;
       this.ticksToSearch = this.firstPause() * this.parts.timeouts.electionTicks;

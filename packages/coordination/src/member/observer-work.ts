@@ -42,7 +42,12 @@ export class ObserverWork {
     const { machine, replica, calls, leaderCalls, zone = '', leaderRank } = parts;
     this.parts = parts;
     this.roster = machine.state(observersModule);
-    replica.openFeed({ zone, isReluctant: leaderRank === 0, generation: () => this.generation });
+    replica.openFeed({
+      zone,
+      isReluctant: leaderRank === 0,
+      childrenMax: parts.paces.childrenMax,
+      generation: () => this.generation,
+    });
     calls.serve(METHOD.sightings, (bytes, _answer, from) => this.hear(SIGHTINGS.decode(bytes), from));
     leaderCalls.serve(METHOD.enrolObserver, {
       read: ENROL_REQUEST.decode,

@@ -15,6 +15,8 @@ import {
 } from '../limits.ts';
 
 export interface MemberPaces {
+  /** See `FeedOptions`. */
+  readonly childrenMax?: number | undefined;
   readonly watchLimits: WatchLimits;
   readonly catchUpRowsATurn: number;
   readonly leaseExpiriesATick: number;
