@@ -69,7 +69,7 @@ export class SnapshotReceiver {
   private readonly ports: SnapshotReceiverPorts;
   private arrival: Arrival | undefined;
   /** The last completed file, in case its acknowledgement was lost. */
-  private installed: { readonly from: MemberId; readonly file: SnapshotFileId } | undefined;
+  private installed: Pick<Arrival, 'from' | 'file' | 'index'> | undefined;
   private stopped = false;
 
   constructor(ports: SnapshotReceiverPorts) {
@@ -96,14 +96,17 @@ export class SnapshotReceiver {
       this.answer(from, offer.file, 'refused', 0);
       return;
     }
-    if (this.installed?.from === from && sameFile(this.installed.file, offer.file)) {
+    // An observer that starts from an old copy of its disk numbers its files as before.
+    const isOffered = (known: typeof this.installed): boolean =>
+      known?.from === from && known.index === offer.index && sameFile(known.file, offer.file);
+    if (isOffered(this.installed)) {
       // The core may have refused the first message because its term was over. This one may be newer.
       this.install(from, offer.install);
       this.answer(from, offer.file, 'installed', offer.sizeBytes);
       return;
     }
     const arrival = this.arrival;
-    if (arrival !== undefined && arrival.from === from && sameFile(arrival.file, offer.file)) {
+    if (arrival !== undefined && isOffered(arrival)) {
       arrival.install = offer.install.slice();
       // Chunks sent before this offer will not arrive any more.
       if (arrival.stage === 'verifying') this.answer(from, offer.file, 'verifying', arrival.written);
@@ -203,7 +206,7 @@ export class SnapshotReceiver {
           this.answer(arrival.from, arrival.file, 'refused', 0);
           return;
         case 'sealed':
-          this.installed = { from: arrival.from, file: arrival.file };
+          this.installed = { from: arrival.from, file: arrival.file, index: arrival.index };
           this.tellEnded(arrival, result.syncMs);
           this.install(arrival.from, arrival.install);
           if (this.ports.wantsState(arrival.index)) this.ports.stateArrived(arrival.index);
