@@ -233,7 +233,9 @@ export class CoordinationMember implements OutputReceivers {
   /** Publishes this member's name and addresses. `done` is called once they are in the log. */
   publish(facts: Pick<MemberFacts, 'name' | 'peerUrls' | 'clientUrls'>, done: () => void): void {
     const told = (): void => {
-      if (!this.stopped) done();
+      if (this.stopped) return;
+      if (this.parts.observing !== undefined) this.proposals.resubmit();
+      done();
     };
     if (this.parts.observing !== undefined) this.observers!.enrol(facts, told);
     else this.publication.begin({ module: 'members', kind: 'publish', id: this.parts.id, ...facts }, told);
