@@ -40,8 +40,11 @@ export class Cluster {
   readonly directory: string;
   /** `recruit` adds members. A test that removes a member from the cluster must remove it here too. */
   readonly members: MemberProcess[];
+  readonly observers: MemberProcess[] = [];
+  private readonly extraFlags: readonly string[];
 
-  private constructor(directory: string, members: MemberProcess[]) {
+  private constructor(directory: string, members: MemberProcess[], extraFlags: readonly string[] = []) {
+    this.extraFlags = extraFlags;
     this.directory = directory;
     this.members = members;
   }
@@ -71,7 +74,7 @@ export class Cluster {
           extraFlags: [...(options.extraFlags ?? []), ...(options.flagsOf?.(at) ?? [])],
         }),
     );
-    return new Cluster(directory, members);
+    return new Cluster(directory, members, options.extraFlags);
   }
 
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
@@ -101,6 +104,30 @@ export class Cluster {
     return recruit;
   }
 
+  /** Starts an observer, and waits until it serves. For etcd it starts a gRPC proxy, which has the same use. */
+  async addObserver(flags: readonly string[] = []): Promise<MemberProcess> {
+    const [clientPort, peerPort] = await freePorts(2);
+    const name = `o${this.observers.length + 1}`;
+    const observer = new MemberProcess({
+      ...this.members[0]!.options,
+      name,
+      clientPort: clientPort!,
+      peerPort: peerPort!,
+      dataDir: join(this.directory, name),
+      logFile: join(this.directory, `${name}.log`),
+      initialMembers: [],
+      extraFlags: [...this.extraFlags, `--observe=${this.members.map(({ peerUrl }) => peerUrl)}`, ...flags],
+    });
+    this.observers.push(observer);
+    if (observer.options.target.name !== 'etcd') await observer.start();
+    else {
+      const own = ['listen-addr', 'advertise-client-url'].map((flag) => `--${flag}=${observer.endpoint}`);
+      observer.spawn(['grpc-proxy', 'start', `--endpoints=${this.endpoints}`, ...own]);
+      await observer.until('it serves', () => observer.isHealthy());
+    }
+    return observer;
+  }
+
   /** All client endpoints, separated by commas, as etcdctl expects them. */
   get endpoints(): string {
     return this.members.map((member) => member.endpoint).join(',');
@@ -117,7 +144,7 @@ export class Cluster {
 
   /** `kill -9` of every member at once. */
   async killAll(): Promise<void> {
-    await Promise.all(this.members.map((member) => member.kill()));
+    await Promise.all([...this.members, ...this.observers].map((member) => member.kill()));
   }
 
   /** Kills all processes and removes the cluster's directory. */

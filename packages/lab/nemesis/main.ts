@@ -45,6 +45,13 @@ const command = new Command('npm run nemesis --')
       .implies({ everything: true })
       .conflicts(['faults', 'minutes', 'rate', 'plant']),
   )
+  .addOption(
+    new Option('--observers', 'also two observers, one below the other').conflicts([
+      'everything',
+      'autopilot',
+      'members',
+    ]),
+  )
   .option('--secure', 'TLS for clients and peers, and authentication', false)
   .option('--keep', 'keep the history and logs of a run that passes', PLAN_DEFAULTS.keep)
   .option(

@@ -16,6 +16,8 @@ export interface Plan {
   readonly everything: boolean;
   /** Instead of the faults: a managed cluster with two spares loses two voters for good. */
   readonly autopilot?: boolean;
+  /** Two observers, one below the other, also have clients and faults. */
+  readonly observers?: boolean;
   /** TLS for clients and peers, and authentication. */
   readonly secure: boolean;
   /** Further arguments for each member's Node, and further flags for `synod start`. */

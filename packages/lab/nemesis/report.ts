@@ -58,6 +58,7 @@ function commandOf({
   everything,
   secure,
   autopilot,
+  observers,
 }: Plan): string {
   if (autopilot) return `npm run nemesis -- --autopilot --consensus ${consensus} --members ${members}`;
   const flags = Object.entries({
@@ -69,7 +70,7 @@ function commandOf({
     members,
     ...(plant && { plant }),
   });
-  const switches = Object.entries({ everything, secure }).flatMap(([name, isOn]) =>
+  const switches = Object.entries({ everything, secure, observers }).flatMap(([name, isOn]) =>
     isOn ? `--${name}` : [],
   );
   return ['npm run nemesis --', ...flags.map(([name, value]) => `--${name} ${value}`), ...switches].join(' ');

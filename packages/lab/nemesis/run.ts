@@ -40,7 +40,7 @@ try {
 }
 const passed = problems.length === 0 && verdict?.passed === true;
 if (!passed || plan.keep) {
-  for (const { life } of cluster.members) life.signal('SIGSTOP');
+  for (const { life } of cluster.servers) life.signal('SIGSTOP');
   saveSmallDisks(machines);
 }
 process.send!({
@@ -53,13 +53,14 @@ process.send!({
 
 async function run(): Promise<void> {
   await cluster.found(plan.members, { isReleased: schedule.startsOnRelease });
+  if (plan.observers) await cluster.addObservers();
   const workload = await startWorkload({
     seed: plan.seed,
     rate: plan.rate,
     everything: plan.everything,
     access: cluster.access,
     directory,
-    addresses: () => cluster.members.map(({ machine }) => machine.addresses),
+    addresses: () => cluster.servers.map(({ machine }) => machine.addresses),
   });
   if (!schedule.startsOnRelease) workload.useNewFeatures();
   await Promise.race([runPhases(workload), workload.violated]);
@@ -67,7 +68,7 @@ async function run(): Promise<void> {
   verdict = await workload.finish();
   if (!verdict.passed) return;
   await compareWholeStates(cluster);
-  await Promise.all(cluster.members.map(({ life }) => life.stop()));
+  await Promise.all(cluster.servers.map(({ life }) => life.stop()));
 }
 
 async function runPhases(workload: Workload): Promise<void> {

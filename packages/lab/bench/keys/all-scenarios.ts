@@ -7,11 +7,13 @@ import { postgres } from '../postgres/scenario.ts';
 import { queues } from '../queues/elasticmq.ts';
 import { znodes, zookeeper } from '../zookeeper/scenarios.ts';
 import { firstMinute } from './etcd-tools/first-minute.ts';
+import { observers } from './etcd-tools/observers.ts';
 import { ETCD_SCENARIOS } from './etcd-tools/scenarios.ts';
 
 export const SCENARIOS: Readonly<Record<string, BenchScenario>> = {
   ...ETCD_SCENARIOS,
   'first-minute': firstMinute,
+  observers,
   zookeeper,
   znodes,
   queues,

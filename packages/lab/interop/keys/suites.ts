@@ -6,6 +6,7 @@ import { buildGoProgram, installDebianPackages } from '../../harness/install.ts'
 import { installNpmClients } from '../../harness/npm-clients.ts';
 import { GO_PROGRAMS } from '../../harness/paths.ts';
 import type { SuiteFolder } from '../suite-list.ts';
+import { buildStorageTests } from './kubernetes/build.ts';
 
 export const SUITES: SuiteFolder = {
   install() {
@@ -28,6 +29,7 @@ export const SUITES: SuiteFolder = {
       install: () =>
         buildGoProgram(join(GO_PROGRAMS, 'go-client'), { module: join(import.meta.dirname, 'go-client') }),
     },
+    'kubernetes/storage': { isLong: true, install: buildStorageTests },
     'million-keys': { isLong: true },
     'python-etcd3': {
       isSample: true,

@@ -19,6 +19,7 @@ export const SUITES: SuiteFolder = {
     },
     kazoo: { isSample: true, install: installKazoo },
     node: { isSample: true, install: () => installNpmClients('node-zookeeper-client') },
+    observers: { install: installKazoo },
     sasl: {
       isLong: true,
       install() {

@@ -20,6 +20,7 @@ export class Cluster {
   readonly watchdog: Watchdog;
   /** The voters, running or not. */
   members: readonly Member[] = [];
+  observers: readonly Member[] = [];
   /** False once a member has come, gone or changed its id. */
   isAsFounded = true;
   /** `found` adds the access key. */
@@ -45,6 +46,20 @@ export class Cluster {
     await this.untilHealthy();
     if (this.access.tls !== undefined)
       this.access = await enableAuthentication(machines[0]!.addresses, this.access);
+  }
+
+  get servers(): Member[] {
+    return [...this.members, ...this.observers];
+  }
+
+  /** On the machines that have no member. */
+  async addObservers(): Promise<void> {
+    const machines = this.members.map(({ machine }) => machine);
+    for (const machine of this.machines.slice(machines.length)) {
+      const origin = { machines, release: THIS_RELEASE, joins: false, observes: true };
+      this.observers = [...this.observers, new Member(machine, origin, this.setting)];
+      await this.untilHealthy();
+    }
   }
 
   /** Runs a command of `synod` in this process, as root with the password. */
@@ -76,13 +91,13 @@ export class Cluster {
     );
   }
 
-  /** Asks every member until it answers. */
+  /** Asks every member and observer until it answers. */
   fromEach<Answer>(
     what: string,
     ask: (member: Member) => Promise<Answer | false> | false,
   ): Promise<Answer[]> {
     return Promise.all(
-      this.members.map((member) => this.watchdog.until<Answer>(`${member} to ${what}`, () => ask(member))),
+      this.servers.map((member) => this.watchdog.until<Answer>(`${member} to ${what}`, () => ask(member))),
     );
   }
 

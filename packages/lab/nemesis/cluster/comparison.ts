@@ -8,10 +8,10 @@ const HASH_TIMEOUT_MS = 30_000;
 /** Compares the keys at one revision, which works while clients write. */
 export async function compareKeys(cluster: Cluster): Promise<void> {
   await cluster.watchdog.until('the hashes of the keys', async () => {
-    const statuses = await Promise.all(cluster.members.map((member) => member.call(RPC.status)));
+    const statuses = await Promise.all(cluster.servers.map((member) => member.call(RPC.status)));
     const revision = Math.min(...statuses.map(({ header }) => header!.revision));
     const answers = await Promise.all(
-      cluster.members.map((member) => member.call(RPC.hashRevision, { revision }, HASH_TIMEOUT_MS)),
+      cluster.servers.map((member) => member.call(RPC.hashRevision, { revision }, HASH_TIMEOUT_MS)),
     );
     expectEqual(cluster, `keys at revision ${revision}`, answers);
     return true;
@@ -21,11 +21,11 @@ export async function compareKeys(cluster: Cluster): Promise<void> {
 /** Also compares leases, sessions, znodes and the rest. This needs a moment in which nothing is written. */
 export async function compareWholeStates(cluster: Cluster): Promise<void> {
   const appliedIndexes = () =>
-    Promise.all(cluster.members.map(async (member) => (await member.call(RPC.status)).raftAppliedIndex));
+    Promise.all(cluster.servers.map(async (member) => (await member.call(RPC.status)).raftAppliedIndex));
   await cluster.watchdog.until('all members to rest at the same entry', async () => {
     const before = await appliedIndexes();
     const answers = await Promise.all(
-      cluster.members.map((member) => member.call(RPC.hash, {}, HASH_TIMEOUT_MS)),
+      cluster.servers.map((member) => member.call(RPC.hash, {}, HASH_TIMEOUT_MS)),
     );
     if (new Set([...before, ...(await appliedIndexes())]).size > 1) return false;
     expectEqual(cluster, `states at entry ${before[0]}`, answers);
@@ -33,7 +33,7 @@ export async function compareWholeStates(cluster: Cluster): Promise<void> {
   });
 }
 
-function expectEqual({ members }: Cluster, what: string, answers: readonly { hash: number }[]): void {
+function expectEqual({ servers }: Cluster, what: string, answers: readonly { hash: number }[]): void {
   const hashes = answers.map(({ hash }) => hash);
-  if (new Set(hashes).size > 1) throw new Problem(`${members} have different ${what}: hashes ${hashes}`);
+  if (new Set(hashes).size > 1) throw new Problem(`${servers} have different ${what}: hashes ${hashes}`);
 }

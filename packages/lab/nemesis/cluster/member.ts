@@ -30,6 +30,8 @@ export interface Origin {
   /** For `--initial-cluster`. */
   readonly machines: readonly Machine[];
   readonly joins: boolean;
+  /** It is an observer of these machines. */
+  readonly observes?: boolean;
   readonly release: Target;
 }
 
@@ -146,10 +148,13 @@ export class Member {
   private flags(): string[] {
     const { addresses, peer, proxy } = this.machine;
     const { access, consensus, everything } = this.setting;
+    const { machines, observes } = this.origin;
     return [
       ...everythingOn(addresses, access).filter((flag) => everything || !FLAG_OF_EVERYTHING.test(flag)),
       `--consensus=${consensus}`,
-      `--initial-cluster=${this.origin.machines.map((other) => `${other.name}=${urlOf(other.proxy, access)}`)}`,
+      ...(observes
+        ? ['--zone=edge', `--observe=${machines.map((other) => urlOf(other.proxy, access))}`]
+        : [`--initial-cluster=${machines.map((other) => `${other.name}=${urlOf(other.proxy, access)}`)}`]),
       `--listen-peer-urls=${urlOf(peer, access)}`,
       `--initial-advertise-peer-urls=${urlOf(proxy, access)}`,
       // Clients sign in again after every fault.

@@ -7,12 +7,13 @@ import { FRAME_FAULTS } from './frames.ts';
 import { MAINTENANCE_FAULTS } from './maintenance.ts';
 import { MEMBERSHIP_FAULTS } from './membership.ts';
 import { PACKET_FAULTS } from './packets.ts';
-import { PROCESS_FAULTS } from './processes.ts';
+import { OBSERVER_FAULTS, PROCESS_FAULTS } from './processes.ts';
 
 export const TRACKS = {
   network: [...FRAME_FAULTS, ...PACKET_FAULTS],
   members: [...PROCESS_FAULTS, ...CLOCK_FAULTS, ...DISK_FAULTS, ...FILE_FAULTS, ...MEMBERSHIP_FAULTS],
   maintenance: MAINTENANCE_FAULTS,
+  observers: OBSERVER_FAULTS,
 } as const;
 
 export type Track = keyof typeof TRACKS;

@@ -49,6 +49,21 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   },
 ];
 
+export const OBSERVER_FAULTS: readonly Fault[] = [
+  onObserver('observer-kill', killAndStart),
+  onObserver('observer-pause', (observer, { durationMs }) => pause(observer, durationMs)),
+  onObserver('observer-lose-disk', async (observer) => {
+    await observer.life.kill();
+    await observer.deleteData();
+    await observer.start().untilReadyOrEnded();
+  }),
+];
+
+function onObserver(name: string, hit: (observer: Member, scene: Scene) => Promise<unknown>): Fault {
+  const { run } = onVictims(name, hit);
+  return { name, run: (scene) => run({ ...scene, victims: [scene.random.pick(scene.cluster.observers)] }) };
+}
+
 function onVictims(name: string, hit: (member: Member, scene: Scene) => Promise<unknown>): Fault {
   return {
     name,

@@ -36,7 +36,10 @@ const PAUSE_MS: Readonly<Record<Track, readonly [number, number]>> = {
   network: [0, 3_000],
   members: [0, 1_500],
   maintenance: [1_000, 6_000],
+  observers: [3_000, 12_000],
 };
+/** Observers take the free machines, and the earlier release has none. */
+const NOT_WITH_OBSERVERS = ['add-member', 'remove-member', 'upgrade'];
 const SWARM_FAULTS_PER_TRACK = 3;
 const SWARM_IDLE_TRACK_CHANCE = 0.15;
 
@@ -52,6 +55,7 @@ export class Schedule {
     for (const fault of faultsNamed(plan.faults)) {
       if (fault === DESTROY && plan.faults === 'swarm' && !plan.everything) continue;
       const { name, needs } = fault;
+      if (plan.observers ? NOT_WITH_OBSERVERS.includes(name) : TRACKS.observers.includes(fault)) continue;
       const skipped = needs !== undefined && !abilities.includes(needs);
       this.tallies[name] = { tried: 0, effective: 0, skipped };
       if (skipped) say(`${name} is skipped: it needs ${ABILITIES[needs].needs}`);

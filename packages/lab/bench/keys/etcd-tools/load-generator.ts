@@ -40,11 +40,11 @@ export function installEtcdTools(): void {
   process.env['PATH'] = `${GO_PROGRAMS}${delimiter}${process.env['PATH']}`;
 }
 
-export const processIdsOf = ({ members }: LoadedCluster): number[] =>
+export const processIdsOf = ({ members }: Pick<LoadedCluster, 'members'>): number[] =>
   members.map(({ processId }) => processId);
 
 export async function generateLoad(
-  cluster: LoadedCluster,
+  cluster: Omit<LoadedCluster, 'destroy'>,
   { clients, command }: GeneratedLoad,
 ): Promise<LoadFigures> {
   const flags = [
