@@ -61,6 +61,8 @@ export interface CoreStatus {
 /** Where an observer's entries come from. */
 export interface FeedSource {
   readonly parent: MemberId | undefined;
+  /** There is no parent, or it does not answer. */
+  readonly isSilent?: boolean;
   /** From a member down to the parent that spoke last. */
   readonly path: readonly MemberId[];
   /** Since a quorum last confirmed that this member keeps up. */

@@ -55,6 +55,7 @@ export interface FeedPorts {
 }
 
 const REFERRALS_MAX = 3;
+const KEPT_SHARE = 1 / 8;
 const EAGER_TICKS = 2;
 const CONFIRMATIONS_A_TIMEOUT = 2;
 
@@ -187,15 +188,15 @@ export class Feed {
       snapshots.send(to, atLeast, (meta) => this.codec.encode({ kind: 'snapshot', meta } as ParentMessage));
   }
 
-  private offer(to: MemberId, { zone, lastIndex }: FeedMessageOf<'seek'>): void {
+  private offer(to: MemberId, seek: FeedMessageOf<'seek'>): void {
     const { leader, source } = this.ports.core.status();
     const word = this.word();
     this.confirm();
     // A member without children is not confirmed yet. The seeker asks again.
     if (source === undefined && leader !== word.leader) return;
-    const hasRoom = this.hasRoomFor(to, lastIndex) && word.path.length <= LEVELS_MAX;
+    const hasRoom = this.hasRoomFor(to, seek) && word.path.length <= LEVELS_MAX && source?.isSilent !== true;
     const suits = hasRoom && !word.isReluctant;
-    const referrals = word.path.length < LEVELS_MAX ? this.referrals(to, zone, suits) : [];
+    const referrals = word.path.length < LEVELS_MAX ? this.referrals(to, seek.zone, suits) : [];
     this.send(to, { kind: 'offer', word, hasRoom, referrals });
   }
 
@@ -203,15 +204,17 @@ export class Feed {
   private referrals(seeker: MemberId, zone: string, suits: boolean): FeedPeer[] {
     const all = [...this.children.values()].filter(({ id, said }) => id !== seeker && said.address !== '');
     const near = all.filter(({ said }) => said.zone === zone);
-    const chosen = near.length > 0 || suits ? near : all;
-    const first = this.referralCount++ % Math.max(1, chosen.length);
-    return [...chosen.slice(first), ...chosen.slice(0, first)]
-      .slice(0, REFERRALS_MAX)
-      .map(({ id, said }) => ({ id, address: said.address }));
+    const far = suits ? [] : all.filter(({ said }) => said.zone !== zone);
+    const turn = this.referralCount++;
+    const some = (children: FedChild[], count: number): FedChild[] =>
+      children.slice(0, count).map((_, at) => children[(turn + at) % children.length]!);
+    return [...some(near, REFERRALS_MAX), ...some(far, near.length > 0 ? 1 : REFERRALS_MAX)].map(
+      ({ id, said }) => ({ id, address: said.address }),
+    );
   }
 
   private follow(from: MemberId, said: FeedMessageOf<'follow'>): void {
-    if (!this.hasRoomFor(from, said.lastIndex)) {
+    if (!this.hasRoomFor(from, said)) {
       this.drop(from);
       this.send(from, { kind: 'refusal', isOutdated: false });
       return;
@@ -223,13 +226,20 @@ export class Feed {
     this.ports.wake();
   }
 
-  private hasRoomFor(id: MemberId, lastIndex: LogIndex): boolean {
+  private hasRoomFor(id: MemberId, { zone, lastIndex }: FeedMessageOf<'seek' | 'follow'>): boolean {
     const { core, snapshots, hasRoomForSnapshot } = this.ports;
-    if (this.children.size >= (this.options.childrenMax ?? CHILDREN_MAX) && !this.children.has(id))
-      return false;
+    if (!this.children.has(id) && this.children.size >= this.placesFor(zone)) return false;
     return (
       lastIndex >= core.status().trimmedIndex || snapshots.isSendingTo(id) || hasRoomForSnapshot?.() !== false
     );
+  }
+
+  /** A member keeps its last places for zones that it does not feed yet, such as the leader's. */
+  private placesFor(zone: string): number {
+    const { childrenMax = CHILDREN_MAX } = this.options;
+    if (zone === '' || this.ports.core.status().source !== undefined) return childrenMax;
+    const isFed = [...this.children.values()].some(({ said }) => said.zone === zone);
+    return childrenMax - (isFed ? Math.floor(childrenMax * KEPT_SHARE) : 0);
   }
 
   private read(from: MemberId, question: FeedMessageOf<'read'>): void {

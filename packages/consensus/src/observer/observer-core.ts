@@ -109,6 +109,7 @@ export class ObserverCore implements ConsensusCore {
       progress: [],
       source: {
         parent: tie.parent?.id,
+        isSilent: tie.isSilent,
         path: tie.word?.path ?? [],
         ageMs: tie.ageMs,
         timeoutMs: tie.word?.timeoutMs ?? 0,

@@ -8,11 +8,21 @@ import { LEVELS_MAX } from './limits.ts';
 import type { FeedMessageOf, Word } from './messages.ts';
 
 /** What is wrong with a parent. The flaws of one parent add up. */
-export const FLAW = { none: 0, otherZone: 1, reluctant: 2, tooDeep: 4, noLeader: 8, silent: 16 } as const;
+export const FLAW = {
+  none: 0,
+  otherZone: 1,
+  /** The log should enter a zone at the first level, where the others of that zone find it and have room below it. */
+  observerInOtherZone: 2,
+  reluctant: 4,
+  tooDeep: 8,
+  noLeader: 16,
+  silent: 32,
+} as const;
 
 export function flawsOf({ zone, isReluctant, path, leader }: Word, ownZone: string): number {
+  const far = path.length > 1 ? FLAW.observerInOtherZone : FLAW.otherZone;
   return (
-    (ownZone !== '' && zone !== ownZone ? FLAW.otherZone : 0) +
+    (ownZone !== '' && zone !== ownZone ? far : 0) +
     (isReluctant ? FLAW.reluctant : 0) +
     (path.length > LEVELS_MAX ? FLAW.tooDeep : 0) +
     (leader === undefined ? FLAW.noLeader : 0)
@@ -34,6 +44,8 @@ export interface ParentSearchParts {
   /** In the order in which to ask them. */
   readonly members: readonly MemberId[];
   readonly leader: MemberId | undefined;
+  /** No offer from below this one counts. */
+  readonly shunned: MemberId | undefined;
   /** From then on, an offer with a leader ends the search although a better one may come. */
   readonly settleTicks: number;
   /** How long the last candidate may take. */
@@ -83,7 +95,9 @@ export class ParentSearch {
     const peer = this.open.get(from);
     if (peer === undefined) return;
     this.open.delete(from);
-    if (offer !== undefined && !offer.word.path.includes(this.parts.self)) this.consider(peer, offer);
+    const { self, shunned } = this.parts;
+    if (offer?.word.path.slice(0, -1).every((id) => id !== self && id !== shunned))
+      this.consider(peer, offer);
     if (!this.isOver) this.askNext();
   }
 

@@ -49,6 +49,12 @@ export class ParentTie {
     return this.ageMs < FRESH_TIMEOUTS * timeouts.electionTicks * tickMs ? this.word?.leader : undefined;
   }
 
+  get isSilent(): boolean {
+    return (
+      this.parent === undefined || this.isLinkBroken || this.wordTicks > this.parts.timeouts.electionTicks
+    );
+  }
+
   /** Those to whom the observer needs a link. */
   get peers(): FeedPeer[] {
     return [...(this.parent === undefined ? [] : [this.parent]), ...(this.search?.peers ?? [])];
@@ -98,7 +104,7 @@ export class ParentTie {
     const { timeouts, random } = this.parts;
     const flaws = this.flawsNow();
     this.search = undefined;
-    // A move to the last level would drive this observer's children away, which a zone is not worth.
+    // A move from the first level to the last would drive this observer's children away, which a zone is not worth.
     const isWorthIt = flaws > FLAW.otherZone || (best?.word.path.length ?? 0) < LEVELS_MAX;
     if (best !== undefined && best.flaws < flaws && isWorthIt) this.moveTo(best);
     else {
@@ -110,10 +116,7 @@ export class ParentTie {
   }
 
   private flawsNow(): number {
-    const { parent, word, leader } = this;
-    if (parent === undefined || word === undefined) return FLAW.silent;
-    if (this.isLinkBroken || this.wordTicks > this.parts.timeouts.electionTicks) return FLAW.silent;
-    return flawsOf({ ...word, leader }, this.parts.zone);
+    return this.isSilent ? FLAW.silent : flawsOf({ ...this.word!, leader: this.leader }, this.parts.zone);
   }
 
   /** In election timeouts. */
@@ -123,7 +126,7 @@ export class ParentTie {
     const jitter = this.parts.random();
     // An election must not bring all observers to the members at once. Those further up move first, and take the others along.
     if (flaws >= FLAW.noLeader) return jitter + 1 + FRESH_TIMEOUTS * (this.word!.path.length - 1);
-    return flaws === FLAW.otherZone ? 10 * (1 + jitter) : jitter;
+    return flaws < FLAW.reluctant ? 10 * (1 + jitter) : jitter;
   }
 
   private beginSearch(): void {
@@ -141,6 +144,8 @@ export class ParentTie {
       zone,
       members,
       leader: this.word?.leader,
+      // The children of a leader all search at once, and would move below each other.
+      shunned: this.flaws & FLAW.reluctant ? this.parent?.id : undefined,
       settleTicks,
       answerTicks,
       ask,
