@@ -8,6 +8,7 @@ import { keysWorld } from './worlds/keys.ts';
 import { leadersWorld } from './worlds/leaders.ts';
 import { locksWorld } from './worlds/locks.ts';
 import { networksWorld } from './worlds/networks.ts';
+import { observersWorld } from './worlds/observers.ts';
 import { queuesWorld } from './worlds/queues.ts';
 import { zookeeperWorld } from './worlds/zookeeper.ts';
 
@@ -20,6 +21,7 @@ export const WORLDS = {
   files: filesWorld,
   leaders: leadersWorld,
   networks: networksWorld,
+  observers: observersWorld,
   autopilot: autopilotWorld,
 } as const satisfies Record<string, WorldKind>;
 

@@ -190,6 +190,14 @@ export class MemoryBackend implements Backend {
     this.current = this.committed.copy();
   }
 
+  /** A backend with the rows that are committed now. */
+  copy(): MemoryBackend {
+    const copy = new MemoryBackend(this.defer, this.commitRowsMax);
+    copy.committed = this.committed.copy();
+    copy.current = this.committed.copy();
+    return copy;
+  }
+
   async close(): Promise<void> {
     this.commits.length = 0;
   }

@@ -236,6 +236,7 @@ function addSim(program: Command): void {
     .option('--world <name>', 'run this world, or "all", at the current cluster version')
     .option('--protocol <name>', 'raft, paxos or both', 'raft')
     .option('--members <n>', 'number of members (default: chosen by the seed)')
+    .option('--observers <n>', 'number of observers in the world observers (default: 2 to 20)')
     .option('--seed <n>', 'run a single seed')
     .option('--seeds <first..last>', 'run these seeds (default: 1..100; to find planted bugs: 1..5000)')
     .option('--minutes <n>', 'stop after this time')

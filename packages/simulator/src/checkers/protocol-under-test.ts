@@ -38,6 +38,8 @@ export interface ProtocolChecker {
   readonly elections: number;
 }
 
+export const NO_WATCHER: CoreWatcher = { beforeStep: () => {}, drained: () => {}, leaves: () => {} };
+
 /** Sees every input, effect and message of one core. */
 export interface CoreWatcher {
   beforeStep(input: Input): void;

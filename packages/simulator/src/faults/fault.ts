@@ -112,13 +112,15 @@ export interface Fault {
   readonly number: number;
   readonly atMs: number;
   readonly action: FaultAction;
+  /** It strikes observers instead of its target. */
+  readonly isOfObservers?: boolean;
 }
 
 /** Describes the fault in one line. The text is part of the trace hash. */
-export function describeFault({ number, atMs, action }: Fault): string {
+export function describeFault({ number, atMs, action, isOfObservers }: Fault): string {
   const { kind, ...facts } = action;
   const words = Object.entries(facts).map(([name, value]) => `${name} ${describeValue(value)}`);
-  return `#${number} at ${(atMs / 1000).toFixed(3)} s: ${kind} ${words.join(', ')}`;
+  return `#${number} at ${(atMs / 1000).toFixed(3)} s: ${isOfObservers ? 'among observers, ' : ''}${kind} ${words.join(', ')}`;
 }
 
 function describeValue(value: unknown): string {

@@ -1,6 +1,8 @@
 /** Applies faults to the members and the network of a world. Each ends when its time is over or everything heals. */
+
 import { unreachable } from '@synod/consensus';
 import type { SimulatedMember } from '../members/simulated-member.ts';
+import type { SimulatedObserver } from '../observers/simulated-observer.ts';
 import type { SeededRandom } from '../random/seeded-random.ts';
 import type { EventQueue } from '../world/event-queue.ts';
 import { CALM_NETWORK, type Network, type NetworkConditions } from '../world/network.ts';
@@ -8,7 +10,14 @@ import { DISK_BYTES_PER_SECOND } from '../world/simulated-disk.ts';
 import type { Trace } from '../world/trace.ts';
 import type { Administrator } from './administrator.ts';
 import { type DirectedLink, linksToCut } from './cut-links.ts';
-import { describeFault, type Fault, type FaultAction, type FaultKind, type Target } from './fault.ts';
+import {
+  type CutShape,
+  describeFault,
+  type Fault,
+  type FaultAction,
+  type FaultKind,
+  type Target,
+} from './fault.ts';
 
 export interface InjectorParts {
   readonly queue: EventQueue;
@@ -18,8 +27,13 @@ export interface InjectorParts {
   readonly administrator: Administrator;
   /** By place; grows. */
   readonly members: readonly SimulatedMember[];
+  readonly observers: readonly SimulatedObserver[];
   readonly leaderPlace: () => number | undefined;
 }
+
+/** A fault of observers strikes one in so many. */
+const OBSERVERS_A_STRIKE = 50;
+const OLD_COPY_MS_MAX = 10_000;
 
 export class Injector {
   readonly injected = new Map<FaultKind, number>();
@@ -44,7 +58,7 @@ export class Injector {
     this.healed = true;
     this.parts.network.heal();
     this.downUntilMs.length = 0;
-    for (const member of this.parts.members) {
+    for (const member of [...this.parts.members, ...this.parts.observers]) {
       member.resume();
       member.clock.setRate(1);
       member.disk.slowness = 1;
@@ -58,17 +72,57 @@ export class Injector {
     this.parts.trace.note(describeFault(fault));
     const { kind } = fault.action;
     this.injected.set(kind, (this.injected.get(kind) ?? 0) + 1);
-    this.carryOut(fault.action);
+    const { members, observers } = this.parts;
+    if (!fault.isOfObservers) this.carryOut(fault.action, members);
+    else
+      for (let left = observers.length; left > 0; left -= OBSERVERS_A_STRIKE)
+        this.strikeObserver(fault.action);
   }
 
-  private carryOut(action: FaultAction): void {
-    const { network, members, queue, random, administrator } = this.parts;
+  /** Plays the fault among one observer, its parent, its children and the members. Parents are struck more often. */
+  private strikeObserver(action: FaultAction): void {
+    const { members, observers, random, network } = this.parts;
+    const parentOf = ({ parent }: SimulatedObserver) => observers.filter(({ place }) => place === parent);
+    const drawn = random.pick(observers);
+    const target = random.pick([drawn, ...parentOf(drawn)]);
+    const family = [
+      ...new Set([target, ...parentOf(target), ...observers.filter(({ parent }) => parent === target.place)]),
+    ];
     switch (action.kind) {
-      case 'crash':
-        this.crash(this.placeOf(action.target), action.power, action.downMs);
+      case 'wipe':
+        random.pick([
+          () => target.wipe(),
+          () => target.empty(),
+          () => this.afterwards(random.between(0, OLD_COPY_MS_MAX), target.copy()),
+        ])();
+        return;
+      case 'rot':
+      case 'misdirect':
+        target.isDamaged = true;
+        target.disk[action.kind === 'rot' ? 'rotFrame' : 'misdirectInto'](random);
+        target.end({ survival: 0 });
+        return;
+      case 'clog':
+        network.clog(target.parent ?? 0, target.place, action.forMs);
         return;
       case 'crashAll':
-        for (const { place } of members) this.crash(place, action.power, action.downMs * (1 + random.next()));
+        this.carryOut(action, family);
+        return;
+      default:
+        if (action.kind === 'slowDisk' && random.chance(0.3)) target.disk.hang(action.forMs);
+        else if ('target' in action) this.carryOut({ ...action, target: 0 }, [...family, ...members]);
+    }
+  }
+
+  /** The action's numbers are indexes of `members`. */
+  private carryOut(action: FaultAction, members: readonly SimulatedMember[]): void {
+    const { network, queue, random, administrator } = this.parts;
+    switch (action.kind) {
+      case 'crash':
+        this.crash(members[this.placeOf(action.target)]!, action.power, action.downMs);
+        return;
+      case 'crashAll':
+        for (const member of members) this.crash(member, action.power, action.downMs * (1 + random.next()));
         return;
       case 'pause':
         this.pause(members[this.placeOf(action.target)]!, action.forMs);
@@ -77,10 +131,7 @@ export class Injector {
         this.slow(members[this.placeOf(action.target)]!, action.pauseMs, queue.nowMs + action.forMs);
         return;
       case 'cut':
-        this.cut(
-          linksToCut(action.shape, this.placeOf(action.target), action.bits, members.length),
-          action.forMs,
-        );
+        this.cut(linksAmong(members, action.shape, this.placeOf(action.target), action.bits), action.forMs);
         return;
       case 'clog':
         network.clog(action.from, action.to, action.forMs);
@@ -94,7 +145,7 @@ export class Injector {
       case 'thinLinks':
       case 'longLinks':
       case 'thinDisk':
-        this.throttle(action);
+        this.throttle(action, members);
         return;
       case 'clockRate': {
         const { clock } = members[this.placeOf(action.target)]!;
@@ -166,10 +217,13 @@ export class Injector {
     });
   }
 
-  private throttle(action: Extract<FaultAction, { kind: 'thinLinks' | 'longLinks' | 'thinDisk' }>): void {
-    const { network, members } = this.parts;
+  private throttle(
+    action: Extract<FaultAction, { kind: 'thinLinks' | 'longLinks' | 'thinDisk' }>,
+    members: readonly SimulatedMember[],
+  ): void {
+    const { network } = this.parts;
     const struck = action.target === 'all' ? [...members] : [members[this.placeOf(action.target)]!];
-    const links = struck.flatMap(({ place }) => linksToCut('isolate', place, 0, members.length));
+    const links = struck.flatMap((member) => linksAmong(members, 'isolate', members.indexOf(member), 0));
     const set = (isOn: boolean): void => {
       if (action.kind === 'thinDisk')
         for (const { disk } of struck)
@@ -189,13 +243,17 @@ export class Injector {
     return (place ?? 0) % this.parts.members.length;
   }
 
-  private crash(place: number, power: { readonly survival: number } | undefined, downMs: number): void {
-    const { members, queue, random } = this.parts;
-    const member = members[place]!;
-    this.downUntilMs[place] = queue.nowMs + downMs;
+  private crash(
+    member: SimulatedMember,
+    power: { readonly survival: number } | undefined,
+    downMs: number,
+  ): void {
+    const { members, observers, network, queue, random } = this.parts;
+    const peers = [...members, ...observers.filter(({ id }) => network.isLinkedInTree(member.place, id))];
+    this.downUntilMs[member.place] = queue.nowMs + downMs;
     member.end(power);
     // Some of the other members notice that their connection broke.
-    for (const other of members) if (other !== member && random.chance(0.7)) other.peerUnreachable(member.id);
+    for (const other of peers) if (other !== member && random.chance(0.7)) other.peerUnreachable(member.id);
   }
 
   private pause(member: SimulatedMember, forMs: number): void {
@@ -218,4 +276,16 @@ export class Injector {
       if (!this.healed) job();
     });
   }
+}
+
+/** A fault of observers spares the links between members. */
+function linksAmong(
+  cast: readonly SimulatedMember[],
+  shape: CutShape,
+  target: number,
+  bits: number,
+): DirectedLink[] {
+  return linksToCut(shape, target, bits, cast.length)
+    .filter((ends) => !cast[0]!.isObserver || ends.some((end) => cast[end]!.isObserver))
+    .map(([from, to]) => [cast[from]!.place, cast[to]!.place]);
 }

@@ -78,6 +78,20 @@ export function drawFaults(
   return drawn.sort((a, b) => a.atMs - b.atMs);
 }
 
+/** These strike the whole network, or have no meaning for an observer. */
+const NOT_OF_OBSERVERS: readonly FaultKind[] = ['network', 'lossyTcp', 'transfer', 'membership'];
+
+/** Adds a second swarm, for the observers. */
+export function withFaultsOfObservers(
+  faults: readonly Fault[],
+  ...draw: Parameters<typeof drawFaults>
+): Fault[] {
+  const more = drawFaults(...draw)
+    .filter(({ action }) => !NOT_OF_OBSERVERS.includes(action.kind))
+    .map((fault, at) => ({ ...fault, number: faults.length + at + 1, isOfObservers: true }));
+  return [...faults, ...more].sort((a, b) => a.atMs - b.atMs);
+}
+
 function drawAction(random: SeededRandom, shape: WorldShape, kind: FaultKind): FaultAction {
   const target: Target = random.chance(0.45) ? 'leader' : random.below(shape.members);
   const electionMs = shape.tickMs * shape.electionTimeoutTicks;

@@ -6,9 +6,11 @@ import {
   type Clock,
   type ConsensusCore,
   clusterId,
+  type JournalOptions,
   type Lane,
   type MemberId,
   openReplica,
+  type RecoveredLog,
   type ReplicaEvent,
   type ReplicaOpenResult,
   simpleMembership,
@@ -20,6 +22,7 @@ import {
   ConnectedOutputs,
   type CoordinationMachine,
   CoordinationMember,
+  type CoordinationMemberParts,
   createMachine,
   DEFAULT_LEADER_RANK,
   type MemberFacts,
@@ -55,6 +58,8 @@ export interface Surroundings {
   readonly checker: ProtocolChecker;
   readonly commandLog: CommandLog;
   readonly stateHashes: StateHashCheck;
+  /** Rises with each forced new cluster. */
+  readonly generation: number;
   readonly founders: readonly MemberId[];
   /** The initial list of members. Empty if the world changes the membership at the core. */
   readonly listedFounders: readonly MemberFacts[];
@@ -91,7 +96,9 @@ const SIMPLE_TOKEN_TTL_MS = 300_000;
 
 export class SimulatedMember {
   readonly place: number;
-  readonly id: MemberId;
+  /** Only that of an observer changes. */
+  id: MemberId;
+  readonly isObserver: boolean = false;
   readonly disk: SimulatedDisk;
   readonly clock: SimulatedClock;
   state: MemberState = 'down';
@@ -110,11 +117,15 @@ export class SimulatedMember {
   modules: StateModules;
   /** From the next start on. */
   leaderRank = DEFAULT_LEADER_RANK;
+  zone = '';
   /** Number of comparisons of its state with other members' that found them equal. */
   comparisons = 0;
-  private readonly around: Surroundings;
-  private readonly seed: number;
-  private backend: MemoryBackend;
+  /** False while a forced new cluster has not forgotten its observers. */
+  mayFeed = true;
+  /** A forced new cluster has other checkers. */
+  around: Surroundings;
+  protected readonly seed: number;
+  protected backend: MemoryBackend;
   /** Rises with each start and each end. Jobs planned under another number do nothing. */
   private lifeNumber = 0;
   private backlog: (() => void)[] = [];
@@ -138,9 +149,24 @@ export class SimulatedMember {
     around.mutant?.disk?.(this.disk);
   }
 
+  get journalOptions(): Omit<JournalOptions, 'clock'> {
+    const { protocol, founders, shape } = this.around;
+    return {
+      disk: this.disk,
+      identity: {
+        protocol: protocol.name,
+        clusterId: CLUSTER_ID,
+        memberId: this.id,
+        foundingMembership: simpleMembership({ voters: founders, learners: [] }),
+      },
+      salt: this.seed & 0x7fffffff,
+      segmentBytes: shape.segmentBytes,
+    };
+  }
+
   start(): void {
     if (this.state !== 'down') return;
-    const { around, disk, clock } = this;
+    const { around, clock } = this;
     this.lifeNumber++;
     this.starts++;
     this.state = 'opening';
@@ -164,7 +190,7 @@ export class SimulatedMember {
     const { lifeNumber } = this;
     openReplica(
       {
-        disk,
+        ...this.journalOptions,
         clock: ports.clock,
         transport: ports.agreedTransport,
         machine: new HashedMachine(machine, around.stateHashes, this.place),
@@ -173,14 +199,6 @@ export class SimulatedMember {
         tickMs: shape.tickMs,
         trimming: shape.trimming,
         thriftyTimer: (job) => this.later(THRIFTY_INTERVAL_MS, job),
-        identity: {
-          protocol: around.protocol.name,
-          clusterId: CLUSTER_ID,
-          memberId: this.id,
-          foundingMembership: simpleMembership({ voters: around.founders, learners: [] }),
-        },
-        salt: this.seed & 0x7fffffff,
-        segmentBytes: shape.segmentBytes,
         makeCore: (found, incarnation) => {
           const { mutant } = around;
           const random = new SeededRandom(this.seed, `core of ${this.place} in life ${incarnation}`);
@@ -193,12 +211,11 @@ export class SimulatedMember {
             hasTightLimits: shape.hasTightLimits,
             random: () => random.next(),
           };
-          const core = around.protocol.createCore(options);
+          const core = this.createCore(options);
           mutant?.core?.(core);
           this.core = core;
           around.onlooker?.began(this.place, core);
-          const watcher = around.checker.beginLife(this.place, core, found);
-          return new WatchedCore(core, watcher, (entries) => around.commandLog.applies(this.place, entries));
+          return this.watched(core, found);
         },
       },
       (result) => {
@@ -273,6 +290,20 @@ export class SimulatedMember {
     else job();
   }
 
+  protected createCore(options: SimulatedCoreOptions): ConsensusCore {
+    return this.around.protocol.createCore(options);
+  }
+
+  protected watched(core: ConsensusCore, found: RecoveredLog): ConsensusCore {
+    const { checker, commandLog } = this.around;
+    const watcher = checker.beginLife(this.place, core, found);
+    return new WatchedCore(core, watcher, (entries) => commandLog.applies(this.place, entries));
+  }
+
+  protected createLife(parts: CoordinationMemberParts): CoordinationMember {
+    return new CoordinationMember(parts);
+  }
+
   private opened(
     result: ReplicaOpenResult,
     machine: CoordinationMachine,
@@ -293,7 +324,7 @@ export class SimulatedMember {
       return;
     }
     this.state = 'up';
-    const life = new CoordinationMember({
+    const life = this.createLife({
       id: this.id,
       clusterId: CLUSTER_ID,
       replica: result.replica,
@@ -301,6 +332,9 @@ export class SimulatedMember {
       backend: this.backend,
       ...ports,
       peers: () => network.peersOf(this.place),
+      isLinkedInTree: (peer) => network.isLinkedInTree(this.place, peer as MemberId),
+      mayFeed: () => this.mayFeed,
+      zone: this.zone,
       tickMs: shape.tickMs,
       electionTimeoutTicks: shape.electionTimeoutTicks,
       leaseExtensionMs: shape.electionTimeoutTicks * shape.tickMs,
@@ -325,7 +359,7 @@ export class SimulatedMember {
     outputs.connect(life);
     life.begin();
     // Only worlds that change the membership by the list use the list.
-    if (around.listedFounders.length > 0)
+    if (around.listedFounders.length > 0 || this.isObserver)
       life.publish({ name: `m${this.place}`, peerUrls: [this.id], clientUrls: [] }, () => {});
     this.planTick(shape.tickMs * new SeededRandom(this.seed, `tick of ${this.place}.${this.starts}`).next());
   }
@@ -367,7 +401,7 @@ export class SimulatedMember {
       });
   }
 
-  private later(delayMs: number, job: () => void): void {
+  protected later(delayMs: number, job: () => void): void {
     const { lifeNumber } = this;
     this.around.queue.after(delayMs, () => {
       if (lifeNumber === this.lifeNumber) this.run(job);
@@ -378,7 +412,7 @@ export class SimulatedMember {
     return new MemoryBackend((job) => this.later(5, job), this.around.shape.commitRowsMax);
   }
 
-  private observe(event: ReplicaEvent): void {
+  protected observe(event: ReplicaEvent): void {
     const { trace, onlooker } = this.around;
     onlooker?.reported(this.place, event);
     switch (event.kind) {

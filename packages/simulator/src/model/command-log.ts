@@ -22,6 +22,11 @@ export class CommandLog {
     return this.entries[index - 1];
   }
 
+  has(entry: Entry): boolean {
+    const known = this.at(entry.index);
+    return known !== undefined && isSame(known, entry);
+  }
+
   /** A member is about to apply these. */
   applies(place: number, entries: readonly Entry[]): void {
     for (const entry of entries) {

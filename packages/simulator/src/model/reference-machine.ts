@@ -2,6 +2,7 @@
  * The reference state machine: applies the committed log once, in order, and so knows the right result of every proposal. The
  * answers of the production members are compared with it (known-log replay).
  */
+
 import { decodeEnvelope, type Entry, unreachable } from '@synod/consensus';
 import {
   type Command,
@@ -9,9 +10,11 @@ import {
   decodeCommandsOf,
   type Failure,
   type FailureReason,
+  FIRST_OBSERVER_LIFE,
   type LeaseCommand,
   type MemberCommand,
   type MemberFacts,
+  type ObserverCommand,
   type PutCommand,
   type RangeQuery,
   type RangeResult,
@@ -25,6 +28,7 @@ import { ReferenceAlarms } from './reference-alarms.ts';
 import { ReferenceKeyspace } from './reference-keyspace.ts';
 import { ReferenceLeases } from './reference-leases.ts';
 import { ReferenceMembers } from './reference-members.ts';
+import { ReferenceRoster } from './reference-roster.ts';
 import { type ModuleReference, type SimulatedModule, withModules } from './simulated-module.ts';
 
 /** The result of one log entry. */
@@ -43,6 +47,7 @@ export class ReferenceMachine {
   readonly leases = new ReferenceLeases();
   readonly alarms = new ReferenceAlarms();
   readonly members: ReferenceMembers;
+  private readonly roster = new ReferenceRoster();
   /** By origin, the outcome of the first entry with this origin. */
   private readonly outcomes = new Map<string, EntryOutcome>();
   /** By member, its newest life in the log. Proposals of that life with a sequence number below `floor` no longer count. */
@@ -67,7 +72,14 @@ export class ReferenceMachine {
     modules: StateModules = withModules(others),
   ) {
     this.leaseEnded = leaseEnded;
-    this.others = new Map(others.map((one) => [one.module.name, one.createReference(this)]));
+    const apply = (command: StateCommand) => ({
+      kind: 'observersChanged',
+      isDone: this.roster.apply(command as ObserverCommand, this.revisionAfter.length),
+    });
+    this.others = new Map(others.map((one) => [one.module.name, one.createReference(this)])).set(
+      'observers',
+      { apply },
+    );
     this.modules = modules;
     this.members = new ReferenceMembers(founders);
   }
@@ -95,7 +107,11 @@ export class ReferenceMachine {
   private applyCommand(entry: Entry): void {
     const { member, incarnation, sequence, oldestPending, body } = decodeEnvelope(entry.payload);
     const key = originKey(member, incarnation, sequence);
-    let life = this.lives.get(member);
+    const isOfObserver = incarnation >= FIRST_OBSERVER_LIFE;
+    if (isOfObserver && !this.roster.has(member, incarnation)) return;
+    // The lives of an observer have no order.
+    const proposer = isOfObserver ? `${member}/${incarnation}` : member;
+    let life = this.lives.get(proposer);
     if (life === undefined || life.incarnation < incarnation) life = { incarnation, floor: 1 };
     // A proposal that its member gave up long ago may still be committed. It has no effect.
     if (this.outcomes.has(key) || incarnation < life.incarnation || sequence < life.floor) {
@@ -103,7 +119,7 @@ export class ReferenceMachine {
       return;
     }
     life.floor = Math.max(life.floor, Math.min(oldestPending, sequence));
-    this.lives.set(member, life);
+    this.lives.set(proposer, life);
     const results = decodeCommandsOf(this.modules, body).map((command) => this.run(command as Command));
     this.keyspace.endEntry();
     this.outcomes.set(key, { index: entry.index, results, revision: this.keyspace.revision });

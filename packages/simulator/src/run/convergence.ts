@@ -21,6 +21,18 @@ export function whyNotConverged(members: readonly SimulatedMember[]): string | u
   return undefined;
 }
 
+/** @returns an observer that does not serve the log up to `index`, in words */
+export function whoLags(observers: readonly SimulatedMember[], index: number): string | undefined {
+  for (const { place, life } of observers) {
+    if (life === undefined) return `m${place} is not up`;
+    if (life.machine.appliedIndex < index)
+      return `m${place} has applied ${life.machine.appliedIndex} of ${index}`;
+    if (life.knownLeader === undefined) return `m${place} knows no leader`;
+    if (!life.observers!.isEnrolled) return `m${place} is not enrolled`;
+  }
+  return undefined;
+}
+
 function memberOf(members: readonly SimulatedMember[], id: MemberId): SimulatedMember | undefined {
   return members.find((member) => member.id === id);
 }

@@ -10,6 +10,7 @@ export interface SeedReplay {
   readonly world?: string | undefined;
   readonly seed: number;
   readonly members: number | undefined;
+  readonly observers?: number | undefined;
   readonly timing: TimingModel | undefined;
   readonly faults: readonly FaultKind[];
   readonly mutant: Mutant | undefined;
@@ -32,12 +33,13 @@ export function replayFragment(replay: SeedReplay): string {
   return `#/seed?v=${PLAYGROUND_LINK_VERSION}&${parameters.join('&')}`;
 }
 
-function optionsOf({ world, protocol, seed, members, timing, faults, mutant, keep }: SeedReplay) {
+function optionsOf({ world, protocol, seed, members, observers, timing, faults, mutant, keep }: SeedReplay) {
   const options = {
     world,
     protocol,
     seed,
     members,
+    observers,
     timing,
     faults: faults.length < FAULT_KINDS.length ? listOf(faults) : undefined,
     mutant: mutant?.name,

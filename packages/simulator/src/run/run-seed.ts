@@ -14,6 +14,8 @@ export interface RunOptions {
   readonly protocol: ProtocolUnderTest;
   /** Default: the seed draws it. */
   readonly members?: number | undefined;
+  /** Only for the world of observers. Default: the seed draws it. */
+  readonly observers?: number | undefined;
   readonly timing?: TimingModel | undefined;
   readonly faults?: readonly FaultKind[] | undefined;
   readonly keep?: readonly number[] | undefined;

@@ -15,12 +15,12 @@ import { ClientOperations } from '../checkers/client-operations.ts';
 import { LeaseTimes } from '../checkers/lease-times.ts';
 import type { ProtocolChecker, ProtocolUnderTest } from '../checkers/protocol-under-test.ts';
 import { StateHashCheck } from '../checkers/state-hash-check.ts';
-import type { Administrator } from '../faults/administrator.ts';
+import { type Administrator, MEMBERS_MAX } from '../faults/administrator.ts';
 import { CoreAdministrator } from '../faults/core-administrator.ts';
 import { FAULT_KINDS, type Fault, type FaultKind } from '../faults/fault.ts';
 import { Injector } from '../faults/injector.ts';
 import { ListAdministrator } from '../faults/list-administrator.ts';
-import { CLOCK_DRIFT_MAX, drawFaults } from '../faults/swarm.ts';
+import { CLOCK_DRIFT_MAX, drawFaults, withFaultsOfObservers } from '../faults/swarm.ts';
 import { checkHistory } from '../linearizability/checker.ts';
 import type { HistoryOperation } from '../linearizability/history.ts';
 import type { Mutant } from '../members/mutant.ts';
@@ -29,6 +29,7 @@ import { CommandLog } from '../model/command-log.ts';
 import { ReferenceMachine } from '../model/reference-machine.ts';
 import { RuleBroken, require } from '../model/rule-broken.ts';
 import { type SimulatedModule, withCurrentModules, withModules } from '../model/simulated-module.ts';
+import { SimulatedObserver } from '../observers/simulated-observer.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
 import { drawErrand } from '../side-by-side/errand.ts';
 import { ErrandRunner } from '../side-by-side/errand-runner.ts';
@@ -39,12 +40,18 @@ import { EventQueue } from '../world/event-queue.ts';
 import { Network } from '../world/network.ts';
 import { Trace, type TraceListener } from '../world/trace.ts';
 import { drawShape, type TimingModel, type WorldShape } from '../world/world-shape.ts';
-import { whyNotConverged } from './convergence.ts';
+import { whoLags, whyNotConverged } from './convergence.ts';
 
 export interface WorldOptions {
   readonly seed: number;
   readonly protocol: ProtocolUnderTest;
   readonly members?: number | undefined;
+  /** Default: none. */
+  readonly observers?: number | undefined;
+  /** The most children of a parent. Default: as in production. */
+  readonly childrenMax?: number | undefined;
+  /** Observers take so many zones in turn, and members the first three of them. Default: no zones. */
+  readonly zones?: number | undefined;
   readonly timing?: TimingModel | undefined;
   /** Replace what the seed draws. */
   readonly sizes?:
@@ -76,6 +83,7 @@ export type WorldCourse = Generator<number, void, void>;
 
 /** Faults that change the membership. */
 const CHANGES_MEMBERS: ReadonlySet<FaultKind> = new Set(['membership', 'rot', 'misdirect', 'wipe']);
+const MEMBER_ZONES = 3;
 const BY_LIST_CHANCE = 0.1;
 const CLIENTS_WITH_ERRANDS = 3;
 /** A healed world must have a leader within so many election timeouts. A randomised timeout lasts up to two of them. */
@@ -88,6 +96,7 @@ const LEASE_EXPIRY_SLACK_MS = 5_000;
 const REGISTER_STATES_MAX = 50_000;
 /** A world that has not ended after so many events hangs. */
 const EVENTS_MAX = 20_000_000;
+const EVENTS_AN_OBSERVER_MAX = 200_000;
 
 export class World {
   readonly shape: WorldShape;
@@ -102,6 +111,9 @@ export class World {
   readonly operations: ClientOperations;
   readonly leaseTimes: LeaseTimes;
   readonly members: SimulatedMember[] = [];
+  readonly observers: SimulatedObserver[] = [];
+  /** Members and observers, which both serve clients. */
+  readonly servers: SimulatedMember[] = [];
   readonly clients: Client[];
   readonly errands: ErrandRunner[];
   private readonly moduleClients: ModuleClient[];
@@ -111,7 +123,8 @@ export class World {
   undecided = 0;
   private readonly options: WorldOptions;
   private readonly random: SeededRandom;
-  private readonly surroundings: Surroundings;
+  /** A forced new cluster replaces them. */
+  surroundings: Surroundings;
 
   constructor(options: WorldOptions) {
     const { seed, protocol, modules = [], keep } = options;
@@ -119,9 +132,10 @@ export class World {
     this.options = options;
     this.random = new SeededRandom(seed, 'world');
     const { members, timing = options.mutant?.timing } = options;
-    this.shape = { ...drawShape(new SeededRandom(seed, 'shape'), { members, timing }), ...options.sizes };
+    const shape = drawShape(new SeededRandom(seed, 'shape'), { members, timing });
+    this.shape = { ...shape, paces: { ...shape.paces, childrenMax: options.childrenMax }, ...options.sizes };
     this.mix = drawMix(new SeededRandom(seed, 'mix'));
-    const drawn = drawFaults(new SeededRandom(seed, 'faults'), this.shape, options.faults ?? FAULT_KINDS);
+    const drawn = this.drawFaults();
     this.faults = keep === undefined ? drawn : drawn.filter(({ number }) => keep.includes(number));
     this.trace = new Trace(() => queue.nowMs, options.listener);
     this.network = new Network(queue, seed, this.trace);
@@ -145,6 +159,7 @@ export class World {
     this.checker = protocol.createChecker(this.shape);
     this.surroundings = this.makeSurroundings(listedFounders, stateModules);
     for (let place = 0; place < this.shape.members; place++) this.addMember();
+    this.addObservers(drawn.length > 0 ? MEMBERS_MAX : this.shape.members);
     this.administrator = this.makeAdministrator(listedFounders.length > 0);
     this.injector = this.makeInjector();
     const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1);
@@ -169,7 +184,7 @@ export class World {
 
   /** The same as `run`, for a caller that lets the time pass itself, in pieces of any size. */
   *course(): WorldCourse {
-    for (const member of this.members) member.start();
+    for (const member of this.servers) member.start();
     for (const client of this.clients) client.start();
     for (const errand of this.errands) errand.start();
     for (const client of this.moduleClients) client.start();
@@ -220,6 +235,13 @@ export class World {
     return member;
   }
 
+  private drawFaults(): readonly Fault[] {
+    const { seed, faults = FAULT_KINDS, observers } = this.options;
+    const drawn = drawFaults(new SeededRandom(seed, 'faults'), this.shape, faults);
+    if (!observers) return drawn;
+    return withFaultsOfObservers(drawn, new SeededRandom(seed, 'faults of observers'), this.shape, faults);
+  }
+
   /** True in a share of the worlds whose membership changes: there clients change the list of members. */
   private changesMembersByList(): boolean {
     const changes = this.faults.some(({ action }) => CHANGES_MEMBERS.has(action.kind));
@@ -247,6 +269,7 @@ export class World {
       protocol: options.protocol,
       checker,
       commandLog,
+      generation: 0,
       stateHashes: new StateHashCheck(),
       founders: Array.from({ length: shape.members }, (_, place) => idOf(place)),
       listedFounders,
@@ -273,10 +296,10 @@ export class World {
   }
 
   private makeInjector(): Injector {
-    const { queue, network, trace, administrator, members } = this;
+    const { queue, network, trace, administrator, members, observers } = this;
     const random = new SeededRandom(this.options.seed, 'injector');
     const leaderPlace = (): number | undefined => this.leader()?.place;
-    return new Injector({ queue, network, trace, random, administrator, members, leaderPlace });
+    return new Injector({ queue, network, trace, random, administrator, members, observers, leaderPlace });
   }
 
   private makeModuleClient(subject: SimulatedModule): ModuleClient {
@@ -289,12 +312,29 @@ export class World {
     const place = this.members.length;
     const member = new SimulatedMember(place, idOf(place), this.options.seed, this.surroundings);
     this.members.push(member);
-    this.network.join(member);
+    this.addServer(member, place % MEMBER_ZONES);
     return member;
   }
 
+  /** The places before `firstPlace` are for members, also for those that faults add. */
+  private addObservers(firstPlace: number): void {
+    const { seed, observers = 0 } = this.options;
+    for (let number = 0; number < observers; number++) {
+      const observer = new SimulatedObserver(firstPlace + number, seed, this);
+      this.observers.push(observer);
+      this.addServer(observer, number);
+    }
+  }
+
+  private addServer(server: SimulatedMember, turn: number): void {
+    const { zones } = this.options;
+    if (zones) server.zone = `z${turn % zones}`;
+    this.servers.push(server);
+    this.network.join(server, server.place);
+  }
+
   private makeClient(number: number): Client {
-    const { queue, trace, mix, members, operations, leaseTimes } = this;
+    const { queue, trace, mix, servers: members, operations, leaseTimes } = this;
     const random = new SeededRandom(this.options.seed, `client ${number}`);
     const { keyspace } = this.reference;
     return new Client({ number, queue, trace, random, mix, members, operations, leaseTimes, keyspace });
@@ -325,7 +365,7 @@ export class World {
   private heal(): void {
     this.trace.note('everything heals');
     this.injector.heal();
-    for (const member of this.members) member.start();
+    for (const member of this.servers) member.start();
     for (const errand of this.errands) errand.hurry();
   }
 
@@ -341,7 +381,11 @@ export class World {
       if (this.administrator.isBusy) return 'a replacement or a change of the membership is not finished';
       if (this.clients.some(({ isIdle }) => !isIdle)) return 'a client still waits for an answer';
       if (this.errands.some(({ isDone }) => !isDone)) return 'an errand is not done';
-      return whyNotConverged(this.members) ?? this.watchesMissing();
+      return (
+        whyNotConverged(this.members) ??
+        whoLags(this.observers, this.commandLog.last) ??
+        this.watchesMissing()
+      );
     };
     yield* this.runWhile(() => missing() !== undefined, this.queue.nowMs + CONVERGENCE_MS);
     const what = missing();
@@ -394,7 +438,7 @@ export class World {
     require(unrest === undefined, 'R19', () => `at rest ${unrest}`);
     this.checkRegisters();
     const last = this.commandLog.last;
-    for (const { place, life } of this.members) {
+    for (const { place, life } of this.servers) {
       if (life === undefined || life.machine.appliedIndex !== last) continue;
       this.surroundings.stateHashes.compare(place, life.machine);
       this.operations.read(EVERYTHING, life.machine.range(EVERYTHING), last, undefined);
@@ -413,7 +457,8 @@ export class World {
   /** Runs all events up to this time. @throws RuleBroken */
   runUntil(untilMs: number): void {
     while (this.queue.runNext(untilMs));
-    require(this.queue.count < EVENTS_MAX, 'R19', () => 'the world hangs: too many events');
+    require(this.queue.count < EVENTS_MAX + this.observers.length * EVENTS_AN_OBSERVER_MAX, 'R19', () =>
+      'the world hangs: too many events');
   }
 
   private *runWhile(condition: () => boolean, untilMs: number): WorldCourse {

@@ -100,7 +100,7 @@ export class Client {
 
   /** The member at this place stopped, so the outcome of an operation under way there is unknown. */
   memberEnded(place: number): void {
-    if (place !== this.place) return;
+    if (place !== this.parts.members[this.place]!.place) return;
     this.connectionRevision = 0;
     if (this.current === undefined) return;
     this.current.lost();

@@ -41,6 +41,9 @@ export class Connection {
 }
 
 export class Link {
+  /** Always true between members. */
+  isOpen = true;
+  isDialling = false;
   /** Number of faults that cut the link now. */
   cuts = 0;
   /** When the first of them struck. */

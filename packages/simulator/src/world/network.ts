@@ -56,6 +56,8 @@ export interface SentPacket extends Pick<Packet, 'lane' | 'bytes'> {
 /** A member, as the network sees it. */
 export interface NetworkEnd {
   readonly id: MemberId;
+  /** Members are always linked to each other. An observer has only the links that it or another observer has dialled. */
+  readonly isObserver?: boolean;
   receive(from: MemberId, lane: Lane, bytes: Uint8Array): void;
   peerUnreachable(peer: MemberId): void;
   /** Runs the job for a ping or its answer: now, after the member's pause, or never if the member is down. */
@@ -68,6 +70,7 @@ const MEMORY_PACKETS = 8;
 const PING_INTERVAL_MS = 1_000;
 const SILENT_LINK_MS = 5_000;
 const QUEUED_BYTES_MAX = 16 * 1024 * 1024;
+const REDIAL_MS = 250;
 /** These two are as in Linux's TCP over Ethernet. */
 const SEGMENT_BYTES = 1448;
 const RETRANSMISSION_MIN_MS = 200;
@@ -95,7 +98,11 @@ export class Network {
   private readonly trace: Trace;
   private readonly ends: NetworkEnd[] = [];
   private readonly places = new Map<MemberId, number>();
-  private readonly links: Link[][] = [];
+  private readonly memberPlaces: number[] = [];
+  /** By the places of sender and receiver. Those of observers are made at their first use. */
+  private readonly links: Map<number, Link>[] = [];
+  /** By place, the peers to which an observer wants a link. */
+  private readonly dialled: (readonly MemberId[])[] = [];
 
   constructor(queue: EventQueue, seed: number, trace: Trace) {
     this.queue = queue;
@@ -109,12 +116,32 @@ export class Network {
     this.queue.after(PING_INTERVAL_MS / 10, () => this.pingAll());
   }
 
-  /** Gives a new member the next place. */
-  join(end: NetworkEnd): void {
-    const place = this.ends.push(end) - 1;
+  /** An observer joins again at its place when it has a new id. */
+  join(end: NetworkEnd, place = this.memberPlaces.length): void {
+    this.ends[place] = end;
     this.places.set(end.id, place);
-    for (const [from, row] of this.links.entries()) row.push(this.newLink(from, place));
-    this.links.push(this.ends.map((_, to) => this.newLink(place, to)));
+    this.links[place] ??= new Map();
+    if (end.isObserver) return;
+    this.memberPlaces.push(place);
+    for (const other of this.memberPlaces) this.bothWays(place, other);
+  }
+
+  /** Opens links from an observer to these peers, and closes the others that it has opened. */
+  dial(place: number, peers: readonly MemberId[]): void {
+    const before = this.dialled[place] ?? [];
+    this.dialled[place] = peers;
+    for (const peer of peers) if (!before.includes(peer)) this.keepOpen(place, this.places.get(peer)!);
+    this.queue.after(0, () => {
+      for (const other of before.map((peer) => this.places.get(peer)!))
+        if (this.link(place, other).isOpen && !this.wants(place, other) && !this.wants(other, place))
+          this.reset(place, other);
+    });
+  }
+
+  isLinkedInTree(place: number, peer: MemberId): boolean {
+    const other = this.places.get(peer);
+    if (other === undefined || this.ends[other]!.id !== peer || !this.isInTree(place, other)) return false;
+    return this.links[place]!.get(other)?.isOpen === true;
   }
 
   placeOf(id: MemberId): number | undefined {
@@ -123,7 +150,7 @@ export class Network {
 
   /** Nothing arrives from now on. Both members notice that when the link has been silent for long enough. */
   cut(from: number, to: number): void {
-    const link = this.links[from]![to]!;
+    const link = this.link(from, to);
     if (link.cuts++ > 0) return;
     const { nowMs } = this.queue;
     link.cutSinceMs = nowMs;
@@ -133,11 +160,11 @@ export class Network {
   }
 
   mend(from: number, to: number): void {
-    this.links[from]![to]!.cuts--;
+    this.link(from, to).cuts--;
   }
 
   isCut(from: number, to: number): boolean {
-    return this.links[from]![to]!.cuts > 0;
+    return this.link(from, to).cuts > 0;
   }
 
   /** Breaks the connections between two members. Both are told, and connect again if they can. */
@@ -149,41 +176,44 @@ export class Network {
 
   /** Drops what waits to be sent to or from a member whose process has ended. */
   leave(place: number): void {
-    for (const other of this.ends.keys()) this.disconnect(place, other);
+    this.dialled[place] = [];
+    for (const other of this.links[place]!.keys()) this.disconnect(place, other);
   }
 
   setLag(from: number, to: number, lagMs: number): void {
-    const link = this.links[from]![to]!;
+    const link = this.link(from, to);
     link.lagMs = lagMs;
     link.forgetOrder();
   }
 
   lagMs(from: number, to: number): number {
-    return this.links[from]![to]!.lagMs;
+    return this.link(from, to).lagMs;
   }
 
   /** Infinity lifts the limit. */
   setBandwidth(from: number, to: number, bytesPerSecond: number): void {
-    this.links[from]![to]!.setBandwidth(bytesPerSecond);
+    this.link(from, to).setBandwidth(bytesPerSecond);
   }
 
   /** The other members, with the state of the links as the member at this place knows it. */
   peersOf(place: number): { readonly peer: MemberId; readonly connectedSinceMs: number | undefined }[] {
-    const peers: { readonly peer: MemberId; readonly connectedSinceMs: number | undefined }[] = [];
-    for (const [peer, other] of this.places)
-      if (other !== place) peers.push({ peer, connectedSinceMs: this.isCut(place, other) ? undefined : 0 });
-    return peers;
+    return this.memberPlaces
+      .filter((other) => other !== place && !this.isInTree(place, other))
+      .map((other) => ({
+        peer: this.ends[other]!.id,
+        connectedSinceMs: this.isCut(place, other) ? undefined : 0,
+      }));
   }
 
   /** Holds all messages on a link back, then delivers them together. */
   clog(from: number, to: number, forMs: number): void {
-    const link = this.links[from]![to]!;
+    const link = this.link(from, to);
     link.cloggedUntilMs = Math.max(link.cloggedUntilMs, this.queue.nowMs + forMs);
   }
 
   heal(): void {
     this.conditions = CALM_NETWORK;
-    for (const link of this.links.flat()) {
+    for (const link of this.links.flatMap((row) => [...row.values()])) {
       link.cuts = 0;
       link.lagMs = 0;
       link.cloggedUntilMs = 0;
@@ -195,8 +225,8 @@ export class Network {
 
   /** The transport of the member at this place. */
   transportOf(place: number): Required<Omit<Transport, 'sendPieces'>> {
-    const outgoing = (peer: MemberId) => this.links[place]![this.places.get(peer) ?? place]!;
-    const incoming = (peer: MemberId) => this.links[this.places.get(peer) ?? place]![place]!;
+    const outgoing = (peer: MemberId) => this.link(place, this.places.get(peer) ?? place);
+    const incoming = (peer: MemberId) => this.link(this.places.get(peer) ?? place, place);
     const isOpen = (peer: MemberId) => outgoing(peer).cuts === 0 && incoming(peer).cuts === 0;
     return {
       send: (to, lane, bytes, group = GROUP_ZERO, isUrgent = false) =>
@@ -215,10 +245,11 @@ export class Network {
   private send(from: number, to: MemberId, lane: Lane, bytes: Uint8Array, kind: LinkKind): void {
     const place = this.places.get(to);
     if (place === undefined || place === from) return;
+    if (this.isInTree(from, place) && !this.isLinkedInTree(from, to)) return;
     const { random, conditions } = this;
     this.messages++;
     this.bytes += bytes.length;
-    const link = this.links[from]![place]!;
+    const link = this.link(from, place);
     const connection = link.connection(kind);
     this.trace.count(from * 16 + place, LANE_NUMBER[lane], bytes.length);
     if (this.trace.hasListener) this.trace.say(`m${from} → m${place} ${lane} ${bytes.length} bytes`);
@@ -239,9 +270,43 @@ export class Network {
     }
   }
 
-  private newLink(from: number, to: number): Link {
+  private link(from: number, to: number): Link {
+    const known = this.links[from]!.get(to);
+    if (known !== undefined) return known;
     const link: Link = new Link(this.queue, (packet) => this.carry(from, to, link, packet));
+    link.isOpen = !this.isInTree(from, to);
+    this.links[from]!.set(to, link);
     return link;
+  }
+
+  private bothWays(one: number, other: number): Link[] {
+    return [this.link(one, other), this.link(other, one)];
+  }
+
+  private isInTree(one: number, other: number): boolean {
+    return this.ends[one]!.isObserver === true || this.ends[other]!.isObserver === true;
+  }
+
+  private wants(from: number, to: number): boolean {
+    return this.dialled[from]?.includes(this.ends[to]!.id) === true;
+  }
+
+  /** Opening takes two round trips: TCP's handshake and the transport's. */
+  private keepOpen(from: number, to: number): void {
+    const link = this.link(from, to);
+    if (link.isOpen || link.isDialling || !this.wants(from, to)) return;
+    const thereAndBack = (then: () => void): void =>
+      this.carryPing(from, to, () => this.carryPing(to, from, then));
+    thereAndBack(() =>
+      thereAndBack(() => {
+        if (this.wants(from, to)) for (const way of this.bothWays(from, to)) way.isOpen = true;
+      }),
+    );
+    link.isDialling = true;
+    this.queue.after(REDIAL_MS, () => {
+      link.isDialling = false;
+      this.keepOpen(from, to);
+    });
   }
 
   private carry(from: number, to: number, link: Link, { lane, bytes, connection, sentMs }: Packet): void {
@@ -256,9 +321,10 @@ export class Network {
     connection.noteHoldUp(sentMs, queue.nowMs + heldMs, arrivalMs);
     if (arrivalMs > this.allArrivedMs) this.allArrivedMs = arrivalMs;
     this.tap?.({ from, to, lane, bytes, arrivalMs });
+    const [sender, receiver] = [this.ends[from]!.id, this.ends[to]!.id];
     queue.after(Math.max(arrivalMs - queue.nowMs, 0.001), () => {
-      if (link.cuts > 0) this.lost++;
-      else this.ends[to]!.receive(this.ends[from]!.id, lane, bytes);
+      if (link.cuts > 0 || !link.isOpen || this.ends[to]!.id !== receiver) this.lost++;
+      else this.ends[to]!.receive(sender, lane, bytes);
     });
   }
 
@@ -289,18 +355,21 @@ export class Network {
   }
 
   private disconnect(one: number, other: number): void {
-    for (const link of [this.links[one]![other]!, this.links[other]![one]!]) {
+    for (const link of this.bothWays(one, other)) {
       this.lost += link.takeWaiting().length;
       link.roundTrip = undefined;
       link.brokenMs = this.queue.nowMs;
+      link.isOpen = !this.isInTree(one, other);
     }
+    this.keepOpen(one, other);
+    this.keepOpen(other, one);
   }
 
   private pingAll(): void {
     const sentMs = this.queue.nowMs;
     for (const [from, row] of this.links.entries())
-      for (const [to, link] of row.entries()) {
-        if (from === to) continue;
+      for (const [to, link] of row ?? []) {
+        if (from === to || !link.isOpen) continue;
         const measure = (): void => {
           if (link.brokenMs < sentMs)
             link.roundTrip = withRoundTrip(link.roundTrip, this.queue.nowMs - sentMs);
@@ -313,7 +382,7 @@ export class Network {
   /** A ping or its answer is too small to wait for bandwidth. It does wait for a member that is paused. */
   private carryPing(from: number, to: number, arrive: () => void): void {
     const { pingRandom: random, queue, ends } = this;
-    const link = this.links[from]![to]!;
+    const link = this.link(from, to);
     if (this.loses(link, random)) return;
     queue.after(this.arrivalMs(link, random) + this.retransmissionsMs(link, 1, random) - queue.nowMs, () => {
       if (link.cuts === 0) ends[to]!.hearPing?.(arrive);

@@ -1,5 +1,7 @@
 /** One member's disk: the memory disk, with operations that take time and with damage to the journal. */
+
 import { type DiskCallback, type DiskOperation, MemoryDisk } from '@synod/consensus';
+import { MemoryFile } from '@synod/consensus/journal/memory-file.ts';
 import { PREPARED_SEGMENT_PATH } from '@synod/consensus/journal/segment-name.ts';
 import type { SeededRandom } from '../random/seeded-random.ts';
 
@@ -63,6 +65,25 @@ export class SimulatedDisk extends MemoryDisk {
     this.busyUntilMs = 0;
     this.unsyncedBytes = 0;
     this.failOn('sync', undefined);
+  }
+
+  /** No new operation ends for so long. */
+  hang(forMs: number): void {
+    this.busyUntilMs = Math.max(this.busyUntilMs, this.ports.nowMs() + forMs);
+  }
+
+  /** @returns a function that puts the present files back */
+  copy(): () => void {
+    const copies = [...this.files].map(([path, file]) => [path, file.read(0, file.length)] as const);
+    return () => {
+      this.wipe();
+      for (const [path, bytes] of copies) {
+        const file = new MemoryFile(0);
+        file.write(0, bytes);
+        file.sync();
+        this.files.set(path, file);
+      }
+    };
   }
 
   wipe(): void {

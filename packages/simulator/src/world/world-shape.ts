@@ -48,6 +48,7 @@ export interface ShapeOptions {
 
 /** The most founding members that a user may ask for. */
 export const WORLD_MEMBERS_MAX = 9;
+export const WORLD_OBSERVERS_MAX = 2_000;
 
 const MEMBER_COUNTS = [3, 3, 3, 3, 5, 5, 1, 2, 4, 7] as const;
 

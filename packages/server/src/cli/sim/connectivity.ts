@@ -28,6 +28,7 @@ const GRAPHS: readonly Graphs[] = [
 /** Options that make no sense here, because the scenarios are fixed. */
 const UNSUPPORTED = [
   'world',
+  'observers',
   'seeds',
   'minutes',
   'keep',

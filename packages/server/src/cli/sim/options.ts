@@ -10,6 +10,7 @@ import {
   type TimingModel,
   WORLD_MEMBERS_MAX,
   WORLD_NAMES,
+  WORLD_OBSERVERS_MAX,
   WORLDS,
   type WorldName,
 } from '@synod/simulator';
@@ -20,6 +21,7 @@ export interface SimOptions {
   readonly world?: string;
   readonly protocol: string;
   readonly members?: string;
+  readonly observers?: string;
   readonly seed?: string;
   readonly seeds?: string;
   readonly minutes?: string;
@@ -44,6 +46,7 @@ export interface SimPlan {
   /** Several protocols run side by side. */
   readonly protocols: readonly ProtocolUnderTest[];
   readonly members: number | undefined;
+  readonly observers: number | undefined;
   readonly firstSeed: number;
   readonly lastSeed: number;
   readonly minutes: number | undefined;
@@ -118,6 +121,10 @@ export function readSimOptions(options: SimOptions): SimPlan {
     protocols,
     members:
       options.members === undefined ? undefined : whole('--members', options.members, 1, WORLD_MEMBERS_MAX),
+    observers:
+      options.observers === undefined
+        ? undefined
+        : whole('--observers', options.observers, 1, WORLD_OBSERVERS_MAX),
     firstSeed,
     lastSeed,
     minutes: options.minutes === undefined ? undefined : minutesOf(options.minutes),
@@ -165,7 +172,9 @@ function worldsOf({ world, mutant }: SimOptions): SimPlan['worlds'] {
 }
 
 /** Rejects options that a chosen world cannot follow. */
-function checkWorlds({ worlds, allMutants, members, faults, keep }: SimPlan): void {
+function checkWorlds({ worlds, allMutants, members, observers, faults, keep }: SimPlan): void {
+  if (observers !== undefined && worlds?.join() !== 'observers')
+    throw new SimOptionProblem('--observers is the size of one world: give --world observers');
   if (keep !== undefined && worlds !== undefined && worlds.length > 1)
     throw new SimOptionProblem('--keep numbers the faults of one schedule: give one world with --world');
   for (const name of worlds ?? (allMutants ? WORLD_NAMES : [])) {

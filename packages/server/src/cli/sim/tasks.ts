@@ -42,13 +42,13 @@ export interface Hunt {
 
 /** The options of every world of a plan. */
 function worldOptions(plan: SimPlan): Omit<RunOptions, 'protocol'> {
-  const { members, timing, faults, keep, mutant } = plan;
+  const { members, observers, timing, faults, keep, mutant } = plan;
   const listener = plan.trace
     ? (atMs: number, text: string): void => {
         process.stdout.write(`${(atMs / 1000).toFixed(6)} ${text}\n`);
       }
     : undefined;
-  return { members, timing, faults, keep, mutant, listener };
+  return { members, observers, timing, faults, keep, mutant, listener };
 }
 
 /** A tick that a promise's reaction asks for runs when no reaction is left. */
