@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. They expect all members of one cluster in a job whose name contains "synod".
+# Alert rules for Prometheus. They expect all members and observers of one cluster in a job whose name contains "synod".
 # docs/operate/operations.md says how to use them.
 groups:
   - name: synod
@@ -32,19 +32,26 @@ groups:
           summary: "{{ $labels.instance }} does not answer."
           description: Start it, or repair the network.
       - alert: SynodAllMembersDown
-        expr: absent(up{job=~".*synod.*"} == 1)
+        expr: absent(up{job=~".*synod.*"} == 1 unless on (job, instance) synod_observer_level)
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: No member answers.
           description: Start the members, or repair the network.
       - alert: SynodNoLeader
-        expr: etcd_server_has_leader{job=~".*synod.*"} == 0
+        expr: etcd_server_has_leader{job=~".*synod.*"} == 0 unless on (job, instance) synod_observer_level
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has no leader."
           description: The cluster has no majority, or this member is cut off. Run `synod health`. Each finding says what to do.
+      - alert: SynodObserversCutOff
+        expr: count by (job) (etcd_server_has_leader{job=~".*synod.*"} == 0 and on (job, instance) synod_observer_level)
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Observers that serve only stale reads: {{ $value }}."
+          description: Run `synod observer list` at a member, and repair their network.
       - alert: SynodGroupDown
         expr: synod_group_is_down{job=~".*synod.*"} == 1
         for: 2m

@@ -16,6 +16,7 @@ export const EARLIER_RELEASES = {
   3: '59aee197',
   4: 'c1484efd',
   5: '2ced1a7d',
+  6: 'e7df372e',
 } as const;
 
 /**

@@ -4,6 +4,9 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'up{job="synod",instance="m1"}', values: 1x30 0x10 }
+      - { series: 'up{job="synod",instance="o1"}', values: 1x40 }
+      - { series: 'synod_observer_level{job="synod",instance="o1"}', values: 1x40 }
+      - { series: 'etcd_server_has_leader{job="synod",instance="o1"}', values: 1x30 0x10 }
       - { series: 'synod_health_findings{job="synod",instance="m1",severity="degraded"}', values: 0 1x5 0x30 }
       - {
           series: 'synod_health_findings{job="synod",instance="m1",severity="failure"}',
@@ -20,6 +23,14 @@ tests:
             exp_annotations:
               summary: Not everything is served.
               description: Run `synod health`. Each finding says what to do.
+      - { eval_time: 35m, alertname: SynodNoLeader, exp_alerts: [] }
+      - eval_time: 35m
+        alertname: SynodObserversCutOff
+        exp_alerts:
+          - exp_labels: { job: synod, severity: warning }
+            exp_annotations:
+              summary: "Observers that serve only stale reads: 1."
+              description: Run `synod observer list` at a member, and repair their network.
       - eval_time: 35m
         alertname: SynodAllMembersDown
         exp_alerts:

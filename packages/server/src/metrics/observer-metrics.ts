@@ -6,13 +6,13 @@ export function addObserverMetrics(
   metrics: MetricFamilies,
   { replica, observers }: CoordinationMember,
 ): void {
-  const gauge = (name: string, help: string, read: () => number): void =>
-    metrics.gauges(name, help, () => [[{}, read()]]);
-  gauge(
-    'synod_observer_children',
-    'The observers that this member or observer feeds.',
-    () => replica.children.length,
-  );
+  metrics.gauges('synod_observer_children', 'The observers that this member or observer feeds.', () => [
+    [{}, replica.children.length],
+  ]);
+  metrics.gauges('synod_observer_level', 'At an observer: its level. 1: a member feeds it.', () => {
+    const { source } = replica.status();
+    return source === undefined ? [] : [[{}, source.path.length]];
+  });
   metrics.gauges('synod_observers', 'At the leader: the enrolled observers, by state.', () => {
     const { registrar, roster } = observers!;
     if (registrar === undefined) return [];
@@ -22,18 +22,4 @@ export function addObserverMetrics(
       [{ state: 'absent' }, roster.size - present],
     ];
   });
-  if (replica.status().source === undefined) return;
-  gauge(
-    'synod_observer_level',
-    'The level of this observer. 1: a member feeds it.',
-    () => replica.status().source!.path.length,
-  );
-  gauge(
-    'synod_observer_lag_entries',
-    'Committed entries that this observer knows of, and has not applied.',
-    () => {
-      const { commitIndex, appliedIndex } = replica.status();
-      return commitIndex - appliedIndex;
-    },
-  );
 }

@@ -56,7 +56,7 @@ export class ServerFacts {
   get mode(): ServerMode {
     const { service } = this.sources;
     if (!service.hasLeader) return 'read-only';
-    if (service.status().isLearner) return 'observer';
+    if (!this.members.some(({ id, isLearner }) => id === service.memberId && !isLearner)) return 'observer';
     if (this.members.length <= 1) return 'standalone';
     return service.status().leader === service.memberId ? 'leader' : 'follower';
   }
