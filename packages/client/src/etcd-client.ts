@@ -49,7 +49,7 @@ export interface EtcdCallOptions {
   /** The deadline of a whole stream. */
   readonly timeoutMs?: number | undefined;
   /** The call fails if the member has no leader, instead of waiting for one. */
-  readonly needsLeader?: boolean;
+  readonly needsLeader?: boolean | undefined;
   /** The member answers by itself, with or without a leader. Without one, root can still sign in for such a call. */
   readonly isLocal?: boolean;
   /** Nobody waits for the answer, so simulated time does not go on for it. */

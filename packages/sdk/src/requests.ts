@@ -105,13 +105,18 @@ export class Requests {
   call<Request, Response>(
     rpc: Rpc<Request, Response>,
     request: PartialMessage<Request>,
-    { signal, isBackground }: Cancellable & Pick<EtcdCallOptions, 'isBackground'> = {},
+    {
+      signal,
+      isBackground,
+      stale,
+    }: Cancellable & Pick<EtcdCallOptions, 'isBackground'> & { stale?: boolean } = {},
     waitMs?: number,
   ): Promise<Response> {
     const send = async (): Promise<Response> => {
       signal?.throwIfAborted();
       if (this.closed.aborted) throw new ClosedError();
-      const answer = orAborted(this.client.call(rpc, request, { signal, waitMs, isBackground }), signal);
+      const options = { signal, waitMs, isBackground, needsLeader: stale ? false : undefined };
+      const answer = orAborted(this.client.call(rpc, request, options), signal);
       if (!waitMs) this.callsUnderWay.add(answer);
       try {
         return await answer;
