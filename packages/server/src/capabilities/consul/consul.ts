@@ -94,8 +94,10 @@ export class Consul implements RunningCapability {
       datacenter: settings.datacenter,
       nodeName: config.name,
       nodeId: nodeIdOf(service.memberId),
+      isObserver: config.observe !== undefined,
+      observers: () => host.observers.roster.list(),
       agent: {
-        address: nodeAddress(config.advertisePeerUrls),
+        address: nodeAddress([...config.advertisePeerUrls, ...config.advertiseClientUrls]),
         nodeMeta: settings.nodeMeta,
         allowsScripts: settings.allowsScriptChecks,
         hasNodesForClients: settings.hasNodesForClients,

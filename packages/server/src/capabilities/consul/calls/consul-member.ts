@@ -1,5 +1,6 @@
 /** What all requests to one member share. */
 
+import type { ObserverFacts } from '@synod/coordination/observers/observers-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { Follow } from '../../../host/service-calls.ts';
 import type { Log } from '../../../log/log.ts';
@@ -15,6 +16,9 @@ export interface ConsulMember {
   readonly nodeName: string;
   /** A UUID made from the member's id. */
   readonly nodeId: string;
+  /** Then clients take it for a client agent, and not for a server. */
+  readonly isObserver: boolean;
+  readonly observers: () => readonly ObserverFacts[];
   readonly agent: AgentSettings;
 }
 

@@ -1,4 +1,5 @@
-/** /v1/agent: the caller's node, the members and the agents. */
+/** /v1/agent: the caller's node, the members, and the agents, among which observers count. */
+
 import {
   type CatalogueNode,
   type CatalogueStep,
@@ -57,10 +58,11 @@ async function self(call: ConsulCall): Promise<ConsulAnswer> {
   const own = cluster.members.find(({ id }) => id === service.memberId);
   const leading = cluster.members.find(({ id }) => id === leader);
   const { facts, owner } = nodeOfCall(call);
-  const isServer = owner === 'member';
-  const node = isServer
-    ? facts
-    : await call.read(catalogueModule, (catalogue) => catalogue.node(facts.name)?.facts ?? facts, false);
+  const isServer = owner === 'member' && !member.isObserver;
+  const node =
+    owner === 'member'
+      ? facts
+      : await call.read(catalogueModule, (catalogue) => catalogue.node(facts.name)?.facts ?? facts, false);
   const asMember = own === undefined ? null : memberAnswer(call, own, cluster);
   return json({
     Config: {
@@ -94,11 +96,20 @@ async function self(call: ConsulCall): Promise<ConsulAnswer> {
 async function members(call: ConsulCall): Promise<ConsulAnswer> {
   const cluster = await clusterOf(call);
   const isWide = call.query.has('wan');
+  // One inside an application has no address, and is no agent.
+  const observers = isWide ? [] : call.member.observers().filter(({ clientUrls }) => clientUrls.length > 0);
   const seen = await call.read(
     catalogueModule,
     (catalogue, permits) =>
       [
         ...cluster.members.map((one) => memberAnswer(call, one, cluster)),
+        ...observers.map(({ id, name, peerUrls, clientUrls }) =>
+          hostAnswer(
+            call,
+            { name, id: nodeIdOf(id), address: nodeAddress([...peerUrls, ...clientUrls]) },
+            !cluster.silent.includes(id),
+          ),
+        ),
         ...(isWide ? [] : catalogue.agents()).map(({ node, isAlive }) => hostAnswer(call, node, isAlive)),
       ].filter(({ Name }) => permits.sees('node', Name)),
     false,

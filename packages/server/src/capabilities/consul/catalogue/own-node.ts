@@ -1,4 +1,4 @@
-/** Keeps this member in the catalogue: its node, its health and the service `consul`. */
+/** Keeps this member in the catalogue: its node, its health and, unless it is an observer, the service `consul`. */
 
 import { isDeepStrictEqual } from 'node:util';
 import {
@@ -40,13 +40,13 @@ export class OwnNode {
 
   private look(catalogue: Catalogue): void {
     this.stopWaiting?.();
-    const { nodeName } = this.member;
+    const { nodeName, isObserver } = this.member;
     const isThere =
       isDeepStrictEqual(catalogue.node(nodeName)?.facts, memberNode(this.member)) &&
       catalogue.check(nodeName, NODE_ALIVE) !== undefined &&
-      catalogue.service(nodeName, SERVER_SERVICE) !== undefined;
-    if (isThere)
-      this.stopWaiting = catalogue.waiters.wait([serviceTopic(SERVER_SERVICE)], () => this.startIn(0));
+      (isObserver || catalogue.service(nodeName, SERVER_SERVICE) !== undefined);
+    const topic = isObserver ? 'nodes' : serviceTopic(SERVER_SERVICE);
+    if (isThere) this.stopWaiting = catalogue.waiters.wait([topic], () => this.startIn(0));
     else this.register();
   }
 
@@ -60,7 +60,7 @@ export class OwnNode {
     const steps: readonly CatalogueStep[] = [
       { kind: 'setNode', node: memberNode(member) },
       { kind: 'setCheck', check: reachability(member.nodeName, true), keepsStatus: true },
-      { kind: 'setService', service: serverService(member) },
+      ...(member.isObserver ? [] : [{ kind: 'setService', service: serverService(member) } as const]),
     ];
     member.service.submitTo(
       catalogueModule,
