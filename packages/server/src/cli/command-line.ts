@@ -18,6 +18,7 @@ import type { SimOptions } from './sim/options.ts';
 import { startHelp } from './start-help.ts';
 
 const MEMBERS_MAX = 9;
+const OBSERVERS_MAX = 100;
 const PORT_MAX = 65_535;
 const CLIENT_NAME_COLUMNS = 26;
 
@@ -101,6 +102,7 @@ Examples:
   synod dev                                            clients on 2379, 2389, 2399, data in .synod
   synod dev --base-port 3379 --data-dir /tmp/cluster   a second cluster beside the first
   synod dev --with NAME,NAME                           with these capabilities too
+  synod dev --observers 2                              also o1 on 2409 and o2 on 2419
   synod dev --no-restart                               then try: kill -9 $(cat .synod/m1/synod.pid)
 `;
 
@@ -173,6 +175,11 @@ function addDev(program: Command): void {
     .description('run a cluster on this machine, one process per member')
     .showHelpAfterError("See 'synod dev --help'.")
     .option('--members <n>', 'number of members', wholeNumber(1, MEMBERS_MAX), 3)
+    .option(
+      '--observers <n>',
+      'number of observers; their ports follow the members’',
+      wholeNumber(0, OBSERVERS_MAX),
+    )
     .option('--base-port <port>', 'client port of the first member', wholeNumber(1, PORT_MAX), 2379)
     .option('--data-dir <directory>', 'parent of the members’ data directories', pathWithHome, '.synod')
     .addOption(
@@ -190,8 +197,9 @@ function addDev(program: Command): void {
     .option('--verbose', 'show the complete logs, not only warnings')
     .addHelpText('after', DEV_HELP_END)
     .action(async (options: DevOptions) => {
-      if (options.basePort + 10 * (options.members - 1) + 1 > PORT_MAX)
-        fail(`--base-port ${options.basePort} leaves no ports for ${options.members} members`);
+      const count = options.members + (options.observers ?? 0);
+      if (options.basePort + 10 * (count - 1) + 1 > PORT_MAX)
+        fail(`--base-port ${options.basePort} leaves no ports for ${count} members`);
       const { dev } = await import('./dev/dev.ts');
       await dev(options);
     });

@@ -264,3 +264,14 @@ test('serves no web page and no foreign host, and checks the health of services 
   await ask(consul, 'PUT /v1/agent/service/register', {}, JSON.stringify({ Name: 'web', Check }));
   await until(async () => /"passing"/.test(await ask(consul, 'GET /v1/health/checks/web')));
 });
+
+test('observers follow the members’ ports, and Consul’s clients take them for client agents', async (context) => {
+  const options = ['--members=1', '--observers=1', '--with=consul,queues'];
+  const { basePort } = await started(context, 2, { options });
+  const answer = await fetch(`http://127.0.0.1:${basePort + 13}/v1/agent/members`);
+  const agents = (await answer.json()) as { Name: string; Tags: { role: string } }[];
+  assert.deepEqual(
+    agents.map(({ Name, Tags }) => `${Name} ${Tags.role}`),
+    ['m1 consul', 'o1 node'],
+  );
+});

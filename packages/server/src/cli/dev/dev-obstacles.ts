@@ -10,7 +10,7 @@ import { StartFailure } from '../../member/start-failure.ts';
 import { takePlaces } from '../../member/take-places.ts';
 import type { TakenDirectories } from '../../member/taken-directories.ts';
 import { EXIT_FAILED, EXIT_USAGE } from '../process/exit-codes.ts';
-import type { DevMemberSpec, DevOptions } from './dev-options.ts';
+import { type DevMemberSpec, type DevOptions, votersIn } from './dev-options.ts';
 
 export interface DevObstacle {
   readonly message: string;
@@ -21,7 +21,7 @@ export async function devObstacle(
   specs: readonly DevMemberSpec[],
   { dataDir }: Pick<DevOptions, 'dataDir'>,
 ): Promise<DevObstacle | undefined> {
-  const options = await otherOptions(specs, dataDir);
+  const options = await otherOptions(votersIn(specs), dataDir);
   if (options !== undefined)
     return {
       message: `the data in ${dataDir} was made with ${options}. Start with these, or give another --data-dir.`,

@@ -7,6 +7,7 @@ import { chosenCapabilities } from './dev-ports.ts';
 
 export interface DevOptions {
   readonly members: number;
+  readonly observers?: number;
   readonly basePort: number;
   readonly dataDir: string;
   readonly consensus: ProtocolName;
@@ -21,6 +22,7 @@ export interface DevOptions {
 
 export interface DevMemberSpec {
   readonly name: string;
+  readonly isObserver?: true;
   readonly clientUrl: string;
   readonly peerUrl: string;
   readonly dataDirectory: string;
@@ -29,19 +31,34 @@ export interface DevMemberSpec {
   readonly otherUrls: readonly { readonly port: DevPort; readonly url: string }[];
 }
 
-/** Member i, counted from 0, listens on BASE + 10 i for clients and on the next port for other members. */
-export function memberSpecs({ members, basePort, dataDir, with: choices }: DevOptions): DevMemberSpec[] {
-  const ports = chosenCapabilities(choices).flatMap((dev) => dev.ports);
-  return Array.from({ length: members }, (_, at) => ({
-    name: `m${at + 1}`,
-    clientUrl: `http://127.0.0.1:${basePort + 10 * at}`,
-    peerUrl: `http://127.0.0.1:${basePort + 10 * at + 1}`,
-    dataDirectory: join(dataDir, `m${at + 1}`),
-    otherUrls: ports.map((port) => ({
-      port,
-      url: `${port.scheme ?? 'http'}://127.0.0.1:${basePort + 10 * at + port.offset}`,
-    })),
-  }));
+/** Member i, counted from 0, listens on BASE + 10 i for clients and on the next port for other members. The observers follow. */
+export function memberSpecs({
+  members,
+  observers = 0,
+  basePort,
+  dataDir,
+  with: choices,
+}: DevOptions): DevMemberSpec[] {
+  return Array.from({ length: members + observers }, (_, at) => {
+    const isObserver = at >= members;
+    const name = isObserver ? `o${at + 1 - members}` : `m${at + 1}`;
+    const ports = chosenCapabilities(choices, isObserver).flatMap((dev) => dev.ports);
+    return {
+      name,
+      ...(isObserver && { isObserver }),
+      clientUrl: `http://127.0.0.1:${basePort + 10 * at}`,
+      peerUrl: `http://127.0.0.1:${basePort + 10 * at + 1}`,
+      dataDirectory: join(dataDir, name),
+      otherUrls: ports.map((port) => ({
+        port,
+        url: `${port.scheme ?? 'http'}://127.0.0.1:${basePort + 10 * at + port.offset}`,
+      })),
+    };
+  });
+}
+
+export function votersIn(specs: readonly DevMemberSpec[]): DevMemberSpec[] {
+  return specs.filter(({ isObserver }) => !isObserver);
 }
 
 /** No web site can point one of these names at this machine. Containers of Docker and Podman use the last two. */
@@ -58,6 +75,7 @@ export function startFlags(
     hostWhitelist,
   }: Pick<DevOptions, 'consensus' | 'verbose' | 'cors' | 'hostWhitelist'>,
 ): string[] {
+  const voters = votersIn(all);
   const flags: Readonly<Record<string, string>> = {
     name: spec.name,
     'data-dir': spec.dataDirectory,
@@ -65,7 +83,9 @@ export function startFlags(
     'advertise-client-urls': spec.clientUrl,
     'listen-peer-urls': spec.peerUrl,
     'initial-advertise-peer-urls': spec.peerUrl,
-    'initial-cluster': all.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(','),
+    ...(spec.isObserver
+      ? { observe: voters.map(({ peerUrl }) => peerUrl).join() }
+      : { 'initial-cluster': voters.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join() }),
     'initial-cluster-token': 'synod-dev',
     'log-outputs': 'stderr',
     'log-format': 'json',

@@ -1,7 +1,9 @@
 /** The output of `synod dev`: addresses, events, and the members' log lines with their names. */
+
 import { styleText } from 'node:util';
+import { counted } from '@synod/dashboard/text/quantities.ts';
 import { type LineOutput, openLineOutput } from '../../log/line-output.ts';
-import type { DevMemberSpec } from './dev-options.ts';
+import { type DevMemberSpec, votersIn } from './dev-options.ts';
 import type { LogLine } from './log-line.ts';
 
 type Style = Parameters<typeof styleText>[0];
@@ -30,6 +32,13 @@ export class DevOutput {
     });
   }
 
+  /** Such as "3 members and 1 observer". */
+  get size(): string {
+    const members = votersIn(this.specs).length;
+    const observers = this.specs.length - members;
+    return counted(members, 'member') + (observers > 0 ? ` and ${counted(observers, 'observer')}` : '');
+  }
+
   say(text: string): void {
     this.stdout.write(`${text}\n`);
   }
@@ -47,7 +56,7 @@ export class DevOutput {
 
   /** A command for each port of the chosen capabilities. */
   private otherCommands(dataDirectory: string): string[] {
-    const [first, ...others] = this.specs;
+    const [first, ...others] = votersIn(this.specs);
     return (first?.otherUrls ?? []).map(({ port, url }) => {
       const same = others.flatMap(({ otherUrls }) => otherUrls.filter((other) => other.port === port));
       const endpoints = [withoutScheme(url), ...same.map((other) => withoutScheme(other.url))] as const;
@@ -56,14 +65,14 @@ export class DevOutput {
   }
 
   private dashboardLines(): string[] {
-    const [first, ...others] = this.specs.flatMap(({ dashboardUrl }) => dashboardUrl ?? []);
+    const [first, ...others] = votersIn(this.specs).flatMap(({ dashboardUrl }) => dashboardUrl ?? []);
     if (first === undefined) return [];
     const also = others.length === 0 ? '' : paint('dim', `   (also ${others.map(withoutScheme).join(', ')})`);
     return [`Dashboard: ${paint('bold', first)}${also}`, ''];
   }
 
   banner(dataDirectory: string): void {
-    const endpoints = this.specs.map(({ clientUrl }) => withoutScheme(clientUrl));
+    const endpoints = votersIn(this.specs).map(({ clientUrl }) => withoutScheme(clientUrl));
     const rows = this.specs.map(({ name, clientUrl, peerUrl, dataDirectory: own, otherUrls }) => {
       const others = otherUrls.map(({ port, url }) => `   ${port.name} ${withoutScheme(url)}`).join('');
       return `  ${paint('bold', name)}  clients ${clientUrl}   peers ${peerUrl}${others}   data ${own}`;
@@ -71,10 +80,7 @@ export class DevOutput {
     this.say(
       [
         '',
-        paint(
-          'green',
-          `The cluster is ready: ${this.specs.length} member${this.specs.length === 1 ? '' : 's'}.`,
-        ),
+        paint('green', `The cluster is ready: ${this.size}.`),
         '',
         ...rows,
         '',
@@ -83,6 +89,7 @@ export class DevOutput {
         `  export ETCDCTL_ENDPOINTS=${endpoints.join(',')}`,
         '  etcdctl put greeting hello',
         '  etcdctl get greeting',
+        ...(endpoints.length < this.specs.length ? ['  synod observer list'] : []),
         ...this.otherCommands(dataDirectory),
         '',
         `Ctrl-C stops the cluster. Its data stays in ${dataDirectory}.`,

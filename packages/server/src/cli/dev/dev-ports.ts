@@ -8,8 +8,9 @@ export const DEV_CHOICES: readonly string[] = CAPABILITIES.flatMap(({ name, dev 
 ]).sort();
 
 /** The chosen capabilities, each with only its chosen ports. */
-export function chosenCapabilities(choices: readonly string[] = []): DevSupport[] {
-  return CAPABILITIES.flatMap(({ name, dev }) => {
+export function chosenCapabilities(choices: readonly string[] = [], isObserver = false): DevSupport[] {
+  return CAPABILITIES.flatMap(({ name, dev, isServedByObservers }) => {
+    if (isObserver && !isServedByObservers) return [];
     const isChosen = (port: DevPort): boolean => choices.includes(name) || choices.includes(port.name);
     const ports = dev.ports.filter(isChosen);
     return ports.length === 0 ? [] : { ...dev, ports };

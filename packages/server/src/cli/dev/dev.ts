@@ -75,8 +75,8 @@ class DevCluster {
 
   start(): void {
     const { members, dataDir } = this.options;
-    this.output.say(`Starting ${members} member${members === 1 ? '' : 's'}, data in ${dataDir} …`);
-    for (const member of this.members.values()) member.start();
+    this.output.say(`Starting ${this.output.size}, data in ${dataDir} …`);
+    for (const member of [...this.members.values()].slice(0, members)) member.start();
   }
 
   /** Stops all members, then exits. */
@@ -112,6 +112,9 @@ class DevCluster {
     else if (this.awaited.size === 0) {
       this.output.banner(this.options.dataDir);
       tellSystemd('READY=1', sayOnStderr);
+    } else if (this.awaited.size === this.options.observers) {
+      // Only now, because an observer gives up if no member answers.
+      for (const observer of this.awaited) this.members.get(observer)!.start();
     }
   }
 
