@@ -31,7 +31,7 @@ export interface ClusterSetup {
   readonly members: StoredAuthority;
 }
 
-export const TOKEN_ROLES = ['voter', 'agent'] as const;
+export const TOKEN_ROLES = ['voter', 'agent', 'observer'] as const;
 export type TokenRole = (typeof TOKEN_ROLES)[number];
 
 export interface StoredToken {

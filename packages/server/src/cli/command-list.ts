@@ -110,7 +110,7 @@ const CLIENT_COMMANDS = {
   }),
   ...commandsOf(() => import('./managed/access-commands.ts'), {
     'user credentials': ['userCredentials', 'write one file with which an application connects'],
-    'token create': ['tokenCreate', 'make a token with which members or agents join'],
+    'token create': ['tokenCreate', 'make a token with which members, observers or agents join'],
     'token list': ['tokenList', 'list the tokens'],
     'token revoke': ['tokenRevoke', 'end a token'],
   }),

@@ -29,7 +29,11 @@ const SCHEME = 'https://';
 const PIN_END = TOKEN_SECRET_BYTES + 32;
 const CLUSTER_ID_END = PIN_END + 8;
 const CHECKSUM_BYTES = 4;
-const COMMANDS: Readonly<Record<TokenRole, string>> = { voter: 'synod join', agent: 'synod agent' };
+const COMMANDS: Readonly<Record<TokenRole, string>> = {
+  voter: 'synod join',
+  agent: 'synod agent',
+  observer: 'synod join',
+};
 
 export function joinTokenText({ role, id, secret, pin, clusterId, endpoints }: JoinToken): string {
   const head = `${FORMAT}.${role}.${id}.`;
@@ -40,7 +44,7 @@ export function joinTokenText({ role, id, secret, pin, clusterId, endpoints }: J
 }
 
 /** Ignores the line breaks and quotation marks that come with copying. @throws JoinRefusal */
-export function parseJoinToken(given: string, wanted: TokenRole): JoinToken {
+export function parseJoinToken(given: string, wanted: TokenRole, alsoTaken?: TokenRole): JoinToken {
   const text = given.replace(/[\s"'`“”]/g, '');
   const [format = '', roleText, id = '', rest = ''] = text.split('.');
   if (format !== FORMAT)
@@ -62,7 +66,8 @@ export function parseJoinToken(given: string, wanted: TokenRole): JoinToken {
   };
   if (joinTokenText(token) !== text)
     throw new JoinRefusal('the token is cut short or mistyped. Copy it again, up to its last character.');
-  if (token.role !== wanted) throw new JoinRefusal(wrongRoleText(token.role, wanted));
+  if (token.role !== wanted && token.role !== alsoTaken)
+    throw new JoinRefusal(wrongRoleText(token.role, wanted));
   return token;
 }
 

@@ -1,4 +1,6 @@
 /** Root's calls in a managed cluster: settings, authorities, tokens and credentials. */
+
+import { setTimeout as delay } from 'node:timers/promises';
 import { AUTOPILOT_VERSION } from '@synod/coordination/autopilot/autopilot-module.ts';
 import {
   type ClusterSettings,
@@ -11,6 +13,8 @@ import { STATUS } from '@synod/network/grpc/status.ts';
 import { addAccessKey } from '../access-keys/access-key-calls.ts';
 import { refuse } from '../flags/config-problem.ts';
 import { choiceOf } from '../flags/flag-values.ts';
+import { observersText } from '../health/observer-findings.ts';
+import { listObservers } from '../health/observer-list.ts';
 import { membersOf } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import { answered, fieldIn, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
@@ -19,7 +23,7 @@ import { pinOf } from '../joining/join-token.ts';
 import { expiryOf, issue, newAuthority } from './authority.ts';
 import { AUTOPILOT_SETTINGS, checkSetting, needsRestart, switched } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
-import { AUTHORITY_LIFETIME_MS, BRIDGES_MAX, TRIAL_TIMEOUT_MS } from './limits.ts';
+import { AUTHORITY_LIFETIME_MS, BRIDGES_MAX, OBSERVER_REPORT_MS, TRIAL_TIMEOUT_MS } from './limits.ts';
 import type { MemberHome } from './member-home.ts';
 import { MANAGED_QUESTION, standingsOf } from './standings.ts';
 import { changeSetup, createToken, listTokens, revokeToken } from './token-calls.ts';
@@ -125,6 +129,17 @@ async function retireAuthority(call: ClusterCall): Promise<{ version: number }> 
   if (late !== undefined)
     refuse(
       `${late.name || late.id} may still use an old authority. Start it and try again, or run \`synod member remove ${late.id}\``,
+    );
+  // An observer that has kept up since the rotation has signed new certificates. A report from before it shows nothing.
+  const rotatedMs = expiryOf(clients.trusted[0]!).getTime() - AUTHORITY_LIFETIME_MS;
+  const waitMs = OBSERVER_REPORT_MS - Math.max(0, Date.now() - rotatedMs);
+  if (call.host.observers.roster.size > 0 && waitMs > 0) await delay(waitMs);
+  const behind = (await listObservers(call.host)).filter(
+    ({ state }) => state !== 'current' && state !== 'troubled',
+  );
+  if (behind.length > 0)
+    refuse(
+      `the ${observersText(behind)} may still use an old authority. Try again when \`synod observer list\` calls each current. Or run \`synod observer remove NAME\`: that observer then needs a new token`,
     );
   const newest = (authority: StoredAuthority) => ({ ...authority, trusted: authority.trusted.slice(0, 1) });
   return await replaceSetup(call, { clients: newest(clients), members: { ...newest(members), bridges: [] } });

@@ -8,6 +8,7 @@ import type { MembersChanged, ServiceFailure } from '@synod/coordination/service
 import { type ClusterSetup, setupModule } from '@synod/coordination/setup/setup-module.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { urlsOf } from '../flags/flag-values.ts';
+import { forgetIfAbsent } from '../health/observer-list.ts';
 import { membersOf } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import { answered, type OwnCall, OwnCallError, textIn } from '../host/own-calls.ts';
@@ -27,20 +28,49 @@ export interface JoinWelcome extends JoinOffer {
   readonly members: string;
 }
 
+export interface ObserverWelcome extends JoinOffer {
+  readonly passphrases: readonly string[];
+  readonly peerUrls: readonly string[];
+}
+
 /** Machines may join at the same time, and one that gave up must not block the next. */
 const JOINING_MAX = 16;
 
 export async function answerJoinCall(host: Host, call: OwnCall): Promise<JoinOffer | JoinWelcome> {
+  if (call.action === 'observe') return await welcomeObserver(host, call);
   await admitByToken(host, call, 'voter');
   if (call.action === 'show') return await offerOf(host);
   if (call.action !== 'enter')
-    throw new OwnCallError(STATUS.unimplemented, 'the actions of join are show and enter');
+    throw new OwnCallError(STATUS.unimplemented, 'the actions of join are show, enter and observe');
   const name = textIn(call, 'name');
   const id = await enter(host, name, urlsOf({ text: textIn(call, 'peerUrls'), origin: 'peerUrls' }));
   const members = (await membersOf(host.service))
     .flatMap((member) => member.peerUrls.map((url) => `${member.id === id ? name : member.id}=${url}`))
     .join();
   return { ...(await offerOf(host)), passphrases: host.config.accessKeyPassphrases, members };
+}
+
+/** The observer enrols itself later. Without a name, the call only renews what it knows of the cluster. */
+async function welcomeObserver(host: Host, call: OwnCall): Promise<ObserverWelcome> {
+  await admitByToken(host, call, 'observer');
+  const name = textIn(call, 'name');
+  const members = await membersOf(host.service);
+  if (name !== '' && members.some((member) => member.name === name))
+    throw refusal(`a member has the name ${name}. Give this machine another --name, or remove that member.`);
+  await takeNameFromObserver(host, name);
+  return {
+    ...(await offerOf(host)),
+    passphrases: host.config.accessKeyPassphrases,
+    peerUrls: members.flatMap(({ peerUrls }) => peerUrls),
+  };
+}
+
+async function takeNameFromObserver(host: Host, name: string): Promise<void> {
+  const holder = host.observers.roster.named(name);
+  if (holder !== undefined && !(await forgetIfAbsent(host, holder, MEMBER_CALLER)))
+    throw refusal(
+      `the observer ${name} may still run. Give this machine another --name, or stop that observer, and wait until \`synod observer list\` calls it absent.`,
+    );
 }
 
 async function offerOf(host: Host): Promise<JoinOffer> {
@@ -57,6 +87,7 @@ async function enter(host: Host, name: string, peerUrls: readonly string[]): Pro
     throw refusal(
       `the member ${neighbour.name} has the address ${peerUrls}. To replace it, join with --name ${neighbour.name}. Otherwise give another --address or --base-port.`,
     );
+  await takeNameFromObserver(host, name);
   let id = await idFor(host, name);
   const former = members.filter((member) => member.name === name || member.id === id || member === neighbour);
   for (const member of former) await removeDead(host, member);

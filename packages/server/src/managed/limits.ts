@@ -20,6 +20,9 @@ export const CERTIFICATE_LIFETIME_MS_MIN = 10_000;
 /** A certificate is valid from this long before it was made, for clocks that are behind. */
 export const BACKDATING_MS_MAX = DAY_MS;
 
+/** An observer that has stopped may count as present for this long. */
+export const OBSERVER_REPORT_MS = 12_000;
+
 export const TOKEN_TTL_MS = DAY_MS;
 /** An expired token without agents stays this long, so that its refusal can say that it expired. */
 export const EXPIRED_TOKEN_KEPT_MS = 7 * DAY_MS;

@@ -22,6 +22,8 @@ import type { MemberHome, MemberPlace } from './member-home.ts';
 export interface ManagedStart {
   readonly flags: GivenFlags;
   readonly sources: ConfigSources;
+  /** An observer inside an application has none of the usual ports, and adapts its configuration with this. */
+  readonly embed?: (config: MemberConfig) => MemberConfig;
 }
 
 const PEER_OFFSET = 1;
@@ -31,11 +33,15 @@ export const DASHBOARD_OFFSET = 5;
 export function managedConfig(
   home: MemberHome,
   settings: ClusterSettings,
-  { flags: own, sources }: ManagedStart,
+  { flags: own, sources, embed }: ManagedStart,
   warn: (message: string) => void = () => {},
 ): MemberConfig {
   const isWitness = booleanOf(new Values(own).of('witness'));
-  const { consensus } = home.record;
+  const { consensus, observes } = home.record;
+  if (own.has('observe') && observes === undefined)
+    refuse(
+      'a managed cluster makes observers by tokens. Leave --observe out, and join with one of `synod token create --role observer`.',
+    );
   if ((own.get('consensus')?.text ?? consensus) !== consensus)
     refuse(`the cluster runs ${consensus}. Leave --consensus out.`);
   const secrets = new Map([[home.files.clusterKey, home.passphrases.join('\n')]]);
@@ -45,14 +51,19 @@ export function managedConfig(
       if (flagNamed(name) === name) flags.set(name as FlagName, { text, origin: prefix + name });
   };
   add(memberFlags(home));
-  if (!isWitness) add(clientFlags(home, settings));
+  if (!embed)
+    add({
+      'listen-peer-urls': listenUrl(home, PEER_OFFSET),
+      'initial-advertise-peer-urls': peerUrlOf(home.record),
+    });
+  if (!isWitness && !embed) add(clientFlags(home, settings));
   // Also for those that are off, because an own flag may open their ports.
   for (const { name, managed } of CAPABILITIES) {
     const secretFile = `${home.files.clusterKey}#${name}`;
     secrets.set(secretFile, lastingSecret(home.passphrases, name, ROOT));
     add(managed?.flags?.(secretFile) ?? {});
   }
-  add(isWitness ? { ...settings, 'backup-target': '' } : settings, 'the setting ');
+  add(isWitness || observes ? { ...settings, 'backup-target': '' } : settings, 'the setting ');
   for (const [name, given] of own) {
     if (RESERVED_FLAGS.test(name))
       refuse(
@@ -67,7 +78,8 @@ export function managedConfig(
   }
   if (flags.get('backup-key-file')?.text === 'cluster.key') add({ 'backup-key-file': home.files.clusterKey });
   const readFile = (path: string) => secrets.get(path) ?? sources.readFile(path);
-  return configOfFlags({ flags, isFromFile: false }, { ...sources, readFile }, warn);
+  const config = configOfFlags({ flags, isFromFile: false }, { ...sources, readFile }, warn);
+  return embed?.(config) ?? config;
 }
 
 /** Checks what the capabilities need on this machine, and installs what they can. Rejects with ConfigFailure. */
@@ -112,13 +124,11 @@ export function isLoopbackHost(host: string): boolean {
 function memberFlags(home: MemberHome): Record<string, string> {
   const { files, record } = home;
   return {
-    ...record.firstStart,
+    ...(record.observes ? { observe: record.observes.join() } : record.firstStart),
     name: record.name,
     consensus: record.consensus,
     'data-dir': home.directory,
     'access-key-file': files.clusterKey,
-    'listen-peer-urls': listenUrl(home, PEER_OFFSET),
-    'initial-advertise-peer-urls': peerUrlOf(record),
     'peer-cert-file': files.members.own,
     'peer-key-file': files.members.own,
     'peer-trusted-ca-file': files.members.authority,
@@ -138,8 +148,10 @@ function memberFlags(home: MemberHome): Record<string, string> {
 }
 
 function clientFlags(home: MemberHome, settings: ClusterSettings): Record<string, string> {
-  const { address, basePort } = home.record;
-  const ports = capabilitiesIn(settings).flatMap(({ dev }) => dev.ports);
+  const { address, basePort, observes } = home.record;
+  const ports = capabilitiesIn(settings)
+    .filter(({ isServedByObservers }) => isServedByObservers || !observes)
+    .flatMap(({ dev }) => dev.ports);
   return {
     'listen-client-urls': listenUrl(home, 0),
     'advertise-client-urls': `https://${hostAndPort(address, basePort)}`,

@@ -3,6 +3,7 @@
  * `admin.env`, asks for its vote, and restarts within its process when the settings change.
  */
 
+import type { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { AssertionFailure } from '@synod/consensus';
@@ -19,7 +20,7 @@ import { sendText } from '@synod/network/http1/text-answers.ts';
 import { ConfigFailure } from '../flags/config-problem.ts';
 import { degraded, type HealthFinding, membersOf, warning } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
-import { answered, OwnCallError } from '../host/own-calls.ts';
+import { answered, type OwnCall, OwnCallError } from '../host/own-calls.ts';
 import { read, submit } from '../host/service-calls.ts';
 import { AUTHORITY_PATH, pinOf } from '../joining/join-token.ts';
 import type { Log } from '../log/log.ts';
@@ -34,13 +35,13 @@ import { answerClusterCall } from './cluster-calls.ts';
 import { autopilotSettings, needsRestart } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
 import { answerJoinCall } from './join-calls.ts';
-import { AUTHORITY_WARNING_MS, QUESTION_TIMEOUT_MS, UPKEEP_MS } from './limits.ts';
+import { AUTHORITY_WARNING_MS, QUESTION_TIMEOUT_MS, TRIAL_TIMEOUT_MS, UPKEEP_MS } from './limits.ts';
 import { conflictsOf, equipMachine, type ManagedStart, managedConfig } from './managed-config.ts';
 import { type MemberHome, writeIfChanged } from './member-home.ts';
 import { OwnCertificates } from './own-certificates.ts';
-import { isTurnToRestart } from './restart-turn.ts';
+import { isObserversTurn, isTurnToRestart } from './restart-turn.ts';
 import { adminKey, secureCluster } from './root-account.ts';
-import { MANAGED_QUESTION, type ManagedStanding } from './standings.ts';
+import { MANAGED_QUESTION, type ManagedStanding, standingsOf } from './standings.ts';
 
 export interface ManagedMemberParts {
   readonly home: MemberHome;
@@ -57,7 +58,7 @@ export class ManagedMember {
   private readonly readiness = Promise.withResolvers<void>();
   private readonly failure = Promise.withResolvers<string>();
   private readonly removal = Promise.withResolvers<string>();
-  /** Resolves when the member serves as a voter or a spare, and has written `admin.env`. */
+  /** Resolves when the member serves as a voter, a spare or an observer, and has written `admin.env`. */
   readonly ready = this.readiness.promise;
   readonly failed = this.failure.promise;
   readonly removed = this.removal.promise;
@@ -98,7 +99,16 @@ export class ManagedMember {
       if (this.certificates.renewIfDue()) log.info('renewed its certificates');
     });
     void this.repeat('follow the setup of the cluster', () => this.isServing && this.follow());
-    void this.repeat('run autopilot', () => this.isServing && this.autopilot.steer());
+    if (!this.isObserver) void this.repeat('run autopilot', () => this.isServing && this.autopilot.steer());
+  }
+
+  /** As `RunningMember.connect`. */
+  connect(): Duplex {
+    return this.member.connect();
+  }
+
+  private get isObserver(): boolean {
+    return this.parts.home.record.observes !== undefined;
   }
 
   async stop(): Promise<void> {
@@ -145,8 +155,16 @@ export class ManagedMember {
     });
     host.calls.auditAs('cluster', { fields: /^(names|user|role|grants|id)$/, outputFields: /^(id|keyId)$/ });
     host.calls.auditAs('join', { reads: /^$/, fields: /^(name|peerUrls|tokenId)$/ });
-    host.calls.serve('cluster', (call) => answerClusterCall(host, home, call).catch(refuseCall));
-    host.calls.serve('join', (call) => answerJoinCall(host, call).catch(refuseCall));
+    const passUp = (call: OwnCall) => host.health.uplink.call(call, TRIAL_TIMEOUT_MS);
+    host.calls.serve(
+      'cluster',
+      this.isObserver ? passUp : (call) => answerClusterCall(host, home, call).catch(refuseCall),
+    );
+    host.calls.serve(
+      'join',
+      this.isObserver ? passUp : (call) => answerJoinCall(host, call).catch(refuseCall),
+    );
+    host.members.serve(MANAGED_QUESTION.standings, () => standingsOf(host));
     host.members.serve(MANAGED_QUESTION.standing, () => this.standing());
     host.members.serve<ClusterSettings>(MANAGED_QUESTION.trial, (settings) => this.trial(settings));
     host.members.serve<string>(MANAGED_QUESTION.callBack, (id) =>
@@ -176,13 +194,23 @@ export class ManagedMember {
     const { service } = this.host;
     const setup = answered(await read(service, setupModule, false, (state) => state.setup!));
     const { settings } = this.parts.home.record.setup;
-    const isBehind = needsRestart(settings, setup.settings);
+    const { embed } = this.parts.given;
+    // An application's reads must not pause, so its observer takes new settings at its next start.
+    const isBehind = !embed && needsRestart(settings, setup.settings);
     if (setup !== this.seen) this.adopt(isBehind ? { ...setup, settings } : setup);
     this.seen = setup;
+    if (this.isObserver) await this.notePeerUrls();
     if (service.isLearner) await askForRole(this.host, autopilotSettings(setup.settings).voters);
     if (service.isLearner) return;
-    if (await this.writeAdminFile(setup)) this.readiness.resolve();
+    if (embed || (await this.writeAdminFile(setup))) this.readiness.resolve();
     if (isBehind && this.unusable?.version !== setup.version) await this.restartInTurn(setup);
+  }
+
+  /** A repair begins with these, and the members of the first start may all be gone by then. */
+  private async notePeerUrls(): Promise<void> {
+    const { home } = this.parts;
+    const observes = (await membersOf(this.host.service)).flatMap(({ peerUrls }) => peerUrls);
+    if (observes.length > 0 && !isDeepStrictEqual(observes, home.record.observes)) home.update({ observes });
   }
 
   private adopt(setup: ClusterSetup): void {
@@ -213,7 +241,8 @@ export class ManagedMember {
   private async restartInTurn(setup: ClusterSetup): Promise<void> {
     this.wantsTurn = true;
     try {
-      if (!(await isTurnToRestart(this.host)) || this.isStopped) return;
+      const isTurn = this.isObserver ? isObserversTurn(this.host, setup.version) : isTurnToRestart(this.host);
+      if (!(await isTurn) || this.isStopped) return;
       this.restarting = this.restart(setup).catch(({ message }: Error) => this.failure.resolve(message));
       await this.restarting;
     } finally {
@@ -296,7 +325,9 @@ export class ManagedMember {
     else if (this.isBehind)
       yield degraded(
         'It has not taken the new settings yet.',
-        'It restarts as soon as the others can do without it, unless the settings have failed at one of them.',
+        this.isObserver
+          ? 'Observers restart in turns, within three minutes after the members.'
+          : 'It restarts as soon as the others can do without it, unless the settings have failed at one of them.',
       );
     const expiry = expiryOf(this.parts.home.record.setup.clients.trusted[0]!);
     if (expiry.getTime() < Date.now() + AUTHORITY_WARNING_MS)

@@ -18,6 +18,8 @@ export interface HomeRecord extends MemberPlace {
   readonly consensus: ProtocolName;
   /** The flags that found or join the cluster. */
   readonly firstStart: Readonly<Record<string, string>>;
+  /** Only an observer has it: the newest peer URLs of the members. */
+  readonly observes?: readonly string[];
   /** Of the token with which it joined. */
   readonly clusterId?: string;
   /** The founder has never served, so another `synod init` may still correct the settings. */

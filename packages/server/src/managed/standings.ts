@@ -9,6 +9,8 @@ export const MANAGED_QUESTION = {
   standing: 'managed-standing',
   trial: 'managed-trial',
   callBack: 'managed-call-back',
+  /** An observer asks the member above it for `standingsOf`. */
+  standings: 'managed-standings',
 } as const;
 
 export interface ManagedStanding {

@@ -1,7 +1,9 @@
 /** The calls behind `synod token`. All reject with OwnCallError or ConfigFailure. */
+
 import { randomBytes } from 'node:crypto';
 import type { Caller } from '@synod/coordination';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
+import { OBSERVERS_VERSION } from '@synod/coordination/observers/observers-module.ts';
 import { type SetupCommand, type StoredToken, setupModule } from '@synod/coordination/setup/setup-module.ts';
 import { refuse } from '../flags/config-problem.ts';
 import { membersOf } from '../host/health.ts';
@@ -27,7 +29,10 @@ export async function createToken(
 ): Promise<{ readonly id: string; readonly token: string; readonly expiresMs: number }> {
   const { service } = host;
   if (!(ttlMs > 0 && ttlMs <= AUTHORITY_LIFETIME_MS)) refuse('--ttl must be above 0, and at most 87600h');
-  if (role !== 'agent' && grants.length > 0) refuse('--grant is for --role agent: a voter has all rights');
+  if (role !== 'agent' && grants.length > 0)
+    refuse('--grant is for --role agent: a voter has all rights, and so has an observer');
+  if (role === 'observer' && host.clusterVersion() < OBSERVERS_VERSION)
+    refuse('observers need this release at every member. Finish the upgrade, and try again');
   const missing = answered(
     await read(service, authModule, false, (auth) => grants.find((name) => auth.role(name) === undefined)),
   );

@@ -14,9 +14,9 @@ import { callCluster } from './cluster-call.ts';
 export const tokenCreate = clientCommand({
   usage: '[options]',
   description:
-    'The token is shown only once. Any number of machines can use it until it expires. A voter gets all data and keys.',
+    'The token is shown only once. Any number of machines can use it until it expires. A voter gets all data and keys. An observer is trusted like a voter.',
   flags: {
-    role: textFlag('voter for `synod join`, agent for `synod agent`', {
+    role: textFlag('voter or observer for `synod join`, agent for `synod agent`', {
       default: 'voter',
       choices: TOKEN_ROLES,
     }),
@@ -25,7 +25,11 @@ export const tokenCreate = clientCommand({
       isList: true,
     }),
   },
-  examples: ['synod token create', 'synod token create --role agent --ttl 720h --grant shop'],
+  examples: [
+    'synod token create',
+    'synod token create --role observer',
+    'synod token create --role agent --ttl 720h --grant shop',
+  ],
   async run(context) {
     firstWord(context, 'no argument', { min: 0, max: 0 });
     const { role, ttl, grant } = context.flags;
@@ -34,6 +38,8 @@ export const tokenCreate = clientCommand({
       ttlMs: ttl,
       grants: grant.match(/[^,]+/g) ?? [],
     });
+    if (role === 'observer')
+      context.terminal.error('An observer is trusted like a voter: this token gives all data and keys.\n');
     return report(context, made, [made.token]);
   },
 });
@@ -59,7 +65,8 @@ export const tokenList = clientCommand({
 
 export const tokenRevoke = clientCommand({
   usage: '<id or token> [options]',
-  description: 'Members that joined with it stay. Agents that joined with it lose their rights.',
+  description:
+    'Members and observers that joined with it stay. Agents that joined with it lose their rights.',
   flags: { 'keep-agents': booleanFlag('only let it expire now, so that its agents go on') },
   examples: ['synod token revoke 5f0c2a91'],
   async run(context) {

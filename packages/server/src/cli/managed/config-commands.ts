@@ -95,7 +95,7 @@ export const authorityRotate = clientCommand({
 export const authorityRetire = clientCommand({
   usage: '',
   description:
-    'Client certificates and tokens from before the last rotation stop working. All members must run.',
+    'Client certificates and tokens from before the last rotation stop working. All members and observers must run.',
   flags: {},
   examples: ['synod authority retire'],
   run(context) {

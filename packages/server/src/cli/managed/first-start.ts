@@ -2,7 +2,6 @@
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { SHIPPED_MODULES } from '@synod/coordination';
 import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
 import { mayWriteIn } from '@synod/network/files/durable-files.ts';
 import { addressTowards } from '@synod/network/sockets/address-towards.ts';
@@ -12,13 +11,14 @@ import { passphrasesIn } from '../../config/passphrase-file.ts';
 import { Values } from '../../config/values.ts';
 import { refuse } from '../../flags/config-problem.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
-import { JoinRefusal, newTokenAdvice, parseJoinToken } from '../../joining/join-token.ts';
+import { newTokenAdvice, parseJoinToken } from '../../joining/join-token.ts';
 import { callWithToken } from '../../joining/token-call.ts';
 import { newAuthority } from '../../managed/authority.ts';
 import { checkSetting, FIRST_SETTINGS, SETTING_NAMES, switched } from '../../managed/cluster-settings.ts';
 import type { JoinOffer, JoinWelcome } from '../../managed/join-calls.ts';
 import { equipMachine, isLoopbackHost, managedConfig } from '../../managed/managed-config.ts';
 import { MemberHome } from '../../managed/member-home.ts';
+import { observerHome, refuseNewerCluster } from '../../managed/observer-home.ts';
 import { hasIdentityFile } from '../../member/identity-file.ts';
 import { tryAddresses } from '../../member/take-places.ts';
 import { takeDirectories } from '../../member/taken-directories.ts';
@@ -69,14 +69,18 @@ export async function joinCluster(line: ManagedLine): Promise<MemberHome> {
     refuse(
       `there is no member in ${directory}, so it needs a token. ${newTokenAdvice('voter')} If a member was there, mount its disk.`,
     );
-  const token = parseJoinToken(line.token, 'voter');
-  const { consensus, setup, clusterVersion } = (await callWithToken(token, 'join', 'show', {}))
-    .output as JoinOffer;
-  if (clusterVersion > SHIPPED_MODULES.version)
-    throw new JoinRefusal('the cluster runs a newer release of Synod. Install that release on this machine.');
+  const token = parseJoinToken(line.token, 'voter', 'observer');
   const place = placeOf(line, { address: await addressTowards(token.endpoints) });
   if (isLoopbackHost(place.address) && !token.endpoints.some((url) => isLoopbackHost(hostOf(url))))
     refuse(`the other members cannot reach ${place.address}. Give this machine’s address with --address.`);
+  if (token.role === 'observer') {
+    const home = await observerHome(token, directory, place, place.name);
+    await checkMachine(home, line);
+    return created(home);
+  }
+  const { consensus, setup, clusterVersion } = (await callWithToken(token, 'join', 'show', {}))
+    .output as JoinOffer;
+  refuseNewerCluster(clusterVersion);
   const record = { ...place, consensus, setup, clusterId: token.clusterId, firstStart: {} };
   const { advertisePeerUrls } = await checkMachine(
     new MemberHome(directory, [newPassphrase()], record),

@@ -6,7 +6,7 @@ import { ConfigFailure, refuse } from '../../flags/config-problem.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { JoinRefusal, parseJoinToken } from '../../joining/join-token.ts';
-import { LIVE_SETTINGS } from '../../managed/cluster-settings.ts';
+import { capabilitiesIn, LIVE_SETTINGS } from '../../managed/cluster-settings.ts';
 import { shellWord } from '../../managed/credentials.ts';
 import { SLOW_JOIN_MS, TOKEN_TTL_MS } from '../../managed/limits.ts';
 import {
@@ -19,6 +19,7 @@ import {
   peerUrlOf,
 } from '../../managed/managed-config.ts';
 import { MemberHome } from '../../managed/member-home.ts';
+import { renewObserverHome } from '../../managed/observer-home.ts';
 import { createToken } from '../../managed/token-calls.ts';
 import { readIdentityFile } from '../../member/identity-file.ts';
 import { StartFailure } from '../../member/start-failure.ts';
@@ -57,7 +58,9 @@ export async function runManaged(command: ManagedCommand, givenArguments: readon
       .filter(([name, { text }]) => !NOT_FOR_UNITS.test(name) && home.record.setup.settings[name] !== text)
       .map(([name, { text }]) => `--${name}=${text}`);
     noteStart(home.directory, { command: 'join', flags }, log.warn);
-    const hint = `not ready yet. Unless it copies data, check that a majority runs, and reaches this member at ${config.advertisePeerUrls}`;
+    const hint = config.observe
+      ? `not ready yet. Unless it copies data, check that a majority runs at ${config.observe.urls}. If an authority was retired while this observer was away, run \`synod join\` with a new token`
+      : `not ready yet. Unless it copies data, check that a majority runs, and reaches this member at ${config.advertisePeerUrls}`;
     const slow = setTimeout(() => log.warn(hint), SLOW_JOIN_MS).unref();
     void member.ready.then(async () => {
       clearTimeout(slow);
@@ -78,6 +81,8 @@ async function prepare(
   const existing = MemberHome.open(line.directory);
   if (existing?.record.isFounding && command === 'init') correctSettings(existing, line);
   if (existing !== undefined) checkLaterStart(existing, line, warn);
+  if (existing?.record.observes && line.token !== undefined)
+    await renewObserverHome(existing, parseJoinToken(line.token, 'observer'), warn);
   const home = existing ?? (await (command === 'init' ? foundCluster : joinCluster)(line));
   const { settings } = home.record.setup;
   if (existing !== undefined && line.flags.has('update-peer-urls')) move(home, line);
@@ -107,7 +112,12 @@ function checkLaterStart(
       `${has}. For another member, give another --data-dir. To move this one, see "Change an address" in docs/operate/cluster.md.`,
     );
   const clusterId = record.clusterId ?? readIdentityFile(directory)?.clusterId;
-  if (line.token !== undefined && parseJoinToken(line.token, 'voter').clusterId !== clusterId)
+  const token = line.token === undefined ? undefined : parseJoinToken(line.token, 'voter', 'observer');
+  if (token !== undefined && token.role !== (record.observes ? 'observer' : 'voter'))
+    throw new JoinRefusal(
+      `${has}, which cannot take the token’s role ${token.role}. Leave the token out, or move this directory away.`,
+    );
+  if (token !== undefined && token.clusterId !== clusterId)
     throw new JoinRefusal(
       `${has}, and the token is for another cluster, or for one restored from a backup. To join that one, move this directory away.`,
     );
@@ -133,7 +143,12 @@ async function nextSteps(
   const steps = [
     `${name} is ready, with TLS and authentication. The cluster has: ${setup.settings['with']?.replaceAll(',', ', ')}.`,
   ];
-  if (host.service.status().isLearner)
+  if (record.observes) {
+    const served = capabilitiesIn(setup.settings).flatMap((one) => (one.isServedByObservers ? one.name : []));
+    steps.push(
+      `It is an observer, without a vote. It serves ${served.join(', ')}, from https://${hostAndPort(address, basePort)} on.`,
+    );
+  } else if (host.service.status().isLearner)
     steps.push('It is a spare: it works like the others, without a vote, and can take the place of a voter.');
   else if (command === 'join') steps.push('It is a voter.');
   if (command === 'init' && (await membersOf(host.service)).length === 1) {
@@ -155,7 +170,7 @@ async function nextSteps(
     steps.push(
       `The dashboard is at https://${hostAndPort(address, basePort + DASHBOARD_OFFSET)}, for root with $SYNOD_PASSWORD.`,
     );
-  if (!setup.settings['backup-target'])
+  if (!setup.settings['backup-target'] && !record.observes)
     steps.push(
       `Schedule backups, and keep a copy of ${files.clusterKey} elsewhere. A restore needs it:\n\n  synod config set backup-target /mnt/backups`,
     );

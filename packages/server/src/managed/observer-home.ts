@@ -1,0 +1,47 @@
+/** Gets what an observer of a managed cluster needs, for `synod join` and for applications. Writes nothing. */
+import { SHIPPED_MODULES } from '@synod/coordination';
+import { JoinRefusal, type JoinToken, pinOf } from '../joining/join-token.ts';
+import { callWithToken } from '../joining/token-call.ts';
+import type { ObserverWelcome } from './join-calls.ts';
+import { MemberHome, type MemberPlace } from './member-home.ts';
+
+/** @param claimedName is refused if it is in use. Empty: none is checked. @throws JoinRefusal (as a rejection) */
+export async function observerHome(
+  token: JoinToken,
+  directory: string,
+  place: MemberPlace,
+  claimedName = '',
+): Promise<MemberHome> {
+  const { output } = await callWithToken(token, 'join', 'observe', { name: claimedName });
+  const { consensus, setup, clusterVersion, passphrases, peerUrls: observes } = output as ObserverWelcome;
+  refuseNewerCluster(clusterVersion);
+  const { clusterId } = token;
+  return new MemberHome(directory, passphrases, {
+    ...place,
+    consensus,
+    setup,
+    clusterId,
+    observes,
+    firstStart: {},
+  });
+}
+
+/** A new token lets an observer back in that was away while its authority was retired. An old token does no harm. */
+export async function renewObserverHome(
+  home: MemberHome,
+  token: JoinToken,
+  warn: (message: string) => void,
+): Promise<void> {
+  if (home.record.setup.clients.trusted.map(pinOf).includes(token.pin)) return;
+  try {
+    home.record = (await observerHome(token, home.directory, home.record)).record;
+  } catch (error) {
+    if (!(error instanceof JoinRefusal)) throw error;
+    warn(`starts without the token: ${error.message}`);
+  }
+}
+
+export function refuseNewerCluster(clusterVersion: number): void {
+  if (clusterVersion > SHIPPED_MODULES.version)
+    throw new JoinRefusal('the cluster runs a newer release of Synod. Install that release on this machine.');
+}
