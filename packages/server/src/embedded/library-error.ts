@@ -12,6 +12,9 @@ const OPTIONS: Readonly<Record<string, string>> = {
   '--listen-peer-urls': '`peers`',
   '--listen-client-urls': '`clientUrls`',
   '--advertise-client-urls': '`clientUrls`',
+  '--observe': '`members`',
+  // Of `synod token create`.
+  '--role': '--role',
   '--consensus': '`protocol`',
 };
 

@@ -3,27 +3,33 @@
  * through the same SDK as over the network, but without a socket.
  */
 
-import { readFileSync } from 'node:fs';
-import type { CloseOptions, Synod } from '@synod/sdk';
-import { checkMilliseconds, checkOptions, type OptionNames } from '@synod/sdk/argument-checks.ts';
-import { connectTo } from '@synod/sdk/connect.ts';
-import { checkPrefix, TIMEOUT_MS } from '@synod/sdk/connect-options.ts';
-import { InvalidError, SynodError } from '@synod/sdk/errors.ts';
-import { type Cancellable, orAborted } from '@synod/sdk/requests.ts';
+import { InvalidError } from '@synod/sdk/errors.ts';
+import { orAborted } from '@synod/sdk/requests.ts';
 import { readConfig } from '../config/read-config.ts';
 import { readUrl } from '../flags/urls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import type { Log, LogFacts } from '../log/log.ts';
-import { hasIdentityFile } from '../member/identity-file.ts';
 import type { RunningMember } from '../member/running-member.ts';
 import { StartFailure } from '../member/start-failure.ts';
 import { startMember } from '../member/start-member.ts';
-import { inOptions, libraryError } from './library-error.ts';
+import {
+  checkEmbedding,
+  type EmbeddedMember,
+  type EmbeddingOptions,
+  logOf,
+  type OwnOptionNames,
+  sourcesOfFlags,
+  stoppedEarly,
+  withClient,
+} from './embedding.ts';
+import { libraryError } from './library-error.ts';
 import { checkDirectory, checkPeers } from './peers-option.ts';
 import { RefusingPeers } from './refusing-peers.ts';
 
+export { type EmbeddedObserverOptions, openObserver } from './open-observer.ts';
+export type { EmbeddedMember, EmbeddingOptions };
+
 /** Who this member is, and where it finds the others. */
-export interface MemberOptions extends Cancellable {
+export interface MemberOptions extends EmbeddingOptions {
   /** Where this member keeps its data; made if it is missing. One directory a member. */
   readonly dataDirectory: string;
   /** This member's name in `peers`. Default: `member`. */
@@ -37,54 +43,23 @@ export interface MemberOptions extends Cancellable {
   readonly clientUrls?: string | readonly string[];
   /** How the members agree. Default: `raft`. The same at every member, and cannot be changed later. */
   readonly protocol?: 'raft' | 'paxos';
-  /** Any other setting of `synod start`, by the name of its flag: `{ 'auto-compaction-retention': '1h' }`. */
-  readonly settings?: Readonly<Record<string, string | number | boolean>>;
-  /** The user of `member.synod`, for clusters with authentication. */
-  readonly user?: { readonly name: string; readonly password: string };
-  /** Time limit for a call of `member.synod`. 5,000 by default. */
-  readonly timeoutMs?: number;
-  /** Keeps the keys, locks, schedules, queues and services of `member.synod` apart, as for `connect()`. */
-  readonly prefix?: string | undefined;
-  /** Receives the member's log. Default: nothing is logged. */
-  readonly log?: (level: 'debug' | 'info' | 'warn' | 'error', message: string, facts?: LogFacts) => void;
 }
 
-const OPTIONS: OptionNames<MemberOptions> = {
+const OPTIONS: OwnOptionNames<MemberOptions> = {
   dataDirectory: true,
   name: true,
   peers: true,
   clientUrls: true,
   protocol: true,
-  settings: true,
-  user: true,
-  timeoutMs: true,
-  prefix: true,
-  log: true,
-  signal: true,
 };
-
-/** A running member, made by `openMember()`. */
-export interface EmbeddedMember extends AsyncDisposable {
-  readonly name: string;
-  /** The cluster, through this member. */
-  readonly synod: Synod;
-  /** Resolves with the reason if the member cannot go on. The application decides what to do; usually it ends. */
-  readonly failed: Promise<string>;
-  /** Closes `synod` with these options, hands leadership over and stops. What was acknowledged is durable. */
-  close(options?: CloseOptions): Promise<void>;
-  close(): Promise<void>;
-}
 
 /**
  * Resolves when the member serves: with several peers, when a majority of them runs.
  * @throws InvalidError if the options do not fit together, or do not fit the data directory or the other members
  */
 export async function openMember(options: MemberOptions): Promise<EmbeddedMember> {
-  checkOptions('openMember()', options, OPTIONS);
-  const { user, timeoutMs = TIMEOUT_MS, signal, prefix } = options;
-  checkPrefix(prefix);
-  checkMilliseconds('timeoutMs', timeoutMs);
-  signal?.throwIfAborted();
+  checkEmbedding('openMember()', options, OPTIONS);
+  const { signal } = options;
   const config = configOf(options);
   const { name } = config;
   const names = Object.keys(options.peers ?? {});
@@ -103,15 +78,7 @@ export async function openMember(options: MemberOptions): Promise<EmbeddedMember
     const ends = [running.ready, running.failed.then(stoppedEarly), refusal.then(neverAMajority)];
     await orAborted(Promise.race(ends), signal);
     if (names.length > 1 && running.memberNames.length === 1) throw isAlone(config.dataDirectory, names);
-    const synod = await connectTo(
-      [{ text: name, address: { kind: 'local', connect: () => running.connect() }, isSecure: false }],
-      { user, timeoutMs, signal, prefix },
-    );
-    const close = async (closing?: CloseOptions): Promise<void> => {
-      await synod.close(closing);
-      await running.stop();
-    };
-    return { name, synod, failed: running.failed, close, [Symbol.asyncDispose]: close };
+    return await withClient(name, running, options);
   } catch (error) {
     await running.stop();
     throw error;
@@ -139,14 +106,7 @@ function configOf(options: MemberOptions): MemberConfig {
     ...(protocol === undefined ? {} : { consensus: protocol }),
     ...settings,
   };
-  const result = readConfig({
-    arguments: Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`),
-    // The environment belongs to the application.
-    environment: {},
-    readFile: (path: string) => readFileSync(path),
-    workingDirectory: process.cwd(),
-    hasData: hasIdentityFile,
-  });
+  const result = readConfig(sourcesOfFlags(flags));
   if (!result.ok) throw libraryError(result.problem, result.problem);
   return {
     ...result.config,
@@ -168,10 +128,6 @@ async function started(...parts: Parameters<typeof startMember>): Promise<Runnin
   }
 }
 
-function stoppedEarly(reason: string): never {
-  throw new SynodError('SERVER', `The member stopped while it started: ${inOptions(reason)}`, 'See its log.');
-}
-
 function neverAMajority(reason: string): never {
   throw new InvalidError(
     `This member cannot reach a majority: ${reason}`,
@@ -185,13 +141,4 @@ function isAlone(dataDirectory: string, names: readonly string[]): InvalidError 
     `The cluster of ${dataDirectory} has only this member, but \`peers\` names ${names.join(', ')}`,
     'To found a cluster of all, give each an empty directory. To keep these data, save a backup of this member alone, and restore it for each member (docs/use/embedded.md).',
   );
-}
-
-function logOf({ log = () => undefined }: MemberOptions): Log {
-  return {
-    debug: (message, facts) => log('debug', message, facts),
-    info: (message, facts) => log('info', message, facts),
-    warn: (message, facts) => log('warn', message, facts),
-    error: (message, facts) => log('error', message, facts),
-  };
 }
