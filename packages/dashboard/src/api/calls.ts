@@ -99,6 +99,7 @@ export type PageAnswer<Name extends DashboardCallName> = ReturnType<DashboardCal
 
 export interface VisitFacts {
   readonly memberName: string;
+  readonly isObserver?: true;
   /** Undefined: authentication is disabled. */
   readonly user: string | undefined;
   readonly mayEdit: boolean;

@@ -34,7 +34,9 @@ function Visit() {
 
 function Frame({ visit }: { readonly visit: VisitFacts }) {
   const { view, query } = useAddress();
-  const views = VIEWS.filter(({ name, isOptional }) => !isOptional || visit.optionalViews.includes(name));
+  const views = VIEWS.filter(({ name, isOptional, isOnlyAtMembers }) =>
+    isOptional ? visit.optionalViews.includes(name) : !(isOnlyAtMembers && visit.isObserver),
+  );
   const current = views.find(({ name }) => name === view) ?? views[0]!;
   const { answer: overview, problem } = useOverview(
     OVERVIEW_INTERVAL_MS[current.showsOverview ? 'shown' : 'inBackground'],

@@ -29,6 +29,8 @@ export interface ListedView {
   readonly View: FunctionComponent<ViewProps>;
   /** Listed only if the member names it. */
   readonly isOptional?: true;
+  /** An observer lacks its data. */
+  readonly isOnlyAtMembers?: true;
   readonly showsOverview?: true;
 }
 
@@ -38,8 +40,8 @@ export const VIEWS: readonly ListedView[] = [
   { section: 'Cluster', name: 'observers', title: 'Observers', icon: 'tree', View: Observers },
   { section: 'Data', name: 'keys', title: 'Keys', icon: 'key', View: Keys },
   { section: 'Data', name: 'watch', title: 'Watch', icon: 'watch', View: Watch },
-  { section: 'Data', name: 'queues', title: 'Queues', icon: 'queue', View: Queues },
-  { section: 'Data', name: 'topics', title: 'Topics', icon: 'topic', View: Topics },
+  { section: 'Data', name: 'queues', title: 'Queues', icon: 'queue', View: Queues, isOnlyAtMembers: true },
+  { section: 'Data', name: 'topics', title: 'Topics', icon: 'topic', View: Topics, isOnlyAtMembers: true },
   { section: 'Data', name: 'files', title: 'Files', icon: 'leaf', View: Files, isOptional: true },
   {
     section: 'Data',
@@ -56,5 +58,12 @@ export const VIEWS: readonly ListedView[] = [
   { section: 'Coordination', name: 'schedules', title: 'Schedules', icon: 'calendar', View: Schedules },
   { section: 'Coordination', name: 'services', title: 'Services', icon: 'services', View: Services },
   { section: 'Administration', name: 'users', title: 'Users and roles', icon: 'user', View: Accounts },
-  { section: 'Administration', name: 'backups', title: 'Backups', icon: 'download', View: Backups },
+  {
+    section: 'Administration',
+    name: 'backups',
+    title: 'Backups',
+    icon: 'download',
+    View: Backups,
+    isOnlyAtMembers: true,
+  },
 ];

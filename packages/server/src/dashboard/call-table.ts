@@ -58,6 +58,7 @@ function ownCalls({ host, settings, capabilities, clock, reports, backups }: Das
   return {
     visit: ({ visitor }) => ({
       memberName: config.name,
+      ...(config.observe && { isObserver: true }),
       user: visitor.caller?.name,
       mayEdit: allowed.includes('edit'),
       mayBackUp: allowed.includes('backup') && visitor.isRoot,

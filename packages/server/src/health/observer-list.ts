@@ -96,7 +96,7 @@ export async function answerObserverCall(host: Host, call: OwnCall): Promise<obj
   if (call.action !== 'remove')
     throw new OwnCallError(STATUS.unimplemented, 'the actions of observers are list, remove');
   const refusal = answered(
-    await read(host.service, observersModule, true, (roster) => roster.refusal(call.caller)),
+    await read(host.service, observersModule, true, () => host.service.accessRefusal(call.caller, 'root')),
   );
   if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
   if (refusal !== undefined)

@@ -201,7 +201,7 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
           keys: [{ name: bucket, value: '', createRevision: 1, modRevision: 1 }],
         },
         'join-agent enrol': { tokenId: 'unknown', tokenSecret: 'wrong' },
-        'observers remove': { name: 'unknown' },
+        'observers remove (of an unknown one)': { name: 'unknown' },
         'services healthy': { name: 'web' },
         'access-keys add': { user: 'root' },
         'access-keys delete': { id },
