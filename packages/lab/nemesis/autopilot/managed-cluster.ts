@@ -32,6 +32,7 @@ const PORTS = {
 export class ManagedCluster {
   /** Also the destroyed ones. */
   readonly members: ManagedProcess[] = [];
+  readonly lost = new Set<Life>();
   /** From `found` on. */
   access!: Access;
   private readonly plan: Plan;
@@ -45,7 +46,7 @@ export class ManagedCluster {
   }
 
   get running(): ManagedProcess[] {
-    return this.members.filter(({ life }) => life.isRunning);
+    return this.members.filter(({ life }) => !this.lost.has(life));
   }
 
   async found(count: number, settings: readonly string[]): Promise<void> {

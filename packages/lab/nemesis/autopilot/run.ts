@@ -4,7 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { shell } from '../../harness/namespaces.ts';
 import { removeData } from '../../harness/remove-data.ts';
-import { KEYS } from '../../harness/stores/keys.ts';
 import { Load, STORES, STORES_OF_VERSION_5 } from '../../harness/stores/load.ts';
 import { ROWS } from '../../harness/stores/rows.ts';
 import type { Store } from '../../harness/stores/store.ts';
@@ -13,8 +12,11 @@ import type { Report } from '../report.ts';
 import type { Assignment } from '../run.ts';
 import { ManagedCluster } from './managed-cluster.ts';
 
-/** Each spare takes the place of the member that leads one of these groups. */
-const VICTIMS_LEAD = ['postgres', '0'];
+/** The leaders of these groups are lost. A killed process closes its connections. A frozen one falls silent, like a machine without power. */
+const VICTIMS = [
+  { group: 'postgres', fate: 'killed' },
+  { group: '0', fate: 'frozen' },
+] as const;
 const DEAD_AFTER_MS = 15_000;
 /** The randomised timeout lasts up to 2 s. The rest is for the votes and a client's new connection. */
 const ELECTION_MS = 3_000;
@@ -33,8 +35,8 @@ const destroyed = { tried: 0, effective: 0 };
 const problems: string[] = [];
 const figures: string[] = [];
 let judged = 0;
-/** By a member's address for clients: ends the latest client of keys there. */
-const hangUps = new Map<string, () => void>();
+/** By a member's address for clients: rejected when the member is destroyed. */
+const losses = new Map<string, PromiseWithResolvers<never>>();
 
 try {
   await Promise.race([run(), watchdog.failed]);
@@ -54,58 +56,61 @@ async function run(): Promise<void> {
   if (process.pid !== 1)
     throw new Problem('--autopilot needs a network namespace. Run it as root, with unshare and iproute2');
   shell('ip link set lo up');
-  await cluster.found(plan.members + VICTIMS_LEAD.length, [
+  await cluster.found(plan.members + VICTIMS.length, [
     `--voters=${plan.members}`,
     `--autopilot-dead-after=${DEAD_AFTER_MS}ms`,
   ]);
+  for (const { addresses } of cluster.members) losses.set(addresses.client, Promise.withResolvers());
   const load = new Load({
     members: () => cluster.running.map(({ addresses }) => addresses),
     access: cluster.access,
     pauseMs: 100,
   });
-  await load.add(
-    [...STORES, ...STORES_OF_VERSION_5].map((store) => (store === KEYS ? leavingTheDead(store) : store)),
-  );
+  await load.add([...STORES, ...STORES_OF_VERSION_5].map(leavingTheDead));
   await cluster.untilWhole();
   load.start();
   await load.progress(20);
   figures.push('Longest time between two acknowledged writes, in seconds:');
   await measure(load, 'calm', () => sleep(CALM_MS));
-  for (const group of VICTIMS_LEAD) await destroyLeader(load, group);
+  for (const victim of VICTIMS) await destroyLeader(load, victim);
   await load.stop();
   await checkData(load);
   checkVoters();
 }
 
-/** Each client knows one member. That of keys would dial a destroyed one for ten seconds, where a client with all addresses moves on. */
+/** Each client knows one member. Its call fails when that one is destroyed, so that a pause is the cluster's and not the client's own timeout. */
 function leavingTheDead(store: Store): Store {
   return {
     ...store,
     open(at, ...rest) {
       const client = store.open(at, ...rest);
-      const { promise: gone, reject } = Promise.withResolvers<never>();
-      gone.catch(() => {});
-      hangUps.set(at.client, () => reject(new Error('its member is destroyed')));
-      const put = (name: string, value: string) => Promise.race([client.create(name, value), gone]);
-      return {
-        ...client,
-        create: put,
-        replace: put,
-        delete: (name) => Promise.race([client.delete!(name), gone]),
-      };
+      for (const name of ['create', 'replace', 'take', 'delete'] as const) {
+        const call: ((name: string, value: string) => Promise<unknown>) | undefined =
+          client[name]?.bind(client);
+        if (call !== undefined)
+          Object.assign(client, {
+            [name]: (item: string, value: string) =>
+              Promise.race([call(item, value), losses.get(at.client)!.promise]),
+          });
+      }
+      return client;
     },
   };
 }
 
-async function destroyLeader(load: Load, group: string): Promise<void> {
+async function destroyLeader(load: Load, { group, fate }: (typeof VICTIMS)[number]): Promise<void> {
   const { leader } = (await cluster.untilWhole()).groups.find(({ name }) => name === group)!;
   const { life, dataDir, addresses } = cluster.running.find(({ name }) => name === leader)!;
   const startMs = performance.now();
   destroyed.tried++;
-  await measure(load, `${leader}, the leader of group ${group}, is destroyed`, async () => {
-    await life.kill();
-    hangUps.get(addresses.client)?.();
-    await Promise.all([removeData(dataDir), sleep(DEAD_AFTER_MS * 0.8)]);
+  await measure(load, `${leader}, the leader of group ${group}, is ${fate}`, async () => {
+    cluster.lost.add(life);
+    if (fate === 'killed') await life.kill();
+    else life.signal('SIGSTOP');
+    const loss = losses.get(addresses.client)!;
+    loss.promise.catch(() => {});
+    loss.reject(new Error('its member is destroyed'));
+    await sleep(DEAD_AFTER_MS * 0.8);
   });
   await measure(load, `autopilot replaces ${leader}`, async () => {
     await cluster.untilWhole();
@@ -115,6 +120,8 @@ async function destroyLeader(load: Load, group: string): Promise<void> {
     );
     await load.progress(10);
   });
+  await life.kill();
+  await removeData(dataDir);
 }
 
 async function measure({ writers }: Load, phase: string, work: () => Promise<void>): Promise<void> {
