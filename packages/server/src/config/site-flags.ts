@@ -32,7 +32,7 @@ const NOT_FOR_OBSERVERS: Partial<Record<WorkingFlagName, string>> = {
   'discovery-srv': FOUNDS,
   'discovery-endpoints': FOUNDS,
   'force-new-cluster': 'an observer cannot go on alone. Run synod recover at a member',
-  'backup-target': 'an observer lacks queues, files and PostgreSQL. Give it to the members',
+  'backup-target': 'an observer has only a part of the data. Give it to the members',
 };
 
 function observeFlag(values: Values): Pick<MemberConfig, 'observe'> {

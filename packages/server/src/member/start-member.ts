@@ -6,10 +6,10 @@ import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import { SlowRequests } from '../log/slow-requests.ts';
 import { MemberMetrics } from '../metrics/member-metrics.ts';
+import { AssembledMember } from './assembled-member.ts';
 import { ensureCertificate } from './automatic-certificate.ts';
 import { refuseOutdated } from './damage.ts';
 import { loadProtocols } from './load-protocols.ts';
-import { Member } from './member.ts';
 import { observerConfig, settleObserver } from './observer-identity.ts';
 import { auditOutput } from './open-audit.ts';
 import { type MemberLife, type RepairHistory, RepairingMember } from './repairing-member.ts';
@@ -62,7 +62,7 @@ async function startLife(
     },
     await takePlaces(config),
   );
-  let member: Member | undefined;
+  let member: AssembledMember | undefined;
   try {
     makeCertificates(config, log);
     // A wrong path must end the start before the member joins.
@@ -77,7 +77,7 @@ async function startLife(
       { memberId: identity.memberId, features: featuresOf(config) },
       new SlowRequests(config.slowRequests, log, () => performance.now()),
     );
-    member = new Member({
+    member = new AssembledMember({
       config: observerConfig(config, identity),
       protocols,
       identity,

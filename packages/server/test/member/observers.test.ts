@@ -49,7 +49,7 @@ describe('observers', { concurrency: 3 }, () => {
       await until(async () => (await gauge(leaf, 'synod_observer_level')) === 2);
       const heard: Record<string, unknown>[] = [];
       leaf.client
-        .stream('Watch', 'Watch', (message) => heard.push(message))
+        .stream('Watch', 'Watch', (message) => void heard.push(message))
         .send({ create_request: { key: Buffer.from('key') } });
       await until(() => heard.length > 0);
 

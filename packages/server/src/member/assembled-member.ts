@@ -60,7 +60,7 @@ interface MemberParts {
   readonly history: RepairHistory;
 }
 
-export class Member implements MemberLife {
+export class AssembledMember implements MemberLife {
   private readonly config: MemberConfig;
   private readonly protocols: LoadedProtocols;
   readonly identity: MemberIdentity;
