@@ -49,7 +49,9 @@ export interface EtcdCallOptions {
   /** The deadline of a whole stream. */
   readonly timeoutMs?: number | undefined;
   /** The call fails if the member has no leader, instead of waiting for one. */
-  readonly needsLeader?: boolean | undefined;
+  readonly needsLeader?: boolean;
+  /** A member without a leader answers, once a few others have had none either. */
+  readonly takesStale?: boolean | undefined;
   /** The member answers by itself, with or without a leader. Without one, root can still sign in for such a call. */
   readonly isLocal?: boolean;
   /** Nobody waits for the answer, so simulated time does not go on for it. */
@@ -89,6 +91,7 @@ const WITHOUT_ANSWER: ReadonlySet<StatusCode> = new Set([STATUS.cancelled, STATU
 const NO_LEADER_TEXT = 'etcdserver: no leader';
 /** The same for a queue's group. */
 const NO_GROUP_LEADER_TEXT = /^ServiceUnavailable: .*\(noLeader\)/;
+const TRIES_BEFORE_STALE = 2;
 const NO_USERS_TEXT = 'etcdserver: authentication is not enabled';
 const LOCAL_SIGN_IN: readonly FieldPair[] = [
   ['hasleader', 'true'],
@@ -167,7 +170,10 @@ export class EtcdClient {
       options.needsLeader ?? (!isLocal && (hasOthers || this.options.awaitsLeaderItself === true));
     let delayMs = RETRY_DELAY_MS_MIN;
     let wasSent = false;
-    for (;;) {
+    const staleFrom = options.takesStale
+      ? Math.min(this.options.endpoints.length - 1, TRIES_BEFORE_STALE)
+      : Infinity;
+    for (let tries = 0; ; tries++) {
       // Awaiting a connection that is there would cost a tenth of a call.
       const channel =
         this.ready(isLocal) ??
@@ -180,7 +186,7 @@ export class EtcdClient {
         ));
       const { token } = this.signIn;
       const outcome = await this.ask(channel, rpc.path, message, {
-        metadata: this.metadataOf(token, needsLeader),
+        metadata: this.metadataOf(token, needsLeader && tries < staleFrom),
         timeoutMs: deadline === undefined ? undefined : this.left(deadline),
         signal: options.signal,
       });

@@ -115,7 +115,7 @@ export class Requests {
     const send = async (): Promise<Response> => {
       signal?.throwIfAborted();
       if (this.closed.aborted) throw new ClosedError();
-      const options = { signal, waitMs, isBackground, needsLeader: stale ? false : undefined };
+      const options = { signal, waitMs, isBackground, takesStale: stale };
       const answer = orAborted(this.client.call(rpc, request, options), signal);
       if (!waitMs) this.callsUnderWay.add(answer);
       try {

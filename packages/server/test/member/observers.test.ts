@@ -5,6 +5,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
+import { connect } from '@synod/sdk';
 import { readIdentityFile } from '../../src/member/identity-file.ts';
 import { PATIENT, TestCluster, TestMember } from './test-cluster.ts';
 
@@ -49,7 +50,7 @@ describe('observers', { concurrency: 3 }, () => {
       await until(async () => (await gauge(leaf, 'synod_observer_level')) === 2);
       const heard: Record<string, unknown>[] = [];
       leaf.client
-        .stream('Watch', 'Watch', (message) => void heard.push(message))
+        .stream('Watch', 'Watch', (message) => heard.push(message))
         .send({ create_request: { key: Buffer.from('key') } });
       await until(() => heard.length > 0);
 
@@ -59,7 +60,7 @@ describe('observers', { concurrency: 3 }, () => {
         assert.equal(await reader.client.get('key'), `${count}`);
       }
       const { ID } = await leaf.client.call('Lease', 'LeaseGrant', { TTL: 600n });
-      assert.equal((await leaf.client.call('Lease', 'LeaseTimeToLive', { ID }))['grantedTTL'], 600n);
+      assert.equal((await leaf.client.call('Lease', 'LeaseTimeToLive', { ID: ID! }))['grantedTTL'], 600n);
       assert.equal(((await leaf.client.call('Cluster', 'MemberList', {}))['members'] as []).length, 3);
       await assert.rejects(cluster.removeMember(leaf, member), /Ask a member: http:\/\/m\d/);
 
@@ -134,6 +135,22 @@ describe('observers', { concurrency: 3 }, () => {
     assert.equal(await refusal(member), '');
     full = member;
     await until(async () => /member m1 is too full/.test(await refusal(observer)));
+  });
+
+  test('a stale read of the client library prefers a server with a leader', async (t) => {
+    const cluster = await TestCluster.started(t, { size: 1, electionTimeoutMs: 500 });
+    const member = cluster.members[0]!;
+    const observer = await observing(cluster, 'apart');
+    await observer.client.put('key', 'old');
+    const urls = [observer, member].map(({ running }) => `127.0.0.1:${running!.clientPorts[0]}`);
+    const synod = await connect(urls);
+    t.after(() => synod.close());
+    member.relay.cut();
+    await member.client.put('key', 'new');
+    await until(async () => (await gauge(observer, 'etcd_server_has_leader')) === 0);
+    assert.equal(await synod.get('key', { stale: true }), 'new');
+    await cluster.stop(member);
+    assert.equal(await synod.get('key', { stale: true }), 'old');
   });
 
   test('a name in use, and the directory of the other role, are refused', async (t) => {
