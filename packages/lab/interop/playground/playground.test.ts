@@ -46,6 +46,7 @@ const ENDINGS: Readonly<Record<string, readonly [keys: string, answers: string]>
   'one-write': ['x=1 y=2', 'OK; OK'],
   'leader-dies': ['x=1 y=2', 'OK; OK'],
   'unfinished-write': ['x=1', 'connection lost'],
+  observers: ['x=3', 'x=3; OK; OK; OK'],
   'no-majority': ['x=2', 'x=1; x=2; OK; OK'],
   split: ['x=A', 'OK; OK'],
   blackout: ['x=1', 'connection lost; OK; connection lost; OK'],

@@ -29,6 +29,8 @@ export const LINEUPS = ['raft', 'paxos', 'both', 'stale-read'] as const;
 export interface HandScript {
   readonly protocol: (typeof LINEUPS)[number];
   readonly members: number;
+  /** Their places follow those of the members. They are down at first. */
+  readonly observers?: number;
   readonly seed: number;
   /** In the order of their times. */
   readonly actions: readonly TimedAction[];

@@ -5,6 +5,7 @@ import {
   type Entry,
   logIndex,
   MalformedBytes,
+  ObserverCore,
   type PaxosCore,
   type ProtocolName,
   RaftCore,
@@ -38,15 +39,15 @@ export function roundOfEpoch(protocol: ProtocolName, epoch: number): number {
 }
 
 export function cellAt(core: ConsensusCore, index: number): LogCell | undefined {
-  const { state } = core as RaftCore | PaxosCore;
-  const entry = 'log' in state ? state.log.entryAt(logIndex(index)) : state.slots.at(index);
+  const entry = core.entryAt!(logIndex(index));
   if (entry === undefined) return undefined;
   const round = roundOfEpoch(core.protocol, entry.epoch);
-  return { text: describeEntry(entry), round, isCommitted: index <= state.commitIndex };
+  return { text: describeEntry(entry), round, isCommitted: index <= core.status().commitIndex };
 }
 
 /** How much has passed of Raft's election timeout, or of the round of polls in Multi-Paxos. From 0 to 1. */
 export function timerShare(core: ConsensusCore): number {
+  if (core instanceof ObserverCore) return 0;
   if (core instanceof RaftCore) {
     const { electionElapsedTicks, electionDeadlineTicks } = core.state;
     return Math.min(1, electionElapsedTicks / Math.max(1, electionDeadlineTicks));

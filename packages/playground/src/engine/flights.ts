@@ -34,7 +34,7 @@ export class MessageFlights {
 
   add(packet: SentPacket, codec: MessageCodec, sentMs: number): void {
     const { from, to, lane, bytes, arrivalMs } = packet;
-    const message = lane === 'consensus' ? codec.decode(bytes) : { kind: lane };
+    const message = lane === 'consensus' || lane === 'feed' ? codec.decode(bytes) : { kind: lane };
     const kind = message.kind as ShownMessageKind;
     const isRefusal = 'granted' in message && message.granted === false;
     const isProbe = kind === 'append' && (message as Append).entries.length === 0;

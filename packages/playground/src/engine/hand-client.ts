@@ -34,7 +34,7 @@ export class HandClient {
   }
 
   send(action: ClientAction): void {
-    const { members, queue, reference, commandLog } = this.world;
+    const { servers: members, queue, reference, commandLog } = this.world;
     const number = this.requests.length;
     const request: HandRequest = {
       number,

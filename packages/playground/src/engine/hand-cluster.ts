@@ -4,7 +4,7 @@ import { ALL_AFTER, key, rangeQuery } from '@synod/coordination';
 import { CALM_NETWORK } from '@synod/simulator/world/network.ts';
 import { bothWays, type HandAction, type HandScript } from './action.ts';
 import { HandClient } from './hand-client.ts';
-import { FAR_LINK_MS, SLOW_LINK_MS } from './limits.ts';
+import { FAR_LINK_MS, SANDBOX_CHILDREN_MAX, SLOW_LINK_MS } from './limits.ts';
 import type { LineupSide } from './lineups.ts';
 import { ShownCluster } from './shown-cluster.ts';
 import { describePair } from './text-bytes.ts';
@@ -21,11 +21,13 @@ export class HandCluster extends ShownCluster {
   private actionsDone = 0;
 
   constructor(side: LineupSide, script: HandScript) {
-    const { seed, members } = script;
+    const { seed, members, observers } = script;
     super({
       ...side,
       seed,
       members,
+      observers,
+      childrenMax: SANDBOX_CHILDREN_MAX,
       timing: 'partial',
       faults: [],
       clients: 0,
@@ -38,7 +40,7 @@ export class HandCluster extends ShownCluster {
   }
 
   stateOf(place: number): string {
-    const result = this.world.members[place]!.life?.machine.range(ALL_KEYS);
+    const result = this.world.servers[place]!.life?.machine.range(ALL_KEYS);
     return result?.kind === 'range' ? result.records.map(describePair).join(' ') : '';
   }
 
@@ -53,7 +55,7 @@ export class HandCluster extends ShownCluster {
   }
 
   private carryOut(action: HandAction): void {
-    const { members, network } = this.world;
+    const { servers: members, network } = this.world;
     switch (action.kind) {
       case 'put':
       case 'get':
@@ -108,19 +110,19 @@ export class HandCluster extends ShownCluster {
 
   /** The machine loses power: what is not synced is lost, and no connection is closed. */
   private kill(place: number): void {
-    this.world.members[place]!.end({ survival: 0 });
+    this.world.servers[place]!.end({ survival: 0 });
     this.client.memberEnded(place);
   }
 
   private isolate(place: number): void {
     this.note(`m${place} is cut off`, 'bad');
-    const others = this.world.members.filter((other) => other.place !== place);
+    const others = this.world.servers.filter((other) => other.place !== place);
     for (const cut of others.flatMap((other) => bothWays('cut', [place, other.place]))) this.carryOut(cut);
   }
 
   private moveAway(place: number): void {
     this.note(`m${place} is far away`, 'bad');
-    const { members, network } = this.world;
+    const { servers: members, network } = this.world;
     for (const other of members) {
       network.setLag(place, other.place, FAR_LINK_MS);
       network.setLag(other.place, place, FAR_LINK_MS);
@@ -130,13 +132,13 @@ export class HandCluster extends ShownCluster {
   private handOver(place: number): void {
     const leader = this.world.leader();
     if (leader === undefined) this.note('There is no leader that could hand over');
-    else leader.run(() => leader.life?.replica.transferLeadership(this.world.members[place]!.id));
+    else leader.run(() => leader.life?.replica.transferLeadership(this.world.servers[place]!.id));
   }
 
   private heal(): void {
     this.note('Everything is repaired', 'good');
     this.world.injector.heal();
     this.world.network.conditions = NETWORK;
-    for (const member of this.world.members) member.start();
+    for (const member of this.world.servers) member.start();
   }
 }

@@ -2,6 +2,10 @@
 
 export const SANDBOX_MEMBERS_MIN = 3;
 export const SANDBOX_MEMBERS_MAX = 7;
+/** The picture has room for observers only below the fewest members. */
+export const SANDBOX_OBSERVERS_MAX = 6;
+/** So few that the observers form a tree. */
+export const SANDBOX_CHILDREN_MAX = 2;
 export const SANDBOX_MS_MAX = 600_000;
 export const ACTIONS_MAX = 500;
 /** Characters of a key or a value. */

@@ -1,9 +1,14 @@
 /** Every kind of message, with its colour's family and its meaning in the sender's words. */
 import type { Lane } from '@synod/consensus';
+import type { FeedMessage } from '@synod/consensus/observer/messages.ts';
 import type { PaxosMessageKind } from '@synod/consensus/paxos/messages.ts';
 import type { RaftMessageKind } from '@synod/consensus/raft/messages.ts';
 
-export type ShownMessageKind = RaftMessageKind | PaxosMessageKind | Exclude<Lane, 'consensus' | 'feed'>;
+export type ShownMessageKind =
+  | RaftMessageKind
+  | PaxosMessageKind
+  | FeedMessage['kind']
+  | Exclude<Lane, 'consensus' | 'feed'>;
 export type MessageFamily = 'routine' | 'election' | 'write' | 'read' | 'catch-up';
 
 export interface MessageMeaning {
@@ -48,6 +53,15 @@ export const MESSAGE_MEANINGS: Readonly<Record<ShownMessageKind, MessageMeaning>
   learnTrimmed: answers('catch-up', 'You need a snapshot.'),
   installSnapshot: asks('catch-up', 'Start from this snapshot.'),
   snapshot: asks('catch-up', 'This belongs to the transfer of a snapshot.'),
+  seek: asks('catch-up', 'Can you be my parent?'),
+  offer: answers('catch-up', 'This is my room, and these are my children.'),
+  refusal: answers('catch-up', 'I cannot feed you.'),
+  leave: asks('catch-up', 'You are no longer my parent.'),
+  follow: asks('routine', 'Feed me. My log ends here.'),
+  word: answers('routine', 'This is what I know of the leader.'),
+  entries: asks('write', 'These entries are committed.'),
+  read: asks('read', 'How much must I apply before I answer a read?'),
+  readable: answers('read', 'Apply up to this entry.'),
 };
 
 export const EMPTY_APPEND = asks('routine', 'Does your log reach this far?');

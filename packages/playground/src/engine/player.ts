@@ -90,7 +90,7 @@ export class Player {
 
 function isBusy({ flights, nowMs, world }: ShownCluster): boolean {
   return flights.endingAfter(nowMs).some(({ family, isLost, sentMs, endMs, to }) => {
-    const { life, isPaused } = world.members[to]!;
+    const { life, isPaused } = world.servers[to]!;
     return (
       family !== 'routine' && !isLost && endMs - sentMs < QUICK_FLIGHT_MS && life !== undefined && !isPaused
     );

@@ -11,6 +11,9 @@ export interface ShownMember {
   readonly condition: 'up' | 'paused' | 'down';
   /** This and the following are the last values of a member that is down. */
   readonly role: ConsensusRole;
+  readonly hasLeader: boolean;
+  /** The place of an observer's parent. */
+  readonly parent: number | undefined;
   readonly round: number;
   readonly commitIndex: number;
   readonly lastIndex: number;
@@ -53,7 +56,10 @@ export abstract class ShownCluster {
         ended: (place) => this.note(`m${place} is down`, 'bad'),
       },
     });
-    this.world.network.tap = (packet) => this.flights.add(packet, this.cores[packet.from]!.codec, this.nowMs);
+    this.world.network.tap = (packet) => {
+      const reader = this.world.servers[packet.to]!.isObserver ? packet.to : packet.from;
+      this.flights.add(packet, this.cores[reader]!.codec, this.nowMs);
+    };
   }
 
   get words(): (typeof PROTOCOL_WORDS)[ProtocolName] {
@@ -79,7 +85,7 @@ export abstract class ShownCluster {
   }
 
   get members(): ShownMember[] {
-    return this.world.members.map(({ place }) => this.member(place));
+    return this.world.servers.map(({ place }) => this.member(place));
   }
 
   /** Of the members that believe they lead, the one with the newest epoch. */
@@ -89,10 +95,12 @@ export abstract class ShownCluster {
   }
 
   member(place: number): ShownMember {
-    const { state, isPaused, clock } = this.world.members[place]!;
+    const { state, isPaused, isObserver, clock } = this.world.servers[place]!;
     const core = this.cores[place];
     const {
-      role = 'follower',
+      role = isObserver ? 'observer' : 'follower',
+      leader,
+      source,
       epoch = 0,
       commitIndex = 0,
       lastIndex = 0,
@@ -103,6 +111,8 @@ export abstract class ShownCluster {
       place,
       condition: state === 'up' || state === 'opening' ? running : 'down',
       role,
+      hasLeader: leader !== undefined,
+      parent: source?.parent && this.world.network.placeOf(source.parent),
       round: roundOfEpoch(this.protocol, epoch),
       commitIndex,
       lastIndex,
@@ -148,6 +158,8 @@ export abstract class ShownCluster {
     if (event.role === 'leader') this.note(`m${place} leads in ${epoch}`, 'good');
     else if (event.role === 'candidate') this.note(`m${place} campaigns for ${epoch}`);
     else if (event.role === 'preCandidate') this.note(`m${place} asks for pre-votes`);
+    else if (event.role === 'observer' && event.leader === undefined)
+      this.note(`m${place} reports no leader`, 'bad');
     else if (this.roles[place] === 'leader') this.note(`m${place} steps down`);
     this.roles[place] = event.role;
   }

@@ -8,6 +8,7 @@ import {
   SANDBOX_MEMBERS_MAX,
   SANDBOX_MEMBERS_MIN,
   SANDBOX_MS_MAX,
+  SANDBOX_OBSERVERS_MAX,
   TEXT_LENGTH_MAX,
 } from '../engine/limits.ts';
 import { LinkProblem, numberOf, parametersOf, wordOf } from './link-parameters.ts';
@@ -47,6 +48,7 @@ export function sandboxFragment({ script, atMs }: SandboxLink): string {
     members: `${members}`,
     seed: `${seed}`,
   });
+  if (script.observers) parameters.set('observers', `${script.observers}`);
   for (const action of actions) parameters.append('do', writeAction(action));
   parameters.set('at', `${Math.floor(atMs)}`);
   return `#/sandbox?${parameters}`;
@@ -54,19 +56,23 @@ export function sandboxFragment({ script, atMs }: SandboxLink): string {
 
 /** @throws LinkProblem */
 export function readSandboxLink(query: string): SandboxLink {
-  const parameters = parametersOf(query, ['protocol', 'members', 'seed', 'do', 'at']);
+  const parameters = parametersOf(query, ['protocol', 'members', 'observers', 'seed', 'do', 'at']);
   const members = numberOf('members', parameters.get('members') ?? '5', {
     min: SANDBOX_MEMBERS_MIN,
     max: SANDBOX_MEMBERS_MAX,
   });
+  const observers = numberOf('observers', parameters.get('observers') ?? '0', { max: SANDBOX_OBSERVERS_MAX });
+  if (observers > 0 && members !== SANDBOX_MEMBERS_MIN)
+    throw new LinkProblem(`A link with observers needs members=${SANDBOX_MEMBERS_MIN}.`);
   const actions = parameters.getAll('do');
   if (actions.length > ACTIONS_MAX) throw new LinkProblem(`A link can have at most ${ACTIONS_MAX} actions.`);
   return {
     script: {
       protocol: wordOf('protocol', parameters.get('protocol') ?? 'raft', LINEUPS),
       members,
+      ...(observers > 0 && { observers }),
       seed: numberOf('seed', parameters.get('seed') ?? '18'),
-      actions: actions.map((text) => readAction(text, members)).sort((a, b) => a.atMs - b.atMs),
+      actions: actions.map((text) => readAction(text, members + observers)).sort((a, b) => a.atMs - b.atMs),
     },
     atMs: numberOf('at', parameters.get('at') ?? '0', { max: SANDBOX_MS_MAX }),
   };

@@ -1,7 +1,7 @@
 /** The first page: what the playground is, and its stories. */
 import type { HandScript } from '../engine/action.ts';
 import { roundStyle } from '../stage/format.ts';
-import { laneOf, pathThrough, RING_VIEW_BOX, seatOf } from '../stage/geometry.ts';
+import { laneOf, pathThrough, RING_VIEW_BOX, ringSeating } from '../stage/geometry.ts';
 import { CHAPTERS, STORIES } from '../stories/catalogue.ts';
 
 const LINEUP_NAMES: Readonly<Record<HandScript['protocol'], string>> = {
@@ -11,6 +11,7 @@ const LINEUP_NAMES: Readonly<Record<HandScript['protocol'], string>> = {
   'stale-read': 'Raft, with and without the bug',
 };
 const PLACES = [0, 1, 2, 3, 4];
+const SEATING = ringSeating(PLACES.length);
 
 export function HomePage() {
   return (
@@ -64,13 +65,13 @@ function Emblem() {
       <g class="lane">
         {PLACES.flatMap((from) =>
           PLACES.filter((to) => to !== from).map((to) => {
-            const lane = laneOf({ from, to }, PLACES.length);
+            const lane = laneOf({ from, to }, SEATING);
             return <path key={`${from} ${to}`} d={pathThrough(lane(0), lane(1))} />;
           }),
         )}
       </g>
       {PLACES.map((place) => {
-        const { x, y } = seatOf(place, PLACES.length);
+        const { x, y } = SEATING.seats[place]!;
         return (
           <g
             key={place}
@@ -88,7 +89,7 @@ function Emblem() {
         );
       })}
       {PLACES.slice(1).map((to) => {
-        const { x, y } = laneOf({ from: 0, to }, PLACES.length)(0.3 + to / 10);
+        const { x, y } = laneOf({ from: 0, to }, SEATING)(0.3 + to / 10);
         return <circle key={to} cx={x} cy={y} r="5" fill="var(--tint)" />;
       })}
     </svg>

@@ -104,7 +104,7 @@ function Setup({ script }: { script: HandScript }) {
           label="Members"
           value={script.members}
           options={SIZES.map((size) => [size, `${size}`])}
-          choose={(members) => restart({ members })}
+          choose={(members) => restart({ members, observers: 0 })}
         />
       </div>
       <SeedField seed={script.seed} choose={(seed) => restart({ seed })} />

@@ -2,7 +2,15 @@
 import type { MessageFlight } from '../engine/flights.ts';
 import type { Player } from '../engine/player.ts';
 import type { ShownCluster } from '../engine/shown-cluster.ts';
-import { CUT_SHARE, laneOf, pathThrough, RING_VIEW_BOX, type RingPoint, seatOf } from './geometry.ts';
+import {
+  CUT_SHARE,
+  laneOf,
+  pathThrough,
+  RING_VIEW_BOX,
+  type RingPoint,
+  type Seating,
+  seatingOf,
+} from './geometry.ts';
 import { useEveryFrame } from './use-player.ts';
 
 /** A message that arrives within this real time is too fast for a dot, and lights its link instead. */
@@ -15,15 +23,17 @@ type Dot = MessageFlight & RingPoint;
 
 export function FlightLayer({ cluster, player }: { cluster: ShownCluster; player: Player }) {
   useEveryFrame();
-  const members = cluster.world.members.length;
+  const seating = seatingOf(cluster.members);
   const flashMs = player.isPlaying ? FLASH_MS * player.presentSpeed : 0;
   const flights = player.goalMs === undefined ? cluster.flights.endingAfter(cluster.nowMs - flashMs) : [];
   const isFlash = ({ sentMs, endMs }: MessageFlight): boolean => endMs - sentMs < flashMs;
-  const dots = flights.filter((flight) => !isFlash(flight)).flatMap((flight) => dotOf(flight, cluster) ?? []);
+  const dots = flights
+    .filter((flight) => !isFlash(flight))
+    .flatMap((flight) => dotOf(flight, cluster, seating) ?? []);
   return (
     <svg class="flights" viewBox={RING_VIEW_BOX} aria-hidden="true">
       {flights.filter(isFlash).map((flight) => {
-        const lane = laneOf(flight, members);
+        const lane = laneOf(flight, seating);
         return (
           <path
             key={flight.number}
@@ -42,7 +52,7 @@ export function FlightLayer({ cluster, player }: { cluster: ShownCluster; player
           cy={y}
         />
       ))}
-      {[...namesOf(dots, members)].map(([name, { x, y }]) => (
+      {[...namesOf(dots, seating)].map(([name, { x, y }]) => (
         <text key={name} x={x} y={y}>
           {name}
         </text>
@@ -52,17 +62,16 @@ export function FlightLayer({ cluster, player }: { cluster: ShownCluster; player
 }
 
 /** Undefined if the message has arrived, or has met a cut. */
-function dotOf(flight: MessageFlight, cluster: ShownCluster): Dot | undefined {
+function dotOf(flight: MessageFlight, cluster: ShownCluster, seating: Seating): Dot | undefined {
   const { from, to, sentMs, endMs, isLost } = flight;
   const passed = (cluster.nowMs - sentMs) / (endMs - sentMs);
   const share = isLost ? passed * CUT_SHARE : passed;
   if (passed >= 1 || (share > CUT_SHARE && cluster.link(from, to) === 'cut')) return undefined;
-  return { ...flight, ...laneOf(flight, cluster.world.members.length)(share) };
+  return { ...flight, ...laneOf(flight, seating)(share) };
 }
 
 /** Names each kind of message once, where there is room. */
-function namesOf(dots: readonly Dot[], members: number): Map<string, RingPoint> {
-  const seats = Array.from({ length: members }, (_, place) => seatOf(place, members));
+function namesOf(dots: readonly Dot[], { seats }: Seating): Map<string, RingPoint> {
   const names = new Map<string, RingPoint>();
   for (const dot of dots) {
     const name = dot.isRefusal ? 'no vote' : dot.kind;

@@ -12,8 +12,9 @@ export function roundStyle(round: number): Record<string, string> {
   return { '--tint': round === 0 ? 'var(--muted)' : `var(--series-${((round - 1) % ROUND_COLOURS) + 1})` };
 }
 
-export function standingOf({ condition, role }: ShownMember): string {
+export function standingOf({ condition, role, hasLeader }: ShownMember): string {
   if (condition === 'down') return 'down';
+  if (condition === 'up' && role === 'observer' && !hasLeader) return 'no leader';
   const name = role === 'preCandidate' ? 'pre-candidate' : role;
   return condition === 'paused' ? `paused ${name}` : name;
 }

@@ -1,4 +1,5 @@
 /** Where members and links lie in the picture of a cluster. */
+import type { ShownMember } from '../engine/shown-cluster.ts';
 
 export interface RingPoint {
   readonly x: number;
@@ -20,11 +21,42 @@ const LANE_OFFSET = 4;
 /** So many members fit at full size. The worlds of seeds may have more. */
 const FULL_SEATS_MAX = 7;
 
-export function seatScale(members: number): number {
-  return Math.min(1, FULL_SEATS_MAX / members);
+const TREE = { scale: 0.72, marginY: 40 };
+
+export interface Seating {
+  /** By place. */
+  readonly seats: readonly RingPoint[];
+  readonly scale: number;
 }
 
-export function seatOf(place: number, members: number): RingPoint {
+type Seated = Pick<ShownMember, 'place' | 'role' | 'parent'>;
+
+export function ringSeating(members: number): Seating {
+  const seats = Array.from({ length: members }, (_, place) => seatOf(place, members));
+  return { seats, scale: Math.min(1, FULL_SEATS_MAX / members) };
+}
+
+/** With observers, the ring becomes rows: m0, the other members, and the levels of the tree. */
+export function seatingOf(all: readonly Seated[]): Seating {
+  const members = all.filter(({ role }) => role !== 'observer');
+  if (members.length === all.length) return ringSeating(all.length);
+  const childrenOf = (row: readonly Seated[]) =>
+    row.flatMap(({ place }) => all.filter(({ parent }) => parent === place));
+  const rows = [members.slice(0, 1), members.slice(1), childrenOf(members)];
+  const second = childrenOf(rows[2]!);
+  // The last row also has the third level, and observers without a parent.
+  rows.push([...new Set([...second, ...all])].filter((one) => !rows.flat().includes(one)));
+  const seats: RingPoint[] = [];
+  for (const [depth, row] of rows.entries())
+    for (const [at, { place }] of row.entries())
+      seats[place] = {
+        x: (RING_WIDTH * (at + 0.5)) / row.length,
+        y: TREE.marginY + ((RING_HEIGHT - 2 * TREE.marginY) * depth) / (rows.length - 1),
+      };
+  return { seats, scale: TREE.scale };
+}
+
+function seatOf(place: number, members: number): RingPoint {
   if (members === 1) return { x: RING_WIDTH / 2, y: RING_HEIGHT / 2 };
   const angleOf = (at: number): number => (2 * Math.PI * at) / members;
   const depthOf = (at: number): number => 1 - Math.cos(angleOf(at));
@@ -37,14 +69,14 @@ export function seatOf(place: number, members: number): RingPoint {
 /** @returns the point at a share of the way, from 0 to 1 */
 export function laneOf(
   link: { readonly from: number; readonly to: number },
-  members: number,
+  { seats, scale }: Seating,
 ): (share: number) => RingPoint {
-  const start = seatOf(link.from, members);
-  const end = seatOf(link.to, members);
+  const start = seats[link.from]!;
+  const end = seats[link.to]!;
   const length = Math.hypot(end.x - start.x, end.y - start.y);
   const unitX = (end.x - start.x) / length;
   const unitY = (end.y - start.y) / length;
-  const clearance = CLEARANCE * seatScale(members);
+  const clearance = CLEARANCE * scale;
   return (share) => {
     const along = clearance + share * (length - 2 * clearance);
     return {

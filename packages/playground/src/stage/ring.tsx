@@ -10,8 +10,8 @@ import {
   RING_HEIGHT,
   RING_VIEW_BOX,
   RING_WIDTH,
-  seatOf,
-  seatScale,
+  type Seating,
+  seatingOf,
 } from './geometry.ts';
 
 /** Makes the members of a picture selectable. */
@@ -28,24 +28,25 @@ export interface ClusterProps {
 
 export function Ring({ cluster, player, selection }: ClusterProps) {
   const { members } = cluster;
-  const links = members.flatMap(({ place: from }) =>
-    members.filter(({ place }) => place !== from).map(({ place: to }) => ({ from, to })),
+  const seating = seatingOf(members);
+  const links = members.flatMap((one) =>
+    members.filter((other) => areLinked(one, other)).map(({ place }) => ({ from: one.place, to: place })),
   );
   const description = members.map((member) => `m${member.place} ${standingOf(member)}`).join(', ');
   return (
     <div class="ring">
       <svg viewBox={RING_VIEW_BOX} role="img" aria-label={description}>
         {links.map((link) => (
-          <Lane key={`${link.from} ${link.to}`} cluster={cluster} {...link} />
+          <Lane key={`${link.from} ${link.to}`} cluster={cluster} seating={seating} {...link} />
         ))}
         {members.map((member) => (
-          <Seat key={member.place} cluster={cluster} member={member} />
+          <Seat key={member.place} cluster={cluster} seating={seating} member={member} />
         ))}
       </svg>
       <FlightLayer cluster={cluster} player={player} />
       {selection &&
         members.map(({ place }) => {
-          const { x, y } = seatOf(place, members.length);
+          const { x, y } = seating.seats[place]!;
           const style = { left: `${(100 * x) / RING_WIDTH}%`, top: `${(100 * y) / RING_HEIGHT}%` };
           return (
             <button
@@ -62,10 +63,25 @@ export function Ring({ cluster, player, selection }: ClusterProps) {
   );
 }
 
-function Lane({ cluster, from, to }: { cluster: ShownCluster; from: number; to: number }) {
+function areLinked(one: ShownMember, other: ShownMember): boolean {
+  if (one.role !== 'observer' && other.role !== 'observer') return one !== other;
+  return one.parent === other.place || other.parent === one.place;
+}
+
+function Lane({
+  cluster,
+  seating,
+  from,
+  to,
+}: {
+  cluster: ShownCluster;
+  seating: Seating;
+  from: number;
+  to: number;
+}) {
   const condition = cluster.link(from, to);
-  const lane = laneOf({ from, to }, cluster.world.members.length);
-  const isIdle = [from, to].some((place) => cluster.world.members[place]!.life === undefined);
+  const lane = laneOf({ from, to }, seating);
+  const isIdle = [from, to].some((place) => cluster.world.servers[place]!.life === undefined);
   const end = lane(condition === 'cut' ? CUT_SHARE : 1);
   return (
     <g class="lane" data-condition={condition} data-idle={isIdle}>
@@ -75,9 +91,17 @@ function Lane({ cluster, from, to }: { cluster: ShownCluster; from: number; to: 
   );
 }
 
-function Seat({ cluster, member }: { cluster: ShownCluster; member: ShownMember }) {
+function Seat({
+  cluster,
+  seating,
+  member,
+}: {
+  cluster: ShownCluster;
+  seating: Seating;
+  member: ShownMember;
+}) {
   const { place, condition, role, round, timerShare, clockPercent } = member;
-  const { x, y } = seatOf(place, cluster.world.members.length);
+  const { x, y } = seating.seats[place]!;
   const hasTimer = condition !== 'down' && role !== 'leader';
   const captionY = y < RING_HEIGHT / 2 ? -41 : 49;
   return (
@@ -85,8 +109,9 @@ function Seat({ cluster, member }: { cluster: ShownCluster; member: ShownMember 
       class="seat"
       data-condition={condition}
       data-role={role}
+      data-leaderless={!member.hasLeader}
       style={roundStyle(round)}
-      transform={`translate(${x} ${y}) scale(${seatScale(cluster.world.members.length)})`}
+      transform={`translate(${x} ${y}) scale(${seating.scale})`}
     >
       <circle class="track" r="31" />
       {hasTimer && (
