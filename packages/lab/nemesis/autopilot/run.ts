@@ -134,7 +134,7 @@ async function measure({ writers }: Load, phase: string, work: () => Promise<voi
     `    ${writers.map(({ store, pauseMsMax }) => `${store.name} ${seconds(pauseMsMax)}`).join(', ')}`,
   );
   for (const { store, pauseMsMax, lastError } of writers)
-    if (pauseMsMax > ELECTION_MS + (store === ROWS ? PROMOTION_MS : 0))
+    if (pauseMsMax > ELECTION_MS + (store.name === ROWS.name ? PROMOTION_MS : 0))
       problems.push(
         `${phase}: ${store.name} waited ${seconds(pauseMsMax)} s, longer than an election (${lastError ?? 'no write failed'})`,
       );
