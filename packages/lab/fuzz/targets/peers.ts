@@ -1,10 +1,12 @@
 /** Targets for what members send each other: handshakes, frames, messages of both protocols, calls and commands. */
 import { MalformedBytes } from '@synod/consensus/bytes/malformed.ts';
+import { createFeedCodec } from '@synod/consensus/observer/messages.ts';
 import { createPaxosCodec } from '@synod/consensus/paxos/codec.ts';
 import { createRaftCodec } from '@synod/consensus/raft/codec.ts';
-import { decodeForward, encodeForward } from '@synod/consensus/replica/proposal-queue.ts';
+import { decodeForward, encodeForward, hopsOf } from '@synod/consensus/replica/proposal-queue.ts';
 import { decodeEnvelope, encodeEnvelope } from '@synod/consensus/replica/proposals.ts';
 import { decodeSnapshotMessage, encodeSnapshotMessage } from '@synod/consensus/replica/snapshot-messages.ts';
+import { MESSAGES as FEED_MESSAGES } from '@synod/consensus/test/observer/sample-messages.ts';
 import { MESSAGES as PAXOS_MESSAGES } from '@synod/consensus/test/paxos/sample-messages.ts';
 import { MESSAGES as RAFT_MESSAGES } from '@synod/consensus/test/raft/sample-messages.ts';
 import * as renewals from '@synod/coordination/catalogue/check-renewal.ts';
@@ -19,6 +21,7 @@ import * as hashes from '@synod/coordination/service/corruption-checks/keyspace-
 import { decodeLeaderMessage, encodeLeaderMessage } from '@synod/coordination/service/leader-message.ts';
 import { decodeSessions, encodeSessions } from '@synod/coordination/service/leader-sessions.ts';
 import * as leases from '@synod/coordination/service/lease-answers.ts';
+import * as observers from '@synod/coordination/service/observers/sighting.ts';
 import { rowOf } from '@synod/coordination/state/field-codec.ts';
 import { decodeClusterFacts, encodeClusterFacts } from '../../../server/src/transport/cluster-question.ts';
 import {
@@ -74,10 +77,14 @@ export const PEER_TARGETS: FuzzTargets = {
   },
   'raft-messages': messageTarget(createRaftCodec(), Object.values(RAFT_MESSAGES)),
   'paxos-messages': messageTarget(createPaxosCodec(), Object.values(PAXOS_MESSAGES)),
+  'feed-messages': messageTarget(createFeedCodec(), Object.values(FEED_MESSAGES)),
   'peer-calls': {
     ...byFirstByte([
       codecTarget(decodeSnapshotMessage, encodeSnapshotMessage),
-      codecTarget(decodeForward, (payloads) => Buffer.concat(encodeForward(payloads))),
+      codecTarget(
+        (bytes) => ({ payloads: decodeForward(bytes), hops: hopsOf(bytes) }),
+        ({ payloads, hops }) => Buffer.concat(encodeForward(payloads, hops)),
+      ),
       codecTarget(decodeEnvelope, encodeEnvelope),
       codecTarget(decodeLeaderMessage, encodeLeaderMessage),
       codecTarget(decodeSessions, encodeSessions),
@@ -89,6 +96,8 @@ export const PEER_TARGETS: FuzzTargets = {
       codecTarget(leases.decodeRenewAnswer, leases.encodeRenewAnswer),
       codecTarget(leases.decodeTimeToLiveQuestion, leases.encodeTimeToLiveQuestion),
       { samples: grownSamples(leases.decodeTimeToLiveAnswer), check: leases.decodeTimeToLiveAnswer },
+      codecTarget(observers.SIGHTINGS.decode, observers.SIGHTINGS.encode),
+      codecTarget(observers.ENROL_REQUEST.decode, observers.ENROL_REQUEST.encode),
     ]),
     refusal: MalformedBytes,
   },
