@@ -109,7 +109,7 @@ function Seat({
       class="seat"
       data-condition={condition}
       data-role={role}
-      data-leaderless={!member.hasLeader}
+      data-leaderless={role === 'observer' && !member.hasLeader}
       style={roundStyle(round)}
       transform={`translate(${x} ${y}) scale(${seating.scale})`}
     >

@@ -5,12 +5,14 @@ import { require } from '../model/rule-broken.ts';
 
 /** Hashing reads the whole state, so it happens only once in so many entries. */
 const ENTRIES_A_HASH = 100;
+/** Observers beyond these are compared only at the end. */
+const HASHED_PLACES = 64;
 
 export class StateHashCheck {
   private readonly hashes = new Map<number, string>();
 
-  isCompared(index: number): boolean {
-    return index % ENTRIES_A_HASH === 0;
+  isCompared(index: number, place: number): boolean {
+    return index % ENTRIES_A_HASH === 0 && place < HASHED_PLACES;
   }
 
   compare(place: number, machine: CoordinationMachine): void {
@@ -46,7 +48,7 @@ export class HashedMachine implements StateMachine {
   apply(entries: readonly Entry[]): void {
     let from = 0;
     for (let i = 0; i < entries.length; i++) {
-      if (!this.hashes.isCompared(entries[i]!.index)) continue;
+      if (!this.hashes.isCompared(entries[i]!.index, this.place)) continue;
       this.machine.apply(entries.slice(from, i + 1));
       // The machine may have stopped early.
       if (this.machine.appliedIndex < entries[i]!.index) return;

@@ -7,7 +7,11 @@ import { World, type WorldOptions } from '../run/world.ts';
 import { CALM_NETWORK } from '../world/network.ts';
 import type { WorldShape } from '../world/world-shape.ts';
 
-export interface CalmClusterOptions extends Pick<WorldOptions, 'protocol' | 'seed' | 'mutant' | 'listener'> {
+export interface CalmClusterOptions
+  extends Pick<
+    WorldOptions,
+    'protocol' | 'seed' | 'mutant' | 'observers' | 'childrenMax' | 'zones' | 'modules' | 'listener'
+  > {
   readonly members: number;
   /** The delay of every message. */
   readonly delayMs: number;
@@ -42,7 +46,7 @@ export class CalmCluster {
   constructor(options: CalmClusterOptions, world = calmWorld(options)) {
     this.delayMs = options.delayMs;
     this.world = world;
-    for (const member of this.world.members) member.start();
+    for (const member of this.world.servers) member.start();
     this.world.advance(SETTLE_MS);
   }
 

@@ -1,10 +1,12 @@
 /** All measurements that compare the protocols, by name, in the order of the documentation. */
+
 import type { ProtocolUnderTest } from '../checkers/protocol-under-test.ts';
 import { measureFailOver } from './fail-over.ts';
 import { measureLatency } from './latency.ts';
 import type { MeasurementTable } from './measurement-table.ts';
 import { measureMembership } from './membership.ts';
 import { measureNetworks } from './networks.ts';
+import { measureObservers } from './observers.ts';
 import { measurePartitions } from './partitions.ts';
 import { measureRecovery } from './recovery.ts';
 import { measureCommits, measureIdle } from './traffic.ts';
@@ -20,4 +22,5 @@ export const MEASUREMENTS: ReadonlyMap<string, Measurement> = new Map([
   ['networks', measureNetworks],
   ['recovery', measureRecovery],
   ['membership', measureMembership],
+  ['observers', measureObservers],
 ]);

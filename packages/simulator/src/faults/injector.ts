@@ -32,7 +32,7 @@ export interface InjectorParts {
 }
 
 /** A fault of observers strikes one in so many. */
-const OBSERVERS_A_STRIKE = 50;
+const OBSERVERS_A_STRIKE = 100;
 const OLD_COPY_MS_MAX = 10_000;
 
 export class Injector {

@@ -198,7 +198,7 @@ export class SimulatedMember {
         electionTimeoutTicks: shape.electionTimeoutTicks,
         tickMs: shape.tickMs,
         trimming: shape.trimming,
-        thriftyTimer: (job) => this.later(THRIFTY_INTERVAL_MS, job),
+        thriftyTimer: (job) => this.later(shape.batchMs ?? THRIFTY_INTERVAL_MS, job),
         makeCore: (found, incarnation) => {
           const { mutant } = around;
           const random = new SeededRandom(this.seed, `core of ${this.place} in life ${incarnation}`);

@@ -34,7 +34,7 @@ export class SimulatedObserver extends SimulatedMember {
 
   /** The place of its parent. */
   get parent(): number | undefined {
-    const id = this.core?.status().source!.parent;
+    const id = this.core?.status().source?.parent;
     return id && this.around.network.placeOf(id);
   }
 

@@ -90,7 +90,7 @@ export class TreeTrials {
     const { registrar } = world.settledLeader().observers!;
     const absent = (): string | undefined => below.find(({ id }) => !registrar!.isPresent(id))?.id;
     this.demand('O7', ANSWER_MS, () => absent() && `the leader has not heard of ${absent()}`);
-    const sessions = this.connect(below);
+    const sessions = this.connect([...new Set([...orphans, ...below.slice(-CHILDREN_MAX)])]);
     const endMs = world.queue.nowMs + PARENT_DOWN_MS;
     const watch = (): void => {
       require(absent() === undefined, 'O7', () =>
@@ -113,28 +113,16 @@ export class TreeTrials {
 
   /** O5: cuts `top` and those below it from all others. @returns the time until none of these observers reports a leader */
   cutOff(top: SimulatedMember): number {
-    const { servers, network, shape } = this.world;
+    const { network, shape } = this.world;
     const island = [top, ...this.below(top)];
-    const others = servers.filter((server) => !island.includes(server));
-    const links = island.flatMap(({ place }) =>
-      others
-        .filter((other) => !other.isObserver || network.isLinkedInTree(place, other.id))
-        .flatMap(
-          (other) =>
-            [
-              [place, other.place],
-              [other.place, place],
-            ] as const,
-        ),
-    );
-    for (const [from, to] of links) network.cut(from, to);
+    const mend = network.separate(island.map(({ place }) => place));
     const timeoutMs =
       shape.tickMs * Math.max(...island.map(({ life }) => life!.replica.electionTimeoutTicks));
     const tookMs = this.demand('O5', FRESH_TIMEOUTS * timeoutMs + SLACK_MS, () => {
       const fooled = island.find(({ isObserver, life }) => isObserver && life!.knownLeader !== undefined);
       return fooled && `m${fooled.place} reports a leader, although m${top.place} is cut off`;
     });
-    for (const [from, to] of links) network.mend(from, to);
+    mend();
     return tookMs;
   }
 

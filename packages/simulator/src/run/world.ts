@@ -55,7 +55,9 @@ export interface WorldOptions {
   readonly timing?: TimingModel | undefined;
   /** Replace what the seed draws. */
   readonly sizes?:
-    | Partial<Pick<WorldShape, 'segmentBytes' | 'trimming' | 'hasTightLimits' | 'corruptionChecks'>>
+    | Partial<
+        Pick<WorldShape, 'segmentBytes' | 'batchMs' | 'trimming' | 'hasTightLimits' | 'corruptionChecks'>
+      >
     | undefined;
   /** Number of clients. Default: the seed draws it. */
   readonly clients?: number | undefined;

@@ -98,6 +98,7 @@ export class Network {
   private readonly trace: Trace;
   private readonly ends: NetworkEnd[] = [];
   private readonly places = new Map<MemberId, number>();
+  private linkMade: ((from: number, to: number) => void) | undefined;
   private readonly memberPlaces: number[] = [];
   /** By the places of sender and receiver. Those of observers are made at their first use. */
   private readonly links: Map<number, Link>[] = [];
@@ -161,6 +162,23 @@ export class Network {
 
   mend(from: number, to: number): void {
     this.link(from, to).cuts--;
+  }
+
+  /** Cuts these from all others, also on links that are made later. @returns a function that mends that */
+  separate(places: readonly number[]): () => void {
+    const inside = new Set(places);
+    const cut: Link[] = [];
+    this.linkMade = (from, to) => {
+      if (inside.has(from) === inside.has(to)) return;
+      this.cut(from, to);
+      cut.push(this.link(from, to));
+    };
+    for (const [from, row] of this.links.entries())
+      for (const to of row?.keys() ?? []) this.linkMade(from, to);
+    return () => {
+      this.linkMade = undefined;
+      for (const link of cut) link.cuts--;
+    };
   }
 
   isCut(from: number, to: number): boolean {
@@ -276,6 +294,7 @@ export class Network {
     const link: Link = new Link(this.queue, (packet) => this.carry(from, to, link, packet));
     link.isOpen = !this.isInTree(from, to);
     this.links[from]!.set(to, link);
+    this.linkMade?.(from, to);
     return link;
   }
 

@@ -26,6 +26,8 @@ export interface WorldShape {
     readonly catchUpEntries: number;
     readonly logBytesMax: number;
   };
+  /** How long a busy leader or parent collects entries. Default: as in production. */
+  readonly batchMs?: number;
   readonly paces: MemberPaces;
   readonly applyLimits: ApplyLimits;
   /** A backend commit of more rows takes several steps. */

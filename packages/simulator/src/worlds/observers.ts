@@ -11,7 +11,16 @@ import { SimulatedTree } from '../workload/simulated-tree.ts';
 
 /** In most worlds with up to so many observers, a parent takes so few children that the tree has all its levels. */
 const SMALL = { observers: 20, childrenMax: 3 };
-const OBSERVERS_A_CLIENT = 50;
+/** Every observer applies the enrolment of every other. With the usual tiny sizes, a large world would take hours. */
+const LARGE = {
+  observers: 200,
+  sizes: {
+    segmentBytes: 128 * 1024,
+    batchMs: 80,
+    trimming: { snapshotCount: 500, catchUpEntries: 300, logBytesMax: 1_000_000 },
+  },
+};
+const OBSERVERS_A_CLIENT = 100;
 const TREE_CLIENTS = 2;
 const TRIAL_WRITERS = 50;
 /** Short enough that the leader forgets an observer during the faults. */
@@ -29,6 +38,7 @@ export const observersWorld: WorldKind = {
       ...options,
       observers,
       childrenMax: observers <= SMALL.observers && options.seed % 5 > 0 ? SMALL.childrenMax : undefined,
+      sizes: observers >= LARGE.observers ? LARGE.sizes : undefined,
       zones: random.pick([0, 2, 3, 4]),
       clients: 4 + Math.floor(observers / OBSERVERS_A_CLIENT),
       errands: false,
