@@ -31,7 +31,7 @@ for (const event of ['disconnect', 'SIGINT', 'SIGTERM', 'SIGHUP']) process.on(ev
 const { plan, directory } = JSON.parse(process.argv[2]!) as Assignment;
 const watchdog = new Watchdog(plan.patienceSeconds);
 const cluster = new ManagedCluster(plan, directory, watchdog);
-const destroyed = { tried: 0, effective: 0 };
+const destroyed = { tried: 0, effective: 0, skipped: false };
 const problems: string[] = [];
 const figures: string[] = [];
 let judged = 0;

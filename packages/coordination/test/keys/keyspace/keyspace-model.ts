@@ -91,6 +91,8 @@ export class KeyspaceModel {
       case 'topicDirectory':
       case 'topics':
       case 'setup':
+      case 'observers':
+      case 'autopilot':
       case 'imports':
         throw new Error('not a part of this model');
       case 'leases': {
