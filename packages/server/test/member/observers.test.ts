@@ -148,9 +148,9 @@ describe('observers', { concurrency: 3 }, () => {
     member.relay.cut();
     await member.client.put('key', 'new');
     await until(async () => (await gauge(observer, 'etcd_server_has_leader')) === 0);
-    assert.equal((await synod.get('key', { stale: true }))?.text, 'new');
+    assert.equal((await synod.get('key', { stale: true }))?.value, 'new');
     await cluster.stop(member);
-    assert.equal((await synod.get('key', { stale: true }))?.text, 'old');
+    assert.equal((await synod.get('key', { stale: true }))?.value, 'old');
   });
 
   test('a name in use, and the directory of the other role, are refused', async (t) => {
