@@ -23,7 +23,7 @@ export * from './journal/open.ts';
 export * from './journal/recovery.ts';
 export * from './journal/segment-name.ts';
 export type { FeedOptions } from './observer/feed.ts';
-export { HOPS_MAX } from './observer/limits.ts';
+export { CHILDREN_MAX, HOPS_MAX } from './observer/limits.ts';
 export * from './observer/observer-core.ts';
 export * from './paxos/paxos-core.ts';
 export { forcedMembership as forcedPaxosMembership } from './paxos/recovery.ts';

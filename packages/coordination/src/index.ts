@@ -62,7 +62,7 @@ export * from './service/machine-outputs.ts';
 export * from './service/member-measurements.ts';
 export * from './service/member-service.ts';
 export { MembershipSteps } from './service/membership-keeper.ts';
-export type { ObserverSighting } from './service/observers/sighting.ts';
+export type { ObserverPresence, ObserverSighting } from './service/observers/sighting.ts';
 export * from './service/piece-queue.ts';
 export type { PlacementAccount, PlacementMove } from './service/placement/leader-placement.ts';
 export type { Advantage, Merit } from './service/placement/merit.ts';

@@ -22,6 +22,7 @@ import {
   type FeedMessage,
   type FeedMessageOf,
   type ParentMessage,
+  type Seeker,
   type Word,
 } from './messages.ts';
 
@@ -188,7 +189,7 @@ export class Feed {
       snapshots.send(to, atLeast, (meta) => this.codec.encode({ kind: 'snapshot', meta } as ParentMessage));
   }
 
-  private offer(to: MemberId, seek: FeedMessageOf<'seek'>): void {
+  private offer(to: MemberId, seek: Seeker): void {
     const { leader, source } = this.ports.core.status();
     const word = this.word();
     this.confirm();
@@ -215,10 +216,10 @@ export class Feed {
 
   private follow(from: MemberId, said: FeedMessageOf<'follow'>): void {
     if (!this.hasRoomFor(from, said)) {
-      this.drop(from);
-      this.send(from, { kind: 'refusal', isOutdated: false });
+      this.dismiss(from);
       return;
     }
+    if (this.isFullFor(from, said)) this.dismiss(this.givesWayTo(said)!);
     const child = this.children.get(from);
     if (child?.said.life === said.life) child.acknowledged(said);
     else this.children.set(from, new FedChild(from, said));
@@ -226,11 +227,28 @@ export class Feed {
     this.ports.wake();
   }
 
-  private hasRoomFor(id: MemberId, { zone, lastIndex }: FeedMessageOf<'seek' | 'follow'>): boolean {
+  private dismiss(child: MemberId): void {
+    this.drop(child);
+    this.send(child, { kind: 'refusal', isOutdated: false });
+  }
+
+  private isFullFor(id: MemberId, { zone }: Seeker): boolean {
+    return !this.children.has(id) && this.children.size >= this.placesFor(zone);
+  }
+
+  /** A child that cannot feed others gives way to one that can. Otherwise a tree that is full of leaves could never grow. */
+  private givesWayTo({ address }: Seeker): MemberId | undefined {
+    if (address === '' || this.word().path.length >= LEVELS_MAX) return undefined;
+    return [...this.children.values()].find(({ said }) => said.address === '')?.id;
+  }
+
+  private hasRoomFor(id: MemberId, seeker: Seeker): boolean {
     const { core, snapshots, hasRoomForSnapshot } = this.ports;
-    if (!this.children.has(id) && this.children.size >= this.placesFor(zone)) return false;
+    if (this.isFullFor(id, seeker) && this.givesWayTo(seeker) === undefined) return false;
     return (
-      lastIndex >= core.status().trimmedIndex || snapshots.isSendingTo(id) || hasRoomForSnapshot?.() !== false
+      seeker.lastIndex >= core.status().trimmedIndex ||
+      snapshots.isSendingTo(id) ||
+      hasRoomForSnapshot?.() !== false
     );
   }
 

@@ -39,28 +39,27 @@ export interface Word {
   readonly isReluctant: boolean;
 }
 
+export interface Seeker {
+  readonly generation: number;
+  readonly zone: string;
+  /** See `ObserverOptions`. */
+  readonly address: string;
+  readonly lastIndex: LogIndex;
+}
+
 /** From an observer to its parent, or to one that may become it. */
 export type ChildMessage =
   /** Answered with `offer`. */
-  | {
-      readonly kind: 'seek';
-      readonly generation: number;
-      readonly zone: string;
-      readonly lastIndex: LogIndex;
-    }
+  | (Seeker & { readonly kind: 'seek' })
   /** Begins the feed, keeps it alive and acknowledges it. Answered with `word` or `refusal`. */
-  | {
+  | (Seeker & {
       readonly kind: 'follow';
-      readonly generation: number;
-      readonly zone: string;
-      readonly lastIndex: LogIndex;
       readonly appliedIndex: LogIndex;
       /** Entries after `lastIndex` were lost. */
       readonly hasGap: boolean;
       readonly life: number;
       readonly timeoutMs: number;
-      readonly address: string;
-    }
+    })
   | { readonly kind: 'leave' }
   | ({ readonly kind: 'read' } & ReadQuestion);
 
@@ -141,7 +140,7 @@ const WORD = recordOf<Word>({
   zone: TEXT,
   isReluctant: FLAG,
 });
-const SEEKER = { generation: COUNT, zone: TEXT, lastIndex: INDEX };
+const SEEKER = { generation: COUNT, zone: TEXT, address: TEXT, lastIndex: INDEX };
 
 /** The fields of each kind, in their order on the wire. */
 const BODIES: { readonly [Kind in FeedMessage['kind']]: Field<Omit<FeedMessageOf<Kind>, 'kind'>> } = {
@@ -152,7 +151,6 @@ const BODIES: { readonly [Kind in FeedMessage['kind']]: Field<Omit<FeedMessageOf
     hasGap: FLAG,
     life: COUNT,
     timeoutMs: COUNT,
-    address: TEXT,
   }),
   leave: recordOf({}),
   read: recordOf({ life: COUNT, request: COUNT }),

@@ -62,7 +62,7 @@ export class ObserverCore implements ConsensusCore {
   private toldPeers = '';
 
   constructor(options: ObserverOptions) {
-    const { generation, zone } = options;
+    const { generation, zone, address } = options;
     this.options = options;
     this.protocol = options.protocol;
     this.id = options.id;
@@ -76,7 +76,8 @@ export class ObserverCore implements ConsensusCore {
     this.tie = new ParentTie({
       ...options,
       timeouts: this.timeouts,
-      ask: (to) => this.outbox.send(to, { kind: 'seek', generation, zone, lastIndex: this.log.lastIndex }),
+      ask: (to) =>
+        this.outbox.send(to, { kind: 'seek', generation, zone, address, lastIndex: this.log.lastIndex }),
       moved: (former) => this.moved(former),
     });
   }

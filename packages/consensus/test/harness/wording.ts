@@ -56,6 +56,9 @@ export function describeEffect(wording: Wording, id: MemberId, effect: Effect): 
       return `${self} is in ${describeMembership(effect.membership)} since ${effect.index}`;
     case 'sendSnapshot':
       return `${self} asks for a snapshot to ${nameOf(effect.to)} at ${effect.atLeast} or later`;
+    case 'parents':
+    case 'outdated':
+      throw new Error(`only an observer has the effect ${effect.kind}`);
     case 'abandonSnapshots':
       return `${self} wants no snapshot sent any more`;
     case 'restore':

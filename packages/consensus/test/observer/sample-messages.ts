@@ -18,7 +18,7 @@ const word: Word = {
 };
 
 export const MESSAGES: { readonly [Kind in FeedMessage['kind']]: FeedMessageOf<Kind> } = {
-  seek: { kind: 'seek', ...seeker },
+  seek: { kind: 'seek', ...seeker, address: '' },
   follow: {
     kind: 'follow',
     ...seeker,

@@ -4,7 +4,8 @@
  */
 import type { MemberDirectory } from '../members/member-directory.ts';
 import { membersModule } from '../members/members-module.ts';
-import { COUNT, fieldsOf, listOf, oneOf, TEXT } from '../state/field-codec.ts';
+import { commandTable } from '../state/command-table.ts';
+import { COUNT, listOf, oneOf, TEXT } from '../state/field-codec.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import { isPlainLearner, isSpare, type Revision } from '../state/values.ts';
 
@@ -43,15 +44,6 @@ export interface RolesAssigned {
   readonly isDone: boolean;
   readonly revision: Revision;
 }
-
-const TAG = { enlist: 39, step: 40 } as const;
-const ENLISTMENT = fieldsOf<Enlistment>({ id: TEXT, votersWanted: COUNT });
-const STEP = fieldsOf<AutopilotStep>({
-  action: oneOf('replace', 'exchange', 'promote', 'drop'),
-  spare: TEXT,
-  voter: TEXT,
-  voters: listOf(TEXT),
-});
 
 export class RoleAssignments implements ModuleState<AutopilotCommand, RolesAssigned> {
   private readonly directory: MemberDirectory;
@@ -100,19 +92,20 @@ export class RoleAssignments implements ModuleState<AutopilotCommand, RolesAssig
 }
 
 export const autopilotModule: StateModule<AutopilotCommand, RolesAssigned, RoleAssignments> = {
-  name: 'autopilot',
+  ...commandTable<AutopilotCommand>('autopilot', {
+    enlist: [39, { id: TEXT, votersWanted: COUNT }],
+    step: [
+      40,
+      {
+        action: oneOf('replace', 'exchange', 'promote', 'drop'),
+        spare: TEXT,
+        voter: TEXT,
+        voters: listOf(TEXT),
+      },
+    ],
+  }),
   tables: [],
-  tags: Object.values(TAG),
   since: AUTOPILOT_VERSION,
-  write(writer, command) {
-    writer.u8(TAG[command.kind]);
-    if (command.kind === 'enlist') ENLISTMENT.write(writer, command);
-    else STEP.write(writer, command);
-  },
-  read: (reader, tag) =>
-    tag === TAG.enlist
-      ? { module: 'autopilot', kind: 'enlist', ...ENLISTMENT.read(reader) }
-      : { module: 'autopilot', kind: 'step', ...STEP.read(reader) },
   mendsMembers: true,
   spaceOf: () => 0,
   changesKeys: () => false,

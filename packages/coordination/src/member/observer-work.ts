@@ -13,7 +13,9 @@ import { OwnEnrolment } from '../service/observers/own-enrolment.ts';
 import {
   ENROL_ANSWER,
   ENROL_REQUEST,
+  type ObserverPresence,
   type ObserverSighting,
+  PRESENCE,
   ROUND_MS,
   SIGHTINGS,
 } from '../service/observers/sighting.ts';
@@ -56,7 +58,7 @@ export class ObserverWork {
     });
     leaderCalls.serve(METHOD.presentObservers, {
       read: () => {},
-      answer: (_, answer) => answer(SIGHTINGS.encode(this.registrar!.sightings)),
+      answer: (_, answer) => answer(PRESENCE.encode(this.registrar!)),
     });
   }
 
@@ -94,9 +96,8 @@ export class ObserverWork {
   }
 
   /** Asks the leader which observers are present. */
-  survey(done: LeaderAnswer<readonly ObserverSighting[]>): void {
-    if (this.roster.size === 0) done([]);
-    else this.parts.leaderCalls.ask(METHOD.presentObservers, new Uint8Array(0), SIGHTINGS.decode, done);
+  survey(done: LeaderAnswer<ObserverPresence>): void {
+    this.parts.leaderCalls.ask(METHOD.presentObservers, new Uint8Array(0), PRESENCE.decode, done);
   }
 
   roleChanged(leads: boolean): void {

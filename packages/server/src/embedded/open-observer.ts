@@ -58,6 +58,7 @@ const OPTIONS: OwnOptionNames<EmbeddedObserverOptions> = {
 };
 /** A journal's files are allocated in full, and a temporary directory may be in memory. */
 const JOURNAL_SEGMENT_BYTES = 8 * 2 ** 20;
+const SIGN_IN_USE_MS = 5_000;
 
 type Running = Pick<RunningMember, 'connect' | 'ready' | 'failed' | 'stop'>;
 
@@ -79,7 +80,9 @@ export async function openObserver(options: EmbeddedObserverOptions): Promise<Em
   };
   process.on('exit', tidy);
   let running: Running | undefined;
+  let signInTimer: NodeJS.Timeout | undefined;
   const stop = async (): Promise<void> => {
+    clearInterval(signInTimer);
     await running?.stop();
     tidy();
   };
@@ -88,7 +91,11 @@ export async function openObserver(options: EmbeddedObserverOptions): Promise<Em
     running = await start({ ...options, name }, directory);
     const { ready, failed } = running;
     await orAborted(Promise.race([ready, failed.then(stoppedEarly)]), signal);
-    return await withClient(name, { connect: () => running!.connect(), failed, stop }, options);
+    const observer = await withClient(name, { connect: () => running!.connect(), failed, stop }, options);
+    // A sign-in ends when it is not used, and a new one needs the cluster. A refused read counts as a use too.
+    const stayIn = (): unknown => observer.synod.get(name, { stale: true }).catch(() => {});
+    if (options.user !== undefined) signInTimer = setInterval(stayIn, SIGN_IN_USE_MS).unref();
+    return observer;
   } catch (error) {
     await stop();
     signal?.throwIfAborted();

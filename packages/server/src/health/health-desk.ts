@@ -43,7 +43,6 @@ export class HealthDesk implements ClusterHealth {
       ({ name, without }) => sources().capabilities.get(name)?.health?.(without) ?? [],
     );
     this.uplink = new Uplink(host.members, host.calls, () => placeInTree(sources()));
-    host.members.serve(QUESTION.expectedObservers, () => expectedObservers(sources()));
     host.calls.serve('observers', async (call) =>
       this.isObserver
         ? this.uplink.call(call, OBSERVER_CALL_MS)
@@ -151,14 +150,6 @@ function placeInTree({ host, cluster }: HealthSources) {
   const { source } = cluster.replica.status();
   const next = source === undefined ? self : source.parent;
   return { self, next: next !== undefined && host.reaches(next) ? next : undefined };
-}
-
-function expectedObservers({ cluster }: HealthSources): string[] | undefined {
-  const { registrar, roster } = cluster.observers!;
-  // The version is 0 until all have had time to report.
-  if (registrar === undefined || registrar.version === 0) return undefined;
-  const seen = new Set(registrar.sightings.map(({ id }) => id));
-  return roster.list().flatMap(({ id }) => (registrar.isPresent(id) && !seen.has(id) ? id : []));
 }
 
 function namesIn(input: unknown): string[] {

@@ -15,7 +15,7 @@ import { groupFindings, isOutOfUse } from './group-findings.ts';
 import { lagIn, memberFindings, reportedFindings } from './member-findings.ts';
 import { type HealthSources, keepsUpMs, type MemberReport } from './member-report.ts';
 import { memberVerdicts } from './network-verdict.ts';
-import { observerFindings } from './observer-findings.ts';
+import { lackOfParents, observerFindings } from './observer-findings.ts';
 import { findObserver, listObservers } from './observer-list.ts';
 import { findingsOf } from './own-findings.ts';
 import { QUESTION } from './questions.ts';
@@ -55,6 +55,7 @@ export async function judge(sources: HealthSources, given: readonly string[]): P
     ...siteFindings(survey),
     ...ofCapabilities.filter(({ isCaveat }) => !isCaveat),
     ...ofCluster,
+    ...lackOfParents(sources.host.observers.roster.list(), members.length),
     ...observerFindings(observers.filter(({ name }) => !withoutObservers.has(name))),
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
   const caveats = ofCapabilities.filter(({ isCaveat }) => isCaveat).map(({ problem }) => problem);

@@ -1,4 +1,6 @@
 /** What is wrong with observers. The cluster needs none of them, so these are warnings, and one stands for many. */
+import { CHILDREN_MAX } from '@synod/consensus';
+import type { ObserverFacts } from '@synod/coordination';
 import {
   type ListedObserver,
   type ObserverState,
@@ -7,6 +9,7 @@ import {
 import { countText, listText } from '@synod/dashboard/text/quantities.ts';
 import { type HealthFinding, warning } from '../host/health.ts';
 
+const FULL_SHARE = 3 / 4;
 const NAMES_MAX = 3;
 const TROUBLES_MAX = 3;
 
@@ -45,6 +48,19 @@ export function* observerFindings(observers: readonly ListedObserver[]): Generat
   }
   const rest = kinds.slice(TROUBLES_MAX).flat();
   if (rest.length > 0) yield warning(`${theyAre(rest)} in other trouble.`, 'See `synod observer list`.');
+}
+
+/** Observers without a peer address feed nobody, so many of them use up the places in the tree. */
+export function lackOfParents(observers: readonly ObserverFacts[], memberCount: number): HealthFinding[] {
+  const parents =
+    Math.max(1, memberCount - 1) + observers.filter(({ peerUrls }) => peerUrls.length > 0).length;
+  if (observers.length <= FULL_SHARE * parents * CHILDREN_MAX) return [];
+  return [
+    warning(
+      `The tree of ${countText(observers.length)} observers is nearly full. Further ones would load the leader, or find no parent.`,
+      `Add an observer with \`synod join\`, or with \`--listen-peer-urls\`. Each feeds ${CHILDREN_MAX} more.`,
+    ),
+  ];
 }
 
 /** Such as "observers a, b, c and 40 more". */

@@ -3,7 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { HOPS_MAX } from '@synod/consensus';
 import { type ObserverFacts, observersModule } from '@synod/coordination/observers/observers-module.ts';
-import type { ObserverSighting } from '@synod/coordination/service/observers/sighting.ts';
+import type { ObserverPresence, ObserverSighting } from '@synod/coordination/service/observers/sighting.ts';
 import type { ListedObserver, ObserverState } from '@synod/dashboard/glance/observer-tree.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { membersOf } from '../host/health.ts';
@@ -11,46 +11,33 @@ import type { Host } from '../host/host.ts';
 import { parseJsonInput } from '../host/json-input.ts';
 import { answered, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
 import { read, submit } from '../host/service-calls.ts';
-import { QUESTION } from './questions.ts';
 
 /** Under full load, a sound observer is some hundred entries behind. */
 const LAG_MAX = 5_000;
 const LEADER_TIMEOUT_MS = 3_000;
 
-export interface ObserverCensus {
+export interface ObserverCensus extends ObserverPresence {
   readonly members: readonly { readonly id: string; readonly name: string }[];
   readonly roster: readonly ObserverFacts[];
-  readonly sightings: readonly ObserverSighting[];
-  /** Ids of those whose first sighting may be on its way. Undefined: that holds for all. */
-  readonly expected: ReadonlySet<string> | undefined;
 }
 
-export async function listObservers({ observers, service, members }: Host): Promise<ListedObserver[]> {
+export async function listObservers({ observers, service }: Host): Promise<ListedObserver[]> {
   if (observers.roster.size === 0) return [];
-  const { leader } = service.status();
-  const [heard, expected] =
-    leader === undefined
-      ? []
-      : await Promise.all([
-          Promise.race([
-            new Promise<readonly ObserverSighting[] | string>((done) => observers.survey(done)),
-            delay(LEADER_TIMEOUT_MS, undefined, { ref: false }),
-          ]),
-          members
-            .ask<string[]>(leader, QUESTION.expectedObservers, {}, LEADER_TIMEOUT_MS)
-            .catch(() => undefined),
-        ]);
-  const sightings = typeof heard === 'object' ? heard : undefined;
+  const heard =
+    service.hasLeader &&
+    (await Promise.race([
+      new Promise<ObserverPresence | string>((done) => observers.survey(done)),
+      delay(LEADER_TIMEOUT_MS, undefined, { ref: false }),
+    ]));
   return listedIn({
     members: await membersOf(service),
     roster: observers.roster.list(),
-    sightings: sightings ?? [],
-    expected: sightings && expected && new Set(expected),
+    ...(typeof heard === 'object' ? heard : { sightings: [], absent: [] }),
   });
 }
 
 /** In the order of their names. */
-export function listedIn({ members, roster, sightings, expected }: ObserverCensus): ListedObserver[] {
+export function listedIn({ members, roster, sightings, absent }: ObserverCensus): ListedObserver[] {
   const enrolled = new Map(roster.map((facts) => [facts.id, facts]));
   const seen = new Map(sightings.map((sighting) => [sighting.id, sighting]));
   const memberNames = new Map(members.map(({ id, name }) => [id, name || id]));
@@ -60,8 +47,7 @@ export function listedIn({ members, roster, sightings, expected }: ObserverCensu
     const { name = id, zone = '', clientUrls = [] } = enrolled.get(id) ?? {};
     const facts = { id, name, zone, clientUrls };
     const sighting = seen.get(id);
-    if (sighting === undefined)
-      return { ...facts, state: expected?.has(id) === false ? 'absent' : 'unknown' };
+    if (sighting === undefined) return { ...facts, state: absent.includes(id) ? 'absent' : 'unknown' };
     const { parent, level, lag, trouble } = sighting;
     return {
       ...facts,

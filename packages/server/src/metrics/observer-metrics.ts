@@ -16,7 +16,7 @@ export function addObserverMetrics(
   metrics.gauges('synod_observers', 'At the leader: the enrolled observers, by state.', () => {
     const { registrar, roster } = observers!;
     if (registrar === undefined) return [];
-    const present = roster.list().filter(({ id }) => registrar.isPresent(id)).length;
+    const present = roster.size - registrar.absent.length;
     return [
       [{ state: 'present' }, present],
       [{ state: 'absent' }, roster.size - present],

@@ -3,7 +3,7 @@ import { listedIn } from '../../src/health/observer-list.ts';
 
 export const ODD_NAME = '<img src=x>\x1b[2J';
 
-const roster = Array.from({ length: 1_000 }, (_, at) => ({
+export const roster = Array.from({ length: 1_000 }, (_, at) => ({
   id: `id${at}`,
   life: 0,
   name: at === 900 ? ODD_NAME : `web-${at}`,
@@ -26,5 +26,5 @@ export const MANY_OBSERVERS = listedIn({
     trouble:
       at % 10 === 3 ? JSON.stringify({ problem: `It has ${at} MiB free.`, remedy: `Mend ${at % 70}.` }) : '',
   })),
-  expected: new Set(['id999']),
+  absent: roster.slice(900, 999).map(({ id }) => id),
 });

@@ -2,14 +2,15 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { summaryOf } from '@synod/dashboard/glance/observer-tree.ts';
 import { persistently } from '@synod/network/test/until.ts';
 import { glanceLines } from '../../src/cli/top/glance-lines.ts';
 import { openObserver } from '../../src/embedded/open-member.ts';
-import { observerFindings } from '../../src/health/observer-findings.ts';
+import { lackOfParents, observerFindings } from '../../src/health/observer-findings.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { PATIENT, TestCluster, type TestMember } from '../member/test-cluster.ts';
-import { MANY_OBSERVERS } from './many-observers.ts';
+import { MANY_OBSERVERS, roster } from './many-observers.ts';
 
 function says({ running }: TestMember, line: string, code: number, text: RegExp): Promise<void> {
   return persistently(async () => {
@@ -49,6 +50,12 @@ describe('observers', { concurrency: true }, () => {
       /1,000 observers: 800 current, 1 unknown, 90 troubled, 9 lagging, 1 leaderless, 99 absent/,
     );
     assert.match(text, /below m3 +450 +351 +10 \+ 290 \+ 150 +89,900/);
+  });
+
+  test('many that feed nobody are a warning, until one that does is added', () => {
+    const leaves = roster.slice(0, 60);
+    assert.match(lackOfParents(leaves, 3)[0]!.problem, /60 observers is nearly full/);
+    assert.deepEqual(lackOfParents([...leaves, { ...roster[60]!, peerUrls: ['http://o:2380'] }], 3), []);
   });
 
   test('one on the second level answers for the cluster, until it is cut off', async (t) => {
@@ -93,10 +100,18 @@ describe('observers', { concurrency: true }, () => {
     assert.ok(!existsSync(String(started['data-dir'])));
     await says(member, 'observer list -w json', 0, /"observers":\[\]/);
 
-    const { synod, close } = await openObserver({ members, timeoutMs: 2_000 });
+    for (const line of ['user add root:secret', 'auth enable']) await says(member, line, 0, /./);
+    const user = { name: 'root', password: 'secret' };
+    const { synod, close } = await openObserver({
+      members,
+      user,
+      timeoutMs: 2_000,
+      settings: { 'auth-token-ttl': 10 },
+    });
     t.after(() => close());
     await cluster.stop(member);
     await persistently(() => assert.rejects(synod.get('colour'), /no leader/));
+    await sleep(10_500);
     assert.equal((await synod.get('colour', { stale: true }))?.value, 'green');
   });
 });

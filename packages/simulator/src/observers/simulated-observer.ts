@@ -23,6 +23,8 @@ export class SimulatedObserver extends SimulatedMember {
   override readonly isObserver = true;
   /** From the next start on. See `ObserverFacts`. */
   keptMs = 3_600_000;
+  /** From the next start on, it has no address. */
+  isLeaf = false;
   readonly tally = { snapshots: 0, moves: 0, forgotten: 0, outdated: 0, newIds: 0 };
   private readonly cluster: ObservedCluster;
   private parentId: MemberId | undefined;
@@ -82,7 +84,7 @@ export class SimulatedObserver extends SimulatedMember {
       generation,
       tickMs: shape.tickMs,
       zone: this.zone,
-      address: this.id,
+      address: this.isLeaf ? '' : this.id,
       members: () => this.cluster.members.filter(({ state }) => state !== 'broken').map(({ id }) => id),
     });
   }

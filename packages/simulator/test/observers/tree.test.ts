@@ -57,6 +57,18 @@ for (const protocol of [raftUnderTest, paxosUnderTest])
     assert.deepEqual(leaderCosts(cluster, cluster.leader), { put: 6, read: 4 });
   });
 
+test('a tree that is full of leaves makes room for an observer that can feed them', () => {
+  const { world, trials, observer: feeder } = settled({ members: 1, observers: 4, childrenMax: 2 });
+  for (const observer of world.observers) {
+    observer.isLeaf = observer !== feeder;
+    stop(world, observer, observer.isLeaf ? 4_000 : 10_000);
+  }
+  world.advance(9_000);
+  assert.equal(world.observers.filter(({ parent }) => parent !== undefined).length, 2);
+  trials.settle();
+  assert.equal(trials.childrenOf(feeder).length, 2);
+});
+
 test('O2 the levels do not multiply a read that waits for a leader', () => {
   const { cluster, world, trials } = settled({ observers: 6, childrenMax: 1 });
   const observer = world.observers.find((one) => trials.above(one).length === 3)!;

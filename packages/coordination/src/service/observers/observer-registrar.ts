@@ -1,7 +1,7 @@
 /** The leader's work for observers: it knows who is present (O7), enrols them, and forgets those that stay away. */
 import type { MemberDirectory } from '../../members/member-directory.ts';
 import type { Enrolment, ObserverCommand, ObserverRoster } from '../../observers/observers-module.ts';
-import { type ObserverSighting, ROUND_MS } from './sighting.ts';
+import { type ObserverPresence, type ObserverSighting, ROUND_MS } from './sighting.ts';
 
 /** Time for an orphan to find a parent, and for its report to climb the tree. */
 const PRESENT_MS = 8 * ROUND_MS;
@@ -15,7 +15,7 @@ export interface ObserverRegistrarParts {
 }
 
 /** One for each leadership, so a new leader forgets nobody early. */
-export class ObserverRegistrar {
+export class ObserverRegistrar implements ObserverPresence {
   private readonly parts: ObserverRegistrarParts;
   private readonly sinceMs: number;
   private readonly seen = new Map<
@@ -28,11 +28,14 @@ export class ObserverRegistrar {
     this.sinceMs = parts.nowMs();
   }
 
-  /** Also of observers that are still catching up, and are not enrolled. */
   get sightings(): ObserverSighting[] {
     return [...this.seen.values()].flatMap(({ sighting, atMs }) =>
       sighting && this.isRecent(atMs) ? sighting : [],
     );
+  }
+
+  get absent(): string[] {
+    return this.parts.roster.list().flatMap(({ id }) => (this.isRecent(this.lastSeenMs(id)) ? [] : id));
   }
 
   /** The latest cluster version that all present observers understand. 0 until they have had time to report (O8). */

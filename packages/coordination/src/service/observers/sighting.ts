@@ -21,19 +21,29 @@ export interface ObserverSighting {
 /** Each parent passes on once a round what it has heard. */
 export const ROUND_MS = 1_000;
 
-export const SIGHTINGS = rowOf(
+/** What the leader knows. */
+export interface ObserverPresence {
+  /** Also of observers that are still catching up, and are not enrolled. */
+  readonly sightings: readonly ObserverSighting[];
+  /** Ids of enrolled ones that have had time to report, and have not. */
+  readonly absent: readonly string[];
+}
+
+const SIGHTING_LIST = listOf(
+  fieldsOf<ObserverSighting>({
+    id: LATIN1,
+    parent: LATIN1,
+    level: COUNT,
+    lag: COUNT,
+    hasLeader: FLAG,
+    version: COUNT,
+    trouble: TEXT,
+  }),
+);
+export const SIGHTINGS = rowOf(1, SIGHTING_LIST);
+export const PRESENCE = rowOf(
   1,
-  listOf(
-    fieldsOf<ObserverSighting>({
-      id: LATIN1,
-      parent: LATIN1,
-      level: COUNT,
-      lag: COUNT,
-      hasLeader: FLAG,
-      version: COUNT,
-      trouble: TEXT,
-    }),
-  ),
+  fieldsOf<ObserverPresence>({ sightings: SIGHTING_LIST, absent: listOf(LATIN1) }),
 );
 
 export const ENROL_REQUEST = rowOf(1, ENROLMENT);
