@@ -7,6 +7,7 @@ import { crc32c, latin1Encode, unreachable } from '@synod/consensus';
 import type { Rights, RightsSource } from '../auth/rights.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
+import { replacementIn } from '../members/replacement-id.ts';
 import type { ObserverRoster } from '../observers/observers-module.ts';
 import {
   type CheckStatus,
@@ -50,7 +51,7 @@ export interface CatalogueNeeds {
   readonly auth: Pick<RightsSource, 'user'> & { readonly rights: Rights };
   readonly cluster: Pick<ClusterVersion, 'current'>;
   readonly members: Pick<MemberDirectory, 'member' | 'list'>;
-  readonly observers: Pick<ObserverRoster, 'observer' | 'list'>;
+  readonly observers: Pick<ObserverRoster, 'named' | 'list'>;
   readonly sessions: Pick<Sessions, 'endOfNode' | 'endOfCheck' | 'useChecks' | 'hasAnyOn'>;
 }
 
@@ -66,7 +67,10 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   private readonly store: CatalogueStore;
   readonly rights: Rights;
   /** With the observers, which are nodes like members. */
-  private readonly members: { has(id: string): boolean; list(): readonly { readonly name: string }[] };
+  private readonly members: {
+    owns(node: CatalogueNode): boolean;
+    list(): readonly { readonly name: string }[];
+  };
   private readonly sessions: CatalogueNeeds['sessions'];
   private readonly auth: CatalogueNeeds['auth'];
   private readonly cluster: CatalogueNeeds['cluster'];
@@ -79,7 +83,10 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
     this.auth = auth;
     this.cluster = cluster;
     this.members = {
-      has: (id) => (members.member(id) ?? observers.observer(id)) !== undefined,
+      // After a repair, the owner has another id until it has taken its node over.
+      owns: ({ member, name }) =>
+        (members.member(member) ?? observers.named(name) ?? replacementIn(members.list(), member)) !==
+        undefined,
       list: () => [...members.list(), ...observers.list()],
     };
     this.sessions = sessions;
@@ -237,7 +244,7 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   nodesOfRemovedMembers(): readonly string[] {
     return this.store.nodes
       .inGroup('members')
-      .filter(({ facts }) => !this.members.has(facts.member))
+      .filter(({ facts }) => !this.members.owns(facts))
       .map(({ facts }) => facts.name);
   }
 

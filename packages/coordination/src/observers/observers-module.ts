@@ -18,6 +18,9 @@ export const OBSERVERS_VERSION = 7;
 /** The lives of members are below this, and those of observers are not. */
 export const FIRST_OBSERVER_LIFE = 2 ** 52;
 
+/** That of an observer from before a recovery or a restore. Its row keeps its node in the catalogue for its successor. */
+export const ENDED_LIFE = 0;
+
 /** @param random from 0 to below 1 */
 export function observerLife(random: number): number {
   return FIRST_OBSERVER_LIFE + Math.floor(random * FIRST_OBSERVER_LIFE);
@@ -52,8 +55,8 @@ export type ObserverCommand = { readonly module: 'observers' } & (
   | { readonly kind: 'forget'; readonly id: string; readonly life: number }
   /** Sets the first generation. A cluster that is founded again has the same id, and only this tells its observers. */
   | { readonly kind: 'begin'; readonly generation: number }
-  /** After a forced new cluster. The generation rises to at least this number. */
-  | { readonly kind: 'forgetAll'; readonly generation: number }
+  /** Ends all lives, after a forced new cluster. The generation rises to at least this number. */
+  | { readonly kind: 'endAll'; readonly generation: number }
 );
 
 export interface ObserversChanged {
@@ -92,15 +95,19 @@ export const ENROLMENT = fieldsOf<Enrolment>({ facts: FACTS, seenIndex: COUNT })
 const ROW = rowOf(1, fieldsOf<Row>({ facts: FACTS, index: COUNT }));
 const MARKS = rowOf(1, fieldsOf<Marks>({ generation: COUNT, forgottenIndex: COUNT }));
 
+function ended(facts: ObserverFacts): Row {
+  return { facts: { ...facts, life: ENDED_LIFE }, index: 0 };
+}
+
 export const observersModule: StateModule<ObserverCommand, ObserversChanged, ObserverRoster> = {
   ...commandTable<ObserverCommand>('observers', {
     enrol: [246, { enrolment: ENROLMENT }],
     forget: [247, { id: LATIN1, life: COUNT }],
-    forgetAll: [248, { generation: COUNT }],
+    endAll: [248, { generation: COUNT }],
     begin: [249, { generation: COUNT }],
   }),
   tables: [
-    { number: ROSTER_TABLE, inNewCluster: 'dropped' },
+    { number: ROSTER_TABLE, inNewCluster: (_, row) => ROW.encode(ended(ROW.decode(row).facts)) },
     { number: MARKS_TABLE, inNewCluster: 'dropped' },
   ],
   since: OBSERVERS_VERSION,
@@ -178,8 +185,11 @@ export class ObserverRoster implements ModuleState<ObserverCommand, ObserversCha
       case 'begin':
         if (this.generation === 0) this.mark(index, command.generation);
         return true;
-      case 'forgetAll':
-        for (const facts of this.list()) this.remove(facts);
+      case 'endAll':
+        for (const facts of this.list()) {
+          this.remove(facts);
+          this.keep(ended(facts));
+        }
         this.mark(index, Math.max(this.generation + 1, command.generation));
         return true;
       default:
@@ -194,9 +204,13 @@ export class ObserverRoster implements ModuleState<ObserverCommand, ObserversCha
     if (seenIndex < this.marks.forgottenIndex || former.some((row) => seenIndex < row.index)) return false;
     for (const row of new Set(former)) this.remove(row.facts);
     if (former.some((row) => row.facts.name !== facts.name)) this.mark(index);
-    this.remember({ facts, index });
-    this.backend.put(ROSTER_TABLE, latin1Encode(facts.id), ROW.encode({ facts, index }));
+    this.keep({ facts, index });
     return true;
+  }
+
+  private keep(row: Row): void {
+    this.remember(row);
+    this.backend.put(ROSTER_TABLE, latin1Encode(row.facts.id), ROW.encode(row));
   }
 
   private remember(row: Row): void {

@@ -8,7 +8,7 @@ import type { MembersChanged, ServiceFailure } from '@synod/coordination/service
 import { type ClusterSetup, setupModule } from '@synod/coordination/setup/setup-module.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { urlsOf } from '../flags/flag-values.ts';
-import { forgetIfAbsent } from '../health/observer-list.ts';
+import { forgetIfAbsent, listObservers } from '../health/observer-list.ts';
 import { membersOf } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import { answered, type OwnCall, OwnCallError, textIn } from '../host/own-calls.ts';
@@ -57,7 +57,15 @@ async function welcomeObserver(host: Host, call: OwnCall): Promise<ObserverWelco
   const members = await membersOf(host.service);
   if (name !== '' && members.some((member) => member.name === name))
     throw refusal(`a member has the name ${name}. Give this machine another --name, or remove that member.`);
-  await takeNameFromObserver(host, name);
+  // One that has just died counts as present for some seconds, so the caller tries again.
+  if (
+    host.observers.roster.named(name) &&
+    (await listObservers(host)).some((one) => one.name === name && one.parent !== undefined)
+  )
+    throw new OwnCallError(
+      STATUS.unavailable,
+      `the observer ${name} still runs. Stop it, or give this machine another --name.`,
+    );
   return {
     ...(await offerOf(host)),
     passphrases: host.config.accessKeyPassphrases,

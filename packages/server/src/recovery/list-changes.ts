@@ -22,7 +22,7 @@ export async function dismissLost(member: CoordinationMember, file: RecoveryFile
   const { survivors } = file.facts;
   // O6: observers may have entries that no survivor has.
   while (isRecovering(member, file) && member.observers!.roster.generation > 0) {
-    const outcome = await submit(member, { module: 'observers', kind: 'forgetAll', generation: Date.now() });
+    const outcome = await submit(member, { module: 'observers', kind: 'endAll', generation: Date.now() });
     if (outcome === 'stopped') return;
     if (outcome === 'done') break;
   }

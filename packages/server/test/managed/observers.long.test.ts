@@ -12,7 +12,7 @@ test('observers join by token, and follow settings and authorities', { timeout: 
   const token = await m1.synod('token create --role observer');
   const o1 = await new ManagedMachine(t, 'o1').start('join', token);
   assert.match(o1.process.said, /It is an observer/);
-  const atObserver = { ...o1.admin, SYNOD_ENDPOINTS: `https://${o1.address}:${o1.port}` };
+  const atObserver = { ...o1.admin, ETCDCTL_ENDPOINTS: `https://${o1.address}:${o1.port}` };
   const voterToken = await o1.synod('token create', atObserver);
   assert.match(
     await new ManagedMachine(t, 'o1').refusedStart('join', voterToken),

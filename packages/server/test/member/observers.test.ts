@@ -1,12 +1,16 @@
 /** Observers on real sockets and files. The simulator has the large trees and the random faults. */
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { cpSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { describe, test } from 'node:test';
+import { describe, type TestContext, test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
 import { connect } from '@synod/sdk';
 import { readIdentityFile } from '../../src/member/identity-file.ts';
+import { SETTINGS as CONSUL } from '../capabilities/consul/consul-client.ts';
 import { PATIENT, TestCluster, TestMember } from './test-cluster.ts';
 
 const MIB = 2 ** 20;
@@ -40,7 +44,36 @@ function readyAgain({ lines }: TestMember): Promise<unknown> {
   return lines.until(isReady, lines.count(isReady) + 1);
 }
 
-describe('observers', { concurrency: 3 }, () => {
+/** Registers a service whose check fails. The result mends it, and waits until the server has run the check again. */
+async function serviceAt(t: TestContext, server: TestMember): Promise<() => Promise<unknown>> {
+  const consul = (path: string, request?: RequestInit) =>
+    fetch(`http://127.0.0.1:${server.running!.protocolPorts['consul']![0]}/v1/${path}`, request);
+  let status = 500;
+  const target = createServer((_, response) => response.writeHead(status).end()).listen(0, '127.0.0.1');
+  await once(target, 'listening');
+  t.after(() => target.close());
+  const Check = { HTTP: `http://127.0.0.1:${(target.address() as AddressInfo).port}`, Interval: '1s' };
+  assert.ok(
+    (await consul('agent/service/register', { method: 'PUT', body: JSON.stringify({ Name: 'web', Check }) }))
+      .ok,
+  );
+  return () => {
+    status = 200;
+    return until(async () => ((await (await consul('health/service/web?passing')).json()) as []).length > 0);
+  };
+}
+
+describe('observers', { concurrency: 4 }, () => {
+  test('a member that is repaired under a new id keeps its services, as an observer does', async (t) => {
+    const cluster = await TestCluster.started(t, { consul: CONSUL });
+    const member = cluster.members[0]!;
+    const passes = await serviceAt(t, member);
+    await cluster.stop(member);
+    rmSync(join(member.config.dataDirectory, 'journal'), { recursive: true });
+    await cluster.startRepaired(member);
+    await passes();
+  });
+
   for (const protocol of ['raft', 'paxos'] as const)
     test(`${protocol}: one on the second level serves, outlives its parent, and says when it is cut off`, async (t) => {
       const cluster = await TestCluster.started(t, { protocol });
@@ -97,10 +130,11 @@ describe('observers', { concurrency: 3 }, () => {
 
   for (const way of ['forced from an old copy', 'founded again'])
     test(`one that is ahead of a cluster ${way} gives up its data`, async (t) => {
-      const cluster = await TestCluster.started(t, { size: 1, electionTimeoutMs: 500 });
+      const cluster = await TestCluster.started(t, { size: 1, electionTimeoutMs: 500, consul: CONSUL });
       const member = cluster.members[0]!;
       const { dataDirectory } = member.config;
       const observer = await observing(cluster, 'ahead');
+      const passes = await serviceAt(t, observer);
       await cluster.stop(member);
       cpSync(dataDirectory, `${dataDirectory}.old`, { recursive: true });
       await started(cluster, member);
@@ -115,6 +149,7 @@ describe('observers', { concurrency: 3 }, () => {
       const { client } = await started(cluster, cluster.members[0]);
       for (let count = 0; count < 20; count++) await client.put('new', `${count}`);
       await anew;
+      if (forceNewCluster) await passes();
       assert.deepEqual(
         [await observer.client.get('lost'), await observer.client.get('new')],
         [undefined, '19'],

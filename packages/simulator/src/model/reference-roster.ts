@@ -13,7 +13,10 @@ export class ReferenceRoster {
   apply(command: ObserverCommand, index: number): boolean {
     if (command.kind !== 'enrol') {
       if (command.kind === 'forget' && !this.has(command.id, command.life)) return false;
-      this.rows = this.rows.filter(({ id }) => command.kind === 'forget' && id !== command.id);
+      this.rows =
+        command.kind === 'forget'
+          ? this.rows.filter(({ id }) => id !== command.id)
+          : this.rows.map((row) => ({ ...row, life: 0 }));
       this.forgottenIndex = index;
       return true;
     }

@@ -41,7 +41,7 @@ export function forceNewCluster(trials: TreeTrials, survivor: SimulatedMember): 
   };
   survivor.life!.service.submitTo(
     observersModule,
-    { module: 'observers', kind: 'forgetAll', generation },
+    { module: 'observers', kind: 'endAll', generation },
     { complete },
     MEMBER_CALLER,
   );

@@ -1,6 +1,11 @@
 /** The leader's work for observers: it knows who is present (O7), enrols them, and forgets those that stay away. */
 import type { MemberDirectory } from '../../members/member-directory.ts';
-import type { Enrolment, ObserverCommand, ObserverRoster } from '../../observers/observers-module.ts';
+import {
+  ENDED_LIFE,
+  type Enrolment,
+  type ObserverCommand,
+  type ObserverRoster,
+} from '../../observers/observers-module.ts';
 import { type ObserverPresence, type ObserverSighting, ROUND_MS } from './sighting.ts';
 
 /** Time for an orphan to find a parent, and for its report to climb the tree. */
@@ -60,8 +65,9 @@ export class ObserverRegistrar implements ObserverPresence {
   enrol(enrolment: Enrolment, done: (answer: 'done' | 'again' | 'nameTaken') => void): void {
     const { roster, directory, submit } = this.parts;
     const { id, name } = enrolment.facts;
-    const holder = roster.named(name)?.id ?? id;
-    const isHeld = holder !== id && this.isRecent(this.lastSeenMs(holder));
+    const holder = roster.named(name) ?? enrolment.facts;
+    const isHeld =
+      holder.id !== id && holder.life !== ENDED_LIFE && this.isRecent(this.lastSeenMs(holder.id));
     this.saw(id);
     if (isHeld || directory.list().some((member) => member.name === name)) done('nameTaken');
     else

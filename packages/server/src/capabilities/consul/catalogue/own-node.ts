@@ -47,7 +47,7 @@ export class OwnNode {
       (isObserver || catalogue.service(nodeName, SERVER_SERVICE) !== undefined);
     const topic = isObserver ? 'nodes' : serviceTopic(SERVER_SERVICE);
     if (isThere) this.stopWaiting = catalogue.waiters.wait([topic], () => this.startIn(0));
-    else this.register();
+    else this.register(catalogue);
   }
 
   private startIn(milliseconds: number): void {
@@ -55,11 +55,30 @@ export class OwnNode {
     this.retry = setTimeout(() => this.start(), milliseconds);
   }
 
-  private register(): void {
+  private register(catalogue: Catalogue): void {
     const { member } = this;
+    const home = member.service.memberId;
+    // After a repair, the node and its checks name the id from before.
+    const former = catalogue.node(member.nodeName)?.facts.member || home;
+    const inherited =
+      former === home
+        ? []
+        : catalogue
+            .runChecks()
+            .filter(
+              ({ facts: { run, node } }) =>
+                run?.home === former && (node === member.nodeName || !run.isMovable),
+            );
     const steps: readonly CatalogueStep[] = [
       { kind: 'setNode', node: memberNode(member) },
-      { kind: 'setCheck', check: reachability(member.nodeName, true), keepsStatus: true },
+      { kind: 'setCheck', check: reachability(member.nodeName, true), keepsStatus: former === home },
+      ...inherited.map(
+        ({ facts, modifyIndex: index }): CatalogueStep => ({
+          kind: 'setCheck',
+          check: { ...facts, run: { ...facts.run!, home } },
+          index,
+        }),
+      ),
       ...(member.isObserver ? [] : [{ kind: 'setService', service: serverService(member) } as const]),
     ];
     member.service.submitTo(
