@@ -22,7 +22,7 @@ import type { MessageType, PartialMessage } from './protobuf/message-type.ts';
 import { ProtobufReader } from './protobuf/reader.ts';
 import { ProtobufWriter } from './protobuf/writer.ts';
 import { RPC, type Rpc } from './rpc.ts';
-import { type Credentials, LOCAL_SIGN_IN_HEADER, SignIn } from './sign-in.ts';
+import { type Credentials, LOCAL_SIGN_IN_HEADER, LOCAL_TOKEN_PREFIX, SignIn } from './sign-in.ts';
 import { SilenceCheck } from './silence-check.ts';
 
 export interface EtcdClientOptions extends MemberConnectionOptions {
@@ -204,7 +204,13 @@ export class EtcdClient {
         (rpc.isRepeatable || isUndone) &&
         (deadline === undefined || this.left(deadline) > delayMs);
       if (!mayRetry) {
-        const failure = new CallFailure('call', status, !wasSent);
+        // A local token opens only a few calls. The cause is that no other could be had.
+        const isLeaderless = status.code === STATUS.unauthenticated && token?.startsWith(LOCAL_TOKEN_PREFIX);
+        const failure = new CallFailure(
+          'call',
+          isLeaderless ? { code: STATUS.unavailable, text: NO_LEADER_TEXT } : status,
+          !wasSent,
+        );
         if (status.code === STATUS.permissionDenied) failure.needs = this.needs(rpc, request as object);
         throw failure;
       }

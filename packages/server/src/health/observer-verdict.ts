@@ -24,7 +24,7 @@ export async function verdictAtObserver(
   if (verdict !== undefined && hasLeader()) return verdict;
   const addresses = listText((await membersOf(service)).flatMap(({ peerUrls }) => peerUrls));
   const finding = failure(
-    `The observer ${config.name} is cut off from the leader, so it serves only stale reads.`,
+    `The observer ${config.name} is cut off from the leader, so it serves at most stale reads.`,
     `Check that a majority of the members runs, and that it reaches ${addresses}. It goes on by itself.`,
   );
   return {

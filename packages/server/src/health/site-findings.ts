@@ -41,5 +41,5 @@ function remedyFor(survey: Survey, zone: string, members: readonly SurveyedMembe
   if (witness !== undefined)
     return `The witness ${witness.name} is in zone ${zone}. Move it to a third place. If it is in one, start it without \`--zone\`.`;
   const hasWitness = survey.listed.some(({ report }) => report?.isWitness);
-  return `Give both sites the same number of voters, and ${hasWitness ? 'keep the' : 'add a'} witness in a third place.`;
+  return `Give both sites the same number of voters, and ${hasWitness ? 'keep the' : 'add a'} witness in a third place. Or have voters in three zones.`;
 }

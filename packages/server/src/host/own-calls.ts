@@ -137,10 +137,12 @@ export class OwnCalls {
   /** Rejects with OwnCallError. */
   async call(call: OwnCall): Promise<object> {
     const answer = this.services.get(call.service);
+    if (answer === undefined && this.elsewhere !== undefined)
+      throw new OwnCallError(STATUS.failedPrecondition, this.elsewhere());
     if (answer === undefined)
       throw new OwnCallError(
         STATUS.unimplemented,
-        this.elsewhere?.() ?? `this member serves only ${[...this.services.keys()].join(', ')}`,
+        `this member serves only ${[...this.services.keys()].join(', ')}`,
       );
     return await answer(call);
   }

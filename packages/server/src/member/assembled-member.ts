@@ -197,7 +197,9 @@ export class AssembledMember implements MemberLife {
       observer: {
         ...observer,
         refused: (peer, reason) => {
-          if (!this.peers.isReplaced(peer)) observer.refused(peer, reason);
+          // Advice on founding a cluster is of no use to an observer.
+          if (this.observing) observer.refused(peer, reason.replace(/;.*--initial-cluster.*/, ''));
+          else if (!this.peers.isReplaced(peer)) observer.refused(peer, reason);
         },
         connected: (peer) => {
           observer.connected(peer);

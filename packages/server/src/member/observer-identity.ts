@@ -10,6 +10,8 @@ import { askAll, JOIN_PACES, type JoinPaces } from './join-cluster.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
 
+const ROUNDS_TO_WARNING = 4;
+
 export interface ObserverStart {
   readonly config: MemberConfig;
   readonly log: Log;
@@ -43,7 +45,8 @@ export async function newObserver(
 ): Promise<MemberIdentity> {
   const { urls } = config.observe!;
   log.info('asking for the cluster to observe', { asking: urls });
-  for (const deadlineMs = performance.now() + paces.silenceMaxMs; ; await delay(paces.pauseMs)) {
+  const deadlineMs = performance.now() + paces.silenceMaxMs;
+  for (let round = 1; ; round++) {
     const given = await askAll(urls, config.peerTls, paces.answerMs);
     const { told } = given.told.length > 0 ? given : await askAll(knownUrls, config.peerTls, paces.answerMs);
     if (new Set(told.map(({ clusterId }) => clusterId)).size > 1)
@@ -54,12 +57,13 @@ export async function newObserver(
       const observes = { name: config.name, protocol, generation };
       return { memberId: randomBytes(8).toString('hex'), clusterId, founders, acquaintances, observes };
     }
-    if (stopping?.aborted || performance.now() > deadlineMs)
-      throw new StartFailure(
-        facts === undefined
-          ? `no member answers (${given.failures.join('; ')}). Give --observe the peer URLs of running members, as \`synod member list\` shows them.`
-          : 'the cluster takes no observers yet. It needs a quorum, and this release on all members: see `synod health`.',
-      );
+    const obstacle =
+      facts === undefined
+        ? `no member answers (${given.failures.join('; ')}). Give --observe the peer URLs that \`synod member list\` shows, with https:// if they have it. An address for clients, or that of another observer, does not work.`
+        : 'the cluster takes no observers yet. It needs a quorum, and this release on all members: see `synod health`.';
+    if (stopping?.aborted || performance.now() > deadlineMs) throw new StartFailure(obstacle);
+    if (round === ROUNDS_TO_WARNING) log.warn(`keeps asking, but ${obstacle}`);
+    await delay(paces.pauseMs);
   }
 }
 

@@ -64,7 +64,7 @@ export class ObserverLife implements Observing {
     const { config, log, peers, restart, failed, paces = JOIN_PACES } = this.parts;
     if (event.kind === 'leaderless')
       log.warn(
-        `cut off from the leader for ${Math.round(event.leaderlessMs / 1_000)} s, so it serves only stale reads; check the network to the members, and run synod health at one of them`,
+        `no leader for ${Math.round(event.leaderlessMs / 1_000)} s; unless it is fetching a snapshot, check the network to the members, and run synod health at one of them`,
         { members: peers.memberIds().map((id) => peers.describe(id)) },
       );
     else if (event.kind !== 'notEnrolled') return false;

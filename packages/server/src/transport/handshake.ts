@@ -159,6 +159,8 @@ export function describeRefusal(answer: RefusingAnswer, clusterId: string): stri
 export function describeStranger(hello: Hello | ForeignHello, answer: RefusingAnswer): string {
   if ('version' in hello)
     return `a peer speaks version ${hello.version} of the members' protocol, this member ${PROTOCOL_VERSION}; run the same version everywhere`;
+  if (isOfObserver(hello))
+    return `the observer ${hello.from} looked for another cluster or peer at this address; it corrects that by itself`;
   switch (answer.kind) {
     case 'wrongCluster':
       return `cluster ID mismatch: member ${hello.from} of cluster ${hello.clusterId} connected to this one of ${answer.clusterId}; check its --initial-cluster and --initial-cluster-token`;

@@ -7,6 +7,7 @@ import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { streamedAnswers } from '@synod/client/streamed-answers.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
 import { pathWithHome } from '../../../flags/home-path.ts';
 import { EXIT_ABORTED, EXIT_OK } from '../../process/exit-codes.ts';
 import type { Terminal } from '../../process/terminal.ts';
@@ -66,8 +67,12 @@ export const snapshotSave = clientCommand({
 /** None for a server that does not tell. */
 async function otherGroups(client: EtcdClient): Promise<string[]> {
   const request = { service: 'backup', action: 'groups', input: '{}' };
-  const answer = await client.call(OWN_CALL, request, { isLocal: true }).catch(() => undefined);
-  return answer === undefined ? [] : JSON.parse(answer.output).groups;
+  return await client.call(OWN_CALL, request, { isLocal: true }).then(
+    ({ output }) => JSON.parse(output).groups,
+    // That is the refusal of an observer.
+    ({ status }: CallFailure) =>
+      status?.code === STATUS.failedPrecondition ? ['the other groups of the members'] : [],
+  );
 }
 
 /** Replaces an existing file, which could have another owner or mode. */
