@@ -190,7 +190,10 @@ export class ObserverRoster implements ModuleState<ObserverCommand, ObserversCha
           this.remove(facts);
           this.keep(ended(facts));
         }
-        this.mark(index, Math.max(this.generation + 1, command.generation));
+        this.mark(
+          index,
+          Math.min(Math.max(this.generation + 1, command.generation), Number.MAX_SAFE_INTEGER),
+        );
         return true;
       default:
         return unreachable(command);

@@ -558,12 +558,36 @@ const largestFiles = {
   },
 };
 
+const observerLife = (d) => ({ id: d.id(), life: d.below(2) });
+const observers = {
+  enrol: (d) => {
+    const facts = { ...observerLife(d), name: d.name(), zone: '', peerUrls: [], clientUrls: [], keptMs: 1 };
+    return { enrolment: { facts, seenIndex: d.recent() } };
+  },
+  forget: observerLife,
+  begin: (d) => ({ generation: d.below(99) }),
+  endAll: (d) => ({ generation: d.below(99) }),
+};
+
+const autopilot = {
+  enlist: (d) => ({ id: d.id(), votersWanted: d.of(1, 3) }),
+  step: (d) => ({
+    action: d.of('replace', 'exchange', 'promote', 'drop'),
+    spare: d.id(),
+    voter: d.id(),
+    voters: d
+      .recall('members', { members: [] })
+      .members.flatMap(({ id, isLearner }) => (isLearner ? [] : id)),
+  }),
+};
+
 const versions = { raise: (d) => ({ version: d.whole(1, d.latestVersion) }) };
 
 /** By module and kind: the fields of a command. */
 export const DRAWN_COMMANDS = {
   ...{ keyspace, leases, members, alarms, auth, versions, sessions, batches, tree, catalogue },
   ...{ groups, accessKeys, queueDirectory, queues, files, imports, topicDirectory, topics, setup },
+  ...{ observers, autopilot },
 };
 
 /** Draws a command of a module, of this kind or any. */
@@ -595,6 +619,8 @@ export const MIXES = {
   imports: mix('imports imports.importKeys keyspace leases batches sessions.create catalogue.change'),
   groups: mix('groups members'),
   accessKeys: mix('accessKeys auth.addUser auth.deleteUser'),
+  observers: mix('observers observers.enrol observers.enrol observers.enrol observers.forget'),
+  autopilot: mix('autopilot autopilot members.add members.publish'),
   setup: mix('setup setup auth'),
   queueDirectory: mix('queueDirectory'),
   queues: mix('queues queues.send queues.sendJob queues.take queues.tick'),
