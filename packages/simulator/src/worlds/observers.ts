@@ -3,6 +3,7 @@ import { LEVELS_MAX } from '@synod/consensus/observer/limits.ts';
 import { FAULT_KINDS } from '../faults/fault.ts';
 import { OBSERVER_MUTANTS } from '../mutants/observer-mutants.ts';
 import { forceNewCluster } from '../observers/forced-cluster.ts';
+import { StandingWatches } from '../observers/standing-watches.ts';
 import { TreeTrials } from '../observers/tree-trials.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
 import { World } from '../run/world.ts';
@@ -47,12 +48,16 @@ export const observersWorld: WorldKind = {
     for (const observer of world.observers) if (random.chance(0.3)) observer.keptMs = BRIEFLY_KEPT_MS;
     tree.join({ queue: world.queue, members: world.servers }, options.seed, TREE_CLIENTS);
     const seen = { atLastLevel: 0, inOtherZone: 0, orphanedMs: 0, cutOffMs: 0 };
+    const watches = new StandingWatches(world);
     const run = (): void => {
       for (const client of tree.clients) {
         client.start();
         world.queue.after(world.shape.faultsMs, () => client.stop());
       }
+      for (let atMs = 500; atMs < world.shape.faultsMs; atMs += 1_000)
+        world.queue.after(atMs, () => watches.renew());
       world.run();
+      new TreeTrials(world).demand('C17', 5_000, () => watches.missing());
       Object.assign(seen, runTrials(world, random));
     };
     const sum = (what: keyof World['observers'][number]['tally']) =>
@@ -60,6 +65,7 @@ export const observersWorld: WorldKind = {
     const tally = () => ({
       operations: tree.promises.tally.answers,
       observers,
+      standingWatchEvents: watches.eventCount,
       ...seen,
       moves: sum('moves'),
       snapshots: sum('snapshots'),
