@@ -1,11 +1,7 @@
 /** What is wrong with observers. The cluster needs none of them, so these are warnings, and one stands for many. */
 import { CHILDREN_MAX } from '@synod/consensus';
 import type { ObserverFacts } from '@synod/coordination';
-import {
-  type ListedObserver,
-  type ObserverState,
-  worstFirst,
-} from '@synod/dashboard/glance/observer-tree.ts';
+import { type ListedObserver, worstFirst } from '@synod/dashboard/glance/observer-tree.ts';
 import { countText, listText } from '@synod/dashboard/text/quantities.ts';
 import { type HealthFinding, warning } from '../host/health.ts';
 
@@ -14,11 +10,10 @@ const NAMES_MAX = 3;
 const TROUBLES_MAX = 3;
 
 export function* observerFindings(observers: readonly ListedObserver[]): Generator<HealthFinding> {
-  const byState: Partial<Record<ObserverState, ListedObserver[]>> = Object.groupBy(
-    worstFirst(observers),
-    ({ state }) => state,
+  const byState = Map.groupBy(worstFirst(observers), ({ state }) => state);
+  const [absent, leaderless, lagging] = (['absent', 'leaderless', 'lagging'] as const).map((state) =>
+    byState.get(state),
   );
-  const { absent, leaderless, lagging } = byState;
   if (absent)
     yield warning(
       `${theyAre(absent)} absent.`,

@@ -109,6 +109,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'max-client-connections-per-address',
       'max-requests-per-second',
       'min-free-bytes',
+      'observe',
       'client-cert-allowed-cn',
       'client-cert-ports',
       'config-file',

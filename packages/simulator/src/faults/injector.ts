@@ -2,7 +2,7 @@
 
 import { unreachable } from '@synod/consensus';
 import type { SimulatedMember } from '../members/simulated-member.ts';
-import type { SimulatedObserver } from '../observers/simulated-observer.ts';
+import type { SimulatedObserver } from '../members/simulated-observer.ts';
 import type { SeededRandom } from '../random/seeded-random.ts';
 import type { EventQueue } from '../world/event-queue.ts';
 import { CALM_NETWORK, type Network, type NetworkConditions } from '../world/network.ts';

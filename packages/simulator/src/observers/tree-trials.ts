@@ -5,10 +5,10 @@ import { key, putCommand } from '@synod/coordination';
 import type { ConnectedSession } from '@synod/coordination/tree/session-connection.ts';
 import { zkSessionId } from '@synod/coordination/tree/znode.ts';
 import type { SimulatedMember } from '../members/simulated-member.ts';
+import type { SimulatedObserver } from '../members/simulated-observer.ts';
 import { require } from '../model/rule-broken.ts';
 import { whoLags } from '../run/convergence.ts';
 import type { World } from '../run/world.ts';
-import type { SimulatedObserver } from './simulated-observer.ts';
 
 const STEP_MS = 50;
 const SETTLE_MS = 120_000;

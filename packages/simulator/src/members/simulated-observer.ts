@@ -9,9 +9,9 @@ import {
 import { type CoordinationMember, type CoordinationMemberParts, observerLife } from '@synod/coordination';
 import { NO_WATCHER, type SimulatedCoreOptions } from '../checkers/protocol-under-test.ts';
 import { WatchedCore } from '../checkers/watched-core.ts';
-import { SimulatedMember, type Surroundings } from '../members/simulated-member.ts';
 import { require } from '../model/rule-broken.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
+import { SimulatedMember, type Surroundings } from './simulated-member.ts';
 
 export interface ObservedCluster {
   readonly members: readonly SimulatedMember[];
