@@ -67,6 +67,8 @@ export class VersionAgreement {
     const { clusterVersion } = this.parts.machine;
     if (clusterVersion === FIRST_VERSION) return true;
     const version = this.versions.get(peer);
+    // An observer sends its parent no entries, and a withheld proposal would wait for an election timeout.
+    if (version === undefined && this.parts.replica.status().source?.parent === peer) return true;
     if (version === undefined && this.parts.reaches(peer)) this.ask(peer);
     return version !== undefined && version >= clusterVersion;
   }
@@ -188,7 +190,7 @@ export class AgreedTransport implements Transport {
   }
 
   send(...[to, lane, bytes, group, isUrgent]: Parameters<Transport['send']>): void {
-    if (lane === 'call' || this.agreement === undefined || this.agreement.admits(to))
+    if (lane === 'call' || lane === 'feed' || this.agreement === undefined || this.agreement.admits(to))
       this.inner.send(to, lane, bytes, group, isUrgent);
     else {
       this.withheld.set(to, (this.withheld.get(to) ?? 0) + 1);

@@ -69,6 +69,12 @@ test('a tree that is full of leaves makes room for an observer that can feed the
   assert.equal(trials.childrenOf(feeder).length, 2);
 });
 
+test('a write does not wait until an observer knows the release of its parent', () => {
+  const { trials, observer } = settled({});
+  observer.life!['versionAgreement'].linkBroke(trials.above(observer)[0]!.id);
+  assert.ok(trials.write([observer]) <= 100);
+});
+
 test('O2 the levels do not multiply a read that waits for a leader', () => {
   const { cluster, world, trials } = settled({ observers: 6, childrenMax: 1 });
   const observer = world.observers.find((one) => trials.above(one).length === 3)!;
