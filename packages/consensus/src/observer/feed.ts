@@ -16,6 +16,7 @@ import {
   MESSAGE_BYTES,
   READS_AT_ONCE,
   SNAPSHOTS_AT_ONCE,
+  WORDS_A_TIMEOUT,
 } from './limits.ts';
 import {
   createFeedCodec,
@@ -40,6 +41,8 @@ export interface FeedPorts {
   readonly core: ConsensusCore;
   readonly transport: Transport;
   readonly tickMs: number;
+  /** As configured. */
+  readonly electionTimeoutTicks: number;
   readonly patience: { readonly electionTimeoutTicks: number; readonly isBacklogged: boolean };
   readonly machine: { readonly appliedIndex: LogIndex };
   readonly read: (done: (failure: string | undefined) => void) => void;
@@ -59,6 +62,8 @@ const REFERRALS_MAX = 3;
 const KEPT_SHARE = 1 / 8;
 const EAGER_TICKS = 2;
 const CONFIRMATIONS_A_TIMEOUT = 2;
+/** For so many election timeouts after a read, new commits confirm a member as well, and cost the leader nothing. */
+const CONFIRMED_BY_COMMITS = 4;
 
 export class Feed {
   readonly codec = createFeedCodec();
@@ -67,9 +72,12 @@ export class Feed {
   private readonly children = new Map<MemberId, FedChild>();
   /** That of the children. */
   private generation: number | undefined;
-  /** At a member: ticks since a linearizable read last ended. */
+  /** At a member: ticks since a linearizable read last ended, and since any confirmation. */
+  private readTicks = Number.POSITIVE_INFINITY;
   private unconfirmedTicks = Number.POSITIVE_INFINITY;
   private isConfirming = false;
+  private appliedAtTick = 0;
+  private ticksToWord = 0;
   /** A batch has just left. Until the timer fires, only eager children get entries. */
   private isResting = false;
   private readonly questions: (readonly [MemberId, FeedMessageOf<'read'>])[] = [];
@@ -120,9 +128,13 @@ export class Feed {
   }
 
   tick(): void {
-    const { transport, tickMs, patience } = this.ports;
+    const { transport, tickMs, patience, machine } = this.ports;
     // A read waits for entries that are still arriving.
     if (!(this.isConfirming && patience.isBacklogged)) this.unconfirmedTicks++;
+    const hasCommitted = machine.appliedIndex > this.appliedAtTick;
+    this.appliedAtTick = machine.appliedIndex;
+    if (++this.readTicks < CONFIRMED_BY_COMMITS * patience.electionTimeoutTicks && hasCommitted)
+      this.unconfirmedTicks = 0;
     if (!this.hasChildren) return;
     this.checkGeneration();
     for (const child of this.children.values()) {
@@ -130,15 +142,17 @@ export class Feed {
       if (child.isGone) this.drop(child.id);
     }
     this.confirm();
+    this.ticksToWord--;
     this.announce();
   }
 
-  /** Tells the children at once of another leader or path. */
+  /** Sends all children the word: at once if the leader or the path has changed, and otherwise when it is due. */
   announce(): void {
     if (!this.hasChildren) return;
     const word = this.word();
     const news = `${word.leader} ${word.epoch} ${word.path}`;
-    if (news === this.announced) return;
+    if (news === this.announced && this.ticksToWord > 0) return;
+    this.ticksToWord = Math.floor(this.ports.electionTimeoutTicks / WORDS_A_TIMEOUT);
     this.announced = news;
     const message = { kind: 'word', word } as const;
     for (const id of this.children.keys()) this.send(id, message);
@@ -222,8 +236,10 @@ export class Feed {
     if (this.isFullFor(from, said)) this.dismiss(this.givesWayTo(said)!);
     const child = this.children.get(from);
     if (child?.said.life === said.life) child.acknowledged(said);
-    else this.children.set(from, new FedChild(from, said));
-    this.send(from, { kind: 'word', word: this.word() });
+    else {
+      this.children.set(from, new FedChild(from, said));
+      this.send(from, { kind: 'word', word: this.word() });
+    }
     this.ports.wake();
   }
 
@@ -292,7 +308,9 @@ export class Feed {
     this.isConfirming = true;
     read((failure) => {
       this.isConfirming = false;
-      if (failure === undefined) this.unconfirmedTicks = 0;
+      if (failure !== undefined) return;
+      this.readTicks = 0;
+      this.unconfirmedTicks = 0;
     });
   }
 

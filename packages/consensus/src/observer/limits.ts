@@ -9,6 +9,9 @@ export const HOPS_MAX = 8;
 /** An observer reports no leader once a quorum's last confirmation is this many election timeouts old (O5). */
 export const FRESH_TIMEOUTS = 3;
 
+/** A parent sends its word to all children in one turn, so that it wakes once. */
+export const WORDS_A_TIMEOUT = 3;
+
 /** Bytes of entries that a parent has sent to a child, and that the child has not applied. */
 export const WINDOW_BYTES = 8 * 1024 * 1024;
 export const MESSAGE_BYTES = 512 * 1024;

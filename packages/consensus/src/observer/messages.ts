@@ -51,7 +51,7 @@ export interface Seeker {
 export type ChildMessage =
   /** Answered with `offer`. */
   | (Seeker & { readonly kind: 'seek' })
-  /** Begins the feed, keeps it alive and acknowledges it. Answered with `word` or `refusal`. */
+  /** Begins the feed, keeps it alive and acknowledges it. A parent without room answers with `refusal`. */
   | (Seeker & {
       readonly kind: 'follow';
       readonly appliedIndex: LogIndex;

@@ -12,7 +12,7 @@ import { ForwardedReads } from '../reads/forwarded-reads.ts';
 import { unreachable } from '../vocabulary/assert.ts';
 import type { Entry } from '../vocabulary/entry.ts';
 import { type Epoch, epoch, type LogIndex, logIndex, type MemberId } from '../vocabulary/numbers.ts';
-import { FRESH_TIMEOUTS, MESSAGE_BYTES } from './limits.ts';
+import { FRESH_TIMEOUTS, MESSAGE_BYTES, WORDS_A_TIMEOUT } from './limits.ts';
 import { type ChildMessage, createFeedCodec, type FeedMessage } from './messages.ts';
 import { ObservedLog } from './observed-log.ts';
 import { ParentTie } from './parent-tie.ts';
@@ -30,8 +30,6 @@ export interface ObserverOptions extends CoreOptions {
   /** The members at which a search for a parent begins. */
   readonly members: () => readonly MemberId[];
 }
-
-const FOLLOWS_A_TIMEOUT = 3;
 
 export function createObserverCore(options: ObserverOptions): ObserverCore {
   return new ObserverCore(options);
@@ -52,7 +50,7 @@ export class ObserverCore implements ConsensusCore {
   private readonly followTicks: number;
   /** The highest that a parent has named. */
   private epoch: Epoch;
-  private ticksToFollow = 0;
+  private ticksSinceFollow = 0;
   /** `ObservedLog.releasedBytes` at the last `follow`. */
   private acknowledgedBytes = 0;
   /** The end of the log when a gap was last reported. */
@@ -68,7 +66,7 @@ export class ObserverCore implements ConsensusCore {
     this.id = options.id;
     this.log = new ObservedLog(options.protocolRecovered, this.outbox);
     this.timeouts = new Timeouts(coreTiming(options));
-    this.followTicks = Math.floor(this.timeouts.electionTicks / FOLLOWS_A_TIMEOUT);
+    this.followTicks = Math.floor(this.timeouts.electionTicks / WORDS_A_TIMEOUT);
     this.life = Math.floor(options.random() * 2 ** 48);
     this.reads = new ForwardedReads(this.life);
     this.epoch = this.log.start.epoch;
@@ -227,7 +225,9 @@ export class ObserverCore implements ConsensusCore {
     else if (!timeouts.isBacklogged(tie.parent?.id)) this.stuckTicks++;
     tie.tick();
     this.tellPeers();
-    if (--this.ticksToFollow <= 0) this.follow();
+    // Each message wakes the parent. So they are rare, unless something is missing.
+    const isWaiting = this.stuckTicks > 1 || tie.wordTicks > this.followTicks + 1;
+    if (++this.ticksSinceFollow >= this.followTicks * (isWaiting ? 1 : WORDS_A_TIMEOUT)) this.follow();
     const overdue = this.reads.tick(Math.ceil(timeouts.electionTicks / 2));
     if (overdue.length > 0) this.read(overdue);
   }
@@ -258,7 +258,7 @@ export class ObserverCore implements ConsensusCore {
     const { generation, zone, address, tickMs } = this.options;
     const { lastIndex, appliedIndex } = log;
     const timeoutMs = Math.ceil(this.timeouts.electionTicks * tickMs);
-    this.ticksToFollow = this.followTicks;
+    this.ticksSinceFollow = 0;
     this.acknowledgedBytes = log.releasedBytes;
     this.outbox.send(tie.parent.id, {
       kind: 'follow',

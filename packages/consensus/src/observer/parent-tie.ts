@@ -26,7 +26,8 @@ export class ParentTie {
   /** Outlasts its parent until it is stale, so that clients do not notice a move. */
   word: Word | undefined;
   search: ParentSearch | undefined;
-  private wordTicks = 0;
+  /** Since the last word. */
+  wordTicks = 0;
   private isLinkBroken = false;
   /** The flaws of the parent at the last tick. */
   private flaws: number = FLAW.silent;

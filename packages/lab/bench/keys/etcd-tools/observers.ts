@@ -5,18 +5,12 @@ import type { MemberProcess } from '../../../harness/member-process.ts';
 import { cpuSeconds, residentBytes } from '../../../harness/server-usage.ts';
 import { type Target, targetNamed } from '../../../harness/target.ts';
 import type { Comparison, RecordFigure } from '../../comparison/compare.ts';
-import { type GeneratedLoad, generateLoad, installEtcdTools } from './load-generator.ts';
+import { EvenWatchers } from './even-watchers.ts';
+import { generateLoad, installEtcdTools } from './load-generator.ts';
 import { puts } from './scenarios.ts';
 
 const OBSERVERS = 20;
-const PUTS = 5_000;
-const WATCHED_PUTS = 400;
-const PACED_PUTS = { clients: 20, command: `${puts(20, PUTS).command} --rate=500` };
-/** 20,000 watchers. Each put is an event for 5,000 of them. */
-const WATCHES = {
-  clients: 20,
-  command: `watch --streams=400 --watch-per-stream=50 --watched-key-total=4 --key-space-size=4 --sequential-keys --put-total=${WATCHED_PUTS} --put-rate=20`,
-};
+const SECONDS = 5;
 /** For processes that were frozen to find their leader and their parents again. */
 const THAW_MS = 10_000;
 
@@ -33,8 +27,10 @@ class ClusterPair {
   static async start(target: Target): Promise<ClusterPair> {
     const pair = new ClusterPair(await Cluster.start({ target }), await Cluster.start({ target }));
     for (let count = 0; count < OBSERVERS; count++) await pair.observed.addObserver();
-    for (const cluster of [pair.alone, pair.observed])
-      for (const load of [puts(100, 30_000), WATCHES]) await secondsUnder(load, cluster, doorsOf(cluster));
+    for (const cluster of [pair.alone, pair.observed]) {
+      await generateLoad(cluster, puts(100, 20_000));
+      await busiestMs(cluster, 4);
+    }
     pair.signal('SIGSTOP');
     return pair;
   }
@@ -59,10 +55,15 @@ export async function observers(comparison: Comparison): Promise<void> {
   await pairs.once(async (pair, record) => {
     pair.signal('SIGCONT');
     await sleep(THAW_MS);
-    for (const cluster of [pair.alone, pair.observed]) await leaderMicroseconds(cluster);
     for (let round = 0; round < comparison.options.rounds; round++) {
-      await compare(pair, record, 'leader’s CPU for a put', leaderMicroseconds);
-      await compare(pair, record, 'busiest CPU for a put with 20,000 watchers', busiestMicroseconds);
+      for (const rate of [100, 500])
+        await compare(pair, record, `leader’s CPU, ${rate} puts a second`, (cluster) =>
+          leaderMs(cluster, rate),
+        );
+      for (const [title, keys] of Object.entries({ 'one key': 1, 'four keys': 4 }))
+        await compare(pair, record, `busiest CPU, 20,000 watchers of ${title}`, (cluster) =>
+          busiestMs(cluster, keys),
+        );
     }
     const bytes = residentBytes(pair.observed.observers.map(({ processId }) => processId));
     record({ title: 'memory of an observer', unit: 'MiB' }, bytes / OBSERVERS / 2 ** 20);
@@ -77,38 +78,38 @@ async function compare(
   measure: (cluster: Cluster) => Promise<number>,
 ): Promise<void> {
   const [alone, observed] = [await measure(pair.alone), await measure(pair.observed)];
-  record({ title: `${title}: three members`, unit: 'µs' }, alone);
-  record({ title: `${title}: with ${OBSERVERS} observers`, unit: 'µs' }, observed);
+  record({ title: `${title}: three members`, unit: 'ms/s' }, alone);
+  record({ title: `${title}: with ${OBSERVERS} observers`, unit: 'ms/s' }, observed);
   record({ title: `${title}: with to without`, unit: '×' }, observed / alone);
 }
 
-async function leaderMicroseconds(cluster: Cluster): Promise<number> {
+async function leaderMs(cluster: Cluster, rate: number): Promise<number> {
   const leader = await cluster.leader();
-  return ((await secondsUnder(PACED_PUTS, cluster, [leader])).get(leader)! * 1e6) / PUTS;
+  const { clients, command } = puts(20, rate * SECONDS);
+  const load = { clients, command: `${command} --rate=${rate}` };
+  return await mostMs([leader], () => generateLoad({ endpoints: leader.endpoint, members: [] }, load));
 }
 
-async function busiestMicroseconds(cluster: Cluster): Promise<number> {
-  return (
-    (Math.max(...(await secondsUnder(WATCHES, cluster, doorsOf(cluster))).values()) * 1e6) / WATCHED_PUTS
+async function busiestMs(cluster: Cluster, keyCount: number): Promise<number> {
+  const doors = cluster.observers.length > 0 ? cluster.observers : cluster.members;
+  const watchers = new EvenWatchers(
+    doors.map(({ endpoint }) => endpoint),
+    keyCount,
   );
+  await watchers.open();
+  const ms = await mostMs(processesOf(cluster), () => watchers.notify(SECONDS));
+  watchers.close();
+  return ms;
 }
 
-/** The processor time of each process, while clients load these. */
-async function secondsUnder(
-  load: GeneratedLoad,
-  cluster: Cluster,
-  doors: readonly MemberProcess[],
-): Promise<Map<MemberProcess, number>> {
-  const all = processesOf(cluster);
-  const before = all.map(({ processId }) => cpuSeconds([processId]));
-  await generateLoad({ endpoints: doors.map(({ endpoint }) => endpoint).join(), members: all }, load);
-  return new Map(all.map((one, at) => [one, cpuSeconds([one.processId]) - before[at]!]));
+/** The most processor time that one of these takes for a second of the load. */
+async function mostMs(servers: readonly MemberProcess[], load: () => Promise<unknown>): Promise<number> {
+  const used = (): number[] => servers.map(({ processId }) => cpuSeconds([processId]));
+  const before = used();
+  await load();
+  return (Math.max(...used().map((seconds, at) => seconds - before[at]!)) * 1000) / SECONDS;
 }
 
 function processesOf({ members, observers }: Cluster): MemberProcess[] {
   return [...members, ...observers];
-}
-
-function doorsOf({ members, observers }: Cluster): MemberProcess[] {
-  return observers.length > 0 ? observers : members;
 }
