@@ -13,6 +13,7 @@ const TIMEOUT_MS = 60_000;
 export class EvenWatchers {
   private readonly clients: readonly EtcdClient[];
   private readonly keyCount: number;
+  private readonly prefix = performance.now();
   private createdCount = 0;
   private missingEvents = 0;
 
@@ -50,7 +51,7 @@ export class EvenWatchers {
         onEnd: () => {},
       });
       for (let left = WATCHERS / CONNECTIONS; left > 0; left--)
-        stream.send({ create_request: { key: `watched/${count++ % this.keyCount}` } });
+        stream.send({ create_request: { key: `${this.prefix}/${count++ % this.keyCount}` } });
     }
     await until(() => this.createdCount === WATCHERS);
   }
@@ -63,12 +64,12 @@ export class EvenWatchers {
     for (let count = 1; count <= seconds * putsASecond; count++) {
       this.missingEvents += eventsAPut;
       await this.clients[count % CONNECTIONS]!.call(RPC.put, {
-        key: `watched/${count % this.keyCount}`,
+        key: `${this.prefix}/${count % this.keyCount}`,
         value: 'data',
       });
       await sleep(Math.max(0, startMs + (count * 1000) / putsASecond - performance.now()));
     }
-    await until(() => this.missingEvents === 0);
+    await until(() => this.missingEvents <= 0);
   }
 
   close(): void {

@@ -11,37 +11,30 @@ import { puts } from './scenarios.ts';
 
 const OBSERVERS = 20;
 const SECONDS = 5;
-/** For processes that were frozen to find their leader and their parents again. */
-const THAW_MS = 10_000;
 
-/** Three members alone, and three with observers. Only the pair that is measured runs. */
+/** Three members alone, and three with observers. They start only when it is their turn, because idle ones would disturb the others. */
 class ClusterPair {
-  readonly alone: Cluster;
-  readonly observed: Cluster;
+  private readonly target: Target;
+  alone!: Cluster;
+  observed!: Cluster;
 
-  constructor(alone: Cluster, observed: Cluster) {
-    this.alone = alone;
-    this.observed = observed;
+  constructor(target: Target) {
+    this.target = target;
   }
 
-  static async start(target: Target): Promise<ClusterPair> {
-    const pair = new ClusterPair(await Cluster.start({ target }), await Cluster.start({ target }));
-    for (let count = 0; count < OBSERVERS; count++) await pair.observed.addObserver();
-    for (const cluster of [pair.alone, pair.observed]) {
+  async start(): Promise<void> {
+    const { target } = this;
+    this.alone = await Cluster.start({ target });
+    this.observed = await Cluster.start({ target });
+    for (let count = 0; count < OBSERVERS; count++) await this.observed.addObserver();
+    for (const cluster of [this.alone, this.observed]) {
       await generateLoad(cluster, puts(100, 20_000));
       await busiestMs(cluster, 4);
     }
-    pair.signal('SIGSTOP');
-    return pair;
-  }
-
-  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    for (const { processId } of [this.alone, this.observed].flatMap(processesOf))
-      process.kill(processId, signal);
   }
 
   async destroy(): Promise<void> {
-    await Promise.all([this.alone.destroy(), this.observed.destroy()]);
+    await Promise.all([this.alone?.destroy(), this.observed?.destroy()]);
   }
 }
 
@@ -49,12 +42,11 @@ export async function observers(comparison: Comparison): Promise<void> {
   installEtcdTools();
   const pairs = await comparison.start({
     peerName: 'etcd with gRPC proxies',
-    peer: () => ClusterPair.start(targetNamed('etcd')),
-    synod: ClusterPair.start,
+    peer: async () => new ClusterPair(targetNamed('etcd')),
+    synod: async (target) => new ClusterPair(target),
   });
   await pairs.once(async (pair, record) => {
-    pair.signal('SIGCONT');
-    await sleep(THAW_MS);
+    await pair.start();
     for (let round = 0; round < comparison.options.rounds; round++) {
       for (const rate of [100, 500])
         await compare(pair, record, `leader’s CPU, ${rate} puts a second`, (cluster) =>
@@ -67,7 +59,7 @@ export async function observers(comparison: Comparison): Promise<void> {
     }
     const bytes = residentBytes(pair.observed.observers.map(({ processId }) => processId));
     record({ title: 'memory of an observer', unit: 'MiB' }, bytes / OBSERVERS / 2 ** 20);
-    pair.signal('SIGSTOP');
+    await Promise.all([pair.alone.killAll(), pair.observed.killAll()]);
   });
 }
 
@@ -99,6 +91,8 @@ async function busiestMs(cluster: Cluster, keyCount: number): Promise<number> {
   await watchers.open();
   const ms = await mostMs(processesOf(cluster), () => watchers.notify(SECONDS));
   watchers.close();
+  // The servers end 20,000 watchers, which must not count for the next load.
+  await sleep(1_000);
   return ms;
 }
 
