@@ -15,7 +15,8 @@ export class EvenWatchers {
   private readonly keyCount: number;
   private readonly prefix = performance.now();
   private createdCount = 0;
-  private missingEvents = 0;
+  /** By client, while its stream lasts. */
+  private readonly eventCounts = new Map<EtcdClient, number>();
 
   constructor(endpoints: readonly string[], keyCount: number) {
     this.keyCount = keyCount;
@@ -46,9 +47,9 @@ export class EvenWatchers {
       const stream = await client.stream(RPC.watch, {
         onMessage: ({ created, events }) => {
           this.createdCount += Number(created);
-          this.missingEvents -= events.length;
+          this.eventCounts.set(client, (this.eventCounts.get(client) ?? 0) + events.length);
         },
-        onEnd: () => {},
+        onEnd: () => this.eventCounts.delete(client),
       });
       for (let left = WATCHERS / CONNECTIONS; left > 0; left--)
         stream.send({ create_request: { key: `${this.prefix}/${count++ % this.keyCount}` } });
@@ -56,20 +57,21 @@ export class EvenWatchers {
     await until(() => this.createdCount === WATCHERS);
   }
 
-  /** Resolves when every watcher has all its events. */
-  async notify(seconds: number): Promise<void> {
+  /** Call it once. Waits for all events, and resolves to the number of streams that a server has ended instead. */
+  async notify(seconds: number): Promise<number> {
     const eventsAPut = WATCHERS / this.keyCount;
     const putsASecond = EVENTS_A_SECOND / eventsAPut;
     const startMs = performance.now();
     for (let count = 1; count <= seconds * putsASecond; count++) {
-      this.missingEvents += eventsAPut;
       await this.clients[count % CONNECTIONS]!.call(RPC.put, {
         key: `${this.prefix}/${count % this.keyCount}`,
         value: 'data',
       });
       await sleep(Math.max(0, startMs + (count * 1000) / putsASecond - performance.now()));
     }
-    await until(() => this.missingEvents <= 0);
+    const due = (seconds * EVENTS_A_SECOND) / CONNECTIONS;
+    await until(() => [...this.eventCounts.values()].every((count) => count >= due));
+    return CONNECTIONS - this.eventCounts.size;
   }
 
   close(): void {

@@ -89,7 +89,11 @@ async function busiestMs(cluster: Cluster, keyCount: number): Promise<number> {
     keyCount,
   );
   await watchers.open();
-  const ms = await mostMs(processesOf(cluster), () => watchers.notify(SECONDS));
+  const ms = await mostMs(processesOf(cluster), async () => {
+    const ended = await watchers.notify(SECONDS);
+    // A gRPC proxy does that when it falls behind.
+    if (ended > 0) console.error(`${doors[0]!.options.target.name} ended ${ended} streams of watchers`);
+  });
   watchers.close();
   // The servers end 20,000 watchers, which must not count for the next load.
   await sleep(1_000);
