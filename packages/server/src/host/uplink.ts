@@ -14,14 +14,19 @@ interface Relayed {
   readonly hops: number;
 }
 
+interface Place {
+  readonly self: string;
+  /** An observer's parent, if it has a link to one. At a member it is `self`. */
+  readonly next: string | undefined;
+}
+
 type Outcome = { readonly output: object } | { readonly status: StatusCode; readonly message: string };
 
 export class Uplink {
   private readonly members: MemberCalls;
-  private readonly place: () => { readonly self: string; readonly next: string | undefined };
+  private readonly place: () => Place;
 
-  /** @param place `next` is an observer's parent, if it has a link to one. At a member it is `self`. */
-  constructor(members: MemberCalls, calls: OwnCalls, place: Uplink['place']) {
+  constructor(members: MemberCalls, calls: OwnCalls, place: () => Place) {
     this.members = members;
     this.place = place;
     members.serve<Relayed>(RELAY, (relayed) => this.relay(relayed));
