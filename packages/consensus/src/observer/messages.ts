@@ -1,11 +1,9 @@
 /** The messages between an observer and its parent, and their bytes. They are the same for Raft and Multi-Paxos. */
+import { COUNT, type FieldCodec, fieldsOf, LATIN1, listOf } from '../bytes/fields.ts';
 import { readHexId, writeHexId } from '../bytes/hex-id.ts';
-import type { ByteReader } from '../bytes/reader.ts';
-import type { ByteWriter } from '../bytes/writer.ts';
 import type { FeedPeer, SnapshotMeta } from '../core/effects.ts';
 import {
   createMessageCodec,
-  readCount,
   readEntryKind,
   readEpoch,
   readFlag,
@@ -82,88 +80,56 @@ export type ParentMessage =
 export type FeedMessage = ChildMessage | ParentMessage;
 export type FeedMessageOf<Kind> = Extract<FeedMessage, { kind: Kind }>;
 
-type Field<Value> = readonly [
-  write: (writer: ByteWriter, value: Value) => void,
-  read: (reader: ByteReader) => Value,
-];
-type Fields<Value> = { readonly [Name in keyof Value]: Field<Value[Name]> };
-
-function listOf<Item>([write, read]: Field<Item>): Field<readonly Item[]> {
-  return [
-    (writer, items) => {
-      writer.varint(items.length);
-      for (const item of items) write(writer, item);
-    },
-    (reader) => Array.from({ length: readCount(reader, 1) }, () => read(reader)),
-  ];
-}
-
-function recordOf<Value>(fields: Fields<Value>): Field<Value> {
-  const names = Object.keys(fields) as (keyof Value)[];
-  return [
-    (writer, value) => {
-      for (const name of names) fields[name][0](writer, value[name]);
-    },
-    (reader) => {
-      const value = {} as Value;
-      for (const name of names) value[name] = fields[name][1](reader);
-      return value;
-    },
-  ];
-}
-
-const COUNT: Field<number> = [(writer, value) => writer.varint(value), (reader) => reader.varint()];
-const INDEX: Field<LogIndex> = [COUNT[0], readIndex];
-const FLAG: Field<boolean> = [writeFlag, readFlag];
-const TEXT: Field<string> = [(writer, text) => writer.latin1(text), (reader) => reader.latin1()];
-const ID: Field<MemberId> = [writeHexId, (reader) => memberId(readHexId(reader))];
-const ENTRY: Field<Entry> = [
-  (writer, entry) => {
+const INDEX: FieldCodec<LogIndex> = { write: COUNT.write, read: readIndex };
+const FLAG: FieldCodec<boolean> = { write: writeFlag, read: readFlag };
+const ID: FieldCodec<MemberId> = { write: writeHexId, read: (reader) => memberId(readHexId(reader)) };
+const ENTRY: FieldCodec<Entry> = {
+  write(writer, entry) {
     writer.varint(entry.index);
     writer.varint(entry.epoch);
     writeValue(writer, entry);
   },
-  (reader) => {
+  read(reader) {
     const index = readIndex(reader);
     const epoch = readEpoch(reader);
     const kind = readEntryKind(reader);
     return { index, epoch, kind, payload: readPayload(reader, kind) };
   },
-];
-const WORD = recordOf<Word>({
+};
+const WORD = fieldsOf<Word>({
   path: listOf(ID),
-  epoch: [COUNT[0], readEpoch],
-  leader: [writeMember, readMember],
+  epoch: { write: COUNT.write, read: readEpoch },
+  leader: { write: writeMember, read: readMember },
   commitIndex: INDEX,
   ageMs: COUNT,
   timeoutMs: COUNT,
-  zone: TEXT,
+  zone: LATIN1,
   isReluctant: FLAG,
 });
-const SEEKER = { generation: COUNT, zone: TEXT, address: TEXT, lastIndex: INDEX };
+const SEEKER = { generation: COUNT, zone: LATIN1, address: LATIN1, lastIndex: INDEX };
 
 /** The fields of each kind, in their order on the wire. */
-const BODIES: { readonly [Kind in FeedMessage['kind']]: Field<Omit<FeedMessageOf<Kind>, 'kind'>> } = {
-  seek: recordOf(SEEKER),
-  follow: recordOf({
+const BODIES: { readonly [Kind in FeedMessage['kind']]: FieldCodec<Omit<FeedMessageOf<Kind>, 'kind'>> } = {
+  seek: fieldsOf(SEEKER),
+  follow: fieldsOf({
     ...SEEKER,
     appliedIndex: INDEX,
     hasGap: FLAG,
     life: COUNT,
     timeoutMs: COUNT,
   }),
-  leave: recordOf({}),
-  read: recordOf({ life: COUNT, request: COUNT }),
-  offer: recordOf({
+  leave: fieldsOf({}),
+  read: fieldsOf({ life: COUNT, request: COUNT }),
+  offer: fieldsOf({
     word: WORD,
     hasRoom: FLAG,
-    referrals: listOf(recordOf<FeedPeer>({ id: ID, address: TEXT })),
+    referrals: listOf(fieldsOf<FeedPeer>({ id: ID, address: LATIN1 })),
   }),
-  word: recordOf({ word: WORD }),
-  refusal: recordOf({ isOutdated: FLAG }),
-  entries: recordOf({ entries: listOf(ENTRY) }),
-  snapshot: recordOf<{ meta: SnapshotMeta }>({ meta: [writeSnapshotMeta, readSnapshotMeta] }),
-  readable: recordOf({ life: COUNT, request: COUNT, index: INDEX }),
+  word: fieldsOf({ word: WORD }),
+  refusal: fieldsOf({ isOutdated: FLAG }),
+  entries: fieldsOf({ entries: listOf(ENTRY) }),
+  snapshot: fieldsOf<{ meta: SnapshotMeta }>({ meta: { write: writeSnapshotMeta, read: readSnapshotMeta } }),
+  readable: fieldsOf({ life: COUNT, request: COUNT, index: INDEX }),
 };
 
 export function createFeedCodec(): MessageCodec {
@@ -183,8 +149,8 @@ export function createFeedCodec(): MessageCodec {
       snapshot: 9,
       readable: 10,
     },
-    writeBody: (writer, message) => BODIES[message.kind][0](writer, message as never),
-    readBody: (reader, kind) => Object.assign(BODIES[kind][1](reader), { kind }) as FeedMessage,
+    writeBody: (writer, message) => BODIES[message.kind].write(writer, message as never),
+    readBody: (reader, kind) => Object.assign(BODIES[kind].read(reader), { kind }) as FeedMessage,
     isUrgent: ({ kind }) => kind !== 'entries',
   });
 }
