@@ -39,7 +39,13 @@ export async function runWorld(
   }
   const report = reportOfWorld(scenario.world, { seed, protocol: options.protocol.name, failure });
   const tally = scenario.tally();
-  return { ...report, world: name, tally, operations: report.operations + tally.operations };
+  return {
+    ...report,
+    world: name,
+    tally,
+    operations: report.operations + tally.operations,
+    watchEvents: report.watchEvents + (tally['watchEvents'] ?? 0),
+  };
 }
 
 /** As `runSideBySide`. Only the world of keys has clients whose answers are compared. */

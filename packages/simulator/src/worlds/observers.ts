@@ -65,7 +65,7 @@ export const observersWorld: WorldKind = {
     const tally = () => ({
       operations: tree.promises.tally.answers,
       observers,
-      standingWatchEvents: watches.eventCount,
+      watchEvents: watches.eventCount,
       ...seen,
       moves: sum('moves'),
       snapshots: sum('snapshots'),
