@@ -539,6 +539,7 @@ export class CoordinationMember implements OutputReceivers {
       hashes,
       nowMs: () => clock.nowMs(),
       leads: () => this.leader === id,
+      path: () => (this.wayUp && replica.status().source?.path) ?? [],
       read: (done) => replica.read(done),
       submit: (command) => this.service.submit(command, { complete: () => {} }, MEMBER_CALLER),
       handOver: (isUnfit) => handOver(replica, this.voterReports, isUnfit),

@@ -35,7 +35,7 @@ export interface Host {
   /** What the voters' reports say about this member's links. */
   readonly links: Pick<CoordinationMember['voterReports'], 'isCutOff' | 'betterLinked' | 'successor'>;
   /** The roster, and the leader's account of who is present. */
-  readonly observers: Pick<NonNullable<CoordinationMember['observers']>, 'roster' | 'survey'>;
+  readonly observers: Pick<NonNullable<CoordinationMember['observers']>, 'roster' | 'survey' | 'isEnrolled'>;
   /** For a capability that needs a replicated log of its own. */
   readonly groups: Groups;
   readonly streams: MemberStreams;

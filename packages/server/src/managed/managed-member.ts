@@ -191,7 +191,9 @@ export class ManagedMember {
   }
 
   private async follow(): Promise<void> {
-    const { service } = this.host;
+    const { service, observers } = this.host;
+    // It has been cut off since its start. Its state may have an older setup than a token has brought.
+    if (this.isObserver && !observers.isEnrolled) return this.readiness.resolve();
     const setup = answered(await read(service, setupModule, false, (state) => state.setup!));
     const { settings } = this.parts.home.record.setup;
     const { embed } = this.parts.given;

@@ -23,7 +23,7 @@ export class Damage extends StartFailure {
   }
 }
 
-/** An observer's files are sound, but it must not go on with them. */
+/** An observer's files can be read, but it must not go on with them. */
 export class Superseded extends Damage {
   constructor(reason: string) {
     super('journal', reason);

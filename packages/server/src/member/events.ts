@@ -241,6 +241,15 @@ function corruptionLine(log: Log, event: CorruptionEvent, nameOf: (id: string) =
         'what-to-do': WHAT_TO_DO,
       });
       return;
+    case 'differsFromParent':
+      log.warn(
+        'this observer and its parent hold different data; if that lasts, it fetches everything again',
+        {
+          parent: named(event.parent),
+          revision: event.revision,
+        },
+      );
+      return;
     case 'ownHashChanged':
       log.warn('this member hashed its own data twice at one revision, with different results', {
         member: named(event.member),

@@ -67,13 +67,13 @@ export async function newObserver(
   }
 }
 
-/** An observer raises no alarm for the cluster, and has no links over which to compare its data. */
+/** An observer raises no alarm for the cluster, and compares its data only with its parent's. */
 export function observerConfig(config: MemberConfig, { observes }: MemberIdentity): MemberConfig {
   if (observes === undefined) return config;
   return {
     ...config,
     protocol: observes.protocol,
     storeBytesMax: Number.POSITIVE_INFINITY,
-    corruptionChecks: { atStart: false, periodMs: undefined, compactionPeriodMs: undefined },
+    corruptionChecks: { ...config.corruptionChecks, atStart: false, compactionPeriodMs: undefined },
   };
 }

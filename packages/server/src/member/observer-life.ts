@@ -29,6 +29,8 @@ export class ObserverLife implements Observing {
   readonly life = observerLife(randomInt(RANDOM_RANGE) / RANDOM_RANGE);
   readonly generation: number;
   readonly keptMs: number;
+  /** Called while it is cut off, if it has the data of an earlier start to serve. */
+  serveStale: () => void = () => {};
   private readonly parts: ObserverLifeParts;
   private parent: string | undefined;
   private worstFinding = '';
@@ -67,6 +69,8 @@ export class ObserverLife implements Observing {
         `no leader for ${Math.round(event.leaderlessMs / 1_000)} s; unless it is fetching a snapshot, check the network to the members, and run synod health at one of them`,
         { members: peers.memberIds().map((id) => peers.describe(id)) },
       );
+    else if (event.kind === 'corruption' && event.event.kind === 'differsFromParent' && event.event.isBlamed)
+      restart(new Superseded("its keys differ from the cluster's"));
     else if (event.kind !== 'notEnrolled') return false;
     else if (event.trouble === 'forgotten') {
       log.warn('the cluster has forgotten this observer, which now enrols again');
@@ -95,11 +99,11 @@ export class ObserverLife implements Observing {
     const findings = await (await import('../health/own-findings.ts')).ownFindings(host);
     const worst = findings.find(({ severity }) => severity === 'failure') ?? findings[0];
     this.worstFinding = worst === undefined ? '' : JSON.stringify(worst);
-    if (!host.service.hasLeader) await this.askMembers();
+    if (!host.service.hasLeader) await this.askMembers(host);
   }
 
   /** All members that it knows may have been replaced, and `--observe` may lead to a restored cluster. */
-  private async askMembers(): Promise<void> {
+  private async askMembers({ observers, service }: Host): Promise<void> {
     const { config, identity, peers, peersChanged, restart, failed, paces = JOIN_PACES } = this.parts;
     const isOwn = ({ clusterId }: ClusterFacts): boolean => clusterId === identity.clusterId;
     const given = (await askAll(config.observe!.urls, config.peerTls, paces.answerMs)).told;
@@ -107,14 +111,18 @@ export class ObserverLife implements Observing {
       given.find(isOwn) ??
       (await askAll(peers.memberUrls(), config.peerTls, paces.answerMs)).told.find(isOwn);
     const other = given.find(({ generation }) => generation !== undefined);
-    if (own === undefined) {
-      if (other !== undefined)
-        restart(new Superseded(`--observe now leads to the cluster ${other.clusterId}`));
-    } else if ((own.clusterVersion ?? 0) > SHIPPED_MODULES.version)
-      failed('the cluster was upgraded while this observer was away. Install the release of the members.');
-    else {
+    if (own === undefined && other !== undefined)
+      return restart(new Superseded(`--observe now leads to the cluster ${other.clusterId}`));
+    if ((own?.clusterVersion ?? 0) > SHIPPED_MODULES.version)
+      return failed(
+        'the cluster was upgraded while this observer was away. Install the release of the members.',
+      );
+    if (own !== undefined) {
       peers.told = own.members;
       peersChanged();
     }
+    // An application that embeds an observer is promised current data at its start.
+    if (!service.hasLeader && !config.observe!.isTransient && observers.roster.observer(identity.memberId))
+      this.serveStale();
   }
 }

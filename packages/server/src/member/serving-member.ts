@@ -307,12 +307,13 @@ export class ServingMember {
   publish(done: () => void): void {
     const { name, advertisePeerUrls: peerUrls, advertiseClientUrls: clientUrls } = this.parts.config;
     const serve = (): void => {
-      if (this.stopped.signal.aborted) return;
+      if (this.stopped.signal.aborted || this.isServing) return;
       this.isServing = true;
       this.serving.resolve();
       for (const protocol of this.protocols) protocol.serve?.();
       done();
     };
+    if (this.parts.observing !== undefined) this.parts.observing.serveStale = serve;
     this.member.publish({ name, peerUrls, clientUrls }, () => {
       const { beforeServing } = this.parts.tuning;
       if (beforeServing === undefined) serve();

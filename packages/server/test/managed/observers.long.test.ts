@@ -38,4 +38,8 @@ test('observers join by token, and follow settings and authorities', { timeout: 
   const second = await openObserver({ ...embedded, token: await m1.synod('token create --role observer') });
   assert.equal((await second.synod.get('colour').finally(() => second.close()))?.value, 'green');
   assert.equal(second.name, first.name);
+
+  await Promise.all([m1.kill(), o1.kill()]);
+  o1.process = new SynodProcess(t, ['start', `--data-dir=${o1.directory}`]);
+  await o1.says(/It is an observer/);
 });

@@ -7,10 +7,12 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { until } from '@synod/network/test/until.ts';
+import { eventually, until } from '@synod/network/test/until.ts';
 import { connect } from '@synod/sdk';
 import { readIdentityFile } from '../../src/member/identity-file.ts';
 import { SETTINGS as CONSUL } from '../capabilities/consul/consul-client.ts';
+import { run } from '../cli/synod-process.ts';
+import { tamperWith } from './tampered-store.ts';
 import { PATIENT, TestCluster, TestMember } from './test-cluster.ts';
 
 const MIB = 2 ** 20;
@@ -155,6 +157,70 @@ describe('observers', { concurrency: 4 }, () => {
         [undefined, '19'],
       );
     });
+
+  test('one follows a cluster that is restored from a backup, and keeps its services', async (t) => {
+    const cluster = await TestCluster.started(t, { size: 1, electionTimeoutMs: 500, consul: CONSUL });
+    const member = cluster.members[0]!;
+    const { dataDirectory, advertisePeerUrls } = member.config;
+    const observer = await observing(cluster, 'ahead');
+    const passes = await serviceAt(t, observer);
+    const backup = (action: string, ...flags: string[]) =>
+      run(t, ['backup', action, `${dataDirectory}.backups`, ...flags]);
+    const createAt = ({ running }: TestMember) =>
+      backup('create', `--endpoints=127.0.0.1:${running!.clientPorts[0]}`);
+    assert.match((await createAt(observer)).stderr, /Ask a member: http/);
+    assert.equal((await createAt(member)).code, 0);
+    await observer.client.put('lost', 'yes');
+    await cluster.stop(member);
+
+    rmSync(dataDirectory, { recursive: true });
+    const restored = await backup(
+      'restore',
+      '--name=m1',
+      `--data-dir=${dataDirectory}`,
+      '--initial-cluster-token=restored',
+      `--initial-cluster=m1=${advertisePeerUrls}`,
+      `--initial-advertise-peer-urls=${advertisePeerUrls}`,
+    );
+    assert.equal(restored.code, 0, restored.stderr);
+    await Promise.all([readyAgain(observer), started(cluster, member)]);
+    await passes();
+    assert.equal(await observer.client.get('lost'), undefined);
+  });
+
+  test('one that restarts while it is cut off serves stale reads, and everything once it is back', async (t) => {
+    const cluster = await TestCluster.started(t, { size: 1, electionTimeoutMs: 500, consul: CONSUL });
+    const member = cluster.members[0]!;
+    const observer = await observing(cluster, 'apart');
+    const passes = await serviceAt(t, observer);
+    await observer.client.put('key', 'old');
+    await Promise.all([cluster.stop(observer), cluster.stop(member)]);
+
+    await started(cluster, observer);
+    assert.equal(await observer.client.get('key', { serializable: true }), 'old');
+    assert.equal(await gauge(observer, 'etcd_server_has_leader'), 0);
+    await assert.rejects(observer.client.call('KV', 'Range', { key: Buffer.from('key') }, 300));
+
+    await started(cluster, member);
+    await passes();
+    await observer.client.put('key', 'new');
+    assert.equal(await member.client.get('key'), 'new');
+  });
+
+  test('the periodic check finds one with a wrong value, which fetches everything again', async (t) => {
+    const cluster = await TestCluster.started(t, { size: 1, corruptionChecks: { periodMs: 500 } });
+    const sound = await observing(cluster, 'sound');
+    const victim = await observing(cluster, 'victim', { listenPeerUrls: [] });
+    const [soundId, victimId] = [sound, victim].map(idOf);
+    await victim.client.put('key', 'right');
+    await cluster.stop(victim);
+    await tamperWith(victim);
+    await cluster.start(victim, PATIENT);
+    await eventually('it has the right value', async () => (await victim.client.get('key')) === 'right');
+    assert.notEqual(idOf(victim), victimId);
+    assert.equal(idOf(sound), soundId);
+    await sound.client.put('no', 'alarm');
+  });
 
   test('the floor of a member’s disk stops bulk writes at an observer, but not the other way round', async (t) => {
     const cluster = await TestCluster.create(t, { size: 1 });

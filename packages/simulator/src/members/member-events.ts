@@ -48,6 +48,7 @@ function handleCorruptionEvent(member: string, event: CorruptionEvent, listener:
     case 'hashesDiffer':
     case 'aheadOfLeader':
     case 'ownHashChanged':
+    case 'differsFromParent':
       throw new RuleBroken('S1', `${member} ${JSON.stringify(event)}`);
     case 'hashesEqual':
       if (event.compared > 1) listener.compared();

@@ -8,13 +8,13 @@ import type { Machine } from '../../machine/machine-api.ts';
 import type { Revision } from '../../state/values.ts';
 import type { VoterReports } from '../placement/voter-reports.ts';
 import { CompactionCheck, CompactionHashes } from './compaction-check.ts';
-import type { CorruptionEvent } from './corruption-event.ts';
 import type { KeyspaceHashCalls, KeyspaceSum } from './keyspace-hash-calls.ts';
+import { ParentCheck, type ParentCheckParts } from './parent-check.ts';
 import { PeriodicCheck } from './periodic-check.ts';
 import { StartCheck } from './start-check.ts';
 
 export interface CorruptionCheckPlan {
-  /** How often the leader compares the current state of all members. Undefined: never. */
+  /** How often the leader compares the current state of all members, and an observer its own with its parent's. Undefined: never. */
   readonly periodMs: number | undefined;
   /** How often the leader compares stored hashes of compactions. Undefined: never, and members store none. */
   readonly compactionPeriodMs: number | undefined;
@@ -25,7 +25,7 @@ export const NO_CORRUPTION_CHECKS: CorruptionCheckPlan = {
   compactionPeriodMs: undefined,
 };
 
-export interface CorruptionChecksParts {
+export interface CorruptionChecksParts extends ParentCheckParts {
   readonly plan: CorruptionCheckPlan;
   readonly self: MemberId;
   readonly machine: Pick<Machine, 'alarms' | 'hasAlarm'>;
@@ -38,7 +38,6 @@ export interface CorruptionChecksParts {
   readonly submit: (command: AlarmCommand) => void;
   /** Transfers leadership to a member that is not `isUnfit`, if this member leads. */
   readonly handOver: (isUnfit: (member: MemberId) => boolean) => void;
-  readonly observe: (event: CorruptionEvent) => void;
 }
 
 /** The member of an alarm if the damaged member is not known, as in etcd. */
@@ -47,6 +46,7 @@ const NO_MEMBER = '0000000000000000';
 export class CorruptionChecks {
   private readonly parts: CorruptionChecksParts;
   private readonly periodic: PeriodicCheck;
+  private readonly ofObserver: ParentCheck;
   private readonly compactions: CompactionHashes;
   private readonly compaction: CompactionCheck;
   /** Undefined: `checkBeforeServing` was not called. */
@@ -62,6 +62,7 @@ export class CorruptionChecks {
     const blame = (member: MemberId | undefined): void => this.raise(member);
     this.compactions = new CompactionHashes({ own: (revision, done) => parts.hashes.own(revision, done) });
     this.periodic = new PeriodicCheck({ ...parts, blame });
+    this.ofObserver = new ParentCheck(parts);
     this.compaction = new CompactionCheck({ ...parts, blame, kept: this.compactions });
     this.periodicDueMs = parts.nowMs() + (parts.plan.periodMs ?? 0);
     this.compactionDueMs = parts.nowMs() + (parts.plan.compactionPeriodMs ?? 0);
@@ -77,16 +78,17 @@ export class CorruptionChecks {
 
   tick(): void {
     this.startCheck?.tick();
-    const { plan, self, leads, handOver } = this.parts;
+    const { plan, self, leads, path, handOver } = this.parts;
     if (leads() && this.isNamed(self)) handOver((member) => this.isNamed(member));
     const nowMs = this.parts.nowMs();
     if (plan.periodMs !== undefined && nowMs >= this.periodicDueMs) {
       this.periodicDueMs = nowMs + plan.periodMs;
-      this.begin((done) => this.periodic.run(done));
+      if (leads()) this.begin(this.periodic);
+      else if (path().length > 0) this.begin(this.ofObserver);
     }
     if (plan.compactionPeriodMs !== undefined && nowMs >= this.compactionDueMs) {
       this.compactionDueMs = nowMs + plan.compactionPeriodMs;
-      this.begin((done) => this.compaction.run(done));
+      if (leads()) this.begin(this.compaction);
     }
   }
 
@@ -105,10 +107,10 @@ export class CorruptionChecks {
     this.compactions.forget();
   }
 
-  private begin(check: (done: () => void) => void): void {
-    if (this.isRunning || !this.parts.leads()) return;
+  private begin(check: { run(done: () => void): void }): void {
+    if (this.isRunning) return;
     this.isRunning = true;
-    check(() => {
+    check.run(() => {
       this.isRunning = false;
     });
   }

@@ -43,6 +43,13 @@ export type CorruptionEvent =
       readonly revision: Revision;
       readonly sums: readonly [number, number];
     }
+  /** `isBlamed`: the difference has lasted so long that this observer is the damaged one. */
+  | {
+      readonly kind: 'differsFromParent';
+      readonly parent: MemberId;
+      readonly revision: Revision;
+      readonly isBlamed: boolean;
+    }
   /** A member could not be compared. */
   | {
       readonly kind: 'notCompared';
