@@ -71,7 +71,7 @@ export function sourcesOfFlags(flags: NonNullable<EmbeddingOptions['settings']>)
   };
 }
 
-/** For a member that is ready. */
+/** For a member that is ready. @internal Its type would bring all types of the server into the package. */
 export async function withClient(
   name: string,
   running: Pick<RunningMember, 'connect' | 'failed' | 'stop'>,
