@@ -151,6 +151,7 @@ export class CorruptionWorld {
       hashes,
       nowMs: () => this.nowMs,
       leads: () => this.leader === i,
+      path: () => [],
       read: (done) => void reads.push(done),
       submit: ({ alarm }) => {
         raised.push(alarm);
