@@ -1,8 +1,8 @@
 /** Users, roles and permissions as a module of the state, and their commands as bytes in the log. */
 
 import { type ByteReader, type ByteWriter, MalformedBytes, unreachable } from '@synod/consensus';
+import { listOf } from '@synod/consensus/bytes/fields.ts';
 import { TABLE } from '../backend/backend.ts';
-import { listOf } from '../state/field-codec.ts';
 import type { StateModule } from '../state/state-module.ts';
 import { readText, readTexts, writeText, writeTexts } from '../state/text-codec.ts';
 import { type KeySpan, key } from '../state/values.ts';

@@ -2,10 +2,12 @@
  * Autopilot's changes to the list of members (docs/internals/spec/managed.md). They are a module of their own, because every group has
  * the members' module, and a newer command there would raise the version of all groups.
  */
+
+import { COUNT, listOf, oneOf } from '@synod/consensus/bytes/fields.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
 import { membersModule } from '../members/members-module.ts';
 import { commandTable } from '../state/command-table.ts';
-import { COUNT, listOf, oneOf, TEXT } from '../state/field-codec.ts';
+import { TEXT } from '../state/field-codec.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import { isPlainLearner, isSpare, type Revision } from '../state/values.ts';
 

@@ -1,10 +1,6 @@
 /** The catalogue as a module of the state, and its commands as bytes in the log. */
 
 import { type ByteReader, type ByteWriter, MalformedBytes, unreachable } from '@synod/consensus';
-import { authModule } from '../auth/auth-module.ts';
-import { membersModule } from '../members/members-module.ts';
-import { observersModule } from '../observers/observers-module.ts';
-import { sessionsModule } from '../sessions/sessions-module.ts';
 import {
   COUNT,
   type FieldCodec,
@@ -13,8 +9,12 @@ import {
   listOf,
   oneOf,
   optional,
-  TEXT,
-} from '../state/field-codec.ts';
+} from '@synod/consensus/bytes/fields.ts';
+import { authModule } from '../auth/auth-module.ts';
+import { membersModule } from '../members/members-module.ts';
+import { observersModule } from '../observers/observers-module.ts';
+import { sessionsModule } from '../sessions/sessions-module.ts';
+import { TEXT } from '../state/field-codec.ts';
 import type { StateModule } from '../state/state-module.ts';
 import { versionsModule } from '../versions/versions-module.ts';
 import { AGENTS_SINCE } from './agent-nodes.ts';

@@ -1,5 +1,5 @@
 /** What the catalogue knows: nodes, the services on them, and the health checks of both. Also their bytes. */
-import type { CheckStatus } from '../sessions/node-checks.ts';
+
 import {
   COUNT,
   type FieldCodec,
@@ -8,8 +8,9 @@ import {
   listOf,
   oneOf,
   optional,
-  TEXT,
-} from '../state/field-codec.ts';
+} from '@synod/consensus/bytes/fields.ts';
+import type { CheckStatus } from '../sessions/node-checks.ts';
+import { TEXT } from '../state/field-codec.ts';
 
 /** Names and values, sorted by name. */
 export type Pairs = readonly Pair[];

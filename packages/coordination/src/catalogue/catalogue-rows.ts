@@ -1,6 +1,7 @@
 /** The rows of the catalogue's table: one for each record, one for each service's index, and one with the counters. */
 import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
-import { COUNT, type FieldCodec, fieldsOf, listOf, TEXT } from '../state/field-codec.ts';
+import { COUNT, type FieldCodec, fieldsOf, listOf } from '@synod/consensus/bytes/fields.ts';
+import { TEXT } from '../state/field-codec.ts';
 import { CHECK, NODE, SERVICE } from './catalogue-records.ts';
 import type { Stored } from './record-table.ts';
 

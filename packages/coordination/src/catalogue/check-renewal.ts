@@ -4,8 +4,9 @@
  */
 
 import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
+import { type FieldCodec, fieldsOf } from '@synod/consensus/bytes/fields.ts';
 import type { CheckStatus } from '../sessions/node-checks.ts';
-import { type FieldCodec, fieldsOf, TEXT } from '../state/field-codec.ts';
+import { TEXT } from '../state/field-codec.ts';
 import { CHECK_STATUS } from './catalogue-records.ts';
 
 export interface CheckRenewal {

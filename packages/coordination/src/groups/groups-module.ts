@@ -3,10 +3,11 @@
  * all members agree on, and remembers with which journal each member took part (docs/internals/spec/groups.md).
  */
 import { continuesLife } from '@synod/consensus';
+import { COUNT, fieldsOf, listOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
 import { membersModule } from '../members/members-module.ts';
-import { COUNT, fieldsOf, listOf, rowOf, TEXT } from '../state/field-codec.ts';
+import { rowOf, TEXT } from '../state/field-codec.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import type { MemberFacts, Revision } from '../state/values.ts';
 

@@ -3,14 +3,6 @@
  * so that a later import from there changes and deletes only what is its own. The module has no state.
  */
 import { readHexId, writeHexId } from '@synod/consensus';
-import { authModule } from '../auth/auth-module.ts';
-import type { Rights } from '../auth/rights.ts';
-import type { Catalogue } from '../catalogue/catalogue.ts';
-import { catalogueModule } from '../catalogue/catalogue-module.ts';
-import type { Keyspace } from '../keyspace/keyspace.ts';
-import { keyspaceModule } from '../keyspace/keyspace-module.ts';
-import { IMPORTED_NUMBER_MAX } from '../limits.ts';
-import type { Caller, Refusal } from '../state/caller.ts';
 import {
   BYTES,
   COUNT,
@@ -20,7 +12,15 @@ import {
   LATIN1,
   listOf,
   optional,
-} from '../state/field-codec.ts';
+} from '@synod/consensus/bytes/fields.ts';
+import { authModule } from '../auth/auth-module.ts';
+import type { Rights } from '../auth/rights.ts';
+import type { Catalogue } from '../catalogue/catalogue.ts';
+import { catalogueModule } from '../catalogue/catalogue-module.ts';
+import type { Keyspace } from '../keyspace/keyspace.ts';
+import { keyspaceModule } from '../keyspace/keyspace-module.ts';
+import { IMPORTED_NUMBER_MAX } from '../limits.ts';
+import type { Caller, Refusal } from '../state/caller.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import { type Key, NO_SESSION, type Revision, revision } from '../state/values.ts';
 

@@ -3,12 +3,13 @@
  * life may propose. So a lost or copied disk cannot make a write pass for a repetition, and an observer can be forgotten (O6).
  */
 import { latin1Encode, unreachable } from '@synod/consensus';
+import { COUNT, fieldsOf, LATIN1, listOf } from '@synod/consensus/bytes/fields.ts';
 import { authModule } from '../auth/auth-module.ts';
 import type { Rights } from '../auth/rights.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { commandTable } from '../state/command-table.ts';
-import { COUNT, fieldsOf, LATIN1, listOf, rowOf, TEXT } from '../state/field-codec.ts';
+import { rowOf, TEXT } from '../state/field-codec.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import type { MemberFacts, Revision } from '../state/values.ts';
 

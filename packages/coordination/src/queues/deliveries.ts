@@ -1,7 +1,8 @@
 /** The rules of sending, receiving and acknowledging messages (docs/internals/spec/queues.md). */
 
 import { ByteReader, ByteWriter, latin1Decode, latin1Encode, unreachable } from '@synod/consensus';
-import { COUNT, fieldsOf, LATIN1, listOf, optional, rowOf } from '../state/field-codec.ts';
+import { COUNT, fieldsOf, LATIN1, listOf, optional } from '@synod/consensus/bytes/fields.ts';
+import { rowOf } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
 import { DEAD_LETTER_ROUNDS_MAX, FAILURES_KEPT, HIDDEN_MS_MAX } from './limits.ts';
 import { turnOf } from './message-order.ts';

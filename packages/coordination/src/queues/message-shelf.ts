@@ -4,8 +4,9 @@
  * new shelf, and ticks clear the old one.
  */
 
+import { listOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend } from '../backend/backend.ts';
-import { listOf, rowOf } from '../state/field-codec.ts';
+import { rowOf } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
 import { MESSAGE_STATE, type MessageState } from './message-state.ts';
 import { CONTENTS_TABLE, PAGES_TABLE, rowKey, rowsOf } from './queue-rows.ts';

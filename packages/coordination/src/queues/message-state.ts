@@ -1,6 +1,6 @@
 /** Everything that the state knows of a message besides its content, and its bytes. All of it is durable. */
 import { MalformedBytes } from '@synod/consensus';
-import { type FieldCodec, oneOf } from '../state/field-codec.ts';
+import { type FieldCodec, oneOf } from '@synod/consensus/bytes/fields.ts';
 
 export type MessageStatus = 'delayed' | 'ready' | 'inFlight';
 

@@ -3,8 +3,9 @@
  * remembers the last sequence number, so a letter that is brought twice arrives once.
  */
 
+import { COUNT, fieldsOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend } from '../backend/backend.ts';
-import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
+import { rowOf } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
 import type { Letter, NumberedLetter } from './queue-commands.ts';
 import {

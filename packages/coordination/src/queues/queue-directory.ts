@@ -1,10 +1,12 @@
 /** The list of all queues, in group 0. It gives each name an id, and keeps a definition that only the server reads. */
+
+import { COUNT, fieldsOf, LATIN1, listOf, optional } from '@synod/consensus/bytes/fields.ts';
 import { authModule } from '../auth/auth-module.ts';
 import type { Rights } from '../auth/rights.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { commandTable } from '../state/command-table.ts';
-import { COUNT, fieldsOf, LATIN1, listOf, optional, rowOf, TEXT } from '../state/field-codec.ts';
+import { rowOf, TEXT } from '../state/field-codec.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import type { Revision } from '../state/values.ts';
 import { DELETED_NAME_MS, QUEUES_MAX } from './limits.ts';

@@ -1,7 +1,8 @@
 /** The messages of one queue in one group, and how they change: delayed, ready, in flight, and gone. */
 import { assert } from '@synod/consensus';
+import { COUNT, fieldsOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend } from '../backend/backend.ts';
-import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
+import { rowOf } from '../state/field-codec.ts';
 import { AGEING_BACKOFF_MS_MAX, IN_FLIGHT_MAX, QUEUE_TIME_MS_MAX, URGENT_RECEIVES_MAX } from './limits.ts';
 import { MessageOrder } from './message-order.ts';
 import { MessageShelf } from './message-shelf.ts';

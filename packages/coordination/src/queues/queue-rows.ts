@@ -1,6 +1,8 @@
 /** The tables of queues, and the keys and shared fields of their rows. All numbers are part of the store's format. */
+
+import { BYTES, COUNT, FLAG, fieldsOf, LATIN1, listOf, optional } from '@synod/consensus/bytes/fields.ts';
 import type { ScanOptions } from '../backend/backend.ts';
-import { BYTES, COUNT, FLAG, fieldsOf, LATIN1, listOf, optional, TEXT } from '../state/field-codec.ts';
+import { TEXT } from '../state/field-codec.ts';
 import type {
   FailedAttempt,
   GateRules,

@@ -1,7 +1,8 @@
 /** All parts of queues in one group, with what they share: the clock, remembered ids, the outbox, and old shelves. */
 
+import { COUNT, fieldsOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend } from '../backend/backend.ts';
-import { COUNT, fieldsOf, rowOf } from '../state/field-codec.ts';
+import { rowOf } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
 import { AMOUNT_MAX } from './command-ranges.ts';
 import {

@@ -1,9 +1,5 @@
 /** Queues as a module of the state, and their commands as bytes in the log. It runs in group 0 and in groups of its own. */
 import { MalformedBytes } from '@synod/consensus';
-import { authModule } from '../auth/auth-module.ts';
-import type { TransactionCommand } from '../keyspace/keyspace-commands.ts';
-import { keyspaceModule } from '../keyspace/keyspace-module.ts';
-import { commandTable } from '../state/command-table.ts';
 import {
   BYTES,
   COUNT,
@@ -14,8 +10,12 @@ import {
   listOf,
   oneOf,
   optional,
-  TEXT,
-} from '../state/field-codec.ts';
+} from '@synod/consensus/bytes/fields.ts';
+import { authModule } from '../auth/auth-module.ts';
+import type { TransactionCommand } from '../keyspace/keyspace-commands.ts';
+import { keyspaceModule } from '../keyspace/keyspace-module.ts';
+import { commandTable } from '../state/command-table.ts';
+import { TEXT } from '../state/field-codec.ts';
 import type { StateModule } from '../state/state-module.ts';
 import { versionsModule } from '../versions/versions-module.ts';
 import { JOBS_VERSION, REVISED_IN } from './limits.ts';

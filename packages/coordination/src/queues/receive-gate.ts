@@ -1,7 +1,8 @@
 /** How many messages a part may hand out now: none during a pause, and under a rate limit what is left of it (U8). */
 
+import { COUNT, fieldsOf, listOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend } from '../backend/backend.ts';
-import { COUNT, fieldsOf, listOf, rowOf } from '../state/field-codec.ts';
+import { rowOf } from '../state/field-codec.ts';
 import type { GateRules } from './queue-commands.ts';
 import type { StampTime } from './queue-part.ts';
 import { FACTS_TABLE, GATE_RULES, rowKey, SECTION } from './queue-rows.ts';

@@ -3,8 +3,9 @@
  * cause no random writes. Memory has only a hash of each id with the number of its row.
  */
 
+import { COUNT, fieldsOf, LATIN1, listOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend } from '../backend/backend.ts';
-import { COUNT, fieldsOf, LATIN1, listOf, rowOf } from '../state/field-codec.ts';
+import { rowOf } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
 import { REMEMBERED_IDS_MAX } from './limits.ts';
 import type { StampTime } from './queue-part.ts';

@@ -4,8 +4,9 @@
  */
 
 import { latin1Encode } from '@synod/consensus';
+import { BYTES, COUNT, fieldsOf, oneOf, optional } from '@synod/consensus/bytes/fields.ts';
 import type { Backend } from '../backend/backend.ts';
-import { BYTES, COUNT, fieldsOf, oneOf, optional, rowOf, TEXT } from '../state/field-codec.ts';
+import { rowOf, TEXT } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
 import type { MessageState } from './message-state.ts';
 import type { MessageStory } from './queue-commands.ts';

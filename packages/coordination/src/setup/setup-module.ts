@@ -3,12 +3,13 @@
  * (docs/internals/spec/managed.md). The server encrypts private keys and hashes secrets before they enter the log.
  */
 import { latin1Encode, unreachable } from '@synod/consensus';
+import { COUNT, fieldsOf, LATIN1, listOf, oneOf } from '@synod/consensus/bytes/fields.ts';
 import { authModule } from '../auth/auth-module.ts';
 import type { AuthState } from '../auth/auth-state.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { commandTable } from '../state/command-table.ts';
-import { COUNT, fieldsOf, LATIN1, listOf, oneOf, rowOf, TEXT } from '../state/field-codec.ts';
+import { rowOf, TEXT } from '../state/field-codec.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import type { Revision } from '../state/values.ts';
 

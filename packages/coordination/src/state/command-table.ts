@@ -1,5 +1,5 @@
 /** The tags and the bytes of a module's commands, from one table by kind. */
-import { type FieldCodec, fieldsOf } from './field-codec.ts';
+import { type FieldCodec, fieldsOf } from '@synod/consensus/bytes/fields.ts';
 import type { StateCommand, StateModule } from './state-module.ts';
 
 type CodecsOf<Fields> = { readonly [Name in keyof Fields]-?: FieldCodec<Fields[Name]> };

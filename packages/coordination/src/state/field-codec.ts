@@ -3,8 +3,6 @@ import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
 import type { FieldCodec } from '@synod/consensus/bytes/fields.ts';
 import { readText, writeText } from './text-codec.ts';
 
-export * from '@synod/consensus/bytes/fields.ts';
-
 export const TEXT: FieldCodec<string> = { write: writeText, read: readText };
 
 export interface RowCodec<Value> {

@@ -1,11 +1,12 @@
 /** The list of all topics, in group 0. It keeps a definition for each name, which only the server reads. */
 import { latin1Encode } from '@synod/consensus';
+import { fieldsOf, LATIN1, optional } from '@synod/consensus/bytes/fields.ts';
 import { authModule } from '../auth/auth-module.ts';
 import type { Rights } from '../auth/rights.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { commandTable } from '../state/command-table.ts';
-import { fieldsOf, LATIN1, optional, rowOf, TEXT } from '../state/field-codec.ts';
+import { rowOf, TEXT } from '../state/field-codec.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import type { Revision } from '../state/values.ts';
 

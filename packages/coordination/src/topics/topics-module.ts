@@ -1,5 +1,6 @@
 /** Publishing as a module of the state. It runs beside the queues of a group, and changes their store. */
 import { latin1Decode, latin1Encode } from '@synod/consensus';
+import { BYTES, COUNT, fieldsOf, LATIN1, listOf, optional } from '@synod/consensus/bytes/fields.ts';
 import { authModule } from '../auth/auth-module.ts';
 import type { Rights } from '../auth/rights.ts';
 import type { Backend } from '../backend/backend.ts';
@@ -9,7 +10,7 @@ import type { Queues } from '../queues/queues.ts';
 import { queuesModule } from '../queues/queues-module.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { commandTable } from '../state/command-table.ts';
-import { BYTES, COUNT, fieldsOf, LATIN1, listOf, optional, rowOf } from '../state/field-codec.ts';
+import { rowOf } from '../state/field-codec.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import {
   NUMBER_DIGITS,

@@ -7,7 +7,7 @@ import {
   unreachable,
   writeHexId,
 } from '@synod/consensus';
-import { COUNT, type FieldCodec, FLAG, fieldsOf, LATIN1, optional } from '../state/field-codec.ts';
+import { COUNT, type FieldCodec, FLAG, fieldsOf, LATIN1, optional } from '@synod/consensus/bytes/fields.ts';
 import type { StateModule } from '../state/state-module.ts';
 import { versionsModule } from '../versions/versions-module.ts';
 import { SASL_SINCE } from './access-lists.ts';

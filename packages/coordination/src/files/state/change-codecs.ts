@@ -7,8 +7,8 @@ import {
   listOf,
   oneOf,
   optional,
-  TEXT,
-} from '../../state/field-codec.ts';
+} from '@synod/consensus/bytes/fields.ts';
+import { TEXT } from '../../state/field-codec.ts';
 import type { ChangeInput, StoreChanges } from '../model/blob-upkeep.ts';
 import type { FileRemoval, FileTarget } from '../model/file-changes.ts';
 import type { PastMoment, WrittenBlob, WrittenBody } from '../model/file-values.ts';

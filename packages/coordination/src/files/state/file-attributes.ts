@@ -1,5 +1,6 @@
 /** The attributes of files and buckets: their bytes, their limit, and changes to them. */
-import { type FieldCodec, fieldsOf, listOf, TEXT } from '../../state/field-codec.ts';
+import { type FieldCodec, fieldsOf, listOf } from '@synod/consensus/bytes/fields.ts';
+import { TEXT } from '../../state/field-codec.ts';
 import { FileRefusal } from '../model/file-refusal.ts';
 import type { AttributePatch, FileAttributes } from '../model/file-values.ts';
 import { ATTRIBUTES_LENGTH_MAX } from '../model/limits.ts';

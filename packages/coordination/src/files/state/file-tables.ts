@@ -9,9 +9,8 @@ import {
   listOf,
   oneOf,
   optional,
-  rowOf,
-  TEXT,
-} from '../../state/field-codec.ts';
+} from '@synod/consensus/bytes/fields.ts';
+import { rowOf, TEXT } from '../../state/field-codec.ts';
 import type { BlobFacts, BlobId, BlobJoin, BlobPlacement, DiskFacts } from '../model/blob-upkeep.ts';
 import { type BucketEvent, EVENT_NAMES, type EventRule } from '../model/bucket-events.ts';
 import type {

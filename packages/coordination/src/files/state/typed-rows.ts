@@ -1,8 +1,9 @@
 /** One table of the store with typed values. Nothing is cached, so memory does not grow with the number of files. */
 
 import { latin1Decode, latin1Encode } from '@synod/consensus';
+import type { FieldCodec } from '@synod/consensus/bytes/fields.ts';
 import type { Backend, Table } from '../../backend/backend.ts';
-import { type FieldCodec, type RowCodec, rowOf } from '../../state/field-codec.ts';
+import { type RowCodec, rowOf } from '../../state/field-codec.ts';
 import { present } from '../../state/present.ts';
 import { AFTER_ALL } from './row-keys.ts';
 

@@ -1,6 +1,8 @@
 /** What observers say about themselves, and what the leader answers. These bytes are part of the peer protocol. */
+
+import { COUNT, FLAG, fieldsOf, LATIN1, listOf, oneOf } from '@synod/consensus/bytes/fields.ts';
 import { ENROLMENT } from '../../observers/observers-module.ts';
-import { COUNT, FLAG, fieldsOf, LATIN1, listOf, oneOf, rowOf, TEXT } from '../../state/field-codec.ts';
+import { rowOf, TEXT } from '../../state/field-codec.ts';
 
 export interface ObserverSighting {
   readonly id: string;

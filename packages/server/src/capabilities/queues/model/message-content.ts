@@ -1,15 +1,8 @@
 /** What never changes in a message, as the bytes that the state keeps: its id, the version of the format, and the fields. */
 import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
+import { COUNT, type FieldCodec, fieldsOf, LATIN1, listOf, optional } from '@synod/consensus/bytes/fields.ts';
 import { MESSAGE_ID_BYTES } from '@synod/coordination/queues/queue-commands.ts';
-import {
-  COUNT,
-  type FieldCodec,
-  fieldsOf,
-  LATIN1,
-  listOf,
-  optional,
-  TEXT,
-} from '@synod/coordination/state/field-codec.ts';
+import { TEXT } from '@synod/coordination/state/field-codec.ts';
 import { bytesOfAttributes, type MessageAttribute } from './message-attributes.ts';
 
 export interface MessageContent {
