@@ -65,21 +65,24 @@ function isHolding(processId: number, path: string): boolean {
     // EPERM means that the process runs as another user.
     if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
   }
-  const startedMs = processStartedMs(processId);
+  const facts = processFacts(processId);
   const written = fs.statSync(path, { throwIfNoEntry: false });
-  if (startedMs === undefined || written === undefined) return true;
-  return startedMs <= written.mtimeMs + START_TOLERANCE_MS;
+  if (facts === undefined || written === undefined) return true;
+  return !facts.hasEnded && facts.startedMs <= written.mtimeMs + START_TOLERANCE_MS;
 }
 
-/** When the process started, by the wall clock. Undefined without /proc. */
-function processStartedMs(processId: number): number | undefined {
+/** A process that has ended keeps its id until its parent asks for its status. The start is by the wall clock. Undefined without /proc. */
+function processFacts(processId: number): { hasEnded: boolean; startedMs: number } | undefined {
   try {
     const stat = fs.readFileSync(`/proc/${processId}/stat`, 'latin1');
-    // The second field is a name in parentheses that may contain anything. The 22nd is the start in ticks since boot.
-    const ticks = Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19]);
+    // The second field is a name in parentheses that may contain anything.
+    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    const [state, threadCount, ticksSinceBoot] = [fields[0], Number(fields[17]), Number(fields[19])];
     const bootSeconds = Number(/^btime (\d+)$/m.exec(fs.readFileSync('/proc/stat', 'latin1'))?.[1]);
-    const startedMs = (bootSeconds + ticks / PROC_TICKS_PER_SECOND) * 1_000;
-    return Number.isFinite(startedMs) ? startedMs : undefined;
+    const startedMs = (bootSeconds + ticksSinceBoot / PROC_TICKS_PER_SECOND) * 1_000;
+    return Number.isFinite(startedMs)
+      ? { hasEnded: state === 'Z' && threadCount === 1, startedMs }
+      : undefined;
   } catch {
     return undefined;
   }
