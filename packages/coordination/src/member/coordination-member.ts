@@ -64,7 +64,7 @@ import { Publication } from './publication.ts';
 import { SessionWork } from './session-work.ts';
 import { Upkeep } from './upkeep.ts';
 
-/** After this many election timeouts without a leader, a member tells the others that it is cut off. */
+/** After this many election timeouts without a leader, a member counts as cut off. */
 const CUT_OFF_ELECTIONS = 3;
 
 export class CoordinationMember implements OutputReceivers {
@@ -375,8 +375,12 @@ export class CoordinationMember implements OutputReceivers {
     const { id, machine, isDiskFull } = this.parts;
     if ((machine.directory.standing(id) ?? 'member') !== 'member') return 'removed';
     if (isNamedCorrupt(machine, id)) return 'corrupt';
-    if (this.leaderlessTicks > CUT_OFF_ELECTIONS * this.replica.electionTimeoutTicks) return 'cutOff';
+    if (this.isCutOff) return 'cutOff';
     return isDiskFull?.() ? 'diskFull' : undefined;
+  }
+
+  private get isCutOff(): boolean {
+    return this.leaderlessTicks > CUT_OFF_ELECTIONS * this.replica.electionTimeoutTicks;
   }
 
   private makePlacement(): LeaderPlacement {
@@ -450,6 +454,7 @@ export class CoordinationMember implements OutputReceivers {
       measurements: this.measurements,
       commandBytesMax,
       wakeHub: () => this.pump.wake(),
+      isCutOff: () => this.isCutOff,
     });
   }
 

@@ -82,6 +82,7 @@ export interface MemberServiceParts {
   readonly hub: WatchHub;
   readonly leaderCalls: LeaderCalls;
   readonly leaderMoves: LeaderMoves;
+  readonly isCutOff: () => boolean;
   /** Undefined if the state has no tree. */
   readonly sessions: Pick<AttendedSessions, 'connect'> | undefined;
   readonly memberChanges: Pick<MemberChanges, 'add' | 'remove' | 'update' | 'promote'>;
@@ -133,6 +134,10 @@ export class MemberService implements CoordinationService {
 
   get hasLeader(): boolean {
     return this.leader !== undefined;
+  }
+
+  get isCutOff(): boolean {
+    return !this.hasLeader && this.parts.isCutOff();
   }
 
   get distanceFactor(): number {

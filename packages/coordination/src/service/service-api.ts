@@ -267,6 +267,8 @@ export interface CoordinationService {
   /** It refuses most requests. False for a spare, which only `status` calls a learner. */
   readonly isLearner: boolean;
   readonly hasLeader: boolean;
+  /** It has had no leader for longer than an election takes. */
+  readonly isCutOff: boolean;
   /** See `ReplicaApi.distanceFactor`. */
   readonly distanceFactor: number;
   /** The revision of the last compaction. 0: there was none. */

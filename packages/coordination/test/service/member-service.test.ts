@@ -99,6 +99,7 @@ function serviceUnderTest() {
   });
   const calls = new PeerCalls({ incarnation: 1, timeoutTicks: 10, send: () => {} });
   const service = new MemberService({
+    isCutOff: () => false,
     clusterId: 'c000000000000001',
     memberId: SELF,
     machine,

@@ -9,8 +9,8 @@ export async function unreadiness({
 }: Pick<Host, 'service' | 'health'>): Promise<string | undefined> {
   if (service.activeAlarms().some(({ kind }) => kind === 'corrupt')) return 'the alarm CORRUPT is active';
   if (service.isLearner) return 'this member is a learner';
-  const failure = await new Promise((complete) =>
-    service.ask(versionsModule, true, () => undefined, { complete }),
-  );
-  return failure === undefined ? health.diskTrouble() : 'this member reaches no leader with a quorum';
+  const reads = (): Promise<unknown> =>
+    new Promise((complete) => service.ask(versionsModule, true, () => undefined, { complete }));
+  const hasQuorum = !service.isCutOff && (await reads()) === undefined;
+  return hasQuorum ? health.diskTrouble() : 'this member reaches no leader with a quorum';
 }

@@ -15,7 +15,7 @@ import {
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { refusesMethod, sendText, sendWhole, TEXT_TYPE } from '@synod/network/http1/text-answers.ts';
 import { alarmName } from './calls/alarm-names.ts';
-import { wireErrorOf } from './calls/error-table.ts';
+import { ETCD_ERRORS, wireErrorOf } from './calls/error-table.ts';
 import type { EtcdObserver } from './calls/etcd-observer.ts';
 
 export interface ProbeRequest {
@@ -78,7 +78,9 @@ type Check = (request: ProbeRequest, done: (trouble: string | undefined) => void
 
 const CHECKS = {
   serializable_read: ({ service }, done) => read(service, false, done),
-  linearizable_read: ({ service }, done) => read(service, true, done),
+  // A balancer would give up before the read does.
+  linearizable_read: ({ service }, done) =>
+    service.isCutOff ? done(ETCD_ERRORS.noLeader.text) : read(service, true, done),
   data_corruption: ({ service }, done) =>
     done(
       service.activeAlarms().some(({ kind }) => kind === 'corrupt')

@@ -46,6 +46,7 @@ interface Asked<Question, Answer> {
 }
 
 export class FakeService implements CoordinationService {
+  readonly isCutOff = false;
   readonly clusterId = '2c0910e274d895df';
   readonly memberId = '22197522e0270d61';
   revision: Revision = revision(2);

@@ -116,6 +116,9 @@ export class ConsulFront {
     const { member, callers, serving } = this.parts;
     checkPlace(query, member.datacenter);
     const { headers } = request;
+    // Consul's agents answer these from their own state, also without a server.
+    const isOwn = route.method === 'GET' && route.path.startsWith('/v1/agent/') && !query.has('consistent');
+    if (isOwn && member.service.isCutOff) query.set('stale', '');
     const options = queryOptionsOf(query, {
       ageMs: this.parts.contact.millisecondsAgo,
       isCacheable: CACHEABLE.test(route.path),
