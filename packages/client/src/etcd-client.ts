@@ -173,11 +173,12 @@ export class EtcdClient {
     const staleFrom = options.takesStale
       ? Math.min(this.options.endpoints.length - 1, TRIES_BEFORE_STALE)
       : Infinity;
+    const takesLocalToken = isLocal || options.takesStale === true;
     for (let tries = 0; ; tries++) {
       // Awaiting a connection that is there would cost a tenth of a call.
       const channel =
-        this.ready(isLocal) ??
-        (await this.signedIn(Math.min(deadline ?? Infinity, this.deadline()), isLocal).catch(
+        this.ready(takesLocalToken) ??
+        (await this.signedIn(Math.min(deadline ?? Infinity, this.deadline()), takesLocalToken).catch(
           (error: unknown) => {
             throw wasSent && error instanceof CallFailure
               ? new CallFailure(error.kind, error.status, false)

@@ -4,7 +4,7 @@
  */
 import { SIGN_INS_MAX } from './limits.ts';
 
-/** With this header, a member without a leader gives root a token for calls that it answers by itself. */
+/** With this header, a member without a leader issues a token for calls that it answers by itself. */
 export const LOCAL_SIGN_IN_HEADER = 'synod-local-sign-in';
 /** Such a token begins with this. No other member knows it. */
 export const LOCAL_TOKEN_PREFIX = 'local-';

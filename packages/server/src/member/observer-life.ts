@@ -96,20 +96,23 @@ export class ObserverLife implements Observing {
   }
 
   private async check(host: Host): Promise<void> {
+    if (!host.service.hasLeader) await this.askMembers(host);
     const findings = await (await import('../health/own-findings.ts')).ownFindings(host);
     const worst = findings.find(({ severity }) => severity === 'failure') ?? findings[0];
     this.worstFinding = worst === undefined ? '' : JSON.stringify(worst);
-    if (!host.service.hasLeader) await this.askMembers(host);
   }
 
   /** All members that it knows may have been replaced, and `--observe` may lead to a restored cluster. */
   private async askMembers({ observers, service }: Host): Promise<void> {
     const { config, identity, peers, peersChanged, restart, failed, paces = JOIN_PACES } = this.parts;
     const isOwn = ({ clusterId }: ClusterFacts): boolean => clusterId === identity.clusterId;
-    const given = (await askAll(config.observe!.urls, config.peerTls, paces.answerMs)).told;
-    const own =
-      given.find(isOwn) ??
-      (await askAll(peers.memberUrls(), config.peerTls, paces.answerMs)).told.find(isOwn);
+    const ask = async (at: readonly string[]) => (await askAll(at, config.peerTls, paces.answerMs)).told;
+    const { urls } = config.observe!;
+    const [given, known] = await Promise.all([
+      ask(urls),
+      ask(peers.memberUrls().filter((url) => !urls.includes(url))),
+    ]);
+    const own = [...given, ...known].find(isOwn);
     const other = given.find(({ generation }) => generation !== undefined);
     if (own === undefined && other !== undefined)
       return restart(new Superseded(`--observe now leads to the cluster ${other.clusterId}`));

@@ -10,5 +10,5 @@ export const VERIFIED_TOKENS_MAX = 10_000;
 export const TOKEN_CHARACTERS_MAX = 64 * 1024;
 
 /** Tokens that a member without a leader remembers, and for how long. Clients then sign in again. */
-export const LOCAL_TOKENS_MAX = 1_000;
+export const LOCAL_TOKENS_MAX = 10_000;
 export const LOCAL_TOKEN_TTL_MS = 300_000;

@@ -1,5 +1,5 @@
 /**
- * Tokens that a member without a leader gives to root (A16). Its users may be outdated, so only this process knows the
+ * Tokens that a member without a leader issues (A16). Its users may be outdated, so only this process knows the
  * tokens, and they end as soon as it learns of a change of users or roles.
  */
 import { randomBytes } from 'node:crypto';

@@ -1,4 +1,4 @@
-/** Root signs in at a member without a quorum, for what that member answers by itself. */
+/** Users sign in at a member without a quorum, for what that member answers by itself. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -41,6 +41,7 @@ for (const kind of ['simple', 'jwt'] as const)
     await call(survivor, undefined, 'Auth/UserAdd', { name: 'root', password: 'old' });
     await call(survivor, undefined, 'Auth/UserGrantRole', { user: 'root', role: 'root' });
     await call(survivor, undefined, 'Auth/UserAdd', { name: 'u', password: 'u' });
+    await call(survivor, undefined, 'KV/Put', { key: bytes('a'), value: bytes('kept') });
     await call(survivor, undefined, 'Auth/AuthEnable');
     await Promise.all([other, third].map((member) => cluster.stop(member)));
 
@@ -57,7 +58,14 @@ for (const kind of ['simple', 'jwt'] as const)
       assert.deepEqual([code, stderr], [0, ''], line.join(' '));
     }
     assert.match((await synod('root:wrong', 'endpoint', 'status')).stderr, /authentication failed/);
-    assert.notEqual((await synod('u:u', '--command-timeout=300ms', 'endpoint', 'status')).code, 0);
+    assert.equal((await synod('root:old', 'get', 'a', '--consistency=s')).stdout, 'a\nkept\n');
+    for (const line of [
+      ['get', 'a', '--consistency=s'],
+      ['snapshot', 'save', `${file}.u`],
+      ['backup', 'create', join(directory, 'backups')],
+      ['recover', '--yes'],
+    ])
+      assert.match((await synod('u:u', ...line)).stderr, /permission denied|role root/, line.join(' '));
     const ofEtcd = new AuthClient(survivor, 'true', 'hasleader');
     t.after(() => ofEtcd.close());
     assert.match(
@@ -75,6 +83,7 @@ for (const kind of ['simple', 'jwt'] as const)
     assert.equal((await call(survivor, token, 'Maintenance/Status')).text, 'OK');
     assert.equal((await call(other, token, 'Maintenance/Status')).text, INVALID);
     assert.equal((await call(survivor, token, 'KV/Put', { key: bytes('a') })).text, INVALID);
+    assert.equal((await call(survivor, token, 'KV/Range', { key: bytes('a') })).text, INVALID);
     assert.equal((await call(survivor, token, 'Auth/RoleAdd', { name: 'r' })).text, INVALID);
 
     const grpc = connectGrpc({ host: '127.0.0.1', port });

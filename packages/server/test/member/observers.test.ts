@@ -12,6 +12,7 @@ import { connect } from '@synod/sdk';
 import { readIdentityFile } from '../../src/member/identity-file.ts';
 import { SETTINGS as CONSUL } from '../capabilities/consul/consul-client.ts';
 import { run } from '../cli/synod-process.ts';
+import { AuthClient, bytes, callAsRoot, enableUsers, tokenOf } from './auth-client.ts';
 import { tamperWith } from './tampered-store.ts';
 import { PATIENT, TestCluster, TestMember } from './test-cluster.ts';
 
@@ -205,6 +206,51 @@ describe('observers', { concurrency: 4 }, () => {
     await passes();
     await observer.client.put('key', 'new');
     assert.equal(await member.client.get('key'), 'new');
+  });
+
+  test('A16 one that is cut off lets users sign in for stale reads, and answers probes at once', async (t) => {
+    const cluster = await TestCluster.started(t, { size: 1, electionTimeoutMs: 500, consul: CONSUL });
+    const member = cluster.members[0]!;
+    const observer = await observing(cluster, 'apart');
+    await observer.client.put('key', 'old');
+    await enableUsers(observer);
+    const key = bytes('key');
+    await callAsRoot(observer, ['Auth/RoleGrantPermission', { name: 'shop', perm: { permType: 2n, key } }]);
+    await Promise.all([cluster.stop(observer), cluster.stop(member)]);
+    const { clientPorts, protocolPorts } = (await started(cluster, observer)).running!;
+
+    const synod = await connect({
+      endpoints: `127.0.0.1:${clientPorts[0]}`,
+      user: { name: 'u', password: 'u' },
+    });
+    t.after(() => synod.close());
+    assert.equal((await synod.get('key', { stale: true }))?.value, 'old');
+    await assert.rejects(tokenOf(observer, 'u', 'wrong'), /authentication failed/);
+    const ofEtcd = new AuthClient(observer, await tokenOf(observer, 'u', 'u'));
+    t.after(() => ofEtcd.close());
+    assert.deepEqual(
+      await ofEtcd.texts(
+        ['KV/Range', { key, serializable: true }],
+        ['KV/Range', { key: bytes('other'), serializable: true }],
+        ['KV/Range', { key }],
+        ['KV/Put', { key }],
+      ),
+      ['OK', 'etcdserver: permission denied', 'etcdserver: no leader', 'etcdserver: no leader'],
+    );
+    assert.equal(await ofEtcd.watch('key'), 'created');
+    assert.equal((await ofEtcd.first('LeaseKeepAlive', { ID: 1n })).text, 'etcdserver: no leader');
+
+    // A read that waits for a leader would end with "request timed out".
+    const readiness = await fetch(`http://127.0.0.1:${clientPorts[0]}/readyz`);
+    assert.match(await readiness.text(), /linearizable_read failed: etcdserver: no leader/);
+    for (const path of ['self', 'services', 'checks']) {
+      const url = `http://127.0.0.1:${protocolPorts['consul']![0]}/v1/agent/${path}?token=root:r`;
+      assert.equal((await fetch(url)).status, 200, path);
+    }
+
+    await started(cluster, member);
+    await synod.put('key', 'new');
+    assert.equal((await ofEtcd.call('KV/Put', { key })).text, 'etcdserver: invalid auth token');
   });
 
   test('the periodic check finds one with a wrong value, which fetches everything again', async (t) => {

@@ -13,7 +13,7 @@ import { LOCAL_SERVICES, takesTokens } from '../../host/own-calls.ts';
 import type { Tokens } from '../../tokens/tokens.ts';
 import { ETCD_ERRORS } from './calls/error-table.ts';
 import type { EtcdContext } from './calls/etcd-context.ts';
-import { ANYBODY, type Identity, identify, tokenOf } from './calls/identity.ts';
+import { ANYBODY, type Identity, INVALID, identify, tokenOf } from './calls/identity.ts';
 import type { CallMetadata, FailingCall, RpcMethod, RpcTable, ServedMethod } from './calls/rpc.ts';
 import { WaitingStream } from './waiting-stream.ts';
 
@@ -29,9 +29,8 @@ const WATCH = '/etcdserverpb.Watch/Watch';
 const COMPOSED = /^\/v3(lock|election)pb\./;
 const ALARM = '/etcdserverpb.Maintenance/Alarm';
 const ALARM_GET = 0;
-/** A local token is valid for these calls, which change nothing, and for the own calls of LOCAL_SERVICES (A16). */
 const LOCAL_CALLS: ReadonlySet<string> = new Set(
-  [RPC.status, RPC.memberList, RPC.snapshot, RPC.hash, RPC.hashRevision].map(({ path }) => path),
+  [RPC.status, RPC.memberList, RPC.snapshot, RPC.hash, RPC.hashRevision, RPC.watch].map(({ path }) => path),
 );
 
 /** The rules of etcd 3.7, including its corrections of 2026. */
@@ -125,12 +124,16 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
   const access = path === OWN_CALL.path ? 'user' : (ACCESS.get(path) ?? 'root');
   const { service } = context;
   const identifyCaller = (
-    call: CallMetadata & { readonly message?: Uint8Array },
+    call: CallMetadata & FailingCall & { readonly message?: Uint8Array },
     done: (identity: Identity) => void,
   ): void => {
     const token = tokenOf(call);
-    if (token?.startsWith(LOCAL_TOKEN_PREFIX)) done(localIdentity(context, token, path, call.message));
-    else identify(call, tokens, service, done);
+    if (!token?.startsWith(LOCAL_TOKEN_PREFIX)) identify(call, tokens, service, done);
+    else if (takesLocalToken(context, path, call.message))
+      done({ caller: () => context.localTokens.find(token) ?? 'invalidAuthToken' });
+    else if (service.hasLeader) done(INVALID);
+    // Told that its token is invalid, a client would sign in again and again.
+    else context.fail(refusable(path, call), 'noLeader');
   };
   if (method.kind === 'unary') {
     const { handler } = method;
@@ -174,15 +177,12 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
   };
 }
 
-function localIdentity(
-  context: EtcdContext,
-  token: string,
-  path: string,
-  message: Uint8Array | undefined,
-): Identity {
-  const isLocal =
-    path === OWN_CALL.path ? LOCAL_SERVICES.has(serviceOf(context, message!)) : LOCAL_CALLS.has(path);
-  return { caller: () => (isLocal ? context.localTokens.find(token) : undefined) ?? 'invalidAuthToken' };
+/** The calls that this member answers from its own state (A16). */
+function takesLocalToken(context: EtcdContext, path: string, message: Uint8Array | undefined): boolean {
+  if (path === OWN_CALL.path) return LOCAL_SERVICES.has(serviceOf(context, message!));
+  if (path === RPC.range.path)
+    return context.tryDecode(message!, RPC.range.request.decode)?.serializable === true;
+  return LOCAL_CALLS.has(path);
 }
 
 function serviceOf(context: EtcdContext, message: Uint8Array): string {

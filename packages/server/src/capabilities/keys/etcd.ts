@@ -53,6 +53,7 @@ export class Etcd implements RunningCapability {
       electionTimeoutMs: config.electionTimeoutMs,
       readPeerUrls,
       randomBytes: () => randomBytes(8),
+      isObserver: config.observe !== undefined,
       observer: this.metrics,
       ownCalls: host.calls,
     };

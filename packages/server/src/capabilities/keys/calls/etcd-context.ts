@@ -31,6 +31,8 @@ export interface EtcdOptions {
   readonly readPeerUrls: (texts: readonly string[]) => string[] | undefined;
   /** Eight random bytes. */
   readonly randomBytes: () => Uint8Array;
+  /** Then etcd's clients also sign in while it is cut off, for stale reads (A16). */
+  readonly isObserver?: boolean;
   readonly observer?: EtcdObserver;
   /** Default: the member has only etcd's calls and stored keys. */
   readonly ownCalls?: OwnCalls;

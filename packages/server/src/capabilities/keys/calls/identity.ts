@@ -15,7 +15,7 @@ export interface Identity {
 /** For calls that need no caller. */
 export const ANYBODY: Identity = { caller: () => undefined };
 
-const INVALID: Identity = { caller: () => 'invalidAuthToken' };
+export const INVALID: Identity = { caller: () => 'invalidAuthToken' };
 
 /** gRPC clients send the first header, clients of the JSON gateway the second. */
 const TOKEN_HEADERS = ['token', 'authorization'] as const;

@@ -9,7 +9,7 @@ import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthKnown, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import type { PasswordHasher } from '../../../passwords/password-hasher.ts';
 import type { TokenIssue, Tokens } from '../../../tokens/tokens.ts';
-import type { EtcdContext } from '../calls/etcd-context.ts';
+import { type EtcdContext, requiresLeader } from '../calls/etcd-context.ts';
 import { AUTHENTICATION_TRIES_MAX } from '../calls/limits.ts';
 import type { UnaryCall } from '../calls/rpc.ts';
 
@@ -25,7 +25,7 @@ export class Authentication {
   private readonly parts: AuthenticationParts;
   private readonly call: UnaryCall;
   private readonly request: AuthenticateRequest;
-  /** No leader is known, and the client accepts a local token (A16). */
+  /** No leader is known, so the client gets a local token (A16). */
   private readonly isLocal: boolean;
   private tries = 0;
 
@@ -33,7 +33,11 @@ export class Authentication {
     this.parts = parts;
     this.call = call;
     this.request = request;
-    this.isLocal = !parts.context.service.hasLeader && call.metadata(LOCAL_SIGN_IN_HEADER) === 'true';
+    const { service, options } = parts.context;
+    this.isLocal =
+      call.metadata(LOCAL_SIGN_IN_HEADER) === 'true'
+        ? !service.hasLeader
+        : options.isObserver === true && service.isCutOff && !requiresLeader(call);
   }
 
   static begin(parts: AuthenticationParts, call: UnaryCall): void {
@@ -83,8 +87,6 @@ export class Authentication {
     const { name } = this.request;
     if (context.service.authRevision !== authRevision) this.attemptAgain();
     else if (!this.isLocal) tokens.issue(name, authRevision, (issue) => this.issued(issue));
-    else if (context.service.accessRefusal({ kind: 'user', name, authRevision }, 'root') !== undefined)
-      context.fail(this.call, 'noLeader');
     else this.issued({ kind: 'issued', token: context.localTokens.issue(name, authRevision) });
   }
 
