@@ -30,6 +30,7 @@ export async function callWithToken(
   service: string,
   action: string,
   input: object,
+  tellWaiting?: (text: string) => void,
 ): Promise<{ readonly output: unknown; readonly authorities: string }> {
   const authorities = await pinnedAuthority(token);
   const client = new EtcdClient({
@@ -54,6 +55,7 @@ export async function callWithToken(
     input: JSON.stringify({ ...input, tokenId: token.id, tokenSecret: token.secret }),
   };
   const endMs = performance.now() + BUSY_MS_MAX;
+  let toldReason = '';
   try {
     for (;;) {
       try {
@@ -65,6 +67,9 @@ export async function callWithToken(
         if (!(error instanceof CallFailure)) throw error;
         if (error.kind !== 'call' || !BUSY.has(error.status.code) || performance.now() > endMs)
           throw new JoinRefusal(error.message);
+        if (error.message !== toldReason)
+          tellWaiting?.(`tries again for up to ${BUSY_MS_MAX / 1000} s: ${error.message}`);
+        toldReason = error.message;
       }
       await delay(PAUSE_MS);
     }

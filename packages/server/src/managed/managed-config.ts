@@ -37,11 +37,13 @@ export function managedConfig(
   warn: (message: string) => void = () => {},
 ): MemberConfig {
   const isWitness = booleanOf(new Values(own).of('witness'));
-  const { consensus, observes } = home.record;
+  const { consensus, observes, zone = '' } = home.record;
   if (own.has('observe') && observes === undefined)
     refuse(
       'a managed cluster makes observers by tokens. Leave --observe out, and join with one of `synod token create --role observer`.',
     );
+  if (isWitness && observes !== undefined)
+    refuse('a witness votes, and an observer does not. Leave --witness out, or join with a voter’s token.');
   if ((own.get('consensus')?.text ?? consensus) !== consensus)
     refuse(`the cluster runs ${consensus}. Leave --consensus out.`);
   const secrets = new Map([[home.files.clusterKey, home.passphrases.join('\n')]]);
@@ -50,7 +52,7 @@ export function managedConfig(
     for (const [name, text] of Object.entries(texts))
       if (flagNamed(name) === name) flags.set(name as FlagName, { text, origin: prefix + name });
   };
-  add(memberFlags(home));
+  add({ ...memberFlags(home), zone });
   if (!embed)
     add({
       'listen-peer-urls': listenUrl(home, PEER_OFFSET),

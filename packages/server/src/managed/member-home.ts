@@ -16,6 +16,8 @@ export interface MemberPlace {
 
 export interface HomeRecord extends MemberPlace {
   readonly consensus: ProtocolName;
+  /** The last `--zone` that it was given. */
+  readonly zone?: string;
   /** The flags that found or join the cluster. */
   readonly firstStart: Readonly<Record<string, string>>;
   /** Only an observer has it: the newest peer URLs of the members. */

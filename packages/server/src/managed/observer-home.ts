@@ -11,8 +11,9 @@ export async function observerHome(
   directory: string,
   place: MemberPlace,
   claimedName = '',
+  tellWaiting?: (text: string) => void,
 ): Promise<MemberHome> {
-  const { output } = await callWithToken(token, 'join', 'observe', { name: claimedName });
+  const { output } = await callWithToken(token, 'join', 'observe', { name: claimedName }, tellWaiting);
   const { consensus, setup, clusterVersion, passphrases, peerUrls: observes } = output as ObserverWelcome;
   refuseNewerCluster(clusterVersion);
   const { clusterId } = token;

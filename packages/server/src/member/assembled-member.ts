@@ -435,6 +435,7 @@ export class AssembledMember implements MemberLife {
       name: config.name,
       'member-id': identity.memberId,
       'cluster-id': identity.clusterId,
+      consensus: config.protocol,
       'data-dir': config.dataDirectory,
       ...(config.journalDirectory === undefined ? {} : { 'dedicated-wal-dir': config.journalDirectory }),
       'listen-client-urls': config.listenClientUrls,

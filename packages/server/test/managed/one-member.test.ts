@@ -50,6 +50,7 @@ test('a restore turns a cluster of synod start into a managed one', async (t) =>
   machine.process = new SynodProcess(t, [
     'start',
     `--data-dir=${machine.root}/plain`,
+    '--consensus=paxos',
     `--access-key-file=${key}`,
     `--listen-client-urls=${clients}`,
     `--advertise-client-urls=${clients}`,
@@ -69,6 +70,7 @@ test('a restore turns a cluster of synod start into a managed one', async (t) =>
     await machine.synod(line, before);
   await machine.kill();
   await machine.start('init', `--restore=${target}`, `--cluster-key=${key}`);
+  assert.match(machine.process.said, /"consensus":"paxos"/);
   assert.equal(
     await machine.synod('get kept --print-value-only', { ...machine.admin, ETCDCTL_USER: 'old:word' }),
     'yes',

@@ -21,7 +21,10 @@ export interface BackupActions {
 }
 
 export interface BegunBackup
-  extends Pick<BackupSummary, 'takenAtMs' | 'clusterId' | 'member' | 'revision' | 'withoutQuorum'> {
+  extends Pick<
+    BackupSummary,
+    'takenAtMs' | 'clusterId' | 'consensus' | 'member' | 'revision' | 'withoutQuorum'
+  > {
   readonly session: string;
   readonly parts: readonly (PartHead & { readonly capability: string })[];
   readonly keptFree: KeptFree;

@@ -1,5 +1,6 @@
 /** What describes one backup. It is written last, so a backup is whole or not there (docs/internals/spec/backup.md). */
 import { randomBytes } from 'node:crypto';
+import type { ProtocolName } from '@synod/consensus';
 
 /** What `synod backup list` shows. */
 export interface BackupSummary {
@@ -8,6 +9,8 @@ export interface BackupSummary {
   /** Everything that was acknowledged before this time is in the backup, unless a group had no quorum. */
   readonly takenAtMs: number;
   readonly clusterId: string;
+  /** The cluster's. Backups of releases before cluster version 7 lack it. */
+  readonly consensus?: ProtocolName;
   /** The name of the member that gave the data. */
   readonly member: string;
   readonly revision: number;

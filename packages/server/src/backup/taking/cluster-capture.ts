@@ -73,6 +73,7 @@ export class ClusterCapture implements BackupUnderWay {
     return {
       takenAtMs,
       clusterId: service.clusterId,
+      consensus: config.protocol,
       member: config.name,
       revision: parts.revision,
       withoutQuorum: [...(hasQuorum ? [] : [MAIN_GROUP]), ...lagging.flat()],

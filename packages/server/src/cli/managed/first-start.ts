@@ -22,6 +22,7 @@ import { observerHome, refuseNewerCluster } from '../../managed/observer-home.ts
 import { hasIdentityFile } from '../../member/identity-file.ts';
 import { tryAddresses } from '../../member/take-places.ts';
 import { takeDirectories } from '../../member/taken-directories.ts';
+import { sayOnStderr } from '../process/say-on-stderr.ts';
 import type { ManagedLine } from './managed-line.ts';
 import { placeOf } from './member-place.ts';
 
@@ -49,8 +50,15 @@ export async function foundCluster(line: ManagedLine): Promise<MemberHome> {
   const config = await checkMachine(home, line);
   if (isRestored) {
     const { restoreSetup } = await import('./restore-setup.ts');
-    const setup = await restoreSetup(line, config, { fresh: home.record.setup, passphrases: given });
-    home.record = { ...home.record, setup: { ...setup, settings: settingsOf(line, setup.settings) } };
+    const { setup, consensus } = await restoreSetup(line, config, {
+      fresh: home.record.setup,
+      passphrases: given,
+    });
+    home.record = {
+      ...home.record,
+      consensus,
+      setup: { ...setup, settings: settingsOf(line, setup.settings) },
+    };
   }
   return created(home);
 }
@@ -73,12 +81,13 @@ export async function joinCluster(line: ManagedLine): Promise<MemberHome> {
   const place = placeOf(line, { address: await addressTowards(token.endpoints) });
   if (isLoopbackHost(place.address) && !token.endpoints.some((url) => isLoopbackHost(hostOf(url))))
     refuse(`the other members cannot reach ${place.address}. Give this machine’s address with --address.`);
+  const tell = (text: string): void => sayOnStderr(`synod join: ${text}`);
   if (token.role === 'observer') {
-    const home = await observerHome(token, directory, place, place.name);
+    const home = await observerHome(token, directory, place, place.name, tell);
     await checkMachine(home, line);
     return created(home);
   }
-  const { consensus, setup, clusterVersion } = (await callWithToken(token, 'join', 'show', {}))
+  const { consensus, setup, clusterVersion } = (await callWithToken(token, 'join', 'show', {}, tell))
     .output as JoinOffer;
   refuseNewerCluster(clusterVersion);
   const record = { ...place, consensus, setup, clusterId: token.clusterId, firstStart: {} };
@@ -87,7 +96,7 @@ export async function joinCluster(line: ManagedLine): Promise<MemberHome> {
     line,
   );
   const request = { name: place.name, peerUrls: advertisePeerUrls.join() };
-  const welcome = (await callWithToken(token, 'join', 'enter', request)).output as JoinWelcome;
+  const welcome = (await callWithToken(token, 'join', 'enter', request, tell)).output as JoinWelcome;
   const firstStart = { 'initial-cluster-state': 'existing', 'initial-cluster': welcome.members };
   return created(
     new MemberHome(directory, welcome.passphrases, { ...record, setup: welcome.setup, firstStart }),

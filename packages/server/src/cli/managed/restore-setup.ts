@@ -1,4 +1,5 @@
-/** `synod init --restore`: fills the data directory from a backup, and finds the setup that the new cluster goes on with. */
+/** `synod init --restore`: fills the data directory from a backup, and finds the setup and the protocol that the new cluster goes on with. */
+import type { ProtocolName } from '@synod/consensus';
 import { type ClusterSetup, setupIn } from '@synod/coordination/setup/setup-module.ts';
 import { BackupRepository } from '../../backup/repository/repository.ts';
 import { openTarget } from '../../backup/targets/open-target.ts';
@@ -18,9 +19,9 @@ const REVISION_CHANGE = { bump: 1_000_000_000, marksCompacted: true };
 /** `fresh` stands in for what the backup lacks, or the passphrases cannot open. @throws BackupProblem, ConfigFailure, StartFailure */
 export async function restoreSetup(
   { options, flags, sources }: ManagedLine,
-  { dataDirectory, journalDirectory, protocol, clusterId, founders }: MemberConfig,
+  { dataDirectory, journalDirectory, protocol: given, clusterId, founders }: MemberConfig,
   { fresh, passphrases }: { readonly fresh: ClusterSetup; readonly passphrases: readonly string[] },
-): Promise<ClusterSetup> {
+): Promise<{ setup: ClusterSetup; consensus: ProtocolName }> {
   const terminal = {
     error: (text: string) => void process.stderr.write(text),
     progress: (text: string) => void process.stderr.write(`${text}\r`),
@@ -31,6 +32,7 @@ export async function restoreSetup(
     keyFlag: '--cluster-key',
   });
   const manifest = await backupToRestore(repository, options['backup'] ?? '', terminal);
+  const protocol = flags.has('consensus') ? given : (manifest.consensus ?? given);
   const interruption = new AbortController();
   const interrupt = (): void => interruption.abort();
   process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
@@ -43,7 +45,7 @@ export async function restoreSetup(
   });
   process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
   warnOfGaps(terminal, manifest);
-  terminal.error(`Restored backup ${manifest.id}.\n`);
+  terminal.error(`Restored backup ${manifest.id}. The cluster runs ${protocol}.\n`);
   const backend = openBackend({ directory: dataDirectory }, () => {});
   const stored = setupIn(backend);
   await backend.close();
@@ -55,9 +57,6 @@ export async function restoreSetup(
   const withData = manifest.parts.slice(1).flatMap(({ capability }) => capability ?? []);
   // A restore for practice must not put the newest backups into the target of a cluster that still runs.
   const { 'backup-target': _, ...settings } = stored?.settings ?? switched(fresh.settings, withData, true);
-  return {
-    ...(isOpened ? stored : fresh),
-    version: (stored?.version ?? 0) + 1,
-    settings,
-  };
+  const version = (stored?.version ?? 0) + 1;
+  return { setup: { ...(isOpened ? stored : fresh), version, settings }, consensus: protocol };
 }

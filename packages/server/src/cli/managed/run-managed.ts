@@ -86,6 +86,8 @@ async function prepare(
   const home = existing ?? (await (command === 'init' ? foundCluster : joinCluster)(line));
   const { settings } = home.record.setup;
   if (existing !== undefined && line.flags.has('update-peer-urls')) move(home, line);
+  const zone = line.flags.get('zone')?.text;
+  if (zone !== undefined) home.record = { ...home.record, zone };
   const config = managedConfig(home, settings, line, warn);
   for (const { problem, remedy } of conflictsOf(line.flags, settings)) warn(`${problem} ${remedy}`);
   await equipMachine(config);
