@@ -230,5 +230,7 @@ export function errorOf(error: unknown, call: { readonly isRepeatable: boolean }
   if (SPACE_TEXT.test(text)) return new ExhaustedError(text, options);
   if (error.status.code === STATUS.invalidArgument || error.status.code === STATUS.outOfRange)
     return new InvalidError(text, 'Correct this argument.', options);
+  if (text.includes('an observer does not serve'))
+    return new InvalidError(text, 'Connect to the members for this call.', options);
   return new SynodError('SERVER', text, 'See the log of the member that answered.', options);
 }

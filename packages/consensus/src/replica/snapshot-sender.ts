@@ -180,6 +180,7 @@ export class SnapshotSender {
     transfer.silentTicks = 0;
     switch (message.state) {
       case 'installed':
+        transfer.acknowledged = file.sizeBytes;
         this.finish(transfer, file.meta.index);
         return;
       case 'refused':

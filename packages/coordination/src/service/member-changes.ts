@@ -171,7 +171,7 @@ export class MemberChanges {
       }
     };
     if (!this.isAtObserver) this.parts.submit(command, { complete }, caller);
-    else complete({ ...failure('unhealthy'), detail: askAMember(this.parts.machine.directory.list()) });
+    else complete({ ...failure('learner'), detail: askAMember(this.parts.machine.directory.list()) });
   }
 
   /** An observer has no links by which to judge whether a change endangers the quorum. */
