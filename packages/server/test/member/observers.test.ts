@@ -237,7 +237,7 @@ describe('observers', { concurrency: 4 }, () => {
       ),
       ['OK', 'etcdserver: permission denied', 'etcdserver: no leader', 'etcdserver: no leader'],
     );
-    assert.equal(await ofEtcd.watch('key'), 'created');
+    assert.equal(await ofEtcd.watch('key'), 'etcdserver: no leader');
     assert.equal((await ofEtcd.first('LeaseKeepAlive', { ID: 1n })).text, 'etcdserver: no leader');
 
     // A read that waits for a leader would end with "request timed out".

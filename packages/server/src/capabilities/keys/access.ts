@@ -29,8 +29,9 @@ const WATCH = '/etcdserverpb.Watch/Watch';
 const COMPOSED = /^\/v3(lock|election)pb\./;
 const ALARM = '/etcdserverpb.Maintenance/Alarm';
 const ALARM_GET = 0;
+/** Not Watch: one that was opened with an outdated password would go on after the member has learned of the change. */
 const LOCAL_CALLS: ReadonlySet<string> = new Set(
-  [RPC.status, RPC.memberList, RPC.snapshot, RPC.hash, RPC.hashRevision, RPC.watch].map(({ path }) => path),
+  [RPC.status, RPC.memberList, RPC.snapshot, RPC.hash, RPC.hashRevision].map(({ path }) => path),
 );
 
 /** The rules of etcd 3.7, including its corrections of 2026. */

@@ -31,7 +31,7 @@ export interface EtcdOptions {
   readonly readPeerUrls: (texts: readonly string[]) => string[] | undefined;
   /** Eight random bytes. */
   readonly randomBytes: () => Uint8Array;
-  /** Then etcd's clients also sign in while it is cut off, for stale reads (A16). */
+  /** An observer that is cut off gives local tokens to etcd's clients too (A16). */
   readonly isObserver?: boolean;
   readonly observer?: EtcdObserver;
   /** Default: the member has only etcd's calls and stored keys. */
