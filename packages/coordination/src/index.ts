@@ -17,6 +17,7 @@ export * from './catalogue/check-renewal.ts';
 export * from './catalogue/check-texts.ts';
 export { onNode, plain, type Stored } from './catalogue/record-table.ts';
 export * from './groups/groups-module.ts';
+export * from './groups/placements-module.ts';
 export type * from './keyspace/history.ts';
 /** The name in the first release. */
 export type { HistoryChunkLimits as ChunkLimits } from './keyspace/history.ts';
@@ -58,6 +59,7 @@ export {
 } from './service/corruption-checks/corruption-checks.ts';
 export * from './service/corruption-checks/corruption-event.ts';
 export { verdictOf } from './service/corruption-checks/judgement.ts';
+export { GroupKeeper } from './service/group-keeper.ts';
 export * from './service/machine-outputs.ts';
 export * from './service/member-measurements.ts';
 export * from './service/member-service.ts';

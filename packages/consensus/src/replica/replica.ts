@@ -273,6 +273,12 @@ export class Replica implements ReplicaApi {
     this.stepper.run({ kind: 'changeMembership', change });
   }
 
+  /** For a member that is about to give up its state, and keeps its journal. `done` is called whatever the result. */
+  trimAll(done: () => void): void {
+    if (this.driver.isIdle && !this.ended) this.trimmer.trimAll(done);
+    else done();
+  }
+
   status(): ReplicaStatus {
     return {
       ...this.core.status(),

@@ -122,6 +122,16 @@ export class LogTrimmer {
     });
   }
 
+  /** Persists the state, and trims all that it has. `done` is called whatever the result. */
+  trimAll(done: () => void): void {
+    const { machine } = this.ports;
+    machine.persist((error) => {
+      const target = Math.min(machine.durableIndex, this.ports.appliedIndex());
+      if (!this.stopped && error === undefined && target > this.facts().trimmedIndex) this.trimTo(target);
+      done();
+    });
+  }
+
   /** A cheap check, so that the core need not build its status after each entry. */
   private get isFarFromLimits(): boolean {
     const { core, journal, options } = this.ports;
@@ -130,10 +140,14 @@ export class LogTrimmer {
   }
 
   private trim(): void {
-    const { core, journal, machine, options } = this.ports;
+    const { machine, options } = this.ports;
     const facts = this.facts();
     const target = trimTarget(facts, machine.durableIndex, this.ports.neededAfter(), options);
-    if (target <= facts.trimmedIndex || this.awaitsLaggard(facts)) return;
+    if (target > facts.trimmedIndex && !this.awaitsLaggard(facts)) this.trimTo(target);
+  }
+
+  private trimTo(target: number): void {
+    const { core, journal } = this.ports;
     const index = logIndex(target);
     journal.trim(core.snapshotMeta(index));
     this.ports.trimmed(index);

@@ -15,7 +15,7 @@ export interface GroupRecord {
   readonly name: string;
   /** From 1, in the order of founding. */
   readonly number: number;
-  /** The voters of the cluster when the group was founded. */
+  /** Its first voters. None: the group was dropped, and this record only keeps its name and number from being used again (H5). */
   readonly founders: readonly string[];
   /** The members that have opened the group. */
   readonly hosts: readonly GroupHost[];
@@ -72,14 +72,35 @@ export class GroupRecords implements ModuleState<GroupCommand, GroupKnown> {
 
   /** In the order of founding. */
   list(): GroupRecord[] {
-    return [...this.byName.values()];
+    return [...this.byName.values()].filter(({ name }) => !this.isDropped(name));
+  }
+
+  dropped(): GroupRecord[] {
+    return [...this.byName.values()].filter(({ name }) => this.isDropped(name));
+  }
+
+  /** Also a dropped one. */
+  named(name: string): GroupRecord | undefined {
+    return this.byName.get(name);
+  }
+
+  isDropped(name: string): boolean {
+    return this.byName.get(name)?.founders.length === 0;
+  }
+
+  found(name: string, founders: readonly string[]): GroupRecord {
+    return this.put({ name, number: this.byName.size + 1, founders, hosts: [] });
+  }
+
+  drop(name: string): void {
+    this.put({ ...(this.byName.get(name) ?? this.found(name, [])), founders: [], hosts: [] });
   }
 
   apply(entry: EntryInProgress, command: GroupCommand): GroupKnown {
-    const before = this.byName.get(command.name) ?? this.founded(command.name);
-    const group = command.kind === 'enter' ? withHost(before, command.host) : before;
-    this.byName.set(group.name, group);
-    putGroupRecord(this.backend, group);
+    const { name } = command;
+    const voters = foundersAmong(this.directory.list()).map(({ id }) => id);
+    const before = this.byName.get(name) ?? this.found(name, voters);
+    const group = command.kind === 'enter' ? this.put(withHost(before, command.host)) : before;
     return { kind: 'groupKnown', group, revision: entry.current };
   }
 
@@ -88,9 +109,10 @@ export class GroupRecords implements ModuleState<GroupCommand, GroupKnown> {
     return undefined;
   }
 
-  private founded(name: string): GroupRecord {
-    const voters = foundersAmong(this.directory.list());
-    return { name, number: this.byName.size + 1, founders: voters.map(({ id }) => id), hosts: [] };
+  private put(group: GroupRecord): GroupRecord {
+    this.byName.set(group.name, group);
+    putGroupRecord(this.backend, group);
+    return group;
   }
 }
 

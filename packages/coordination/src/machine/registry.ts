@@ -9,6 +9,7 @@ import { TABLE, type Table } from '../backend/backend.ts';
 import { batchesModule } from '../batches/batches-module.ts';
 import { catalogueModule } from '../catalogue/catalogue-module.ts';
 import { groupsModule } from '../groups/groups-module.ts';
+import { placementsModule } from '../groups/placements-module.ts';
 import { importsModule } from '../imports/imports-module.ts';
 import { keyspaceModule } from '../keyspace/keyspace-module.ts';
 import { leasesModule } from '../leases/leases-module.ts';
@@ -51,6 +52,7 @@ export const MODULES = [
   setupModule,
   observersModule,
   autopilotModule,
+  placementsModule,
 ] as const;
 
 /** The machine's own tables: the meta row, and which proposals were applied. */

@@ -52,8 +52,7 @@ import { HubPump } from '../service/watch-streams.ts';
 import { MEMBER_CALLER } from '../state/caller.ts';
 import type { AuthChange, LeaseChange } from '../state/state-changes.ts';
 import type { StateResult } from '../state/state-module.ts';
-import type { KeyEvent, MemberFacts, Revision } from '../state/values.ts';
-import { isPlainLearner } from '../state/values.ts';
+import { isPlainLearner, type KeyEvent, type MemberFacts, type Revision } from '../state/values.ts';
 import { treeModule } from '../tree/tree-module.ts';
 import { WatchHub } from '../watches/watch-hub.ts';
 import type { CoordinationMemberParts } from './coordination-member-parts.ts';
@@ -323,11 +322,12 @@ export class CoordinationMember implements OutputReceivers {
     this.replica.stop(done);
   }
 
-  /** Decided by the list of members: a spare, or a future voter that is still catching up, serves like a voter. */
+  /** Decided by the list of members: a spare, a future voter that is catching up, or a new host of a group serves like a voter. */
   private isLearner(): boolean {
-    const { id, machine, replica } = this.parts;
+    const { id, machine, replica, voterReports } = this.parts;
     const listed = machine.directory.member(id);
-    return listed === undefined ? replica.status().role === 'learner' : isPlainLearner(listed);
+    if (listed !== undefined) return isPlainLearner(listed);
+    return voterReports === undefined && replica.status().role === 'learner';
   }
 
   private isLinked(member: string): boolean {

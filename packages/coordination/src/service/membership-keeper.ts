@@ -68,6 +68,8 @@ export class MembershipKeeper {
   }
 }
 
+type WantedMember = Pick<MemberFacts, 'id' | 'name' | 'isLearner'>;
+
 /** Finds the steps that lead from the membership of one group to a list of members. */
 export class MembershipSteps {
   private readonly electionTimeoutTicks: number;
@@ -96,6 +98,21 @@ export class MembershipSteps {
     return isAsWanted(status, wanted) ? undefined : wanted;
   }
 
+  /** As `next`, for a placement. An outgoing voter stays until another one may vote in its place. */
+  towards(
+    status: ReplicaStatus,
+    voters: readonly string[],
+    learners: readonly string[],
+  ): MembershipChange | undefined {
+    const members = [...voters, ...learners].map((id) => ({
+      id,
+      name: id,
+      isLearner: learners.includes(id),
+    }));
+    const wanted = this.wanted(status, members, voters.length);
+    return isAsWanted(status, wanted) ? undefined : wanted;
+  }
+
   /**
    * O10: with autopilot, an outgoing voter stays until another one may vote in its place. That also holds for the leader of another
    * group whose list is so old that it does not know of a voter's promotion.
@@ -112,17 +129,17 @@ export class MembershipSteps {
   /** The membership to ask for: voters that keep up may vote, all others are learners. */
   private wanted(
     { membership, progress }: ReplicaStatus,
-    members: readonly MemberFacts[],
+    members: readonly WantedMember[],
     votersMin: number,
   ): { voters: MemberId[]; learners: MemberId[] } {
-    const mayVote = ({ id, name, isLearner }: MemberFacts): boolean => {
+    const mayVote = ({ id, name, isLearner }: WantedMember): boolean => {
       if (isLearner) return false;
       if (membership.voters.some((voter) => voter === id)) return true;
       const follower = progress.find((one) => one.id === id);
       // A member publishes its name when it starts. From then on the cluster would notice if it came back without its data.
       return name !== '' && follower?.recentlyActive === true && follower.matchIndex >= this.keepsUpFrom;
     };
-    const ids = (which: (member: MemberFacts) => boolean): MemberId[] =>
+    const ids = (which: (member: WantedMember) => boolean): MemberId[] =>
       members.filter(which).map(({ id }) => toMemberId(id));
     const voters = ids(mayVote);
     const learners = ids((member) => !mayVote(member));

@@ -1,6 +1,13 @@
 /** What a member gives to the groups that it hosts. */
 
-import type { GroupNumber, Replica, ReplicaEvent, ReplicaOptions, Transport } from '@synod/consensus';
+import type {
+  GroupNumber,
+  MemberId,
+  Replica,
+  ReplicaEvent,
+  ReplicaOptions,
+  Transport,
+} from '@synod/consensus';
 import type { CoordinationMember, CoordinationMemberParts, MemberEvent } from '@synod/coordination';
 import type { DiskFloor } from '../disk/disk-floor.ts';
 import type { Log } from '../log/log.ts';
@@ -22,6 +29,10 @@ export interface GroupSurroundings {
   readonly stateChecks: StateCheckPlan | undefined;
   /** Whether a member runs, and has the group open or is opening it. */
   readonly hosts: (member: string, group: string) => Promise<boolean>;
+  /** Whether a member has the group open, and a quorum confirms a read there. */
+  readonly worksAt: (member: string, group: string) => Promise<boolean>;
+  /** Whether this member has a link to another one. True for itself. */
+  readonly reaches: (member: MemberId) => boolean;
   /** Rejects with a message for the operator. */
   readonly openReplica: (request: GroupReplicaRequest) => Promise<Replica>;
   /** @throws with a message for the operator */

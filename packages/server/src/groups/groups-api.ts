@@ -9,7 +9,7 @@ import type {
   StateMachine,
   TrimmingOptions,
 } from '@synod/consensus';
-import type { Machine, StateModule } from '@synod/coordination';
+import type { CoordinationMember, CoordinationMemberParts, Machine, StateModule } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 
 /**
@@ -24,6 +24,15 @@ export interface Groups {
   openLog(options: GroupLogOptions): Promise<GroupLog | undefined>;
   /** Opens a store with state modules. Resolves when it has everything that the group committed before. */
   openState(options: GroupStateOptions): Promise<GroupState | undefined>;
+  /**
+   * For a group that need not be on every member (docs/internals/spec/placement.md). Every member must call this once, also a witness.
+   * The member then opens, closes and deletes its copy as the placement says, and opens it again after a fault.
+   */
+  keepPlaced(options: PlacedGroupOptions): PlacedGroup;
+  /** The ids of the members that serve a founded group, as far as this member knows. */
+  hostsOf(name: string): MemberId[];
+  /** Resolves to whether this member has the group open, and a quorum has confirmed that its copy is current. */
+  catchUp(name: string): Promise<boolean>;
   /** For a witness, which founds no group by itself. Resolves when the cluster has the group, or to false when the member stops. */
   untilFounded(name: string): Promise<boolean>;
   /** Closes a group because of a fault outside its log, and reports the reason until the group is open again. */
@@ -84,6 +93,10 @@ export interface GroupStateOptions {
   /** Only append, as in the registry of group 0. */
   readonly modules: readonly StateModule[];
   readonly trimming?: Partial<TrimmingOptions>;
+  /** Replaces what the group takes from group 0's settings. Compaction and the corruption checks of keys are off by default. */
+  readonly ownSettings?: Partial<
+    Pick<CoordinationMemberParts, 'clusterId' | 'storeBytesMax' | 'autoCompaction' | 'corruptionChecks'>
+  >;
   /** Whether a removed member must go on running, because it has data beside the log. */
   readonly needsMember?: (member: string) => boolean;
   /** Whether these members have such data that no reachable member has. Then no repair sets their files aside. */
@@ -93,9 +106,37 @@ export interface GroupStateOptions {
 export interface GroupState {
   /** Aborts when the group begins to close, for whatever reason. Do not read its state afterwards. */
   readonly closing: AbortSignal;
-  /** The group has no users. Check a caller's rights in group 0 first. */
+  /** Only a namespace has users of its own. For any other group, check a caller's rights in group 0 first. */
   readonly service: CoordinationService;
+  readonly simpleTokens: CoordinationMember['simpleTokens'];
   readonly machine: Machine;
+}
+
+export interface PlacedGroupOptions
+  extends Pick<GroupStateOptions, 'name' | 'modules' | 'trimming' | 'ownSettings'> {
+  /**
+   * This member is a host from now on, and its copy has caught up. `state.closing` aborts when that ends: at a fault, at a stop, when
+   * the group is dropped, or after `vacate`. Then this may be called again.
+   */
+  readonly serve: (state: GroupState) => ServedCopy;
+}
+
+export interface ServedCopy {
+  /** The group moves away. Take no new requests, and resolve when the open ones are answered. The copy works for VACATE_MS more. */
+  vacate(): Promise<void>;
+}
+
+export const VACATE_MS = 5_000;
+
+export interface PlacedGroup {
+  /** Whether this member should serve the group from its own copy, now or as soon as that is open. */
+  readonly isHost: boolean;
+  /** The ids of all hosts. Empty: the group is not founded yet, or was dropped. */
+  readonly hosts: readonly MemberId[];
+  /** The other hosts that this member reaches, without witnesses. The order is stable, and differs between members. */
+  readonly route: readonly MemberId[];
+  /** Called in a later turn after the hosts have changed. */
+  readonly listeners: Set<() => void>;
 }
 
 export interface StoredState {
@@ -109,7 +150,7 @@ export interface GroupReport {
   readonly status: ReplicaStatus | undefined;
   /** Why this member has taken the group down. */
   readonly fault?: string | undefined;
-  /** Names of the members that have never opened the group. */
+  /** Names of the members that should host the group, and have never opened it. */
   readonly missingAt: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** One group at one member: gets it founded, opens its replica, and makes its membership follow the cluster's. */
+/** One group at one member: gets it founded, opens its replica, and has its membership kept. */
 
 import { setTimeout as delay } from 'node:timers/promises';
 import {
@@ -17,10 +17,10 @@ import {
   type CoordinationMember,
   foundersAmong,
   type GroupCommand,
+  GroupKeeper,
   type GroupRecord,
   groupsModule,
   MEMBER_CALLER,
-  MembershipSteps,
 } from '@synod/coordination';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { fitsSnapshot } from '../disk/log-sizes.ts';
@@ -75,7 +75,7 @@ export class HostedGroup {
   /** Takes the group down. */
   readonly failed: (reason: string) => void;
   private readonly around: GroupSurroundings;
-  private readonly steps: MembershipSteps;
+  private keeper: GroupKeeper | undefined;
   private readonly closing = new AbortController();
   private readonly releases: (() => unknown)[] = [];
   private openingReplica: Promise<Replica> | undefined;
@@ -90,7 +90,6 @@ export class HostedGroup {
     this.directory = directory;
     this.around = around;
     this.log = withFacts(around.log, { group: name });
-    this.steps = new MembershipSteps(around.settings.electionTimeoutTicks);
     this.transport = {
       send: (to, lane, bytes, _group, isUrgent) => {
         if (this.driver !== undefined) around.transport.send(to, lane, bytes, this.number, isUrgent);
@@ -118,6 +117,8 @@ export class HostedGroup {
     const member = around.settings.id;
     await this.untilMajorityHosts();
     const record = await this.tellCluster({ module: 'groups', kind: 'found', name });
+    // It was dropped meanwhile, and is about to be closed.
+    if (record.founders.length === 0) await delay(REPORT_AFTER_MS, undefined, { signal: this.signal });
     const group = groupNumber(record.number);
     this.number = group;
     const disk = new GroupDisk(this.directory, around.journalDirectory, () => around.disk.figures(name));
@@ -143,6 +144,14 @@ export class HostedGroup {
     const { life } = replica.status();
     await this.tellCluster({ module: 'groups', kind: 'enter', name, host: { member, life } });
     this.replica = replica;
+    const { cluster, settings } = around;
+    this.keeper = new GroupKeeper({
+      name,
+      replica,
+      cluster,
+      submit: (command, complete) => cluster.service.submit(command, { complete }, MEMBER_CALLER),
+      electionTimeoutTicks: settings.electionTimeoutTicks,
+    });
     return replica;
   }
 
@@ -165,12 +174,7 @@ export class HostedGroup {
       const successor = cluster.voterReports.successor(replica.status());
       if (successor !== undefined) replica.transferLeadership(successor);
     }
-    const { directory } = cluster.machine;
-    if (!directory.isInForce) return;
-    const status = replica.status();
-    if (!this.steps.tick(status)) return;
-    const change = this.steps.next(status, directory);
-    if (change !== undefined) replica.changeMembership(change);
+    this.keeper?.tick();
   }
 
   /** Runs work of the group, unless it closes. A throw takes down this group, and not the member. */
@@ -228,11 +232,7 @@ export class HostedGroup {
   /** A group that was founded with a majority that never opens it could not even follow their removal (GR4). */
   private async untilMajorityHosts(): Promise<void> {
     const { cluster, hosts } = this.around;
-    const isFounded = (): boolean =>
-      cluster.machine
-        .state(groupsModule)
-        .list()
-        .some(({ name }) => name === this.name);
+    const isFounded = (): boolean => cluster.machine.state(groupsModule).named(this.name) !== undefined;
     let reportAtMs = performance.now() + REPORT_AFTER_MS;
     for (let pauseMs = FIRST_PAUSE_MS; !isFounded(); pauseMs = Math.min(2 * pauseMs, LAST_PAUSE_MS)) {
       const voters = foundersAmong(cluster.machine.directory.list());

@@ -8,12 +8,21 @@ import {
   isVoter,
   type Lane,
   type MemberId,
+  majoritySize,
   type Replica,
   memberId as toMemberId,
 } from '@synod/consensus';
-import { type GroupRecord, groupsModule, replacementIn } from '@synod/coordination';
+import {
+  type GroupRecord,
+  groupsModule,
+  type Placement,
+  placementsModule,
+  replacementIn,
+} from '@synod/coordination';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
+import { deleteState } from '../storage/replaced-state.ts';
 import { groupDirectory, isGroupName } from './group-directory.ts';
+import { deleteGroup } from './group-files.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type {
   GroupLog,
@@ -22,19 +31,24 @@ import type {
   GroupState,
   GroupStateOptions,
   Groups,
+  PlacedGroup,
+  PlacedGroupOptions,
   StoredState,
 } from './groups-api.ts';
 import { driverOf, HostedGroup } from './hosted-group.ts';
+import { PlacedCopy } from './placed-copy.ts';
 import { openStateGroup } from './state-group.ts';
 import { journalEntries, readStoredState } from './stored-group.ts';
 
-/** How long a removed member is kept for a group whose membership this member cannot see. */
+/** How long a removed member is kept for a group without a placement whose membership this member cannot see. */
 const UNSEEN_LEAVING_MS = 30_000;
 /** Members that do not host a group are first reported this long after it was opened, and then at an interval. */
 const MISSING_FIRST_MS = 10_000;
 const MISSING_INTERVAL_MS = 300_000;
 
 const FOUNDED_POLL_MS = 250;
+/** Copies follow each change of a placement at once. This interval is for changes of the members, and for what has failed. */
+const REVIEW_MS = 1_000;
 
 /** The pause before a group that is down is opened again doubles from the first to the last value. */
 const REOPEN_FIRST_MS = 500;
@@ -59,11 +73,21 @@ export class HostedGroups implements Groups {
   /** By member: when group 0 was first ready to let it go. */
   private readonly leavingSinceMs = new Map<string, number>();
   private reportMissingAtMs = Number.POSITIVE_INFINITY;
+  private readonly copies = new Map<string, PlacedCopy>();
+  /** Infinite until groups may be opened. */
+  private reviewAtMs = Number.POSITIVE_INFINITY;
+  /** The dropped groups of which this member has no files. */
+  private readonly deleted = new Set<string>();
   private openingCount = 0;
   private readonly closing = new AbortController();
 
   constructor(around: GroupSurroundings) {
     this.around = around;
+    void this.begun.promise.then(() => {
+      around.cluster.machine.state(placementsModule).listeners.add(() => setImmediate(() => this.review()));
+      this.reviewAtMs = 0;
+      this.review();
+    });
   }
 
   /** The member serves, so groups may be opened. */
@@ -93,6 +117,40 @@ export class HostedGroups implements Groups {
 
   openState(options: GroupStateOptions): Promise<GroupState | undefined> {
     return this.open(options.name, (group) => openStateGroup(group, options, this.around));
+  }
+
+  keepPlaced(options: PlacedGroupOptions): PlacedGroup {
+    const { name } = options;
+    assert(!this.copies.has(name), `the group ${name} is kept once`);
+    const copy = new PlacedCopy(options, this.around, {
+      open: (calledOff) => this.open(name, (group) => openStateGroup(group, options, this.around), calledOff),
+      catchUp: () => this.catchUp(name),
+      hosts: () => this.hostsOf(name),
+      giveUp: () => this.giveUp(name),
+    });
+    this.copies.set(name, copy);
+    setImmediate(() => this.review());
+    return copy;
+  }
+
+  /** The names of the groups that need not be on every member, also if they are not founded yet. */
+  get placeable(): string[] {
+    const records = this.around.cluster.machine.state(groupsModule);
+    return [...this.copies.keys()].filter((name) => !records.isDropped(name));
+  }
+
+  placementOf(name: string): Placement | undefined {
+    return this.around.cluster.machine.state(placementsModule).of(name);
+  }
+
+  hostsOf(name: string): MemberId[] {
+    const everyone = () => this.around.cluster.machine.directory.list().map(({ id }) => id);
+    return (this.placementOf(name)?.hosts ?? everyone()).map(toMemberId);
+  }
+
+  async catchUp(name: string): Promise<boolean> {
+    const replica = this.groups.get(name)?.replica;
+    return replica !== undefined && (await new Promise((done) => replica.read(done))) === undefined;
   }
 
   async untilFounded(name: string): Promise<boolean> {
@@ -154,7 +212,11 @@ export class HostedGroups implements Groups {
       name: record.name,
       status: this.groups.get(record.name)?.replica?.status(),
       fault: this.faultOf(record.name),
-      missingAt: members.filter(({ id }) => !isHost(record, id)).map(({ id, name }) => name || id),
+      missingAt: members
+        .filter(
+          ({ id }) => !isHost(record, id) && (this.placementOf(record.name)?.hosts.includes(id) ?? true),
+        )
+        .map(({ id, name }) => name || id),
     }));
   }
 
@@ -178,6 +240,7 @@ export class HostedGroups implements Groups {
 
   /** All groups tick in the turn of group 0, so that their heartbeats to a peer leave in one write. */
   tick(): void {
+    if (performance.now() > this.reviewAtMs) this.review();
     if (this.groups.size === 0) return;
     for (const group of this.groups.values()) group.guard(() => group.tick());
     if (performance.now() > this.reportMissingAtMs) this.reportMissing();
@@ -193,11 +256,13 @@ export class HostedGroups implements Groups {
     for (const { driver } of this.groups.values()) driver?.peerUnreachable(peer);
   }
 
-  /** Whether a group may still need a removed member for its quorum (GR3). */
+  /** Whether a group may still need a removed member for its quorum (GR3, H4). */
   needs(member: string): boolean {
     const sinceMs = this.leavingSinceMs.get(member) ?? performance.now();
     this.leavingSinceMs.set(member, sinceMs);
     return this.records().some((record) => {
+      const placement = this.placementOf(record.name);
+      if (placement !== undefined) return placement.holders.includes(member);
       if (!isHost(record, member)) return false;
       const group = this.groups.get(record.name);
       if (group?.needsMember?.(member)) return true;
@@ -209,22 +274,40 @@ export class HostedGroups implements Groups {
 
   /** Whether a group would lose its quorum or data if this removed member were destroyed now. */
   dependOn(member: string): boolean {
-    const id = toMemberId(member);
+    const { cluster, reaches } = this.around;
+    const stays = (id: string): boolean =>
+      cluster.machine.directory.member(id) !== undefined && reaches(toMemberId(id));
     return (
       this.hasLastCopy(member) ||
-      this.replicas.some((replica) => {
-        const { membership, changingMembership } = replica.status();
-        return changingMembership || isVoter(membership, id);
+      this.records().some(({ name }) => {
+        const placement = this.placementOf(name);
+        if (placement !== undefined) {
+          const { stage, hosts, holders } = placement;
+          // The voters of a move are some of its holders. A settled group gets its lost copy back from a majority.
+          const isSafe =
+            stage !== 'vacating' &&
+            stage !== 'switching' &&
+            hosts.filter(stays).length >= majoritySize(hosts.length);
+          return holders.includes(member) && !isSafe;
+        }
+        const status = this.groups.get(name)?.replica?.status();
+        return (
+          status !== undefined &&
+          (status.changingMembership || isVoter(status.membership, toMemberId(member)))
+        );
       })
     );
   }
 
   /** The name of a group that a member has hosted, and in which no quorum confirms a read now. */
   async withoutQuorum(member: string): Promise<string | undefined> {
-    for (const { name } of this.records().filter((record) => isHost(record, member))) {
-      const replica = this.groups.get(name)?.replica;
-      if (replica === undefined || (await new Promise((done) => replica.read(done))) !== undefined)
-        return name;
+    const { settings, reaches, worksAt } = this.around;
+    for (const record of this.records()) {
+      const placement = this.placementOf(record.name);
+      if (!(placement?.holders.includes(member) ?? isHost(record, member))) continue;
+      const asked = (placement?.hosts ?? [settings.id]).filter((id) => reaches(toMemberId(id)));
+      if (!(await Promise.all(asked.map((id) => worksAt(id, record.name)))).includes(true))
+        return record.name;
     }
     return undefined;
   }
@@ -244,17 +327,54 @@ export class HostedGroups implements Groups {
   async close(): Promise<void> {
     this.closing.abort();
     this.begin();
+    const ending = [...this.copies.values()].map((copy) => copy.end());
     await this.begun.promise;
-    await Promise.all([...this.groups.values()].map((group) => group.close()));
+    await Promise.all([...ending, ...[...this.groups.values()].map((group) => group.close())]);
+  }
+
+  private review(): void {
+    if (this.reviewAtMs === Number.POSITIVE_INFINITY || this.closing.signal.aborted) return;
+    this.reviewAtMs = performance.now() + REVIEW_MS;
+    for (const [name, copy] of this.copies) {
+      copy.review();
+      if (copy.isOver) this.copies.delete(name);
+    }
+    for (const record of this.around.cluster.machine.state(groupsModule).dropped()) {
+      const { name } = record;
+      if (this.deleted.has(name) || this.copies.has(name)) continue;
+      this.deleted.add(name);
+      try {
+        if (deleteGroup(this.around, record))
+          this.around.log.info('deleted the files of a dropped group', { group: name });
+      } catch (error) {
+        this.around.log.warn('the files of a dropped group stay until the next start', {
+          group: name,
+          error: (error as Error).message,
+        });
+      }
+    }
+  }
+
+  /** The journal stays, because it has this member's votes and promises (H3). */
+  private async giveUp(name: string): Promise<void> {
+    const group = this.groups.get(name);
+    const replica = group?.replica;
+    if (replica !== undefined) await new Promise<void>((done) => replica.trimAll(done));
+    await group?.close();
+    this.groups.delete(name);
+    this.faults.delete(name);
+    if (deleteState(groupDirectory(this.around.dataDirectory, name)))
+      this.around.log.info('gave up its copy of a group', { group: name });
   }
 
   private async open<Opened>(
     name: string,
     open: (group: HostedGroup) => Promise<Opened>,
+    calledOff?: AbortSignal,
   ): Promise<Opened | undefined> {
     await this.begun.promise;
     await this.afterFault(name);
-    if (this.closing.signal.aborted) return undefined;
+    if (this.closing.signal.aborted || calledOff?.aborted) return undefined;
     const before = this.groups.get(name);
     assert(before?.signal.aborted !== false, `the group ${name} is closed before it is opened again`);
     let group: HostedGroup | undefined;

@@ -58,12 +58,8 @@ export async function openStateGroup(
   const { voterReports } = around.cluster;
   group.atClose(voterReports.measure(replica));
   if (awaitsState) {
-    group.run(
-      driverOf(
-        replica,
-        callsWithoutState(modules.version, (to, bytes) => transport.send(to, 'call', bytes)),
-      ),
-    );
+    const hear = callsWithoutState(modules.version, (to, bytes) => transport.send(to, 'call', bytes));
+    group.run(driverOf(replica, hear));
     await once(events, 'stateRegained', { signal }).finally(voterReports.hinder('awaitsState'));
   }
   if (isStateAwaited(directory)) forgetAwaitedState(directory);
@@ -78,6 +74,7 @@ export async function openStateGroup(
     admitToDisk: (bytes) => around.disk.admit(name, bytes, true),
     autoCompaction: undefined,
     corruptionChecks: NO_CORRUPTION_CHECKS,
+    ...options.ownSettings,
     measurements: NOTHING_MEASURED,
     observe: around.reportMember(group.log, group.failed),
   });
@@ -100,7 +97,7 @@ export async function openStateGroup(
   const version = Math.min(modules.version, around.cluster.machine.clusterVersion);
   await group.insist(member.service, { module: 'versions', kind: 'raise', version });
   if (around.stateChecks?.atStart) await check?.latest;
-  return { service: member.service, machine, closing: signal };
+  return { service: member.service, machine, simpleTokens: member.simpleTokens, closing: signal };
 }
 
 function memberDriver(member: CoordinationMember, cluster: CoordinationMember): GroupDriver {

@@ -2,17 +2,20 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { JOURNAL_DIRECTORY, type ReplicaStatus, type Transport } from '@synod/consensus';
+import { JOURNAL_DIRECTORY, memberId, type ReplicaStatus } from '@synod/consensus';
 import type { CoordinationMember, CoordinationMemberParts } from '@synod/coordination';
 import { HASH_ANSWER_MAX_MS } from '@synod/coordination/limits.ts';
 import type { DiskFloor } from '../disk/disk-floor.ts';
 import { groupDirectory } from '../groups/group-directory.ts';
+import type { GroupSurroundings } from '../groups/group-surroundings.ts';
 import { StreamNotServed } from '../groups/groups-api.ts';
 import { HostedGroups } from '../groups/hosted-groups.ts';
 import type { MemberCalls } from '../host/member-calls.ts';
 import type { Log } from '../log/log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
+import { GroupPlacer } from '../placement/group-placer.ts';
 import { STATE_FILE } from '../storage/lmdb-backend.ts';
+import type { PeerTransport } from '../transport/peer-transport.ts';
 import { Damage } from './damage.ts';
 import { memberObserver, replicaObserver } from './events.ts';
 import { openGroupReplica, type ReplicaOwner } from './open-member-replica.ts';
@@ -20,6 +23,7 @@ import type { PeerBook } from './peer-book.ts';
 import { openBackend } from './storage.ts';
 
 const HOSTS_QUESTION = 'hosts-group';
+const WORKS_QUESTION = 'group-works';
 const HASH_QUESTION = 'hash-of-group';
 
 export interface GroupHostParts extends ReplicaOwner {
@@ -27,7 +31,7 @@ export interface GroupHostParts extends ReplicaOwner {
   readonly log: Log;
   readonly disk: DiskFloor;
   readonly metrics: MemberMetrics;
-  readonly transport: Transport;
+  readonly transport: PeerTransport;
   readonly members: MemberCalls;
   readonly damaged: (damage: Damage) => void;
 }
@@ -36,17 +40,16 @@ export function hostGroups(
   parts: GroupHostParts,
   cluster: CoordinationMember,
   settings: CoordinationMemberParts,
-): HostedGroups {
+): { readonly groups: HostedGroups; readonly placer: GroupPlacer } {
   const { config, log, metrics, transport } = parts;
   const react = { onMalformed: (from: string) => metrics.peers.receiveFailed(from) };
-  const isLinked = (member: string): boolean =>
-    settings.peers().some(({ peer, connectedSinceMs }) => peer === member && connectedSinceMs !== undefined);
+  const isLinked = (member: string): boolean => transport.reaches(memberId(member));
   const repair = (damage: Damage): void => {
     const isAlone = cluster.machine.directory.list().length < 2;
     if (config.autoRepair && !config.forceNewCluster && !isAlone) parts.damaged(damage);
   };
   const { periodMs, atStart } = config.corruptionChecks;
-  const groups: HostedGroups = new HostedGroups({
+  const around: GroupSurroundings = {
     cluster,
     settings,
     transport,
@@ -59,6 +62,11 @@ export function hostGroups(
       parts.members
         .ask<boolean>(member, HOSTS_QUESTION, group, config.electionTimeoutMs)
         .catch((error) => error instanceof StreamNotServed && isLinked(member)),
+    worksAt: (member, group) =>
+      parts.members
+        .ask<boolean>(member, WORKS_QUESTION, group, 3 * config.electionTimeoutMs)
+        .catch(() => false),
+    reaches: (member) => member === settings.id || isLinked(member),
     openReplica: (request) => openGroupReplica(parts, request),
     openBackend: (directory) =>
       openBackend({ directory, acceptsWrongRows: config.forceNewCluster }, (warning) => log.warn(warning)),
@@ -100,13 +108,19 @@ export function hostGroups(
               repair(new Damage('state', `the group ${group} is damaged: ${reason}`, group));
             },
           },
-  });
-  parts.members.serve<string>(HOSTS_QUESTION, (group) => groups.partsOf(group) !== undefined);
-  parts.members.serve<{ group: string; index: number }>(HASH_QUESTION, ({ group, index }) =>
+  };
+  const groups = new HostedGroups(around);
+  answerForGroups(parts.members, groups);
+  addMetrics(metrics, groups);
+  return { groups, placer: new GroupPlacer(around, groups, parts.members, config) };
+}
+
+function answerForGroups(members: MemberCalls, groups: HostedGroups): void {
+  members.serve<string>(WORKS_QUESTION, (group) => groups.catchUp(group));
+  members.serve<string>(HOSTS_QUESTION, (group) => groups.partsOf(group) !== undefined);
+  members.serve<{ group: string; index: number }>(HASH_QUESTION, ({ group, index }) =>
     groups.partsOf(group)?.check?.sumAt(index),
   );
-  addMetrics(metrics, groups);
-  return groups;
 }
 
 function addMetrics(metrics: MemberMetrics, groups: HostedGroups): void {

@@ -33,6 +33,7 @@ import type { Log } from '../log/log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import { addObserverMetrics } from '../metrics/observer-metrics.ts';
 import { PasswordHasher } from '../passwords/password-hasher.ts';
+import type { GroupPlacer } from '../placement/group-placer.ts';
 import { isRecovering } from '../recovery/list-changes.ts';
 import type { MemberRecovery } from '../recovery/member-recovery.ts';
 import { SimpleTokenKind } from '../tokens/simple-token-kind.ts';
@@ -96,6 +97,7 @@ export class ServingMember {
   readonly capabilities: ReadonlyMap<string, RunningCapability>;
   private readonly parts: ServingMemberParts;
   private readonly id: MemberId;
+  private readonly placer: GroupPlacer;
   private readonly host: Host;
   private isServing = false;
   private readonly passwords: PasswordHasher;
@@ -125,7 +127,11 @@ export class ServingMember {
         objectToRemoval: (id, done) => this.health.objectToRemoval(id, done),
       },
     });
-    this.groups = hostGroups({ ...parts, disk: this.disk }, this.member, settings);
+    ({ groups: this.groups, placer: this.placer } = hostGroups(
+      { ...parts, disk: this.disk },
+      this.member,
+      settings,
+    ));
     this.passwords = passwordHasher(parts);
     this.listeners = new Listeners({
       log: parts.log,
@@ -293,6 +299,7 @@ export class ServingMember {
       }
       this.member.tick();
       this.groups.tick();
+      this.placer.tick();
       this.parts.observing?.tick(this.host);
       this.parts.ticked();
     };

@@ -24,9 +24,7 @@ export const STATE_NAMES: readonly string[] = [STATE_FILE, REPLACED_FILE, SNAPSH
  */
 export function setStateAside(directory: string, next: 'members' | 'journal'): string | undefined {
   // Snapshots made here contain the old state.
-  const snapshots = join(directory, SNAPSHOT_DIRECTORY);
-  for (const name of existsSync(snapshots) ? readdirSync(snapshots) : [])
-    if (!isForeign(name)) rmSync(join(snapshots, name));
+  removeSnapshots(directory);
   const state = join(directory, STATE_FILE);
   const replaced = join(directory, REPLACED_FILE);
   const wasThere = existsSync(state);
@@ -35,6 +33,26 @@ export function setStateAside(directory: string, next: 'members' | 'journal'): s
   syncNames(directory);
   if (next === 'members') writeMark(directory);
   return wasThere ? replaced : undefined;
+}
+
+/**
+ * For a former host of a group (H3). The mark comes first, because a journal without a state or a mark counts as damage.
+ * @returns whether there was a state
+ */
+export function deleteState(directory: string): boolean {
+  const state = join(directory, STATE_FILE);
+  if (!existsSync(state)) return false;
+  writeMark(directory);
+  removeSnapshots(directory);
+  for (const path of [join(directory, REPLACED_FILE), `${state}-lock`, state]) rmSync(path, { force: true });
+  syncNames(directory);
+  return true;
+}
+
+function removeSnapshots(directory: string): void {
+  const snapshots = join(directory, SNAPSHOT_DIRECTORY);
+  for (const name of existsSync(snapshots) ? readdirSync(snapshots) : [])
+    if (!isForeign(name)) rmSync(join(snapshots, name));
 }
 
 function writeMark(directory: string): void {

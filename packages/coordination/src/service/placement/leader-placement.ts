@@ -119,6 +119,22 @@ export class LeaderPlacement {
     };
   }
 
+  /** The voters that could take the lead for the sake of balance, and would keep it. */
+  successors(): MemberId[] {
+    const { self, replica, reports } = this.parts;
+    const status = replica.status();
+    const isBound = this.holdMs() > 0 || this.moves.leftMs('automatic') > 0;
+    if (!this.leads || isBound || status.transferring || status.changingMembership) return [];
+    const merits = meritsOf(status.membership.voters, reports.current);
+    const own = merits.find(({ id }) => id === self);
+    return status.membership.voters.filter((voter) => {
+      const merit = merits.find(({ id }) => id === voter);
+      const isWorse =
+        merit !== undefined && (!mayLead(merit) || (own && advantageOf(own, merit)) !== undefined);
+      return voter !== self && !isWorse && this.keepsUp(voter, status);
+    });
+  }
+
   private compare(status: ReplicaStatus, merits: readonly Merit[]): void {
     const { self, nowMs } = this.parts;
     const own = merits.find(({ id }) => id === self);

@@ -93,6 +93,7 @@ export class KeyspaceModel {
       case 'setup':
       case 'observers':
       case 'autopilot':
+      case 'placements':
       case 'imports':
         throw new Error('not a part of this model');
       case 'leases': {

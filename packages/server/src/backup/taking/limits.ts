@@ -30,3 +30,6 @@ export const FAILURE_PAUSE_FIRST_MS = 10_000;
 export const FAILURE_PAUSE_LAST_MS = 3_600_000;
 /** A stopping member gives a scheduled backup this long to clean up. */
 export const CLEAN_UP_MS = 2_000;
+
+/** The number is the version of the format in `placed-part.ts`. */
+export const IMAGE_STREAM = 'group-image-1';

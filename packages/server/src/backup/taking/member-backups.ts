@@ -9,7 +9,7 @@ import { backupFindings } from './backup-findings.ts';
 import { BackupHistory, lastWhole } from './backup-history.ts';
 import { BackupSchedule } from './backup-schedule.ts';
 import type { BackupSessions, SessionCall } from './backup-sessions.ts';
-import { HISTORY_EXCHANGE_MS, PREPARE_POLL_MS, SESSION_QUESTION } from './limits.ts';
+import { HISTORY_EXCHANGE_MS, IMAGE_STREAM, PREPARE_POLL_MS, SESSION_QUESTION } from './limits.ts';
 
 const TEXT_LENGTH_MAX = 2_000;
 
@@ -35,6 +35,11 @@ export class MemberBackups implements Protocol {
     host.calls.auditAs('backup', { reads: /^(prepare|history|groups|next|renew|end)$/ });
     host.calls.serve('backup', (call) => this.answer(call));
     host.members.serve(SESSION_QUESTION, async (call: SessionCall) => (await this.load()).answer(call));
+    host.streams.serve(IMAGE_STREAM, (stream) => {
+      import('./placed-part.ts')
+        .then(({ giveImage }) => giveImage(host, stream))
+        .catch(() => stream.destroy());
+    });
     host.checks.ofCluster.push(() =>
       backupFindings(history.events, backups, Date.now(), host.config.isManaged),
     );

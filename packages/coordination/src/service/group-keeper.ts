@@ -1,0 +1,109 @@
+/**
+ * Makes the membership of a group other than 0 follow its placement, or the list of members if it has none. Every host runs one, and
+ * the leader's takes the steps (docs/internals/spec/placement.md).
+ */
+import {
+  allMembers,
+  type MemberId,
+  type MembershipChange,
+  type ReplicaApi,
+  type ReplicaStatus,
+  successorOf,
+} from '@synod/consensus';
+import { type Placement, type PlacementCommand, placementsModule } from '../groups/placements-module.ts';
+import type { Machine } from '../machine/machine-api.ts';
+import { MembershipSteps } from './membership-keeper.ts';
+
+export interface GroupKeeperParts {
+  readonly name: string;
+  readonly replica: Pick<ReplicaApi, 'status' | 'read' | 'changeMembership' | 'transferLeadership'>;
+  /** Group 0 at this member. */
+  readonly cluster: {
+    readonly machine: Pick<Machine, 'directory' | 'state'>;
+    readonly replica: Pick<ReplicaApi, 'read'>;
+  };
+  /** Submits to group 0 on behalf of the member. `done` is called whatever the result. */
+  readonly submit: (command: PlacementCommand, done: () => void) => void;
+  readonly electionTimeoutTicks: number;
+}
+
+type Step =
+  | { readonly kind: 'change'; readonly change: MembershipChange }
+  | { readonly kind: 'handOver'; readonly to: MemberId }
+  | { readonly kind: 'release'; readonly edition: number };
+
+export class GroupKeeper {
+  private readonly parts: GroupKeeperParts;
+  private readonly steps: MembershipSteps;
+  private isBusy = false;
+
+  constructor(parts: GroupKeeperParts) {
+    this.parts = parts;
+    this.steps = new MembershipSteps(parts.electionTimeoutTicks);
+  }
+
+  tick(): void {
+    const { replica, cluster } = this.parts;
+    const status = replica.status();
+    if (!this.steps.tick(status) || this.isBusy || this.nextStep(status) === undefined) return;
+    // H2: this member's copy of group 0 may be old, and an old placement would undo a move.
+    this.after(cluster.replica, status, (now) => this.take(this.nextStep(now), now));
+  }
+
+  private take(step: Step | undefined, status: ReplicaStatus): void {
+    const { name, replica, submit } = this.parts;
+    if (step?.kind === 'change') replica.changeMembership(step.change);
+    else if (step?.kind === 'handOver') replica.transferLeadership(step.to);
+    else if (step?.kind === 'release')
+      // H4: the membership of a deposed leader may be that of an earlier move to the same hosts.
+      this.after(replica, status, () => {
+        this.isBusy = true;
+        submit({ module: 'placements', kind: 'release', name, edition: step.edition }, () => {
+          this.isBusy = false;
+        });
+      });
+  }
+
+  /** Goes on after a linearizable read, if this member has led all the time and may still take a step. */
+  private after(
+    log: Pick<ReplicaApi, 'read'>,
+    { epoch }: ReplicaStatus,
+    goOn: (status: ReplicaStatus) => void,
+  ): void {
+    this.isBusy = true;
+    log.read((failure) => {
+      this.isBusy = false;
+      const status = this.parts.replica.status();
+      const isSame = status.role === 'leader' && status.epoch === epoch && !status.stopped;
+      if (failure === undefined && isSame && !status.changingMembership && !status.transferring) goOn(status);
+    });
+  }
+
+  private nextStep(status: ReplicaStatus): Step | undefined {
+    const { machine } = this.parts.cluster;
+    const placement = machine.state(placementsModule).of(this.parts.name);
+    if (placement !== undefined) return this.stepTo(placement, status);
+    const change = machine.directory.isInForce ? this.steps.next(status, machine.directory) : undefined;
+    return change && { kind: 'change', change };
+  }
+
+  private stepTo({ stage, edition, hosts, target }: Placement, status: ReplicaStatus): Step | undefined {
+    const { membership, leader } = status;
+    // A leader that removes itself would cause an election.
+    if (!hosts.includes(leader!)) {
+      const to = successorOf(status, (id) => hosts.includes(id));
+      if (to !== undefined) return { kind: 'handOver', to };
+    }
+    // A recovery retires the lost members before the planner has replaced them.
+    const exists = (id: string): boolean => this.parts.cluster.machine.directory.standing(id) !== 'gone';
+    const voters = stage === 'copying' || stage === 'vacating' ? membership.voters : hosts.filter(exists);
+    const learners = [...new Set([...hosts, ...target])].filter(
+      (id) => exists(id) && !voters.some((voter) => voter === id),
+    );
+    const change = this.steps.towards(status, voters, learners);
+    if (change !== undefined) return { kind: 'change', change };
+    const isSwitched =
+      membership.learners.length === 0 && allMembers(membership).every((id) => hosts.includes(id));
+    return stage === 'switching' && isSwitched ? { kind: 'release', edition } : undefined;
+  }
+}
