@@ -38,6 +38,11 @@ const CLIENT_COMMANDS = {
     'member update': ['memberUpdate', 'change the peer addresses of a member'],
     'member promote': ['memberPromote', 'make a learner a voting member'],
   }),
+  ...commandsOf(() => import('./client/commands/group.ts'), {
+    'member drain': ['memberDrain', 'move the copies of a member to the others'],
+    'group list': ['groupList', 'list the groups, with their hosts and their moves'],
+    'group set': ['groupSet', 'change how many copies a group has'],
+  }),
   ...commandsOf(() => import('./client/commands/observer.ts'), {
     'observer list': ['observerList', 'list the observers, with their parents and their lag'],
     'observer remove': ['observerRemove', 'forget an observer that is gone for good'],

@@ -1,7 +1,7 @@
 /** Whether each group is served, and would be without some members. */
 import { majoritySize } from '@synod/consensus';
 import { counted, listText, percentText } from '@synod/dashboard/text/quantities.ts';
-import { failure, type HealthFinding, warning } from '../host/health.ts';
+import { degraded, failure, type HealthFinding, warning } from '../host/health.ts';
 import { FIRST_GROUP } from './member-report.ts';
 import {
   among,
@@ -22,7 +22,7 @@ export function groupFindings(survey: Survey, without: readonly string[]): Healt
     const finding = isOutOfUse(survey, group)
       ? ofUnused(survey, group, without)
       : group.isServed
-        ? ofQuorum(survey, group, without)
+        ? (ofQuorum(survey, group, without) ?? ofCopies(survey, group))
         : whyNotServed(survey, group);
     return finding === undefined ? [] : { name: group.name, finding };
   });
@@ -38,12 +38,12 @@ export function groupFindings(survey: Survey, without: readonly string[]): Healt
 }
 
 /** Its capability is off at every member. A witness keeps every group open, and serves none. */
-export function isOutOfUse({ members }: Survey, { name, hosts }: SurveyedGroup): boolean {
+export function isOutOfUse({ members }: Survey, { name, hosts, placement }: SurveyedGroup): boolean {
   const mayServe = ({ id, isLeaving, report }: SurveyedMember): boolean =>
     report === undefined
       ? !isLeaving && hosts.includes(id)
       : !report.isWitness && (name in report.replicas || (!isLeaving && report.opening.includes(name)));
-  return !members.some(mayServe);
+  return placement === undefined && !members.some(mayServe);
 }
 
 function ofUnused(survey: Survey, { hosts }: SurveyedGroup, without: readonly string[]): HealthFinding {
@@ -67,7 +67,7 @@ function ofQuorum(
   const left = group.current.filter(({ id }) => !without.includes(id));
   if (without.length === 0 || spareOf(left, group.voterSets) >= 0) return undefined;
   const voters = [...new Set(group.voterSets.flat())];
-  const awaited = survey.voters.filter(
+  const awaited = (group.placement?.hosts ?? survey.voters).filter(
     (id) => !without.includes(id) && !(voters.includes(id) && idsOf(left).includes(id)),
   );
   return failure(
@@ -75,6 +75,16 @@ function ofQuorum(
     awaited.length > 0
       ? `First ${survey.namesOf(awaited)} must run, vote and keep up: \`synod health --wait\` waits for that.`
       : 'Leave more members running, or add one first.',
+  );
+}
+
+/** A host that is only down has a finding of its own. */
+function ofCopies(survey: Survey, { placement }: SurveyedGroup): HealthFinding | undefined {
+  const removed = placement?.holders.filter((id) => !idsOf(survey.listed).includes(id)) ?? [];
+  if (removed.length === 0) return undefined;
+  return degraded(
+    `the copy of ${survey.namesOf(removed)} has not been replaced yet.`,
+    '`synod health --wait` waits for that. If it lasts, see `synod group list`.',
   );
 }
 

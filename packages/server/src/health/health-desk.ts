@@ -8,7 +8,7 @@ import type { ClusterHealth } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import type { HttpRoute, RouteHandler } from '../host/http/http-routes.ts';
 import { OwnCallError } from '../host/own-calls.ts';
-import { Uplink } from '../host/uplink.ts';
+import { OBSERVER_CALL_MS, Uplink } from '../host/uplink.ts';
 import type { HealthSources } from './member-report.ts';
 import { addPlacementMetrics } from './placement-metrics.ts';
 import { QUESTION } from './questions.ts';
@@ -19,7 +19,6 @@ const REFRESH_MS = 1_000;
 const OUTDATED_MS = 10_000;
 /** The route needs no rights, and each verdict asks all members. */
 const ROUTE_REQUESTS_MAX = 8;
-const OBSERVER_CALL_MS = 15_000;
 
 export class HealthDesk implements ClusterHealth {
   readonly route: HttpRoute = {

@@ -129,7 +129,10 @@ async function takeSurvey(sources: HealthSources): Promise<Survey> {
     })),
   );
   members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
-  const records = groups.records().map((record) => ({ name: record.name, hosts: holdersOf(record) }));
+  const records = groups.records().map((record) => {
+    const placement = groups.placementOf(record.name);
+    return { name: record.name, hosts: placement?.holders ?? holdersOf(record), placement };
+  });
   return new Survey({ members, records });
 }
 

@@ -4,7 +4,15 @@ import { degraded, type HealthFinding, warning } from '../host/health.ts';
 import { isOutOfUse } from './group-findings.ts';
 import type { MemberReport } from './member-report.ts';
 import { isUnheard } from './network-verdict.ts';
-import { among, groupsText, idsOf, type Survey, type SurveyedGroup, type SurveyedMember } from './survey.ts';
+import {
+  among,
+  groupsText,
+  idsOf,
+  isOn,
+  type Survey,
+  type SurveyedGroup,
+  type SurveyedMember,
+} from './survey.ts';
 
 const WAIT = '`synod health --wait` waits for it. If it lasts, read its log, and check its disk and network.';
 const SAME_FLAGS = 'Start all members with the same flags.';
@@ -73,13 +81,16 @@ function* partInGroups(survey: Survey, member: SurveyedMember): Generator<Health
       'Remove the cause. The member opens the group again by itself.',
     );
   const troubleIn = (group: SurveyedGroup) => {
-    if (isOutOfUse(survey, group) || report?.faults[group.name] !== undefined) return undefined;
+    if (!isOn(group, id) || isOutOfUse(survey, group) || report?.faults[group.name] !== undefined)
+      return undefined;
     const isOpen = report === undefined ? group.hosts.includes(id) : group.name in report.replicas;
-    if (!isOpen) return report?.opening.includes(group.name) ? 'behind' : 'closed';
+    if (!isOpen) return group.placement || report?.opening.includes(group.name) ? 'behind' : 'closed';
     // Then the group has a finding of its own.
     if (!group.isServed) return undefined;
     if (!idsOf(group.current).includes(id)) return 'behind';
-    return isLearner || group.voterSets.every((voters) => voters.includes(id)) ? undefined : 'noVote';
+    // During a move, the former host has the vote.
+    const needsVote = group.placement === undefined ? !isLearner : group.placement.stage === 'settled';
+    return !needsVote || group.voterSets.every((voters) => voters.includes(id)) ? undefined : 'noVote';
   };
   const troubled = Map.groupBy(survey.groups, troubleIn);
   const [closed, behind, noVote] = (['closed', 'behind', 'noVote'] as const).map((kind) =>

@@ -12,17 +12,32 @@ export function objectionToRemoval(survey: Survey, id: string): string | undefin
     return `without ${name}, only witnesses would vote, and they serve no clients. Add another member first`;
   const unused = survey.groups.filter((group) => isOutOfUse(survey, group));
   const used = survey.groups.filter((group) => group.isFounded && !unused.includes(group));
-  const voting = ({ current, voterSets }: SurveyedGroup): string[] =>
-    idsOf(among(current, staying)).filter((voter) => voterSets.every((voters) => voters.includes(voter)));
+  const stayingIn = ({ placement }: SurveyedGroup): string[] =>
+    placement === undefined
+      ? staying
+      : idsOf(among(survey.listed, placement.hosts)).filter((host) => host !== id);
+  const voting = (group: SurveyedGroup): string[] =>
+    idsOf(among(group.current, stayingIn(group))).filter((voter) =>
+      group.voterSets.every((voters) => voters.includes(voter)),
+    );
+  // A group with a placement keeps its number of copies, if there are members for them.
+  const nextSize = ({ placement }: SurveyedGroup): number =>
+    placement === undefined ? staying.length : Math.min(placement.hosts.length, survey.listed.length - 1);
   // A group follows the list of members only with a quorum of its present voters, and then needs one of the next.
   const needing = used.filter(
-    (group) => group.voterSets.flat().includes(id) && voting(group).length < majoritySize(staying.length),
+    (group) => group.voterSets.flat().includes(id) && voting(group).length < majoritySize(nextSize(group)),
   );
   const stalled = needing.filter(({ isServed }) => !isServed);
   if (stalled.length > 0)
     return `${name} is a voter of ${groupsText(stalled)}, where there is no quorum. After its removal there might never be one again. \`synod health\` says what to do first`;
   if (needing.length > 0) {
-    const awaited = staying.filter((voter) => needing.some((group) => !voting(group).includes(voter)));
+    const awaited = [
+      ...new Set(
+        needing.flatMap((group) => stayingIn(group).filter((voter) => !voting(group).includes(voter))),
+      ),
+    ];
+    if (awaited.length === 0)
+      return `without ${name}, ${groupsText(needing)} would have no majority. First the copies of removed members must be replaced. \`synod health --wait\` waits for that`;
     return `without ${name}, ${groupsText(needing)} would have no majority. First ${survey.namesOf(awaited)} must run with the same capabilities, vote and keep up. \`synod health --wait\` waits for that`;
   }
   if (survey.members.some(({ report }) => report?.lastCopiesAt.includes(id)))

@@ -3,7 +3,7 @@ import { isPlainLearner } from '@synod/coordination';
 import type { SeenMember } from '@synod/coordination/autopilot/planner.ts';
 import { servesClients } from '../host/health.ts';
 import { isOutOfUse } from './group-findings.ts';
-import { among, type Survey } from './survey.ts';
+import { among, isOn, type Survey } from './survey.ts';
 
 /** The leader of a group without a store runs a server, whose sessions end with its lead. */
 const SERVER_WEIGHT = 1_000;
@@ -24,10 +24,12 @@ export function seenMembers(survey: Survey): SeenMember[] {
         isSilent: state === 'down' && !survey.members.some((other) => other.report?.reaches.includes(id)),
         isReady:
           report !== undefined &&
-          groups.every(({ current }) => current.includes(member)) &&
+          groups.every((group) => !isOn(group, id) || group.current.includes(member)) &&
           running.every((voter) => report.reaches.includes(voter.id)) &&
           report.findings.every(({ severity }) => severity !== 'failure'),
-        isVoting: groups.every(({ voterSets }) => voterSets.every((voters) => voters.includes(id))),
+        isVoting: groups.every(
+          ({ placement, voterSets }) => placement || voterSets.every((voters) => voters.includes(id)),
+        ),
         leadWeight: groups
           .filter(({ newest }) => newest?.leader === id)
           .reduce((sum, { name }) => sum + (report?.replicas[name]?.store ? 1 : SERVER_WEIGHT), 0),

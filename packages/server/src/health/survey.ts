@@ -1,6 +1,6 @@
 /** The reports of all members at one moment, and what follows from them for each group. */
 import { majoritySize } from '@synod/consensus';
-import type { MemberFacts } from '@synod/coordination';
+import type { MemberFacts, Placement } from '@synod/coordination';
 import { listText } from '@synod/dashboard/text/quantities.ts';
 import { FIRST_GROUP, type MemberReport, type ReplicaReport } from './member-report.ts';
 
@@ -16,7 +16,7 @@ export interface SurveyFacts {
   /** Sorted by name. */
   readonly members: readonly SurveyedMember[];
   /** The groups beside group 0, with the ids of the members that may have their data. */
-  readonly records: readonly { readonly name: string; readonly hosts: readonly string[] }[];
+  readonly records: readonly Pick<SurveyedGroup, 'name' | 'hosts' | 'placement'>[];
 }
 
 export interface SurveyedGroup {
@@ -24,6 +24,8 @@ export interface SurveyedGroup {
   /** False: it waits until a majority of the members have its capability on. */
   readonly isFounded: boolean;
   readonly hosts: readonly string[];
+  /** Undefined: it is on every member. */
+  readonly placement?: Placement | undefined;
   /** The newest report. Undefined: no member that reports has the group open. */
   readonly newest: ReplicaReport | undefined;
   /** A quorum has confirmed a read. */
@@ -68,7 +70,10 @@ export class Survey {
     return listText(ids.map((id) => this.nameOf(id)).sort());
   }
 
-  private groupOf({ name, hosts }: SurveyFacts['records'][number], isFounded: boolean): SurveyedGroup {
+  private groupOf(
+    { name, hosts, placement }: SurveyFacts['records'][number],
+    isFounded: boolean,
+  ): SurveyedGroup {
     const replicas = this.members.flatMap(({ report }) => report?.replicas[name] ?? []);
     const [newest] = replicas.toSorted(
       (a, b) =>
@@ -80,9 +85,18 @@ export class Survey {
       state === 'older'
         ? isServed && hosts.includes(id) && (atLeader?.followers.includes(id) ?? true)
         : report?.replicas[name]?.isCurrent === true;
-    const { voters = this.voters, outgoingVoters = [] } = newest?.membership ?? {};
+    const { voters = placement?.hosts ?? this.voters, outgoingVoters = [] } = newest?.membership ?? {};
     const voterSets = outgoingVoters.length > 0 ? [voters, outgoingVoters] : [voters];
-    return { name, isFounded, hosts, newest, isServed, voterSets, current: this.members.filter(keepsUp) };
+    return {
+      name,
+      isFounded,
+      hosts,
+      placement,
+      newest,
+      isServed,
+      voterSets,
+      current: this.members.filter(keepsUp),
+    };
   }
 }
 
@@ -95,6 +109,11 @@ export function spareOf(members: readonly SurveyedMember[], voterSets: SurveyedG
     );
   };
   return Math.max(-1, ...among(members, voterSets.flat()).map(spareAround));
+}
+
+/** Whether a member should serve the group now. */
+export function isOn({ placement }: SurveyedGroup, id: string): boolean {
+  return placement?.hosts.includes(id) ?? true;
 }
 
 export function among(members: readonly SurveyedMember[], ids: readonly string[]): SurveyedMember[] {

@@ -4,6 +4,8 @@ import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import type { MemberCalls } from './member-calls.ts';
 import { type OwnCall, OwnCallError, type OwnCalls, StaleCaller } from './own-calls.ts';
 
+export const OBSERVER_CALL_MS = 15_000;
+
 const RELAY = 'uplink-relay';
 const OWN_CALL = 'uplink-call';
 

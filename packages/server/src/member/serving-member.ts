@@ -29,6 +29,7 @@ import type { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
+import { OBSERVER_CALL_MS } from '../host/uplink.ts';
 import type { Log } from '../log/log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import { addObserverMetrics } from '../metrics/observer-metrics.ts';
@@ -214,6 +215,15 @@ export class ServingMember {
       const { answerAccessKeyCall } = await import('../access-keys/access-key-calls.ts');
       return await answerAccessKeyCall(service, config.accessKeyPassphrases, call);
     });
+    calls.serve('groups', async (call) => {
+      if (config.observe) return await this.health.uplink.call(call, OBSERVER_CALL_MS);
+      return await (await import('../placement/group-calls.ts')).answerGroupCall(
+        this.host,
+        this.placer,
+        call,
+      );
+    });
+    calls.auditAs('groups', { fields: /^(name|member|copies|undo)$/ });
     calls.auditAs('access-keys', { fields: /^(user|id)$/ });
     calls.auditAs('imports', { fields: /^(keys|name)$/ });
     calls.serve('imports', async (call) => {

@@ -5,6 +5,7 @@ import {
   type CommandResult,
   type CoordinationMember,
   MEMBER_CALLER,
+  placementsModule,
 } from '@synod/coordination';
 import type { MemberCommand } from '@synod/coordination/members/member-commands.ts';
 import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
@@ -44,6 +45,26 @@ export async function dismissLost(member: CoordinationMember, file: RecoveryFile
       );
     if (outcome === 'done' && command.kind === 'remove')
       log.warn('removed a member that is gone for good', { 'member-id': command.id, name });
+  }
+}
+
+/** Makes this member the holder of a group that it has begun empty. The planner then adds copies. */
+export async function placeHere(member: CoordinationMember, name: string): Promise<void> {
+  const target = [member.service.memberId];
+  const placements = member.machine.state(placementsModule);
+  for (
+    let known = placements.of(name);
+    known?.holders.includes(target[0]!) === false;
+    known = placements.of(name)
+  ) {
+    const move = {
+      name,
+      edition: known.edition,
+      target,
+      awaited: target,
+      reason: 'a recovery began it empty',
+    };
+    if ((await submit(member, { module: 'placements', kind: 'move', ...move })) === 'stopped') return;
   }
 }
 

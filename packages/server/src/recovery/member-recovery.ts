@@ -3,7 +3,7 @@ import type { CoordinationMember } from '@synod/coordination';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { OwnCalls } from '../host/own-calls.ts';
 import { RecoveryCoordinator } from './coordinator.ts';
-import { dismissLost, updateOwnUrls } from './list-changes.ts';
+import { dismissLost, placeHere, updateOwnUrls } from './list-changes.ts';
 import { OwnCopies, type OwnCopiesParts } from './own-copies.ts';
 import { RECOVER_SERVICE } from './recovery-calls.ts';
 import { RecoveryFile } from './recovery-file.ts';
@@ -18,8 +18,8 @@ export class MemberRecovery {
   readonly file: RecoveryFile;
   private readonly parts: MemberRecoveryParts;
   private readonly copies: OwnCopies;
-  /** How many groups `forceAlone` has seen. */
-  private forcedCount: number | undefined;
+  /** The highest number of a group that `forceAlone` has seen. */
+  private forcedUpTo: number | undefined;
   private cluster: CoordinationMember | undefined;
 
   /** @throws Error with a message for the operator, as all methods do */
@@ -32,12 +32,12 @@ export class MemberRecovery {
   /** `--force-new-cluster`: orders this member to go on alone in every group. @returns why it must not; then nothing is changed */
   forceAlone(): string | undefined {
     const { self, config, log } = this.parts;
-    const seenCount = this.forcedCount ?? 0;
+    const seenUpTo = this.forcedUpTo ?? -1;
     const report = this.copies.report((group) =>
-      group.number < seenCount ? {} : this.copies.copyOf(group, undefined),
+      group.number <= seenUpTo ? {} : this.copies.copyOf(group, undefined),
     );
     const plan = planRecovery([report], { rules: this.copies.rules, givenUp: config.givenUpGroups ?? [] });
-    const groups = plan.groups.slice(seenCount);
+    const groups = plan.groups.filter(({ group }) => group.number > seenUpTo);
     const isDamaged = ({ copies: [copy] }: GroupPlan): boolean =>
       copy?.problem !== undefined || copy?.awaitsState === true;
     const problem = plan.groups[0]?.copies[0]?.problem;
@@ -57,7 +57,7 @@ export class MemberRecovery {
           'last-index': copies[0]?.position?.lastIndex ?? 0,
         });
     this.file.update({ lost: plan.lost.map(({ id }) => id), orders, survivors: [self] });
-    this.forcedCount = plan.groups.length;
+    this.forcedUpTo = plan.groups.at(-1)!.group.number;
     return undefined;
   }
 
@@ -80,11 +80,12 @@ export class MemberRecovery {
   async beforeServing(cluster: CoordinationMember): Promise<void> {
     const { config, log } = this.parts;
     // The last entries of group 0 may have founded further groups.
-    if (this.forcedCount !== undefined && this.forcedCount < this.copies.groups.length) {
+    if (this.forcedUpTo !== undefined && this.forcedUpTo < this.copies.groups.at(-1)!.number) {
       const obstacle = this.forceAlone();
       if (obstacle !== undefined) throw new Error(obstacle);
       await this.copies.carryOutOrders();
     }
+    for (const name of this.copies.begunHere()) await placeHere(cluster, name);
     await dismissLost(cluster, this.file, log);
     if (config.updatesPeerUrls) void updateOwnUrls(cluster, config.advertisePeerUrls, log);
   }

@@ -1,5 +1,6 @@
 /** What this member has of each group, and how it makes itself a group's only member. Works on the journals, so a group need not be open. */
 import {
+  allMembers,
   type CoreStatus,
   describeJournalError,
   type Entry,
@@ -13,14 +14,19 @@ import {
   readJournal,
   type SurvivorRules,
 } from '@synod/consensus';
-import { type CoordinationMachine, type GroupRecord, groupsModule } from '@synod/coordination';
+import {
+  type CoordinationMachine,
+  type GroupRecord,
+  groupsModule,
+  placementsModule,
+} from '@synod/coordination';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { groupDirectory } from '../groups/group-directory.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import { isStateAwaited } from '../storage/replaced-state.ts';
 import type { ForceOrder, GroupIdentity, RecoveryFile, TextEntry } from './recovery-file.ts';
-import type { GroupCopy, SurvivorReport } from './recovery-plan.ts';
+import type { GroupCopy, ReportedGroup, SurvivorReport } from './recovery-plan.ts';
 
 const RULES: Readonly<Record<ProtocolName, SurvivorRules>> = { raft: RAFT_SURVIVORS, paxos: PAXOS_SURVIVORS };
 
@@ -50,9 +56,14 @@ export class OwnCopies {
   }
 
   /** Group 0 first. */
-  get groups(): GroupRecord[] {
+  get groups(): ReportedGroup[] {
     const { founders, machine } = this.parts;
-    return [{ name: '', number: 0, founders, hosts: [] }, ...machine.state(groupsModule).list()];
+    const placements = machine.state(placementsModule);
+    const others = machine
+      .state(groupsModule)
+      .list()
+      .map((group) => ({ ...group, holders: placements.of(group.name)?.holders }));
+    return [{ name: '', number: 0, founders, hosts: [] }, ...others];
   }
 
   report(copyOf = (group: GroupRecord): GroupCopy => this.copyOf(group, undefined)): SurvivorReport {
@@ -73,6 +84,17 @@ export class OwnCopies {
     if (typeof log === 'string') return { problem: log };
     const awaitsState = isStateAwaited(this.directoryOf(group));
     return { position: log && this.rules.position(log, status?.commitIndex), awaitsState };
+  }
+
+  /** The groups that a recovery has begun empty at this member, and that are still placed on lost members. */
+  begunHere(): string[] {
+    const { self, file } = this.parts;
+    return this.groups.flatMap((group) => {
+      if (!group.holders?.every((id) => file.isLost(id))) return [];
+      const membership = this.copyOf(group, undefined).position?.memberships.at(-1);
+      const isAlone = membership !== undefined && allMembers(membership).join() === self;
+      return isAlone && !isStateAwaited(this.directoryOf(group)) ? group.name : [];
+    });
   }
 
   contribution(group: GroupIdentity, after: number): TextEntry[] {

@@ -19,7 +19,12 @@ export interface SurvivorReport extends NamedMember {
   /** Its list of members, with the removed ones that a group may still need. */
   readonly members: readonly NamedMember[];
   /** Group 0 first. */
-  readonly groups: readonly (GroupRecord & { readonly copy: GroupCopy })[];
+  readonly groups: readonly (ReportedGroup & { readonly copy: GroupCopy })[];
+}
+
+export interface ReportedGroup extends GroupRecord {
+  /** The holders of its placement. Undefined: it is on every member. */
+  readonly holders?: readonly string[] | undefined;
 }
 
 export interface GroupCopy {
@@ -102,15 +107,20 @@ export function areQuorum(
 }
 
 function planGroup(
-  group: GroupRecord,
+  group: ReportedGroup,
   reports: readonly SurvivorReport[],
   { rules, givenUp }: PlanOptions,
 ): GroupPlan {
-  const copies = reports.map(
-    ({ groups }) => groups.find(({ number }) => number === group.number)?.copy ?? {},
+  const found = reports.map(({ groups }) => groups.find(({ number }) => number === group.number)?.copy ?? {});
+  // A former host has only an old journal, which can neither go on nor begin anew (H3).
+  const former = reports.map(
+    ({ id }, at) =>
+      group.holders?.includes(id) === false &&
+      (holdersOf(group).includes(id) || found[at]!.position !== undefined),
   );
+  const copies = found.map((copy, at): GroupCopy => (former[at] ? {} : copy));
   const usable = reports.flatMap(({ id, name }, from) =>
-    copies[from]!.problem === undefined ? { ...copies[from], id, name, from } : [],
+    copies[from]!.problem === undefined && !former[from] ? { ...copies[from], id, name, from } : [],
   );
   const ids = usable.map(({ id }) => id);
   const planned = (outcome: GroupPlan['outcome'], from = 0): GroupPlan => ({ group, copies, outcome, from });
@@ -133,14 +143,18 @@ function planGroup(
     );
   }
   const founders = group.founders as Membership['voters'];
-  if (areQuorum(ids, { voters: founders, outgoingVoters: [] })) return planned('kept');
+  const hasMoved = group.holders !== undefined && group.holders.join() !== [...founders].sort().join();
+  if (!hasMoved && areQuorum(ids, { voters: founders, outgoingVoters: [] })) return planned('kept');
   const host = usable.find(({ position }) => position !== undefined) ?? usable[0];
   if (host === undefined)
-    return refused(`No survivor can use its journal of ${title}. Put the files back, or restore a backup.`);
+    return refused(
+      former.includes(true)
+        ? `No survivor has a copy of ${title}, and only a member that has never had one can begin it empty. Bring one of its hosts back, add a member, or restore a backup.`
+        : `No survivor can use its journal of ${title}. Put the files back, or restore a backup.`,
+    );
   // The first entry needs a founder, and group 0 records a host before it sends anything (GR2).
-  const mayHaveHadData = holdersOf(group).some(
-    (member) => group.founders.includes(member) && !ids.includes(member),
-  );
+  const mayHaveHadData =
+    hasMoved || holdersOf(group).some((member) => group.founders.includes(member) && !ids.includes(member));
   if (!mayHaveHadData) return planned('founded', host.from);
   if (givenUp.includes(group.name)) return planned('givenUp', host.from);
   return refused(

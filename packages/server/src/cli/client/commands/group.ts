@@ -1,0 +1,140 @@
+/** `synod group list|set` and `synod member drain`. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { CallFailure } from '@synod/client/call-failure.ts';
+import { type GroupList, groupStateText, type ListedHost } from '@synod/dashboard/glance/group-list.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { EXIT_FAILED } from '../../process/exit-codes.ts';
+import { printable } from '../../process/help-layout.ts';
+import { type CommandContext, clientCommand } from '../client-command.ts';
+import { badArguments, CommandFailure } from '../command-failure.ts';
+import { booleanFlag, textFlag } from '../flags.ts';
+import { callService, columns, firstWord, type OwnContext, report } from '../own-commands.ts';
+
+const POLL_MS = 500;
+/** A wait outlasts these, because the moves go on while members restart. */
+const PASSING: readonly number[] = [STATUS.unavailable, STATUS.deadlineExceeded];
+const ROLE_TEXTS = { taker: '', drained: 'drained', removed: 'removed', other: 'takes no copies' } as const;
+
+export const groupList = clientCommand({
+  usage: '[options]',
+  description: 'Shows the hosts and the leader of each group, why it is there, and what moves next.',
+  flags: { wait: booleanFlag('first wait until nothing is left to move') },
+  examples: ['synod group list', 'synod group list --wait -w json'],
+  async run(context) {
+    firstWord(context, 'no argument', { min: 0, max: 0 });
+    const isSettled = (list: GroupList) => list.next === undefined && !list.groups.some(({ move }) => move);
+    const list = await listWhen(context, context.flags.wait ? isSettled : () => true);
+    return report(context, list, linesOf(context, list));
+  },
+});
+
+export const groupSet = clientCommand({
+  usage: '<group> --copies 3|5|default',
+  description: 'By default a group has five copies in a cluster of five or more voters, and otherwise three.',
+  flags: { copies: textFlag('how many members have a copy', { choices: ['3', '5', 'default'] }) },
+  examples: ['synod group set queues-1 --copies 3'],
+  async run(context) {
+    const name = firstWord(context, 'the name of a group');
+    const { copies } = context.flags;
+    if (copies === '') throw badArguments('give --copies 3, 5 or default');
+    const list = await callService<GroupList>(context, 'groups', 'set', {
+      name,
+      copies: Number(copies) || 0,
+    });
+    const group = list.groups.find((one) => one.name === name);
+    return report(context, list, [
+      `Group ${name} gets ${group?.copies} copies. \`synod group list\` shows the moves.`,
+    ]);
+  },
+});
+
+export const memberDrain = clientCommand({
+  usage: '<member> [options]',
+  description:
+    '<member> is a name or an ID. It goes on taking requests, and stays in the groups that are on every member. An interrupted command leaves the drain running.',
+  flags: {
+    'no-wait': booleanFlag('do not wait until the member is empty'),
+    undo: booleanFlag('let the member take copies again'),
+  },
+  examples: ['synod member drain m4', 'synod member drain m4 --undo'],
+  async run(context) {
+    const member = firstWord(context, 'the name or ID of a member');
+    const { undo, 'no-wait': isQuick } = context.flags;
+    const hostIn = ({ members }: GroupList): ListedHost | undefined =>
+      members.find(
+        ({ id, name, role }) => role !== 'removed' && (name === member || id === member.padStart(16, '0')),
+      );
+    const begun = await callService<GroupList>(context, 'groups', 'drain', { member, undo });
+    const { id, name } = hostIn(begun) ?? { id: '', name: member };
+    if (undo || isQuick)
+      return report(context, begun, [
+        printable(
+          undo
+            ? `${name} takes copies again.`
+            : `${name} is being drained. \`synod group list\` shows the moves.`,
+        ),
+      ]);
+    const list = await listWhen(context, ({ members }) => {
+      const { role, copies = 0 } = members.find((one) => one.id === id) ?? {};
+      if (role === 'taker') throw new CommandFailure(EXIT_FAILED, `the drain of ${name} was undone`);
+      return copies === 0;
+    });
+    return report(context, list, [
+      printable(`${name} is drained. To take it out of the cluster, run \`synod member remove ${id}\`.`),
+    ]);
+  },
+});
+
+/** Says on standard error what it waits for, whenever that changes. */
+async function listWhen(
+  context: OwnContext & Pick<CommandContext, 'terminal'>,
+  isDone: (list: GroupList) => boolean,
+): Promise<GroupList> {
+  const { terminal } = context;
+  for (let told: string | undefined; !terminal.interrupted.aborted; await delay(POLL_MS)) {
+    let reason: string;
+    try {
+      const list = await callService<GroupList>(context, 'groups', 'list', {});
+      if (isDone(list)) return list;
+      const moving = list.groups.find(({ move }) => move !== undefined);
+      reason =
+        moving === undefined ? (list.next ?? 'the next move') : `${moving.name} ${groupStateText(moving)}`;
+    } catch (error) {
+      if (told === undefined || !(error instanceof CallFailure && PASSING.includes(error.status.code)))
+        throw error;
+      reason = error.message;
+    }
+    if (reason !== told) terminal.error(`Waiting: ${printable(reason)}\n`);
+    told = reason;
+  }
+  throw new CommandFailure(EXIT_FAILED, 'interrupted. The moves go on: see `synod group list`');
+}
+
+function linesOf(context: OwnContext, { groups, members, next }: GroupList): string[] {
+  const table = (titles: string[], rows: string[][]) =>
+    columns(
+      context,
+      titles,
+      rows.map((row) => row.map(printable)),
+    );
+  const stateOf = ({ isUp, role }: ListedHost) =>
+    [isUp ? '' : 'down', ROLE_TEXTS[role]].filter(Boolean).join(', ');
+  return [
+    ...table(
+      ['Group', 'Copies', 'Hosts', 'Leader', 'Why'],
+      groups.map((group) => [
+        group.name,
+        `${group.copies ?? 'all'}`,
+        group.hosts.join(' '),
+        group.leader ?? 'none',
+        groupStateText(group),
+      ]),
+    ),
+    '',
+    ...table(
+      ['Member', 'Zone', 'Copies', 'Leads', 'State'],
+      members.map((one) => [one.name, one.zone ?? '-', `${one.copies}`, `${one.leads}`, stateOf(one)]),
+    ),
+    ...(next === undefined ? [] : ['', printable(`Next: ${next}`)]),
+  ];
+}
