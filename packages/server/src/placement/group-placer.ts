@@ -31,7 +31,7 @@ interface GroupsReport extends Pick<SeenHost, 'zone' | 'isWitness' | 'isFull'> {
   readonly rank: number;
   /** By the name of each group that it leads. */
   readonly leads: Readonly<
-    Record<string, { readonly epoch: number; readonly successors: readonly string[] }>
+    Record<string, { readonly epoch: number } & Pick<SeenGroup, 'voters' | 'successors'>>
   >;
   readonly down: readonly string[];
 }
@@ -180,7 +180,10 @@ export class GroupPlacer {
       const { replica, placement } = groups.partsOf(name) ?? {};
       const status = replica?.status();
       if (status?.role !== 'leader') return [];
-      return [[name, { epoch: status.epoch, successors: placement?.successors() ?? [] }] as const];
+      const { epoch, membership } = status;
+      return [
+        [name, { epoch, voters: membership.voters, successors: placement?.successors() ?? [] }] as const,
+      ];
     });
     return {
       zone,
@@ -197,12 +200,12 @@ export class GroupPlacer {
 function leadershipOf(
   name: string,
   reports: ReadonlyMap<string, GroupsReport>,
-): Pick<SeenGroup, 'leader' | 'successors'> {
+): Pick<SeenGroup, 'leader' | 'voters' | 'successors'> {
   const [newest] = [...reports]
     .flatMap(([id, { leads, rank }]) => (Object.hasOwn(leads, name) ? { id, rank, ...leads[name]! } : []))
     .sort((a, b) => b.epoch - a.epoch);
   const successors = newest?.successors.filter(
     (id) => (reports.get(id)?.rank ?? 0) >= Math.max(1, newest.rank),
   );
-  return { leader: newest?.id, successors: successors ?? [] };
+  return { leader: newest?.id, voters: newest?.voters ?? [], successors: successors ?? [] };
 }
