@@ -5,6 +5,8 @@ export class HostChoice {
   /** In the order of their ids, which breaks all ties. */
   readonly all: readonly SeenHost[];
   readonly takers: readonly SeenHost[];
+  /** One taker for all that suit a group equally. */
+  readonly kinds: readonly SeenHost[];
   private readonly byId: ReadonlyMap<string, SeenHost>;
   /** By id: how many targets name the member. A group that is on every member counts for none. */
   private readonly copies = new Map<string, number>();
@@ -12,6 +14,9 @@ export class HostChoice {
   constructor(hosts: readonly SeenHost[], groups: readonly SeenGroup[]) {
     this.all = hosts.toSorted((a, b) => (a.id < b.id ? -1 : 1));
     this.takers = this.all.filter(isTaker);
+    this.kinds = [
+      ...new Map(this.takers.map((host) => [`${host.isWitness}${host.zone ?? ''}`, host])).values(),
+    ];
     this.byId = new Map(hosts.map((host) => [host.id, host]));
     for (const { placement } of groups)
       for (const id of placement?.target ?? []) this.copies.set(id, (this.copies.get(id) ?? 0) + 1);

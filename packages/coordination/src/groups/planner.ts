@@ -126,7 +126,10 @@ function helpFor(choice: HostChoice, group: SeenGroup, placement: Placement): Gr
     }
   }
   if (group.leader === undefined) return waiting(group, 'a leader, to finish its move', LEADER_REMEDY);
-  const names = namesOf(choice.hostsAmong(stage === 'switching' ? target : awaited));
+  const lacking = target.filter((id) => !group.voters.includes(id));
+  if (stage === 'switching' && lacking.length === 0)
+    return waiting(group, 'its leader to release the former hosts', 'If that lasts, look at its log.');
+  const names = namesOf(choice.hostsAmong(stage === 'switching' ? lacking : awaited));
   const work =
     stage === 'copying' ? 'get its state' : stage === 'vacating' ? 'send its clients away' : 'vote';
   return waiting(group, `${names} to ${work}`, 'If that lasts, look at their logs.');
@@ -191,7 +194,7 @@ function spreading(choice: HostChoice, { group, hosts }: SoundGroup): GroupStep 
   const exchanges = hosts.flatMap((from) => {
     const others = hosts.filter((host) => host !== from);
     const before = misfit(from, others);
-    if (before === 0) return [];
+    if (before === 0 || choice.kinds.every((kind) => misfit(kind, others) >= before)) return [];
     const better = choice.takers.filter((to) => misfit(to, others) < before && mayGetCopy(group, to));
     const to = choice.filled(group, others, better, hosts.length)[others.length];
     return to === undefined ? [] : { from, to, others, change: misfit(to, others) - before };
