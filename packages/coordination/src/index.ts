@@ -53,6 +53,7 @@ export * from './members/replacement-id.ts';
 export * from './observers/observers-module.ts';
 export * from './order/sorted-runs.ts';
 export type { AutoCompactionPlan } from './service/auto-compaction.ts';
+export * from './service/copy-steps.ts';
 export {
   type CorruptionCheckPlan,
   NO_CORRUPTION_CHECKS,

@@ -6,6 +6,7 @@ import {
   allMembers,
   type MemberId,
   type MembershipChange,
+  type Replica,
   type ReplicaApi,
   type ReplicaStatus,
   successorOf,
@@ -16,11 +17,16 @@ import { MembershipSteps } from './membership-keeper.ts';
 
 export interface GroupKeeperParts {
   readonly name: string;
-  readonly replica: Pick<ReplicaApi, 'status' | 'read' | 'changeMembership' | 'transferLeadership'>;
+  readonly replica: Pick<
+    Replica,
+    'status' | 'read' | 'changeMembership' | 'transferLeadership' | 'electionTimeoutTicks'
+  >;
   /** Group 0 at this member. */
   readonly cluster: {
     readonly machine: Pick<Machine, 'directory' | 'state'>;
     readonly replica: Pick<ReplicaApi, 'read'>;
+    readonly service: { readonly hasLeader: boolean };
+    readonly voterReports: { successor(status: ReplicaStatus): MemberId | undefined };
   };
   /** Submits to group 0 on behalf of the member. `done` is called whatever the result. */
   readonly submit: (command: PlacementCommand, done: () => void) => void;
@@ -32,10 +38,14 @@ type Step =
   | { readonly kind: 'handOver'; readonly to: MemberId }
   | { readonly kind: 'release'; readonly edition: number };
 
+/** After this many election timeouts without a leader in group 0, a member gives up the lead of other groups. */
+const GIVE_UP_LEAD_ELECTIONS = 10;
+
 export class GroupKeeper {
   private readonly parts: GroupKeeperParts;
   private readonly steps: MembershipSteps;
   private isBusy = false;
+  private cutOffTicks = 0;
 
   constructor(parts: GroupKeeperParts) {
     this.parts = parts;
@@ -44,10 +54,21 @@ export class GroupKeeper {
 
   tick(): void {
     const { replica, cluster } = this.parts;
+    this.handOverIfCutOff();
     const status = replica.status();
     if (!this.steps.tick(status) || this.isBusy || this.nextStep(status) === undefined) return;
     // H2: this member's copy of group 0 may be old, and an old placement would undo a move.
     this.after(cluster.replica, status, (now) => this.take(this.nextStep(now), now));
+  }
+
+  /** This member would not learn of changes to the list of members, such as its own removal. */
+  private handOverIfCutOff(): void {
+    const { replica, cluster } = this.parts;
+    this.cutOffTicks = cluster.service.hasLeader ? 0 : this.cutOffTicks + 1;
+    if (this.cutOffTicks <= GIVE_UP_LEAD_ELECTIONS * replica.electionTimeoutTicks) return;
+    this.cutOffTicks = 0;
+    const successor = cluster.voterReports.successor(replica.status());
+    if (successor !== undefined) replica.transferLeadership(successor);
   }
 
   private take(step: Step | undefined, status: ReplicaStatus): void {

@@ -44,8 +44,6 @@ export function driverOf(replica: Replica, hear: GroupLogOptions['hear']): Group
   };
 }
 
-/** After this many election timeouts without a leader in group 0, a member gives up the lead of other groups. */
-const GIVE_UP_LEAD_ELECTIONS = 10;
 /** Members that open a group together do so within moments. */
 const FIRST_PAUSE_MS = 10;
 const LAST_PAUSE_MS = 1_000;
@@ -80,7 +78,6 @@ export class HostedGroup {
   private readonly releases: (() => unknown)[] = [];
   private openingReplica: Promise<Replica> | undefined;
   private closed: Promise<void> | undefined;
-  private cutOffTicks = 0;
 
   constructor(name: string, directory: string, around: GroupSurroundings, failed: (reason: string) => void) {
     this.failed = (reason) => {
@@ -166,14 +163,6 @@ export class HostedGroup {
     if (driver === undefined || replica === undefined) return;
     driver.tick();
     this.atTick?.();
-    const { cluster } = this.around;
-    this.cutOffTicks = cluster.service.hasLeader ? 0 : this.cutOffTicks + 1;
-    if (this.cutOffTicks > GIVE_UP_LEAD_ELECTIONS * replica.electionTimeoutTicks) {
-      // This member would not learn of changes to the list of members, such as its own removal.
-      this.cutOffTicks = 0;
-      const successor = cluster.voterReports.successor(replica.status());
-      if (successor !== undefined) replica.transferLeadership(successor);
-    }
     this.keeper?.tick();
   }
 

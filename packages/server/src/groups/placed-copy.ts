@@ -4,8 +4,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
 import {
   groupsModule,
+  hostsGroup,
+  isEverywhere,
   MEMBER_CALLER,
-  PLACEMENT_VERSION,
+  nextCopyStep,
+  type OwnCopy,
+  type OwnCopyStep,
   type Placement,
   placementsModule,
 } from '@synod/coordination';
@@ -49,11 +53,12 @@ export class PlacedCopy implements PlacedGroup {
   }
 
   get isHost(): boolean {
-    return this.placement?.hosts.includes(this.around.settings.id) ?? this.isEverywhere;
+    return hostsGroup(this.around.cluster.machine, this.own);
   }
 
   get hosts(): MemberId[] {
-    return this.placement !== undefined || this.isEverywhere ? this.ports.hosts() : [];
+    const { machine } = this.around.cluster;
+    return this.placement !== undefined || isEverywhere(machine, this.options.name) ? this.ports.hosts() : [];
   }
 
   get route(): MemberId[] {
@@ -80,16 +85,14 @@ export class PlacedCopy implements PlacedGroup {
       this.toldHosts = hosts;
       for (const listener of this.listeners) listener();
     }
-    if (this.work !== undefined) return;
-    const { placement, served, state, isHost } = this;
-    const self = this.around.settings.id;
-    const holds = placement?.holders.includes(self) ?? isHost;
-    if (served !== undefined && !isHost) this.begin(this.vacate(served));
-    else if (!holds) {
-      if (this.mayHaveStore && (placement !== undefined || this.isDropped)) this.begin(this.giveUp());
-    } else if (this.holding === undefined) void this.open();
-    else if (state !== undefined && served === undefined && isHost) this.serve(state);
-    if (this.work === undefined && placement?.awaited.includes(self)) this.confirm(placement);
+    while (this.work === undefined) {
+      const step = nextCopyStep(this.around.cluster.machine, this.own);
+      if (step === undefined) return;
+      if (step.kind === 'open') void this.open();
+      else if (step.kind === 'serve') this.serve(this.state!);
+      else if (step.kind === 'confirm') this.begin(this.confirm(step));
+      else this.begin(step.kind === 'vacate' ? this.vacate(this.served!) : this.giveUp());
+    }
   }
 
   /** The member stops, and closes the group itself. */
@@ -107,12 +110,10 @@ export class PlacedCopy implements PlacedGroup {
     return this.around.cluster.machine.state(groupsModule).isDropped(this.options.name);
   }
 
-  /** For a group without a placement. One that the planner is about to found is nowhere yet. */
-  private get isEverywhere(): boolean {
-    const { machine } = this.around.cluster;
-    const { name } = this.options;
-    if (machine.state(groupsModule).named(name) !== undefined) return !this.isDropped;
-    return machine.clusterVersion < PLACEMENT_VERSION || !machine.state(placementsModule).isDue(name);
+  private get own(): OwnCopy {
+    const { options, around, holding, state, served, mayHaveStore } = this;
+    const phase = served ? 'serving' : state ? 'open' : holding ? 'opening' : 'closed';
+    return { name: options.name, member: around.settings.id, phase, mayHaveStore };
   }
 
   private begin(work: Promise<unknown>): void {
@@ -174,17 +175,15 @@ export class PlacedCopy implements PlacedGroup {
   }
 
   /** Until it has succeeded, each review tries again. */
-  private confirm({ name, edition, stage }: Placement): void {
+  private async confirm({ edition, mustCatchUp }: Extract<OwnCopyStep, { kind: 'confirm' }>): Promise<void> {
     const { cluster, settings } = this.around;
-    const command = { module: 'placements', kind: 'confirm', name, edition, member: settings.id } as const;
+    const { name, member } = this.own;
+    const command = { module: 'placements', kind: 'confirm', name, edition, member } as const;
     const submit = () =>
       new Promise<{ kind: string }>((complete) =>
         cluster.service.submit(command, { complete }, MEMBER_CALLER),
       );
-    const confirming = async (): Promise<void> => {
-      const isReady = stage === 'vacating' || (await this.ports.catchUp());
-      if (!isReady || (await submit()).kind !== 'placementChanged') await delay(settings.tickMs);
-    };
-    if (stage === 'vacating' || this.state !== undefined) this.begin(confirming());
+    const isReady = !mustCatchUp || (await this.ports.catchUp());
+    if (!isReady || (await submit()).kind !== 'placementChanged') await delay(settings.tickMs);
   }
 }

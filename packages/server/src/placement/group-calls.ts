@@ -1,13 +1,14 @@
 /** The calls behind `synod group` and `synod member drain`. They run at members only. */
 import { COPIES, PLACEMENT_VERSION, type PlacementCommand, placementsModule } from '@synod/coordination';
 import type { GroupStep } from '@synod/coordination/groups/planner.ts';
+import type { GroupsView } from '@synod/coordination/service/groups-view.ts';
 import type { GroupList, ListedGroup } from '@synod/dashboard/glance/group-list.ts';
 import { listText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { Host } from '../host/host.ts';
 import { answered, fieldIn, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
 import { read, submit } from '../host/service-calls.ts';
-import type { GroupPlacer, GroupsView } from './group-placer.ts';
+import type { GroupPlacer } from './group-placer.ts';
 
 /** Rejects with OwnCallError. */
 export async function answerGroupCall(host: Host, placer: GroupPlacer, call: OwnCall): Promise<GroupList> {

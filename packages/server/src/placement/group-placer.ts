@@ -1,20 +1,12 @@
 /** Asks the members about their groups. At the leader of group 0, it takes the planner's steps (docs/internals/spec/placement.md). */
 import { type MemberId, memberId } from '@synod/consensus';
+import { MEMBER_CALLER, type PlacementCommand, placementsModule } from '@synod/coordination';
 import {
-  groupsModule,
-  isPlainLearner,
-  MEMBER_CALLER,
-  type MemberFacts,
-  PLACEMENT_VERSION,
-  type PlacementCommand,
-  placementsModule,
-} from '@synod/coordination';
-import {
-  type GroupStep,
-  planGroups,
-  type SeenGroup,
-  type SeenHost,
-} from '@synod/coordination/groups/planner.ts';
+  dueGroups,
+  type GroupsReport,
+  type GroupsView,
+  viewGroups,
+} from '@synod/coordination/service/groups-view.ts';
 import { NEAR_FACTOR } from '../disk/limits.ts';
 import type { GroupSurroundings } from '../groups/group-surroundings.ts';
 import type { HostedGroups } from '../groups/hosted-groups.ts';
@@ -26,23 +18,6 @@ const HAND_OVER_QUESTION = 'groups-hand-over';
 const ANSWER_MS = 2_000;
 /** The pause after a round, by its step. A change of the placements or the members ends it. */
 const PAUSE_MS = { move: 0, excuse: 0, handOver: 200, wait: 1_000, none: 10_000 } as const;
-
-interface GroupsReport extends Pick<SeenHost, 'zone' | 'isWitness' | 'isFull'> {
-  readonly rank: number;
-  /** By the name of each group that it leads. */
-  readonly leads: Readonly<
-    Record<string, { readonly epoch: number } & Pick<SeenGroup, 'voters' | 'successors'>>
-  >;
-  readonly down: readonly string[];
-}
-
-export interface GroupsView {
-  readonly hosts: readonly SeenHost[];
-  /** All groups except group 0, also those that wait to be founded. */
-  readonly groups: readonly (SeenGroup & { readonly isPlaceable: boolean })[];
-  /** What the planner does next. */
-  readonly step: GroupStep | undefined;
-}
 
 export class GroupPlacer {
   private readonly around: GroupSurroundings;
@@ -72,7 +47,7 @@ export class GroupPlacer {
   tick(): void {
     const { cluster, settings, log } = this.around;
     if (this.isInRound || cluster.knownLeader !== settings.id || this.groups.placeable.length === 0) return;
-    const due = this.dueGroups();
+    const due = dueGroups(cluster.machine, this.groups.placeable);
     if (due.length === 0) return;
     const placements = cluster.machine.state(placementsModule);
     const editions = due.map((name) => [placements.of(name)?.edition, placements.copiesOf(name)]);
@@ -93,7 +68,6 @@ export class GroupPlacer {
 
   async look(): Promise<GroupsView> {
     const { machine } = this.around.cluster;
-    const placements = machine.state(placementsModule);
     const members = [...machine.directory.list(), ...machine.directory.leaving()];
     const reports = new Map<string, GroupsReport>();
     await Promise.all(
@@ -105,39 +79,7 @@ export class GroupPlacer {
         );
       }),
     );
-    const roleOf = (member: MemberFacts): SeenHost['role'] => {
-      if (machine.directory.standing(member.id) !== 'member') return 'removed';
-      if (placements.isDrained(member.id)) return 'drained';
-      return member.name === '' || isPlainLearner(member) ? 'other' : 'taker';
-    };
-    const hosts = members.map((member): SeenHost => {
-      const { id, name } = member;
-      const { zone, isWitness = false, isFull = false } = reports.get(id) ?? {};
-      return { id, name: name || id, role: roleOf(member), isUp: reports.has(id), zone, isWitness, isFull };
-    });
-    const { placeable } = this.groups;
-    const names = new Set([...this.groups.records().map(({ name }) => name), ...placeable]);
-    const groups = [...names].map((name) => ({
-      name,
-      isPlaceable: placeable.includes(name),
-      copies: placements.copiesOf(name),
-      isFounded: machine.state(groupsModule).named(name) !== undefined,
-      placement: placements.of(name),
-      ...leadershipOf(name, reports),
-      downAt: [...reports].flatMap(([id, { down }]) => (down.includes(name) ? id : [])),
-    }));
-    const due = this.dueGroups();
-    const step = planGroups(
-      hosts,
-      groups.filter(({ name }) => due.includes(name)),
-    );
-    return { hosts, groups, step };
-  }
-
-  private dueGroups(): string[] {
-    const { machine } = this.around.cluster;
-    if (machine.clusterVersion < PLACEMENT_VERSION) return [];
-    return this.groups.placeable.filter((name) => machine.state(placementsModule).isDue(name));
+    return viewGroups(machine, this.groups.placeable, reports);
   }
 
   /** @returns the pause until the next one */
@@ -194,18 +136,4 @@ export class GroupPlacer {
       down: groups.hosted.filter((name) => groups.faultOf(name) !== undefined),
     };
   }
-}
-
-/** A leader knows the ranks only of members that vote in group 0. */
-function leadershipOf(
-  name: string,
-  reports: ReadonlyMap<string, GroupsReport>,
-): Pick<SeenGroup, 'leader' | 'voters' | 'successors'> {
-  const [newest] = [...reports]
-    .flatMap(([id, { leads, rank }]) => (Object.hasOwn(leads, name) ? { id, rank, ...leads[name]! } : []))
-    .sort((a, b) => b.epoch - a.epoch);
-  const successors = newest?.successors.filter(
-    (id) => (reports.get(id)?.rank ?? 0) >= Math.max(1, newest.rank),
-  );
-  return { leader: newest?.id, voters: newest?.voters ?? [], successors: successors ?? [] };
 }
