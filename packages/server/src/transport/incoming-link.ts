@@ -102,6 +102,7 @@ export class IncomingLink {
   /** When the peer allowed this member to send. Undefined while it may not. */
   openSinceMs: number | undefined;
   bytesReceived = 0;
+  private readonly onData = (chunk: Buffer): void => this.read(chunk);
 
   constructor(socket: Socket, timing: TransportTiming, owner: IncomingLinkOwner) {
     this.socket = socket;
@@ -121,7 +122,7 @@ export class IncomingLink {
       this.pings?.stop();
       owner.ended(this);
     });
-    socket.on('data', (chunk: Buffer) => this.read(chunk));
+    socket.on('data', this.onData);
   }
 
   get queuedBytes(): number {
@@ -212,7 +213,8 @@ export class IncomingLink {
   private handOverStream(): void {
     if (this.early.length < STREAM_REQUEST_BYTES) return;
     clearTimeout(this.handshakeTimer);
-    this.socket.pause().removeAllListeners('data');
+    // After `removeAllListeners`, Node lets the stream flow again when its last `readable` listener goes, and drops the bytes.
+    this.socket.pause().off('data', this.onData);
     this.owner.ended(this);
     this.owner.streamRequested(this.socket, this.early);
   }
