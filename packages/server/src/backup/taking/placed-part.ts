@@ -5,6 +5,7 @@
  *     answer     a frame of JSON, a frame for each piece, and an empty frame
  *     frame      length u32 · bytes
  */
+
 import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -13,6 +14,7 @@ import type { MemberId } from '@synod/consensus';
 import { SHIPPED_MODULES, type StateModule } from '@synod/coordination';
 import type { BackupUnderWay, CapturedPart } from '../../contract/backup.ts';
 import type { Host } from '../../host/host.ts';
+import { frameOf, readFrame } from '../../host/stream-frames.ts';
 import { BackupProblem } from '../backup-problem.ts';
 import { CAPTURE_POLL_MS, IMAGE_STREAM, MOMENT_WAIT_MS, STORE_CHUNK_BYTES } from './limits.ts';
 import { storeObstacle, storePart } from './store-part.ts';
@@ -116,30 +118,4 @@ async function captureAt(
     }
   }
   return { name, estimatedBytes, chunkBytes: STORE_CHUNK_BYTES, runs: () => [{ read }] };
-}
-
-function frameOf(bytes: Uint8Array): Buffer {
-  const length = Buffer.alloc(4);
-  length.writeUInt32BE(bytes.length);
-  return Buffer.concat([length, bytes]);
-}
-
-async function readFrame(stream: Socket): Promise<Buffer> {
-  const length = (await readBytes(stream, 4)).readUInt32BE();
-  return length === 0 ? Buffer.alloc(0) : await readBytes(stream, length);
-}
-
-async function readBytes(stream: Socket, count: number): Promise<Buffer> {
-  for (;;) {
-    const bytes = stream.read(count) as Buffer | null;
-    if (bytes?.length === count) return bytes;
-    if (bytes !== null || stream.destroyed) throw new Error('the member hung up');
-    await new Promise<void>((resolve) => {
-      const wake = (): void => {
-        stream.off('readable', wake).off('close', wake);
-        resolve();
-      };
-      stream.on('readable', wake).on('close', wake);
-    });
-  }
 }
