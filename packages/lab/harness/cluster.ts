@@ -2,13 +2,16 @@
  * A cluster of real processes on free ports, with its own temporary directory. `destroy` removes the directory unless
  * `SYNOD_INTEROP_KEEP=1`, which keeps the logs of a failure.
  */
+import { execFile } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '@synod/network/test/free-ports.ts';
+import { promisify } from 'node:util';
+import { freePorts, freePortsFrom } from '@synod/network/test/free-ports.ts';
 import { until } from '@synod/network/test/until.ts';
 import { type MemberAddress, type MemberOptions, MemberProcess } from './member-process.ts';
+import { SYNOD_MAIN } from './paths.ts';
 import { removeData } from './remove-data.ts';
 import { type Target, target as targetOfThisRun } from './target.ts';
 
@@ -16,6 +19,8 @@ export interface ClusterOptions {
   readonly target?: Target;
   readonly memberCount?: number;
   readonly extraFlags?: readonly string[];
+  /** For `createNamespace`: member i, from 0, has the port offset 10 i. */
+  readonly hasNamespaces?: boolean;
   /** Flags of single members, by their place from 0. */
   readonly flagsOf?: (place: number) => readonly string[];
   /** Where single members run, by their place from 0. Default: on the loopback interface. */
@@ -35,6 +40,9 @@ export interface EndpointStatus {
 
 const LEADER_TIMEOUT_MS = 20_000;
 const STATUS_TIMEOUT_MS = 5_000;
+const PORT_STEP = 10;
+/** A namespace's ports are free for so many members, also those that join later. */
+const MEMBERS_MAX = 10;
 
 export class Cluster {
   readonly directory: string;
@@ -66,6 +74,7 @@ export class Cluster {
         new MemberProcess({
           commandPrefix: [],
           ...address,
+          namespacePortOffset: options.hasNamespaces ? PORT_STEP * at : undefined,
           target,
           dataDir: options.dataDirectories?.[address.name] ?? join(directory, address.name),
           logFile: join(directory, `${address.name}.log`),
@@ -92,6 +101,7 @@ export class Cluster {
   async recruit(name: string): Promise<MemberProcess> {
     const [clientPort, peerPort] = await freePorts(2);
     const address: MemberAddress = { name, clientPort: clientPort!, peerPort: peerPort! };
+    const offsets = this.members.flatMap(({ options }) => options.namespacePortOffset ?? []);
     const recruit = new MemberProcess({
       ...this.members[0]!.options,
       ...address,
@@ -99,6 +109,7 @@ export class Cluster {
       logFile: join(this.directory, `${name}.log`),
       initialMembers: [...this.members.map(({ options }) => options), address],
       joins: true,
+      namespacePortOffset: offsets.length === 0 ? undefined : Math.max(...offsets) + PORT_STEP,
     });
     this.members.push(recruit);
     return recruit;
@@ -126,6 +137,15 @@ export class Cluster {
       await observer.until('it serves', () => observer.isHealthy());
     }
     return observer;
+  }
+
+  /** Needs `hasNamespaces`. Resolves to the namespace's port, for `MemberProcess.endpointOf`, when all members serve it. */
+  async createNamespace(name: string, flags: readonly string[] = []): Promise<number> {
+    const port = await freePortsFrom(Array.from({ length: MEMBERS_MAX }, (_, at) => PORT_STEP * at));
+    const endpoints = `--endpoints=${this.members.map(({ ownEndpoint }) => ownEndpoint)}`;
+    const words = [SYNOD_MAIN, endpoints, 'namespace', 'create', name, `--port=${port}`, ...flags];
+    await promisify(execFile)(process.execPath, words);
+    return port;
   }
 
   /** All client endpoints, separated by commas, as etcdctl expects them. */

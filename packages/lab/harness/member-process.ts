@@ -42,6 +42,8 @@ export interface MemberOptions extends MemberAddress {
   readonly clusterToken: string;
   /** The member joins an existing cluster, to which it was added. */
   readonly joins?: boolean;
+  /** Undefined: the member gets no such flag, which etcd and earlier releases lack. */
+  readonly namespacePortOffset?: number | undefined;
   /** Additional flags after those that this class sets. */
   readonly extraFlags: readonly string[];
   /** Words before the command, such as `setpriv --reuid=…`. */
@@ -58,6 +60,8 @@ const peerUrl = ({ peerHost = '127.0.0.1', peerPort }: MemberAddress): string =>
 
 export class MemberProcess {
   readonly options: MemberOptions;
+  /** If set, `endpoint` is this port of a namespace, and no longer the cluster's. */
+  namespacePort: number | undefined;
   /** The process of the latest start. */
   private child: ChildProcess | undefined;
   private exited: Promise<ExitedMember> = Promise.resolve({ code: null, signal: null });
@@ -74,7 +78,17 @@ export class MemberProcess {
 
   /** `host:port`, as etcdctl expects it. */
   get endpoint(): string {
+    return this.namespacePort === undefined ? this.ownEndpoint : this.endpointOf(this.namespacePort);
+  }
+
+  get ownEndpoint(): string {
     return `${this.options.clientHost ?? '127.0.0.1'}:${this.options.clientPort}`;
+  }
+
+  /** Of the namespace with this port. */
+  endpointOf(port: number): string {
+    const { clientHost = '127.0.0.1', namespacePortOffset = 0 } = this.options;
+    return `${clientHost}:${port + namespacePortOffset}`;
   }
 
   get clientUrl(): string {
@@ -201,13 +215,17 @@ export class MemberProcess {
 
   private flags(): string[] {
     const { options } = this;
+    const ownUrl = `http://${this.ownEndpoint}`;
     return [
       ['--name', options.name],
       ['--data-dir', options.dataDir],
       // A witness shows its health where another member serves clients.
       options.extraFlags.includes('--witness=true')
-        ? ['--listen-metrics-urls', this.clientUrl]
-        : ['--listen-client-urls', this.clientUrl, '--advertise-client-urls', this.clientUrl],
+        ? ['--listen-metrics-urls', ownUrl]
+        : ['--listen-client-urls', ownUrl, '--advertise-client-urls', ownUrl],
+      options.namespacePortOffset === undefined
+        ? []
+        : [`--namespace-port-offset=${options.namespacePortOffset}`],
       ['--listen-peer-urls', this.peerUrl],
       ['--initial-advertise-peer-urls', this.peerUrl],
       options.initialMembers.length === 0

@@ -14,10 +14,16 @@ export function freePorts(count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, freePort));
 }
 
-async function freePort(): Promise<number> {
+function freePort(): Promise<number> {
+  return freePortsFrom([0]);
+}
+
+/** A port N such that N plus each of these offsets is free. */
+export async function freePortsFrom(offsets: readonly number[]): Promise<number> {
+  const isFree = async (port: number): Promise<boolean> => (await claim(port)) && (await isUnused(port));
   for (;;) {
-    const port = FIRST_PORT + Math.floor(Math.random() * PORT_COUNT);
-    if ((await claim(port)) && (await isUnused(port))) return port;
+    const port = FIRST_PORT + Math.floor(Math.random() * (PORT_COUNT - Math.max(...offsets)));
+    if (!(await Promise.all(offsets.map((offset) => isFree(port + offset)))).includes(false)) return port;
   }
 }
 

@@ -14,6 +14,7 @@ import { importsModule } from '../imports/imports-module.ts';
 import { keyspaceModule } from '../keyspace/keyspace-module.ts';
 import { leasesModule } from '../leases/leases-module.ts';
 import { membersModule } from '../members/members-module.ts';
+import { namespacesModule } from '../namespaces/namespaces-module.ts';
 import { observersModule } from '../observers/observers-module.ts';
 import { queueDirectoryModule } from '../queues/queue-directory.ts';
 import { queuesModule } from '../queues/queues-module.ts';
@@ -53,6 +54,7 @@ export const MODULES = [
   observersModule,
   autopilotModule,
   placementsModule,
+  namespacesModule,
 ] as const;
 
 /** The machine's own tables: the meta row, and which proposals were applied. */

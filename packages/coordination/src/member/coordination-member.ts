@@ -78,6 +78,7 @@ export class CoordinationMember implements OutputReceivers {
   readonly simpleTokens: SimpleTokens;
   readonly voterReports: VoterReports;
   readonly placement: LeaderPlacement;
+  readonly space: SpaceGuard;
   /** Undefined in a group other than 0. */
   readonly observers: ObserverWork | undefined;
   private readonly parts: CoordinationMemberParts;
@@ -89,7 +90,6 @@ export class CoordinationMember implements OutputReceivers {
   private readonly membershipKeeper: MembershipKeeper;
   private readonly hashes: StateHashes;
   private readonly backups: StateBackups;
-  private readonly space: SpaceGuard;
   private readonly leaseKeeper: LeaderLeases;
   /** Undefined if the state has no tree. */
   private readonly sessionWork: SessionWork | undefined;
@@ -426,7 +426,7 @@ export class CoordinationMember implements OutputReceivers {
       storeBytesMax,
       storedBytes: this.storedBytes,
       submit: this.submitAsMember,
-      raised: (storedBytes) => observe({ kind: 'outOfSpace', storedBytes, storeBytesMax }),
+      raised: (storedBytes, quota) => observe({ kind: 'outOfSpace', storedBytes, storeBytesMax: quota }),
     });
   }
 

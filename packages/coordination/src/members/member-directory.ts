@@ -24,7 +24,7 @@ type Publish = Extract<MemberCommand, { kind: 'publish' }>;
 type Add = Extract<MemberCommand, { kind: 'add' }>;
 
 export interface MemberDirectoryParts {
-  readonly backend: Pick<Backend, 'scan' | 'put'>;
+  readonly backend: Pick<Backend, 'scan' | 'put' | 'remove'>;
   /** The founding members. The same list on every member, even on one that joined later. */
   readonly founders: readonly MemberFacts[];
   /** Called inside every command that succeeds. */
@@ -147,6 +147,16 @@ export class MemberDirectory implements ModuleState<MemberCommand, MemberResult>
       const facts = { ...entry.facts, isLearner: role === 'spare', isEnlisted: true } as const;
       this.set(role === 'removed' ? { ...entry, standing: 'leaving' } : { ...entry, facts });
       if (role === 'removed') this.parts.alarms.forget(id);
+    }
+    this.parts.changed();
+  }
+
+  /** For a namespace, whose list only shows its hosts. The list does not come into force, and an id may return. */
+  mirror(id: string, facts: MemberFacts | undefined): void {
+    if (facts !== undefined) this.set({ facts, standing: 'member', isRequested: false });
+    else if (this.entries.delete(id)) {
+      this.parts.backend.remove(TABLE.members, directoryRowKey(id));
+      this.parts.alarms.forget(id);
     }
     this.parts.changed();
   }

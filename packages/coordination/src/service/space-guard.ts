@@ -17,11 +17,12 @@ export interface SpaceGuardParts {
   readonly storeBytesMax: number;
   /** Submits a command of the member itself. `done` is called whatever the result. */
   readonly submit: (command: AlarmCommand, done: () => void) => void;
-  readonly raised: (storedBytes: number) => void;
+  readonly raised: (storedBytes: number, storeBytesMax: number) => void;
 }
 
 export class SpaceGuard {
-  readonly storeBytesMax: number;
+  /** The owner may change it. */
+  storeBytesMax: number;
   private readonly parts: SpaceGuardParts;
   /** The size at the last tick. */
   private storedBytes = 0;
@@ -61,7 +62,8 @@ export class SpaceGuard {
 
   /** Checks the size. Every member does so, because commands from other members fill its store, too. */
   tick(): void {
-    if (this.storeBytesMax === Number.POSITIVE_INFINITY) return;
+    // A quota may have been lifted.
+    if (this.storeBytesMax === Number.POSITIVE_INFINITY && this.storedBytes === 0) return;
     this.storedBytes = this.parts.storedBytes();
     this.admittedBytes = 0;
     if (this.storedBytes >= this.storeBytesMax) this.raise();
@@ -74,7 +76,7 @@ export class SpaceGuard {
 
   private raise(): void {
     if (this.own() !== undefined || !this.ask('raise')) return;
-    this.parts.raised(this.storedBytes + this.admittedBytes);
+    this.parts.raised(this.storedBytes + this.admittedBytes, this.storeBytesMax);
   }
 
   private clear(): void {

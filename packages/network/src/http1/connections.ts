@@ -8,6 +8,7 @@
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { atDismissal } from '../sockets/dismissal.ts';
 import { DEAD_PEER_MS, HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, LINGER_MS, TICK_MS } from './limits.ts';
 import { Pipeline } from './pipeline.ts';
 
@@ -24,6 +25,8 @@ interface OpenConnection {
   lastAnswer?: ServerResponse;
   /** Since when it discards what arrives; undefined: it does not. */
   lingersSinceMs?: number | undefined;
+  /** It closes after its answers. */
+  isDismissed?: true;
 }
 
 /** By the code of the parser's error. Other errors of the parser get 400. */
@@ -107,6 +110,12 @@ export class Http1Connections {
     socket.setTimeout(IDLE_MS);
     socket.setKeepAlive(true, DEAD_PEER_MS);
     socket.on('close', () => this.open.delete(socket));
+    // A request may be on its way to an idle connection. Its answer tells the client of the end.
+    atDismissal(socket, () => {
+      connection.isDismissed = true;
+      if (connection.lastAnswer?.headersSent === false)
+        connection.lastAnswer.setHeader('connection', 'close');
+    });
   }
 
   private admit(socket: Socket, response: ServerResponse, serve: () => void): void {
@@ -120,7 +129,7 @@ export class Http1Connections {
     connection.headSinceMs = undefined;
     connection.lingersSinceMs = undefined;
     connection.lastAnswer = response;
-    if (this.stopping) response.setHeader('connection', 'close');
+    if (this.stopping || connection.isDismissed) response.setHeader('connection', 'close');
     response.on('close', () => {
       connection.bytesBeforeHead = socket.bytesRead;
       if (!response.req.complete) this.discardBody(socket, response, connection);

@@ -4,7 +4,7 @@
  * Knows no path and no service.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { TLSSocket } from 'node:tls';
+import { usesTls } from '../sockets/client-facts.ts';
 import { sendText } from './text-answers.ts';
 
 export interface WebAccess {
@@ -71,8 +71,7 @@ export function refusesHost(
   const host = hostnameOf(targetHost ?? request.headers.host ?? '');
   const isHost = (name: string): boolean =>
     name.startsWith('*.') ? host.endsWith(name.slice(1)) : name === host;
-  if (request.socket instanceof TLSSocket || access.hosts === 'any' || access.hosts.some(isHost))
-    return false;
+  if (usesTls(request.socket) || access.hosts === 'any' || access.hosts.some(isHost)) return false;
   sendText(
     response,
     MISDIRECTED,

@@ -43,6 +43,15 @@ const CLIENT_COMMANDS = {
     'group list': ['groupList', 'list the groups, with their hosts and their moves'],
     'group set': ['groupSet', 'change how many copies a group has'],
   }),
+  ...commandsOf(() => import('./client/commands/namespace.ts'), {
+    'namespace create': ['namespaceCreate', 'give a team a server of its own, on a port of every member'],
+    'namespace list': ['namespaceList', 'list the namespaces, with their ports, hosts and sizes'],
+    'namespace set': ['namespaceSet', 'change the port, copies, quota, rate or root of a namespace'],
+    'namespace delete': ['namespaceDelete', 'delete a namespace with all its data'],
+  }),
+  ...commandsOf(() => import('./client/commands/namespace-restore.ts'), {
+    'namespace restore': ['namespaceRestore', 'bring one namespace from a backup into a running cluster'],
+  }),
   ...commandsOf(() => import('./client/commands/observer.ts'), {
     'observer list': ['observerList', 'list the observers, with their parents and their lag'],
     'observer remove': ['observerRemove', 'forget an observer that is gone for good'],

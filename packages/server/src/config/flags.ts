@@ -176,6 +176,11 @@ export const FLAGS = {
     '0',
     'maximum number of requests per second and client connection (0: no limit)',
   ),
+  'namespace-port-offset': works(
+    'count',
+    '0',
+    'added to the port of each namespace, for members that share a machine',
+  ),
   'grpc-keepalive-min-time': works('duration', '5s', 'disconnect clients that ping more often'),
   'grpc-keepalive-interval': works('duration', '2h', 'how often to ping an idle client (0s: never)'),
   'grpc-keepalive-timeout': works(

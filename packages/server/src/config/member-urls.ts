@@ -2,11 +2,13 @@
 
 import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
 import { refuse } from '../flags/config-problem.ts';
-import { booleanOf, listenUrlsOf, optionalUrlsOf, urlsOf } from '../flags/flag-values.ts';
+import { booleanOf, countOf, listenUrlsOf, optionalUrlsOf, urlsOf } from '../flags/flag-values.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { dashboardSettings } from './dashboard-flags.ts';
 import { FLAGS } from './flags.ts';
 import type { Values } from './values.ts';
+
+const PORT_OFFSET_MAX = 65_534;
 
 type MemberUrls = Pick<
   MemberConfig,
@@ -18,6 +20,7 @@ type MemberUrls = Pick<
   | 'advertiseClientUrls'
   | 'dashboard'
   | 'listenExtraUrls'
+  | 'namespacePortOffset'
 >;
 
 interface UrlSources {
@@ -54,7 +57,9 @@ export function memberUrls(
   if (both !== undefined)
     refuse(`cannot bind both --listen-client-urls and --listen-client-http-urls on the same url ${both}`);
   const dashboardUrls = optionalUrlsOf(values.of('listen-dashboard-urls'));
+  const namespacePortOffset = countOf(values.of('namespace-port-offset'), 0, PORT_OFFSET_MAX);
   return {
+    ...(namespacePortOffset > 0 && { namespacePortOffset }),
     listenExtraUrls: [...capabilityUrls, ...dashboardUrls],
     ...(dashboardUrls.length === 0 ? {} : { dashboard: dashboardSettings(values, dashboardUrls) }),
     listenPeerUrls,

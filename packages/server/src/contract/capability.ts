@@ -2,6 +2,7 @@
  * What every capability is to the member, the command line, `synod dev` and the dashboard. A capability is a folder in
  * `capabilities/` and a line in `capabilities/list.ts`. docs/extending.md says how to add one.
  */
+
 import type { MemberPaces } from '@synod/coordination/member/paces.ts';
 import type { MemberVitals } from '@synod/dashboard/glance/glance.ts';
 import type { Command } from 'commander';
@@ -12,6 +13,7 @@ import type { HealthFinding } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import type { BackupShare, BackupUnderWay, RestoredPart, RestoreSite } from './backup.ts';
 import type { ManagedSupport } from './managed.ts';
+import type { NamespaceSupport } from './namespace.ts';
 import type { StartSimulated } from './simulation.ts';
 
 /** Every member and many commands load this object, so its file imports little. The rest loads on demand. */
@@ -35,6 +37,8 @@ export interface Capability<Settings = unknown> {
   };
   readonly dev: DevSupport;
   readonly managed?: ManagedSupport<Settings>;
+  /** Undefined: no namespace can speak its protocol. */
+  readonly namespace?: NamespaceSupport<Settings>;
   /** Loaded when a browser first asks, also at a member where the capability is off. */
   dashboard?(host: Host, settings: Settings | undefined): Promise<DashboardPart>;
   /** Loads what it runs in the members of `synod/testing`. Undefined: it is not there. */

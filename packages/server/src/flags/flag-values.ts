@@ -33,7 +33,7 @@ export function countOf(
 export function wholeNumberOf({ text, origin }: GivenValue): number {
   const value = parseWholeNumber(text.trim());
   if (value !== undefined) return value;
-  const bytes = bytesIn(text);
+  const bytes = bytesOfSize(text);
   invalid({ text, origin }, `it must be a whole number${bytes === undefined ? '' : `, such as ${bytes}`}`);
 }
 
@@ -90,8 +90,8 @@ export function invalid({ text, origin }: GivenValue, expected: string): never {
   refuse(`invalid value ${JSON.stringify(text)} for ${origin}: ${expected}`);
 }
 
-/** The bytes of a size such as `8G` or `100MiB`, for a hint; undefined if the text is not one. */
-function bytesIn(text: string): number | undefined {
+/** The bytes of a size such as `8G` or `100MiB`; undefined if the text is not one. */
+export function bytesOfSize(text: string): number | undefined {
   const [, count, unit] = /^(\d+)([kmgt])(?:i?b)?$/i.exec(text.trim()) ?? [];
   return unit === undefined ? undefined : Number(count) * 1024 ** ('kmgt'.indexOf(unit.toLowerCase()) + 1);
 }

@@ -110,6 +110,8 @@ export interface GroupState {
   readonly service: CoordinationService;
   readonly simpleTokens: CoordinationMember['simpleTokens'];
   readonly machine: Machine;
+  /** Infinity: none. */
+  readonly setQuota: (storeBytesMax: number) => void;
 }
 
 export interface PlacedGroupOptions

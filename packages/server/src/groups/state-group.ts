@@ -97,7 +97,11 @@ export async function openStateGroup(
   const version = Math.min(modules.version, around.cluster.machine.clusterVersion);
   await group.insist(member.service, { module: 'versions', kind: 'raise', version });
   if (around.stateChecks?.atStart) await check?.latest;
-  return { service: member.service, machine, simpleTokens: member.simpleTokens, closing: signal };
+  const { service, simpleTokens } = member;
+  const setQuota = (bytes: number): void => {
+    member.space.storeBytesMax = bytes;
+  };
+  return { service, machine, simpleTokens, setQuota, closing: signal };
 }
 
 function memberDriver(member: CoordinationMember, cluster: CoordinationMember): GroupDriver {

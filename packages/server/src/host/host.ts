@@ -18,9 +18,12 @@ import type { MemberCalls } from './member-calls.ts';
 import type { MemberConfig } from './member-config.ts';
 import type { OwnCalls } from './own-calls.ts';
 import type { Follow } from './service-calls.ts';
+import type { SharedRate } from './shared-rate.ts';
 
 export interface Host {
   readonly config: MemberConfig;
+  /** Defined if the capability serves a namespace. Then all that has to do with state, users and ports is that namespace's. */
+  readonly namespace?: { readonly name: string; readonly rate: SharedRate };
   /** Group 0. `service-calls.ts` submits to it and reads it. */
   readonly service: CoordinationService;
   readonly follow: Follow;

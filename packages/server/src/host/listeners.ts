@@ -127,7 +127,8 @@ export class Listeners {
     for (const listener of this.byName.values()) listener.close();
   }
 
-  private async openSockets(
+  /** For ports that come and go. The caller closes them. @param port its name in `--client-cert-ports` */
+  async openSockets(
     { endpoint, port }: Readonly<Record<'endpoint' | 'port', string>>,
     urls: readonly string[],
     taker: SocketTaker,

@@ -58,6 +58,8 @@ export interface MemberConfig {
   readonly listenClientHttpUrls: readonly string[];
   /** Extra addresses for metrics and health only; usually empty. */
   readonly listenMetricsUrls: readonly string[];
+  /** Added to the port of each namespace, for members that share a machine. Default: 0. */
+  readonly namespacePortOffset?: number;
   /** The settings of the capabilities that are on, by name. */
   readonly capabilities: Readonly<Record<string, unknown>>;
   /** The TCP addresses in these settings, and the dashboard's. */

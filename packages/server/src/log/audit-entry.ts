@@ -14,6 +14,8 @@ export interface AuditEntry extends AuditOutcome {
   readonly user?: string | undefined;
   readonly address: string | undefined;
   readonly protocol: string;
+  /** Undefined: the cluster itself. */
+  readonly namespace?: string;
   readonly action: string;
   readonly target?: unknown;
 }
@@ -44,7 +46,7 @@ export function namesIn(input: unknown, fields: RegExp, depth = 0): unknown {
 /** One line of bounded length, whatever the client has sent. */
 export function auditLine(
   member: string,
-  { user = '', address = '', protocol, action, target = {}, outcome, code }: AuditEntry,
+  { user = '', address = '', protocol, namespace, action, target = {}, outcome, code }: AuditEntry,
 ): string {
   const line = JSON.stringify({
     time: new Date().toISOString(),
@@ -52,6 +54,7 @@ export function auditLine(
     user: shortName(user),
     address: address.replace(/^::ffff:(?=\d+\.)/, ''),
     protocol,
+    namespace,
     action: shortName(action),
     target: shortened(target, { length: AUDIT_TARGET_LENGTH_MAX }, true),
     outcome,

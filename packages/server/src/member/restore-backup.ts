@@ -167,9 +167,17 @@ export async function fillStore(
   return facts;
 }
 
+export interface JournalOwner extends Pick<RestoredMember, 'protocol' | 'journalSegmentBytes'> {
+  readonly cluster: {
+    readonly clusterId: string;
+    readonly founders: readonly { readonly id: string }[];
+    readonly self: { readonly id: string };
+  };
+}
+
 export async function beginJournal(
   disk: Disk,
-  { protocol, cluster, journalSegmentBytes }: RestoredMember,
+  { protocol, cluster, journalSegmentBytes }: JournalOwner,
   { appliedIndex, group }: { readonly appliedIndex: number; readonly group: GroupNumber },
 ): Promise<void> {
   const membership = simpleMembership({

@@ -1,7 +1,6 @@
 /** Creates a member's data directory from a backup of the whole cluster (docs/internals/spec/backup.md). */
+
 import { hash } from 'node:crypto';
-import { join } from 'node:path';
-import { groupNumber, JOURNAL_DIRECTORY } from '@synod/consensus';
 import {
   BASE_MODULES,
   type BackupFacts,
@@ -19,9 +18,9 @@ import type { BackupRepository } from '../backup/repository/repository.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
 import type { RestoredPart, RestoreSite, RowRewrite, RowSink } from '../contract/backup.ts';
 import { groupDirectory, isGroupName } from '../groups/group-directory.ts';
-import { EndRecordingDisk } from '../storage/journal-end.ts';
-import { beginJournal, createDataDirectory, fillStore, type RestoredMember } from './restore-backup.ts';
-import { openBackend } from './storage.ts';
+import { GROUP_PREFIX, NAMESPACES, restoreNamespaces } from '../namespaces/namespace-backup.ts';
+import { createDataDirectory, fillStore, type RestoredMember } from './restore-backup.ts';
+import { beginGroupJournal, fillGroupStore } from './restore-group.ts';
 
 export interface ClusterRestoration extends RestoredMember {
   readonly repository: BackupRepository;
@@ -49,13 +48,14 @@ export async function restoreCluster(given: ClusterRestoration): Promise<BackupF
     },
   });
   const [main, ...others] = manifest.parts;
-  const unknown = others.find((part) => !CAPABILITIES.some(({ name }) => name === part.capability));
+  const owners = [...CAPABILITIES, { name: NAMESPACES, restore: restoreNamespaces }];
+  const unknown = others.find((part) => !owners.some(({ name }) => name === part.capability));
   if (unknown !== undefined)
     throw new BackupProblem(`the backup has ${unknown.name}, which needs a newer Synod`);
   return await createDataDirectory(member, `the backup ${manifest.id}`, async (directory, { backend }) => {
     const changes: MainChanges = { groups: [], rewrites: [] };
     const site = siteIn(directory, member, changes);
-    for (const { name, restore } of CAPABILITIES)
+    for (const { name, restore } of owners)
       await restore?.(others.filter(({ capability }) => capability === name).map(restored), site);
     return await fillStore(backend, restored(main!).read(), (store) => {
       for (const group of changes.groups) putGroupRecord(store, group);
@@ -108,19 +108,15 @@ function siteIn(
     async foundGroup(name, appliedIndex) {
       const number = groups.length + 1;
       groups.push({ name, number, founders: site.members, hosts: [] });
-      const journals = member.journalDirectory ?? join(dataDirectory, JOURNAL_DIRECTORY);
-      makeDirectory(journals);
-      const disk = new EndRecordingDisk(site.directoryOf(name), { [JOURNAL_DIRECTORY]: journals });
-      await beginJournal(disk, member, { appliedIndex, group: groupNumber(number) }).finally(() =>
-        disk.close(),
-      );
+      await beginGroupJournal({ ...member, dataDirectory }, site.directoryOf(name), { appliedIndex, number });
     },
     async restoreStore(part, list, rewrite) {
       const modules = new StateModules([...BASE_MODULES, ...list]);
-      const backend = openBackend({ directory: site.directoryOf(part.name) }, () => {});
-      const { appliedIndex } = await fillStore(backend, part.read(), (store) =>
-        imageInto(store, rewrite ? [rewrite] : [], modules),
-      ).finally(() => backend.close());
+      // Clients see the revision of a group with keys, as they see that of group 0.
+      const change = part.name.startsWith(GROUP_PREFIX) ? member.change : UNCHANGED_REVISION;
+      const { appliedIndex } = await fillGroupStore(site.directoryOf(part.name), part.read(), (store) =>
+        imageInto(store, rewrite ? [rewrite] : [], modules, change),
+      );
       await site.foundGroup(part.name, appliedIndex);
     },
   };

@@ -19,6 +19,7 @@ import { MemberBackups } from '../backup/taking/member-backups.ts';
 import type { RunningCapability } from '../contract/capability.ts';
 import type { DiskFloor } from '../disk/disk-floor.ts';
 import { StoreShrinker } from '../disk/store-shrinker.ts';
+import type { GroupState } from '../groups/groups-api.ts';
 import type { HostedGroups } from '../groups/hosted-groups.ts';
 import { HealthDesk } from '../health/health-desk.ts';
 import { HealthChecks } from '../host/health.ts';
@@ -30,14 +31,18 @@ import type { MemberConfig } from '../host/member-config.ts';
 import { OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
 import { OBSERVER_CALL_MS } from '../host/uplink.ts';
+import { serveImports } from '../imports/serve-imports.ts';
 import type { Log } from '../log/log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import { addObserverMetrics } from '../metrics/observer-metrics.ts';
+import { NAMESPACES } from '../namespaces/namespace-backup.ts';
+import { Namespaces } from '../namespaces/namespaces.ts';
 import { PasswordHasher } from '../passwords/password-hasher.ts';
 import type { GroupPlacer } from '../placement/group-placer.ts';
 import { isRecovering } from '../recovery/list-changes.ts';
 import type { MemberRecovery } from '../recovery/member-recovery.ts';
 import { SimpleTokenKind } from '../tokens/simple-token-kind.ts';
+import type { Tokens } from '../tokens/tokens.ts';
 import { type WebTokenKeys, WebTokenKind } from '../tokens/web-token-kind.ts';
 import type { PeerTransport } from '../transport/peer-transport.ts';
 import { remindOfCertificates } from './certificate-reminder.ts';
@@ -165,9 +170,29 @@ export class ServingMember {
     this.capabilities = new Map(capabilities.map(([name, open]) => [name, open(host)]));
     this.protocols = [
       ...this.capabilities.values(),
-      ...(observing ? [] : [new MemberBackups(host, this.capabilities)]),
+      ...(observing ? [] : this.besideGroupZero(host)),
       ...(dashboard ? [dashboard(host)] : []),
     ];
+  }
+
+  /** What an observer lacks. */
+  private besideGroupZero(host: Host): Protocol[] {
+    const namespaces = new Namespaces({
+      host,
+      cluster: this.parts.machine,
+      tokensOf: (state, group) => this.tokensOf(state, group),
+      plantGroup: async (planting) => (await import('./restore-group.ts')).plantGroup(this.parts, planting),
+    });
+    return [namespaces, new MemberBackups(host, new Map(this.capabilities).set(NAMESPACES, namespaces))];
+  }
+
+  private tokensOf(
+    { service, simpleTokens, machine }: Pick<GroupState, 'service' | 'simpleTokens' | 'machine'>,
+    namespace?: string,
+  ): Tokens {
+    const keys = this.parts.webTokenKeys;
+    if (keys === undefined) return new SimpleTokenKind(simpleTokens, service);
+    return new WebTokenKind({ keys, nowMs: Date.now, accounts: machine.auth, namespace });
   }
 
   /** What all groups of this member have in common. */
@@ -209,8 +234,8 @@ export class ServingMember {
   }
 
   private makeHost(calls: OwnCalls): Host {
-    const { config, log, metrics, webTokenKeys } = this.parts;
-    const { service, simpleTokens } = this.member;
+    const { config, log, metrics } = this.parts;
+    const { service } = this.member;
     calls.serve('access-keys', async (call) => {
       const { answerAccessKeyCall } = await import('../access-keys/access-key-calls.ts');
       return await answerAccessKeyCall(service, config.accessKeyPassphrases, call);
@@ -225,11 +250,7 @@ export class ServingMember {
     });
     calls.auditAs('groups', { fields: /^(name|member|copies|undo)$/ });
     calls.auditAs('access-keys', { fields: /^(user|id)$/ });
-    calls.auditAs('imports', { fields: /^(keys|name)$/ });
-    calls.serve('imports', async (call) => {
-      const { answerImportCall } = await import('../imports/import-calls.ts');
-      return await answerImportCall(service, call);
-    });
+    serveImports(calls, service);
     return {
       config,
       service,
@@ -254,10 +275,7 @@ export class ServingMember {
       routes: new HttpRoutes(),
       calls,
       passwords: this.passwords,
-      tokens:
-        webTokenKeys === undefined
-          ? new SimpleTokenKind(simpleTokens, service)
-          : new WebTokenKind({ keys: webTokenKeys, nowMs: Date.now, accounts: this.parts.machine.auth }),
+      tokens: this.tokensOf(this.member),
       failed: this.parts.failed,
       rangeAnswered: (query, milliseconds, succeeded) =>
         metrics.requests.rangeAnswered(query, milliseconds, succeeded),

@@ -2,12 +2,39 @@
  * The metrics of one member for Prometheus. Each family is added with a function that reads it at a scrape, so that the code that
  * counts and measures keeps plain numbers and does not know Prometheus.
  */
-import type { Metric } from 'prom-client';
+import { assert } from '@synod/consensus';
+import type { Metric, Registry } from 'prom-client';
 import type { Distribution, Labels } from './distribution.ts';
-import { newRegistry } from './registry.ts';
+import { emptyRegistry, newRegistry } from './registry.ts';
 
 export class MetricFamilies {
-  readonly registry = newRegistry();
+  readonly registry: Registry;
+  /** By the name of a family: where its samples come from. */
+  private readonly sources = new Map<string, Set<Family['read']>>();
+  private readonly own = new Set<string>();
+  private readonly added: ((family: Family) => void) | undefined;
+
+  /** @param added only for `part` */
+  constructor(added?: (family: Family) => void) {
+    this.registry = added === undefined ? newRegistry() : emptyRegistry();
+    this.added = added;
+  }
+
+  /** Families with a page of their own. Until `ended`, their samples are also on this page, with further labels. */
+  part(labels: Labels, ended: AbortSignal): MetricFamilies {
+    const removals: (() => void)[] = [];
+    ended.addEventListener('abort', () => {
+      for (const remove of removals) remove();
+    });
+    return new MetricFamilies((family) => {
+      if (ended.aborted) return;
+      function* read(): Generator<Sample> {
+        for (const sample of family.read()) yield { ...sample, labels: { ...sample.labels, ...labels } };
+      }
+      const sources = this.sourcesOf(family).add(read);
+      removals.push(() => sources.delete(read));
+    });
+  }
 
   gauge(name: string, help: string, read: () => number): void {
     this.gauges(name, help, () => [[NO_LABELS, read()]]);
@@ -38,7 +65,23 @@ export class MetricFamilies {
     this.gauges(name, help, () => [[labels, 1]]);
   }
 
-  private add({ read, ...family }: Family): void {
+  private add(family: Family): void {
+    assert(!this.own.has(family.name), `no two metrics are called ${family.name}`);
+    this.own.add(family.name);
+    this.sourcesOf(family).add(family.read);
+    this.added?.(family);
+  }
+
+  private sourcesOf({ name, help, type }: Family): Set<Family['read']> {
+    const known = this.sources.get(name);
+    if (known !== undefined) return known;
+    const sources = new Set<Family['read']>();
+    this.sources.set(name, sources);
+    this.register({ name, help, type, read: () => [...sources].flatMap((read) => [...read()]) });
+    return sources;
+  }
+
+  private register({ read, ...family }: Family): void {
     const metric = {
       ...family,
       aggregator: 'sum',

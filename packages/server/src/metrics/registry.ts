@@ -24,9 +24,13 @@ const PROCESS_METRICS = [
 
 type AddMetric = (registry: Registry) => void;
 
-export function newRegistry(): Registry {
+export function emptyRegistry(): Registry {
   const RegistryOfPrometheus = require('prom-client/lib/registry') as typeof Registry;
-  const registry = new RegistryOfPrometheus();
+  return new RegistryOfPrometheus();
+}
+
+export function newRegistry(): Registry {
+  const registry = emptyRegistry();
   for (const name of PROCESS_METRICS) {
     const addMetric = require(`prom-client/lib/metrics/${name}`) as AddMetric;
     addMetric(registry);

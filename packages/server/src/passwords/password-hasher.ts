@@ -54,6 +54,11 @@ export class PasswordHasher {
     this.waitingMax = options.waitingMax ?? PASSWORDS_WAITING_MAX;
   }
 
+  /** For other users than the cluster's, whose login keys must not count. It shares the workers. */
+  withoutLoginKeys(): PasswordHasher {
+    return Object.create(this, { isLoginSecret: { value: () => false } });
+  }
+
   hash(password: string, done: Done<string>): void {
     this.put({ kind: 'hash', password, cost: this.cost }, (answer) =>
       done(typeof answer === 'string' ? answer : undefined),

@@ -23,6 +23,8 @@ export interface WebTokenParts {
   /** The wall clock, because the expiry in a token is also for other machines. */
   readonly nowMs: () => number;
   readonly accounts: Pick<AuthFacts, 'revision' | 'user'>;
+  /** The group of a namespace. All share the keys, so a token names whose it is (NS2). Undefined: group 0. */
+  readonly namespace?: string | undefined;
 }
 
 /** A verified token, valid until it expires. */
@@ -111,7 +113,7 @@ export class WebTokenKind implements Tokens {
     const stamp = this.stampOf(username);
     const { SignJWT } = await import('jose');
     const { signMethod, ttlMs } = this.parts.keys;
-    return new SignJWT({ username, revision, synod_stamp: stamp })
+    return new SignJWT({ username, revision, synod_stamp: stamp, synod_namespace: this.parts.namespace })
       .setProtectedHeader({ alg: signMethod, typ: 'JWT' })
       .setExpirationTime(Math.floor((this.parts.nowMs() + ttlMs) / 1000))
       .sign(this.signKey!);
@@ -127,6 +129,7 @@ export class WebTokenKind implements Tokens {
     const { username, revision, exp, synod_stamp: stamp } = payload;
     if (typeof username !== 'string' || typeof revision !== 'number' || !Number.isSafeInteger(revision))
       throw new Error('a token without a user and an auth revision');
+    if (payload['synod_namespace'] !== this.parts.namespace) throw new Error('a token for other users');
     const expiresAtMs = exp === undefined ? Number.POSITIVE_INFINITY : exp * 1000;
     return {
       caller: { kind: 'user', name: username, authRevision: Math.max(0, revision) },

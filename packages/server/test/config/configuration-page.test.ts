@@ -44,6 +44,7 @@ test('lists the flags that etcd’s table lacks', () => {
       .map(([name]) => name)
       .sort(),
     [
+      'namespace-port-offset',
       'zone',
       'witness',
       'listen-sqs-urls',

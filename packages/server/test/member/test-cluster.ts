@@ -371,6 +371,8 @@ function configOf(
     backups: options.backups ?? {},
     accessKeyPassphrases: ['a passphrase that only the tests use'],
     ...tls,
+    // As in `synod dev`. Names are not used again, unlike places in the list.
+    namespacePortOffset: 10 * (Number(/\d+$/.exec(name)?.[0] ?? 1) - 1),
     advertisePeerUrls: peerUrls,
     advertiseClientUrls: [`http://${name}.test:2379`],
     initialClusterState: 'new',

@@ -94,6 +94,7 @@ export class KeyspaceModel {
       case 'observers':
       case 'autopilot':
       case 'placements':
+      case 'namespaces':
       case 'imports':
         throw new Error('not a part of this model');
       case 'leases': {

@@ -42,6 +42,13 @@ export const consul: Capability<ConsulSettings> = {
       CONSUL_CACERT: authorityFile,
     }),
   },
+  namespace: {
+    protocol: 'consul',
+    alpn: ['http/1.1'],
+    tryIt: ([url], hasRoot) =>
+      `CONSUL_HTTP_ADDR=${url} ${hasRoot ? 'CONSUL_HTTP_TOKEN=root:PASSWORD ' : ''}consul kv put greeting hello`,
+    load: async (ofMember) => (await import('./namespace.ts')).serveNamespace(ofMember),
+  },
   dashboard: async () => (await import('./dashboard-calls.ts')).DASHBOARD_PART,
   restore: async (_, site) => site.rewriteMain((await import('./restore-nodes.ts')).handOverNodes(site)),
   async load(settings) {

@@ -101,6 +101,7 @@ export class Consul implements RunningCapability {
         nodeMeta: settings.nodeMeta,
         allowsScripts: settings.allowsScriptChecks,
         hasNodesForClients: settings.hasNodesForClients,
+        isPassing: host.namespace !== undefined,
         outputs: new OutputPace(() => performance.now()),
       },
     };
@@ -120,6 +121,7 @@ export class Consul implements RunningCapability {
       webAccess: config.webAccess,
       audit: host.audit,
       serving: host.serving,
+      rate: host.namespace?.rate,
       ended: (route, milliseconds) => metrics.requestEnded(route, milliseconds),
     });
     await host.listeners.http('consul', settings.listenUrls, front.handle);

@@ -53,6 +53,10 @@ export function configureConsul(values: Values): Configured<ConsulSettings> {
   return { settings: (http ?? dns) && { http, dns }, urls };
 }
 
+export function defaultHttpSettings(): ConsulHttpSettings {
+  return httpSettings({ of: (name) => ({ text: CONSUL_FLAGS[name].default, origin: name }) }, []);
+}
+
 function httpSettings(values: Values, listenUrls: readonly string[]): ConsulHttpSettings {
   const { text: datacenter, origin } = values.of('consul-datacenter');
   if (!/^[\w-]+$/.test(datacenter))

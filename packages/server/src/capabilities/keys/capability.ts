@@ -22,6 +22,13 @@ export const keys: Capability<object> = {
       ETCDCTL_USER: `${user}:${secret}`,
     }),
   },
+  namespace: {
+    protocol: 'etcd',
+    alpn: ['http/1.1', 'h2'],
+    tryIt: (urls, hasRoot) =>
+      `etcdctl --endpoints ${urls} ${hasRoot ? '--user root ' : ''}put greeting hello`,
+    load: () => keys.load({}),
+  },
   refuseDirectory: (directory) =>
     existsSync(join(directory, 'member', 'snap'))
       ? `${directory} holds data of etcd, which Synod cannot read. Give another --data-dir; docs/operate/migration-from-etcd.md says how keys are brought over.`

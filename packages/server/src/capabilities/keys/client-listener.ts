@@ -2,6 +2,7 @@
  * The addresses for clients: gRPC over our own HTTP/2, and HTTP/1.1 on the same ports, unless `--listen-client-http-urls` gives it
  * ports of its own.
  */
+
 import type { Duplex } from 'node:stream';
 import { assert } from '@synod/consensus';
 import { MESSAGE_OVERHEAD_BYTES } from '@synod/network/grpc/limits.ts';
@@ -13,6 +14,7 @@ import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
 import { type Admission, ListeningPorts } from '@synod/network/tls/listening-ports.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
+import { certificateUser } from '../../host/http/certificate-user.ts';
 import type { HttpHandler } from '../../host/http/http-routes.ts';
 import { type ClientTls, tlsOfPort } from '../../host/port-tls.ts';
 import { REFUSAL_LOG_INTERVAL_MS } from '../../log/limits.ts';
@@ -118,7 +120,8 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
   return {
     counters: listener.counters,
     ports: ports.ports,
-    accept: (socket) => listener.accept(socket),
+    accept: (socket) =>
+      listener.accept(socket, config.clientTls?.commonNameIsUser ? certificateUser({ socket }) : undefined),
     shutDown() {
       void ports.close();
       http1.shutDown();

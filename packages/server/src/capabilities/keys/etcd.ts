@@ -16,7 +16,7 @@ import { type EtcdCalls, etcdCalls } from './etcd-calls.ts';
 import type { GatewayCallFacts, GatewayObserver } from './gateway/gateway.ts';
 import { CallMetrics, CallTimes } from './metrics/call-metrics.ts';
 import { addEtcdFacts, EtcdMetrics } from './metrics/etcd-metrics.ts';
-import { rateOf, withRequestRate } from './request-rate.ts';
+import { rateOf, withRequestRate, withSharedRate } from './request-rate.ts';
 import { etcdRoutes, healthRoutes } from './routes.ts';
 import { StartGate } from './start-gate.ts';
 
@@ -54,6 +54,7 @@ export class Etcd implements RunningCapability {
       readPeerUrls,
       randomBytes: () => randomBytes(8),
       isObserver: config.observe !== undefined,
+      namespace: host.namespace?.name,
       observer: this.metrics,
       ownCalls: host.calls,
     };
@@ -67,9 +68,11 @@ export class Etcd implements RunningCapability {
     );
     host.calls.auditAs('services', { reads: /^healthy$/ });
     this.calls = etcdCalls(host.service, options, host);
-    callMetrics.serves([...this.calls.methods.keys()].filter((path) => path !== OWN_CALL.path));
+    // Rows for calls that were never made would multiply the member's page by its namespaces.
+    if (host.namespace === undefined)
+      callMetrics.serves([...this.calls.methods.keys()].filter((path) => path !== OWN_CALL.path));
     this.startGate = new StartGate(host.service, config);
-    const methods = this.startGate.guard(this.calls.methods);
+    const methods = withSharedRate(this.startGate.guard(this.calls.methods), host.namespace?.rate);
     this.methods = host.audit === undefined ? methods : audited(methods, host.audit, host.calls);
     host.routes.add(
       host.health.route,

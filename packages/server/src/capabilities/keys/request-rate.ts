@@ -1,9 +1,12 @@
-/** `--max-requests-per-second` for connections over HTTP/1.1. It limits calls through the JSON gateway as it limits gRPC's. */
+/** Limits on the rate of calls: `--max-requests-per-second` for the JSON gateway, as gRPC has it, and the rate of a namespace. */
+
 import type { Socket } from 'node:net';
 import type { RequestRate } from '@synod/network/http2/limits.ts';
 import { RequestBudget } from '@synod/network/http2/request-budget.ts';
 import type { HttpHandler } from '../../host/http/http-routes.ts';
+import type { SharedRate } from '../../host/shared-rate.ts';
 import { ETCD_ERRORS } from './calls/error-table.ts';
+import type { FailingCall, RpcMethod, RpcTable, StreamListener } from './calls/rpc.ts';
 import { errorJson, httpStatusOf } from './gateway/http-status.ts';
 
 /** A burst may have as many requests as a second. Returns undefined if there is no limit. */
@@ -31,4 +34,27 @@ export function withRequestRate(handler: HttpHandler, rate: RequestRate | undefi
     // Discards the rest of the request.
     request.resume();
   };
+}
+
+/** A lease must not end because other calls have used the rate up, and health checks must be answered. */
+const NEVER_LIMITED =
+  /^\/(grpc\.health\.v1\.Health\/|etcdserverpb\.(Lease\/LeaseKeepAlive|Maintenance\/Status)$)/;
+
+const DEAF: StreamListener = { onMessage() {}, onHalfClose() {}, onDrain() {}, onCancel() {} };
+
+/** A stream counts as one call. */
+export function withSharedRate(methods: RpcTable, rate: SharedRate | undefined): RpcTable {
+  if (rate === undefined) return methods;
+  const admits = (call: FailingCall): boolean => {
+    if (rate.take()) return true;
+    call.fail(ETCD_ERRORS.tooManyRequests.grpcCode, ETCD_ERRORS.tooManyRequests.text);
+    return false;
+  };
+  const limited = (method: RpcMethod): RpcMethod =>
+    method.kind === 'unary'
+      ? { kind: 'unary', handler: (call) => void (admits(call) && method.handler(call)) }
+      : { kind: 'stream', open: (call) => (admits(call) ? method.open(call) : DEAF) };
+  return new Map(
+    [...methods].map(([path, method]) => [path, NEVER_LIMITED.test(path) ? method : limited(method)]),
+  );
 }

@@ -24,6 +24,13 @@ export const zookeeper: Capability<ZooKeeperSettings> = {
     flags: () => ({ 'zookeeper-require-auth': 'true' }),
     variables: ({ addresses }) => ({ ZOOKEEPER_HOSTS: addresses('zookeeper').join() }),
   },
+  namespace: {
+    protocol: 'zookeeper',
+    alpn: [],
+    checksSecrets: true,
+    tryIt: (urls) => `zkCli.sh -server ${urls.map((url) => new URL(url).host).join()}`,
+    load: async (ofMember) => (await import('./namespace.ts')).serveNamespace(ofMember),
+  },
   dashboard: async (_, settings) => (await import('./dashboard-calls.ts')).dashboardPart(settings),
   async load(settings) {
     const { ZooKeeper } = await import('./zookeeper.ts');

@@ -129,6 +129,12 @@ export function configureZooKeeper(values: Values, sources: ConfigureContext): C
   };
 }
 
+export function defaultSettings({
+  electionTimeoutMs,
+}: Pick<ConfigureContext, 'electionTimeoutMs'>): ReturnType<typeof zookeeperSettings> {
+  return zookeeperSettings(new Settings(new Map()), { electionTimeoutMs, warn: () => {} });
+}
+
 /** Those of `--zookeeper-settings` count more than those of the file. */
 function givenSettings(
   values: Values,
@@ -206,7 +212,7 @@ function hostOfUrl(address: string): string {
 
 function zookeeperSettings(
   settings: Settings,
-  sources: ConfigureContext,
+  sources: Pick<ConfigureContext, 'electionTimeoutMs' | 'warn'>,
 ): Omit<ZooKeeperSettings, 'listenUrls' | keyof LoginOptions> {
   const tickTimeMs = settings.count('tickTime', TICK_MS, 1);
   const perAddress = settings.count('maxClientCnxns', 0);
@@ -237,7 +243,7 @@ function zookeeperSettings(
 function sessionTimeouts(
   settings: Settings,
   tickTimeMs: number,
-  { electionTimeoutMs, warn }: ConfigureContext,
+  { electionTimeoutMs, warn }: Pick<ConfigureContext, 'electionTimeoutMs' | 'warn'>,
 ): Pick<ZooKeeperSettings, 'minSessionTimeoutMs' | 'maxSessionTimeoutMs'> {
   const min = settings.timeout('minSessionTimeout', MIN_TIMEOUT_TICKS * tickTimeMs);
   const max = settings.timeout('maxSessionTimeout', MAX_TIMEOUT_TICKS * tickTimeMs);

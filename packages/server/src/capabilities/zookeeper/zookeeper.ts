@@ -78,6 +78,7 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
       shortestSessionMs: () => shortestSessionMs(host.config.electionTimeoutMs * host.service.distanceFactor),
       leaderlessMs: () => (host.service.hasLeader ? undefined : performance.now() - this.leaderLostMs),
       refusals: this.refusals,
+      rate: host.namespace?.rate,
     };
     addServerMetrics(host.metrics, this.facts, answerTimes);
     host.service.addLeaderListener(this);

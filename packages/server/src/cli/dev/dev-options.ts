@@ -86,6 +86,7 @@ export function startFlags(
     ...(spec.isObserver
       ? { observe: voters.map(({ peerUrl }) => peerUrl).join() }
       : { 'initial-cluster': voters.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join() }),
+    'namespace-port-offset': String(10 * all.indexOf(spec)),
     'initial-cluster-token': 'synod-dev',
     'log-outputs': 'stderr',
     'log-format': 'json',

@@ -1,9 +1,8 @@
 /** The user that a client's certificate names: its common name, as with etcd's clients. */
-import type { IncomingMessage } from 'node:http';
-import { TLSSocket } from 'node:tls';
+import type { Duplex } from 'node:stream';
+import { verifiedCertificate } from '@synod/network/sockets/client-facts.ts';
 
-export function certificateUser({ socket }: IncomingMessage): string | undefined {
-  if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
-  const name = socket.getPeerCertificate()?.subject?.CN;
+export function certificateUser({ socket }: { readonly socket: Duplex }): string | undefined {
+  const name = verifiedCertificate(socket)?.toLegacyObject().subject?.CN;
   return typeof name === 'string' && name !== '' ? name : undefined;
 }

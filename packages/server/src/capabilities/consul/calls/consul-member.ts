@@ -32,6 +32,8 @@ export interface AgentSettings {
   readonly allowsScripts: boolean;
   /** Whether clients on other machines get nodes of their own. */
   readonly hasNodesForClients: boolean;
+  /** In a namespace. The member's node goes when the group moves, so clients on this machine get a node of their own too. */
+  readonly isPassing?: boolean;
   readonly outputs: OutputPace;
 }
 

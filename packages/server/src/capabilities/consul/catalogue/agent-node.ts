@@ -32,7 +32,7 @@ export function nodeOfCall({
 }: Pick<ConsulCall, 'member' | 'remoteAddress' | 'agent'>): AgentNode {
   const address = plainAddress(remoteAddress);
   if (agent !== undefined) return { facts: hostNode({ ...agent, address }), owner: 'agent' };
-  if (!member.agent.hasNodesForClients || isThisMachine(address))
+  if (!member.agent.hasNodesForClients || (isThisMachine(address) && !member.agent.isPassing))
     return { facts: memberNode(member), owner: 'member' };
   const name = CLIENT_NODE_PREFIX + address.replace(/[^\da-f]+/gi, '-').replace(/^-|-$/g, '');
   // Traefik tells instances apart by the ids of their nodes.

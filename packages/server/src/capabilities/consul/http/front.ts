@@ -2,6 +2,7 @@
  * Answers the HTTP requests of Consul's clients: finds the route, checks what all routes have in common, calls the handler, and sends its
  * answer with the headers that clients expect.
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { posix } from 'node:path';
 import { pipeline } from 'node:stream';
@@ -10,6 +11,7 @@ import { STALL_MS } from '@synod/network/http1/limits.ts';
 import { sendWhole, TEXT_TYPE } from '@synod/network/http1/text-answers.ts';
 import { answersForAccess, type WebAccess } from '@synod/network/http1/web-access.ts';
 import { type ArrivingBodies, receiveWholeBody } from '../../../host/http/whole-body.ts';
+import type { SharedRate } from '../../../host/shared-rate.ts';
 import type { Audit } from '../../../log/audit-entry.ts';
 import type { ConsulAnswer } from '../calls/answer.ts';
 import { ConsulCall } from '../calls/consul-call.ts';
@@ -34,6 +36,8 @@ export interface FrontParts {
   readonly audit?: Audit | undefined;
   /** Resolves when the member serves clients. */
   readonly serving: Promise<void>;
+  /** Of all connections together. Undefined: there is no limit. */
+  readonly rate?: SharedRate | undefined;
   readonly ended: (route: ConsulRoute, milliseconds: number) => void;
 }
 
@@ -88,6 +92,8 @@ export class ConsulFront {
       else sendWhole(response, 404, { 'content-type': TEXT_TYPE }, '404 page not found\n');
       return;
     }
+    if (this.parts.rate?.take() === false)
+      throw new ConsulError(429, 'rate limit exceeded, try again later for this operation');
     const { route, parameters } = routes.find(request.method ?? '', path);
     const startedMs = performance.now();
     const audited =

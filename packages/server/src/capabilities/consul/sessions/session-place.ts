@@ -20,8 +20,9 @@ export async function placeSession(
   const { nodeChecks, serviceChecks, leaseSeconds } = session;
   const isWatched = node.owner === 'agent' || isThisMachine(call.remoteAddress);
   const hasOwnChecks = [...nodeChecks, ...serviceChecks].some((id) => id !== NODE_ALIVE);
-  if (isWatched || hasOwnChecks || plain(session.node) !== plain(name)) return { session };
-  if (leaseSeconds === 0 && nodeChecks.length > 0) {
+  if ((isWatched && node.owner !== 'client') || hasOwnChecks || plain(session.node) !== plain(name))
+    return { session };
+  if (!isWatched && leaseSeconds === 0 && nodeChecks.length > 0) {
     // Members cannot tell a dead host from one behind a firewall, and a guess would take the lock from a live holder.
     if (node.owner === 'client') throw badRequest(UNWATCHED);
     // With --consul-client-nodes=false, the member's machine stands for those of its clients.

@@ -33,6 +33,8 @@ export interface EtcdOptions {
   readonly randomBytes: () => Uint8Array;
   /** An observer that is cut off gives local tokens to etcd's clients too (A16). */
   readonly isObserver?: boolean;
+  /** Its name, if the service is that of a namespace. */
+  readonly namespace?: string | undefined;
   readonly observer?: EtcdObserver;
   /** Default: the member has only etcd's calls and stored keys. */
   readonly ownCalls?: OwnCalls;

@@ -1,7 +1,9 @@
 /** etcdserverpb.Cluster: lists and changes the members. */
+
 import { RPC } from '@synod/client/rpc.ts';
 import type { Caller, Failure, MemberFacts } from '@synod/coordination';
 import type { MemberList, MembersChanged, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
 import { wireErrorOf } from '../calls/error-table.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { ServedMethod, UnaryCall } from '../calls/rpc.ts';
@@ -16,13 +18,22 @@ export function clusterHandlers(context: EtcdContext): readonly (readonly [strin
     `/etcdserverpb.Cluster/${name}`,
     { kind: 'unary', handler: (call, caller) => handler(context, call, caller) },
   ];
+  const change = (name: string, handler: Handler): readonly [string, ServedMethod] =>
+    unary(name, context.options.namespace === undefined ? handler : refuseInNamespace);
   return [
     unary('MemberList', memberList),
-    unary('MemberAdd', memberAdd),
-    unary('MemberRemove', memberRemove),
-    unary('MemberUpdate', memberUpdate),
-    unary('MemberPromote', memberPromote),
+    change('MemberAdd', memberAdd),
+    change('MemberRemove', memberRemove),
+    change('MemberUpdate', memberUpdate),
+    change('MemberPromote', memberPromote),
   ];
+}
+
+function refuseInNamespace({ options }: EtcdContext, call: UnaryCall): void {
+  call.fail(
+    STATUS.failedPrecondition,
+    `etcdserver: this is the namespace ${options.namespace}, whose members the cluster chooses. Its operator can use \`synod namespace set --copies\` and \`synod member\` at the cluster's own port`,
+  );
 }
 
 function memberList(context: EtcdContext, call: UnaryCall): void {

@@ -4,12 +4,14 @@
  */
 
 import type { Socket } from 'node:net';
-import { TLSSocket } from 'node:tls';
 import type { ConnectedSession } from '@synod/coordination/tree/session-connection.ts';
 import { NO_SESSION, type ZkIdentity, type ZkSessionId } from '@synod/coordination/tree/znode.ts';
 import type { TurnFlusher } from '@synod/network/http2/connection-output.ts';
+import { usesTls } from '@synod/network/sockets/client-facts.ts';
 import { readDirectly } from '@synod/network/sockets/direct-io.ts';
+import { atDismissal } from '@synod/network/sockets/dismissal.ts';
 import { ANSWER_BYTES_A_REQUEST, SYSTEM_TURNS, TurnShare } from '@synod/network/sockets/fair-turns.ts';
+import type { SharedRate } from '../../../host/shared-rate.ts';
 import { type Audit, SIGN_IN } from '../../../log/audit-entry.ts';
 import type { RefusalLog } from '../../../log/refusal-log.ts';
 import { ERROR } from '../records/error-codes.ts';
@@ -64,6 +66,8 @@ export interface ClientConnectionHost {
   /** The shortest timeout with which a session outlives an election between these members. */
   readonly shortestSessionMs: () => number;
   readonly refusals: RefusalLog;
+  /** Of all connections together. Undefined: there is no limit. */
+  readonly rate?: SharedRate | undefined;
 }
 
 const PING_XID = -2;
@@ -92,6 +96,8 @@ export class ClientConnection implements Requester {
   /** Closes the connection if its client does not begin, does not log in, or does not take the last answer. */
   private deadline: NodeJS.Timeout;
   private isEnding = false;
+  /** The protocol has no refusal that clients retry, so a client above the rate is read later. */
+  private isHeldBack = false;
   private phase: 'new' | 'connecting' | 'served' | 'ended' = 'new';
   private connected: ConnectedSession | undefined;
   /** Undefined without a session, also while that is only promised. */
@@ -122,6 +128,7 @@ export class ClientConnection implements Requester {
       const left = this.splitter.push(bytes);
       if (left.length > 0) socket.unshift(left);
     });
+    atDismissal(socket, () => this.endWhenAnswered());
     socket.on('drain', () => this.proceed());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
@@ -135,7 +142,7 @@ export class ClientConnection implements Requester {
   }
 
   get isSecure(): boolean {
-    return this.socket instanceof TLSSocket;
+    return usesTls(this.socket);
   }
 
   get outstanding(): number {
@@ -354,8 +361,18 @@ export class ClientConnection implements Requester {
       this.answerNow(PING_XID, this.lastZxid, ERROR.ok);
     } else {
       this.lastXid = xid;
+      this.holdBack(this.host.rate?.borrow() ?? 0);
       this.requests?.handle({ xid, opcode, body, receivedMs: performance.now() });
     }
+  }
+
+  private holdBack(milliseconds: number): void {
+    if (milliseconds === 0) return;
+    this.isHeldBack = true;
+    setTimeout(() => {
+      this.isHeldBack = false;
+      this.regulate();
+    }, milliseconds).unref();
   }
 
   /** The answer that completes a login waits until the promised session exists. So do the requests behind it. */
@@ -416,7 +433,11 @@ export class ClientConnection implements Requester {
   /** Reads on only while the client reads its answers, few of its requests wait, and its share of the turn lasts. */
   private regulate(): void {
     if (this.phase !== 'served') return;
-    const isBusy = this.outstanding >= WAITING_REQUESTS_MAX || this.output.isFull || this.share.isUsedUp;
+    const isBusy =
+      this.outstanding >= WAITING_REQUESTS_MAX ||
+      this.output.isFull ||
+      this.share.isUsedUp ||
+      this.isHeldBack;
     if (isBusy && !this.socket.isPaused()) this.socket.pause();
     else if (!isBusy && this.socket.isPaused()) this.socket.resume();
   }

@@ -1,8 +1,8 @@
 /** Finds out who a client is, by the schemes of ZooKeeper: its address, names with passwords, and its certificate. */
 import { createHash } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { TLSSocket } from 'node:tls';
 import type { ZkIdentity } from '@synod/coordination/tree/znode.ts';
+import { verifiedCertificate } from '@synod/network/sockets/client-facts.ts';
 import type { AuthPacket } from '../records/records.ts';
 import { subjectOf } from './certificate-subject.ts';
 import { utf8Bytes } from './digest-md5.ts';
@@ -29,8 +29,7 @@ export function firstIdentities(
 ): ZkIdentity[] {
   const address = (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '').replace(/%.*$/, '');
   const identities: ZkIdentity[] = [{ scheme: 'ip', id: address }, ...(skipsAcl ? [SUPER] : [])];
-  const certificate =
-    socket instanceof TLSSocket && socket.authorized ? socket.getPeerX509Certificate() : undefined;
+  const certificate = verifiedCertificate(socket);
   if (certificate === undefined) return identities;
   const subject = subjectOf(certificate);
   if (subject === x509SuperUser) identities.push(SUPER);

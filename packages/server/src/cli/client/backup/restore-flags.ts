@@ -31,11 +31,7 @@ export const RESTORE_FLAGS = {
 export function restoredMemberOf(
   flags: FlagValues<typeof RESTORE_FLAGS>,
 ): Omit<RestoredMember, 'progress' | 'interrupted'> {
-  const bump = flags['bump-revision'];
-  const marksCompacted = flags['mark-compacted'];
-  if (bump < 0) throw badArguments(`--bump-revision must not be negative (it is ${bump})`);
-  if (bump > 0 !== marksCompacted)
-    throw badArguments('--bump-revision and --mark-compacted go together: give both, or neither');
+  const change = revisionChangeOf(flags);
   const protocol = PROTOCOLS.find((name) => name === flags.consensus);
   if (protocol === undefined)
     throw badArguments(`--consensus is ${PROTOCOLS.join(' or ')} (it is ${JSON.stringify(flags.consensus)})`);
@@ -53,5 +49,17 @@ export function restoredMemberOf(
     initialCluster: given('initial-cluster'),
     advertisePeerUrls: urlsOf(given('initial-advertise-peer-urls')),
   });
-  return { dataDirectory, journalDirectory, protocol, cluster, change: { bump, marksCompacted } };
+  return { dataDirectory, journalDirectory, protocol, cluster, change };
+}
+
+/** @throws CommandFailure */
+export function revisionChangeOf(
+  flags: Pick<FlagValues<typeof RESTORE_FLAGS>, 'bump-revision' | 'mark-compacted'>,
+): RestoredMember['change'] {
+  const bump = flags['bump-revision'];
+  const marksCompacted = flags['mark-compacted'];
+  if (bump < 0) throw badArguments(`--bump-revision must not be negative (it is ${bump})`);
+  if (bump > 0 !== marksCompacted)
+    throw badArguments('--bump-revision and --mark-compacted go together: give both, or neither');
+  return { bump, marksCompacted };
 }

@@ -23,9 +23,9 @@ import {
 import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
 import { type CommandContext, clientCommand } from '../client-command.ts';
 import { badArguments, CommandFailure } from '../command-failure.ts';
+import { confirm } from '../confirm.ts';
 import { askEach } from '../every-endpoint.ts';
 import { booleanFlag, textFlag } from '../flags.ts';
-import { inputLines } from '../input-lines.ts';
 import { checkFormat, columns, report } from '../own-commands.ts';
 
 const POLL_MS = 250;
@@ -65,7 +65,7 @@ export const recover = clientCommand({
       throw new CommandFailure(EXIT_FAILED, `nothing was changed. ${obstacles.join('\n')}`);
     if (flags['dry-run']) return EXIT_OK;
     if (hasWork) {
-      if (!flags.yes) await confirm(context);
+      if (!flags.yes) await confirm(context.terminal, 'Recover?');
       await call(context, 'carryOut', { givenUp, seen: summaryOf(plan) }).catch((error) => {
         if (!(error instanceof CallFailure && error.status.code === STATUS.unavailable)) throw error;
         throw new CommandFailure(
@@ -169,20 +169,6 @@ function describeOutcome({ outcome, from }: GroupPlan, survivors: readonly Named
     givenUp: `give up: begin empty at ${name}`,
     refused: 'cannot be recovered',
   }[outcome];
-}
-
-async function confirm({ terminal }: Context): Promise<void> {
-  if (!terminal.isInteractive)
-    throw new CommandFailure(
-      EXIT_FAILED,
-      'nothing was changed. Add --yes where there is no terminal to ask on',
-    );
-  terminal.error('Recover? [y/N] ');
-  for await (const answer of inputLines(terminal.stdin)) {
-    if (/^y(es)?$/i.test(answer.trim())) return;
-    break;
-  }
-  throw new CommandFailure(EXIT_FAILED, 'nothing was changed');
 }
 
 async function untilServed(context: Context, survivors: readonly NamedMember[]): Promise<void> {

@@ -1,0 +1,195 @@
+/** `synod namespace create|list|set|delete`. */
+import { readFileSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type ListedNamespace, NAMESPACE_FIGURES } from '@synod/dashboard/glance/namespace-list.ts';
+import { bytesOfSize } from '../../../flags/flag-values.ts';
+import type { NamespaceChanged } from '../../../namespaces/namespace-calls.ts';
+import { DEFAULT_PROTOCOL, PROTOCOLS } from '../../../namespaces/protocols.ts';
+import { EXIT_FAILED } from '../../process/exit-codes.ts';
+import { printable } from '../../process/help-layout.ts';
+import { type CommandContext, clientCommand } from '../client-command.ts';
+import { badArguments, CommandFailure } from '../command-failure.ts';
+import { confirm } from '../confirm.ts';
+import { booleanFlag, type FlagValues, textFlag } from '../flags.ts';
+import { callService, columns, firstWord, type OwnContext, report } from '../own-commands.ts';
+
+const POLL_MS = 100;
+const OPENING_MS = 30_000;
+/** Members that do not answer are waited for when a port is tried. */
+export const NAMESPACE_GRACE_MS = 5_000;
+
+export const SETTING_FLAGS = {
+  port: textFlag('the port on every member, which adds its --namespace-port-offset'),
+  copies: textFlag('how many members have a copy', { choices: ['3', '5', 'default'] }),
+  quota: textFlag('size of its store, such as 512MiB; 0: as --quota-backend-bytes'),
+  rate: textFlag('requests a second at each host; 0: no limit'),
+  'root-password-file': textFlag('file with the password of its user root; turns authentication on'),
+};
+
+export const NO_AUTH_FLAG = {
+  'no-auth': booleanFlag('leave it open to everybody, although the cluster has authentication'),
+};
+
+type Context = OwnContext & Pick<CommandContext, 'terminal'>;
+
+export const namespaceCreate = clientCommand({
+  usage: '<name> --port PORT [options]',
+  description:
+    'A namespace has its own log, revision, users, quota and rate. If the cluster has authentication, the namespace begins with a user root, whose password is shown once.',
+  flags: {
+    protocol: textFlag('what its clients speak', {
+      default: DEFAULT_PROTOCOL,
+      choices: [...PROTOCOLS.keys()],
+    }),
+    ...SETTING_FLAGS,
+    ...NO_AUTH_FLAG,
+  },
+  examples: [
+    'synod namespace create events --port 3379',
+    'synod namespace create billing --port 4379 --quota 512MiB --rate 2000',
+  ],
+  graceMs: NAMESPACE_GRACE_MS,
+  async run(context) {
+    const { flags } = context;
+    const name = firstWord(context, 'the name of a namespace');
+    const input = { name, protocol: flags.protocol, ...settingsOf(flags), isOpen: flags['no-auth'] };
+    return await reportServing(context, await callNamespaces(context, 'create', input), 'created');
+  },
+});
+
+export const namespaceList = clientCommand({
+  usage: '',
+  description: 'With -w json it also shows their addresses and groups.',
+  flags: {},
+  examples: ['synod namespace list', 'synod namespace list -w json'],
+  graceMs: NAMESPACE_GRACE_MS,
+  async run(context) {
+    firstWord(context, 'no argument', { min: 0, max: 0 });
+    const namespaces = await listed(context);
+    const rows = namespaces.map((one) =>
+      Object.values(NAMESPACE_FIGURES).map((text) => printable(text(one))),
+    );
+    return report(context, { namespaces }, columns(context, Object.keys(NAMESPACE_FIGURES), rows));
+  },
+});
+
+export const namespaceSet = clientCommand({
+  usage: '<name> [options]',
+  description: 'Changes only what is given. Open connections stay, also at a new port.',
+  flags: {
+    ...SETTING_FLAGS,
+    'new-root-password': booleanFlag('draw a password for its user root; turns authentication on'),
+  },
+  examples: [
+    'synod namespace set events --quota 4GiB --rate 0',
+    'synod namespace set events --new-root-password',
+  ],
+  graceMs: NAMESPACE_GRACE_MS,
+  async run(context) {
+    const name = firstWord(context, 'the name of a namespace');
+    const changes = { ...settingsOf(context.flags), root: context.flags['new-root-password'] || undefined };
+    if (Object.values(changes).every((value) => value === undefined))
+      throw badArguments('give what to change: see `synod namespace set --help`');
+    return await reportServing(
+      context,
+      await callNamespaces(context, 'set', { name, ...changes }),
+      'changed',
+    );
+  },
+});
+
+export const namespaceDelete = clientCommand({
+  usage: '<name> [options]',
+  description: 'Closes its port and deletes all its data. Backups keep it.',
+  flags: { yes: booleanFlag('do not ask') },
+  examples: ['synod namespace delete events'],
+  graceMs: NAMESPACE_GRACE_MS,
+  async run(context) {
+    const name = firstWord(context, 'the name of a namespace');
+    // The member refuses a name that it does not know.
+    if (!context.flags.yes && (await listed(context)).some((one) => one.name === name))
+      await confirm(context.terminal, `Delete the namespace ${name} with all its data?`);
+    return report(context, await callNamespaces(context, 'delete', { name }), [`Namespace ${name} deleted`]);
+  },
+});
+
+export function callNamespaces(
+  context: OwnContext,
+  action: string,
+  input: object,
+): Promise<NamespaceChanged> {
+  return callService(context, 'namespaces', action, input);
+}
+
+/** Each is undefined if its flag is not given. The member checks their ranges. @throws CommandFailure */
+export function settingsOf(flags: FlagValues<typeof SETTING_FLAGS>) {
+  const numberOf = (
+    flag: keyof typeof flags,
+    read: (text: string) => number | undefined = () => undefined,
+  ) => {
+    const text = flags[flag];
+    if (text === '') return undefined;
+    const value = /^\d+$/.test(text) ? Number(text) : read(text);
+    if (value === undefined)
+      throw badArguments(`--${flag} takes a whole number, not ${JSON.stringify(text)}`);
+    return value;
+  };
+  return {
+    port: numberOf('port'),
+    copies: numberOf('copies', (text) => (text === 'default' ? 0 : undefined)),
+    quotaBytes: numberOf('quota', bytesOfSize),
+    requestsPerSecondMax: numberOf('rate'),
+    password: flags['root-password-file'] === '' ? undefined : passwordIn(flags['root-password-file']),
+  };
+}
+
+/** Waits until every member that runs serves the namespace as it is now, and says how to connect. */
+export async function reportServing(
+  context: Context,
+  { group, password }: NamespaceChanged,
+  deed: string,
+): Promise<number> {
+  const passwordLines =
+    password === undefined ? [] : [`Password of its user root, shown only once: ${password}`];
+  const namespace = await untilServing(context, group).catch(({ message }: Error) => {
+    report(context, { group, password }, passwordLines);
+    throw new CommandFailure(
+      EXIT_FAILED,
+      `the namespace was ${deed}, but is not served everywhere: ${message}`,
+    );
+  });
+  const { name, protocol, urls, isAuthEnabled = false } = namespace;
+  const tryIt = urls.length === 0 ? undefined : PROTOCOLS.get(protocol)?.tryIt(urls, isAuthEnabled);
+  return report(context, { ...namespace, password }, [
+    printable(`Namespace ${name} ${deed}. It serves ${protocol} at ${urls.join() || 'no address'}`),
+    ...passwordLines,
+    ...(isAuthEnabled
+      ? []
+      : ['It has no authentication: everybody who reaches its port may read and write.']),
+    ...(tryIt === undefined || deed === 'changed' ? [] : [printable(`Try it: ${tryIt}`)]),
+  ]);
+}
+
+async function untilServing(context: Context, group: string): Promise<ListedNamespace> {
+  for (let endMs = performance.now() + OPENING_MS; ; await delay(POLL_MS)) {
+    const namespace = (await listed(context)).find((one) => one.group === group);
+    if (namespace === undefined) throw new Error('it was deleted meanwhile');
+    if (namespace.state === 'serving') return namespace;
+    // Copying takes as long as the data needs.
+    if (namespace.state === 'restoring') endMs = performance.now() + OPENING_MS;
+    if (namespace.problems.length > 0 || performance.now() > endMs || context.terminal.interrupted.aborted)
+      throw new Error(`${namespace.problems.join('; ') || `it is ${namespace.state}`}. See \`synod health\``);
+  }
+}
+
+async function listed(context: OwnContext): Promise<ListedNamespace[]> {
+  return (await callService<{ namespaces: ListedNamespace[] }>(context, 'namespaces', 'list', {})).namespaces;
+}
+
+function passwordIn(file: string): string {
+  try {
+    return readFileSync(file, 'utf8').replace(/\r?\n$/, '');
+  } catch (error) {
+    throw badArguments(`cannot read --root-password-file: ${(error as Error).message}`);
+  }
+}

@@ -1,0 +1,21 @@
+/** How a capability serves a namespace: with its usual classes, through a host that is derived for it (docs/internals/spec/namespaces.md). */
+import type { Host, Protocol } from '../host/host.ts';
+
+export interface NamespaceSupport<Settings> {
+  /** The value of `--protocol`, and the name of the port in `--client-cert-ports`. */
+  readonly protocol: string;
+  /** For the TLS handshake, preferred ones first. */
+  readonly alpn: readonly string[];
+  /** Its logins need the password itself. So root also gets it as an access key. */
+  readonly checksSecrets?: true;
+  /** A command to try it with. There is at least one URL. */
+  tryIt(urls: readonly string[], hasRoot: boolean): string;
+  /** @param ofMember undefined if the capability is off at this member */
+  load(ofMember: Settings | undefined): Promise<ServeNamespace>;
+}
+
+/**
+ * The result opens no port. It gets its connections after their TLS handshake: through `acceptLocal` if it has that, and otherwise
+ * through what it has asked of `host.listeners`. It must end a connection at `atDismissal`.
+ */
+export type ServeNamespace = (host: Host, listenUrls: readonly string[]) => Protocol;

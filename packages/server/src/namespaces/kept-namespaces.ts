@@ -1,0 +1,178 @@
+/** All namespaces at one member: follows their list in group 0, and answers the other members about them. */
+import type { Socket } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type MemberId, unreachable } from '@synod/consensus';
+import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
+import { degraded, type HealthFinding } from '../host/health.ts';
+import type { Listener } from '../host/listeners.ts';
+import { KeptNamespace } from './kept-namespace.ts';
+import { ANSWER_MS, NAMESPACE_QUESTION, POLL_MS, PORT_HOLD_MS, REVIEW_MS } from './limits.ts';
+import { type FillPiece, NamespaceFilling } from './namespace-filling.ts';
+import { addNamespaceMetrics } from './namespace-metrics.ts';
+import { namespaceUrls, openNamespacePort, type PortPlace } from './namespace-port.ts';
+import type { NamespaceSurroundings } from './namespace-surroundings.ts';
+import { takeRouted } from './routing.ts';
+
+export type NamespaceQuestion =
+  | /** Gives a NamespaceReport for each. */ { readonly kind: 'report' }
+  /** Opens a port for a moment. Gives why it cannot, or null. */
+  | ({ readonly kind: 'holdPort' } & PortPlace)
+  | { readonly kind: 'releasePort'; readonly port: number }
+  /** The member stops, and has passed on connections. */
+  | { readonly kind: 'dismiss'; readonly member: string }
+  | ({ readonly kind: 'fill' } & FillPiece);
+
+export interface NamespaceReport {
+  readonly group: string;
+  /** The member serves all that group 0 asks of it. */
+  readonly isReady: boolean;
+  readonly port: number;
+  readonly rootEdition: number;
+  readonly urls: readonly string[];
+  readonly portProblem: string | undefined;
+  /** Undefined: it has no open copy. */
+  readonly copy:
+    | { readonly isAuthEnabled: boolean; readonly revision: number; readonly usedBytes: number }
+    | undefined;
+}
+
+export class KeptNamespaces {
+  private readonly around: NamespaceSurroundings;
+  /** By group. */
+  private readonly kept = new Map<string, KeptNamespace>();
+  /** By group: the restores that this member takes in. */
+  private readonly fillings = new Map<string, NamespaceFilling>();
+  /** By the namespace's port. */
+  private readonly heldPorts = new Map<number, Listener>();
+  private readonly timer: NodeJS.Timeout;
+  private isEnding = false;
+
+  constructor(around: NamespaceSurroundings) {
+    this.around = around;
+    this.timer = setInterval(() => this.review(), REVIEW_MS).unref();
+    addNamespaceMetrics(around.host.metrics, this.kept);
+  }
+
+  review(): void {
+    if (this.isEnding) return;
+    const records = this.around.cluster.state(namespacesModule);
+    for (const [group, kept] of this.kept) {
+      if (records.inGroup(group) !== undefined) continue;
+      kept.end();
+      this.kept.delete(group);
+      this.around.host.log.info('closed a deleted namespace', { namespace: kept.namespace.name });
+    }
+    for (const [group, filling] of this.fillings) {
+      if (records.inGroup(group)?.stage === 'filling') continue;
+      void filling.callOff();
+      this.fillings.delete(group);
+    }
+    for (const namespace of records.list()) {
+      if (namespace.stage === 'filling') continue;
+      const kept = this.kept.get(namespace.group) ?? new KeptNamespace(this.around, namespace);
+      this.kept.set(namespace.group, kept);
+      kept.review(namespace);
+    }
+  }
+
+  async answer(question: NamespaceQuestion): Promise<unknown> {
+    switch (question.kind) {
+      case 'report':
+        this.review();
+        return [...this.kept.values()].map((kept) => this.reportOf(kept));
+      case 'holdPort':
+        return await this.holdPort(question);
+      case 'releasePort':
+        return this.releasePort(question.port);
+      case 'dismiss':
+        for (const { served } of this.kept.values()) void served?.dismiss(question.member);
+        return null;
+      case 'fill': {
+        const filling = this.fillings.get(question.group) ?? new NamespaceFilling(this.around, question);
+        this.fillings.set(question.group, filling);
+        return await filling.take(question);
+      }
+      default:
+        return unreachable(question);
+    }
+  }
+
+  takeRouted(stream: Socket, from: MemberId): Promise<void> {
+    return takeRouted(stream, (group) => {
+      const served = this.kept.get(group)?.served;
+      if (served?.takesClients !== true) return undefined;
+      return (socket) => this.around.host.listeners.connections.admit(socket) && served.accept(socket, from);
+    });
+  }
+
+  findings(): HealthFinding[] {
+    return [...this.kept.values()].flatMap(({ namespace: { name }, portProblem }) =>
+      portProblem === undefined
+        ? []
+        : degraded(
+            `the namespace ${name} ${portProblem}.`,
+            `Free the port, or choose another with \`synod namespace set ${name} --port\`. Members on one machine need \`--namespace-port-offset\`.`,
+          ),
+    );
+  }
+
+  /** Ends the connections as a move does, also those that other members serve. */
+  async shutDown(): Promise<void> {
+    const { members, service } = this.around.host;
+    const all = [...this.kept.values()];
+    this.isEnding = true;
+    for (const kept of all) kept.shut();
+    const hosts = new Set(all.flatMap(({ passed, placed }) => (passed.size > 0 ? placed.route : [])));
+    const question: NamespaceQuestion = { kind: 'dismiss', member: service.memberId };
+    await Promise.allSettled([
+      ...all.map(({ served }) => served?.vacate()),
+      ...[...hosts].map((id) => members.ask(id, NAMESPACE_QUESTION, question, ANSWER_MS)),
+    ]);
+    while (all.some(({ passed }) => passed.size > 0)) await delay(POLL_MS);
+  }
+
+  async stop(): Promise<void> {
+    this.isEnding = true;
+    clearInterval(this.timer);
+    for (const kept of this.kept.values()) kept.end();
+    for (const port of this.heldPorts.keys()) this.releasePort(port);
+    await Promise.all([...this.fillings.values()].map((filling) => filling.callOff()));
+  }
+
+  /** Members that share a machine hold it at the same time, and so find out that they cannot both have it. */
+  private async holdPort(place: PortPlace): Promise<string | null> {
+    try {
+      const listener = await openNamespacePort(this.around.host, place, (socket) => socket.destroy());
+      this.heldPorts.set(place.port, listener);
+      setTimeout(() => listener.close(), this.isEnding ? 0 : PORT_HOLD_MS).unref();
+      return null;
+    } catch (error) {
+      return (error as Error).message;
+    }
+  }
+
+  private releasePort(port: number): void {
+    this.heldPorts.get(port)?.close();
+    this.heldPorts.delete(port);
+  }
+
+  private reportOf({ namespace, placed, served, isPortOpen, portProblem }: KeptNamespace): NamespaceReport {
+    const { config } = this.around.host;
+    const { group, port, root } = namespace;
+    const isServed = config.isWitness || !placed.isHost || (served?.takesClients === true && served.hasRoot);
+    const service = served?.state.service;
+    return {
+      group,
+      isReady: isPortOpen && isServed && placed.hosts.length > 0,
+      port,
+      rootEdition: root?.edition ?? 0,
+      urls: isPortOpen ? namespaceUrls(config, 'advertiseClientUrls', port) : [],
+      portProblem,
+      copy: service && {
+        isAuthEnabled: service.authEnabled,
+        revision: service.revision,
+        usedBytes: service.status().storeBytesUsed,
+      },
+    };
+  }
+}

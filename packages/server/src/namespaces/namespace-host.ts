@@ -1,0 +1,86 @@
+/** The host through which a capability serves one namespace. Nothing in it gives a client a way to the cluster (NS1). */
+import type { Socket } from 'node:net';
+import { observersModule } from '@synod/coordination';
+import { sendText } from '@synod/network/http1/text-answers.ts';
+import { portOf } from '@synod/network/sockets/socket-url.ts';
+import type { GroupState } from '../groups/groups-api.ts';
+import { HealthChecks } from '../host/health.ts';
+import type { Host } from '../host/host.ts';
+import { HttpRoutes } from '../host/http/http-routes.ts';
+import { type Listener, Listeners, type SocketTaker } from '../host/listeners.ts';
+import { OwnCalls } from '../host/own-calls.ts';
+import { follower } from '../host/service-calls.ts';
+import type { SharedRate } from '../host/shared-rate.ts';
+import { serveImports } from '../imports/serve-imports.ts';
+import { withFacts } from '../log/log.ts';
+import { MetricsPage } from '../metrics/metrics-page.ts';
+import type { NamespaceSurroundings } from './namespace-surroundings.ts';
+
+export interface NamespaceHost extends Host {
+  readonly listeners: PortlessListeners;
+}
+
+export function namespaceHost(
+  { host, tokensOf }: NamespaceSurroundings,
+  { name, group, rate }: { readonly name: string; readonly group: string; readonly rate: SharedRate },
+  state: GroupState,
+): NamespaceHost {
+  const { service, machine, closing } = state;
+  const { config, audit, health } = host;
+  const log = withFacts(host.log, { namespace: name });
+  const metrics = host.metrics.part({ namespace: name }, closing);
+  const elsewhere = `this is the port of the namespace ${name}. Ask at the cluster's own port`;
+  const calls = new OwnCalls();
+  calls.elsewhere = () => elsewhere;
+  serveImports(calls, service);
+  return {
+    namespace: { name, rate },
+    config: { ...config, listenClientUrls: [], listenClientHttpUrls: [], listenMetricsUrls: [] },
+    service,
+    follow: follower(service, closing),
+    clusterVersion: () => machine.clusterVersion,
+    serving: Promise.resolve(),
+    listeners: new PortlessListeners({ log, tls: undefined, limits: config, openFilesMax: () => 0 }),
+    observers: { ...host.observers, roster: machine.state(observersModule) },
+    checks: new HealthChecks(),
+    health: Object.create(health, {
+      route: {
+        value: {
+          ...health.route,
+          handler: (_, response) => sendText(response, 404, `${elsewhere}\n`),
+        } satisfies Host['health']['route'],
+      },
+    }),
+    log,
+    audit: audit && ((entry) => audit({ ...entry, namespace: name })),
+    metrics,
+    metricsPage: new MetricsPage(metrics),
+    routes: new HttpRoutes(),
+    calls,
+    passwords: host.passwords.withoutLoginKeys(),
+    tokens: tokensOf(state, group),
+    failed: (reason) => host.groups.takeDown(group, reason),
+    rangeAnswered: () => {},
+    // No client reaches these. Each is named, so that a new part of the host needs a decision here.
+    reaches: host.reaches,
+    links: host.links,
+    groups: host.groups,
+    streams: host.streams,
+    members: host.members,
+    disk: host.disk,
+  };
+}
+
+/** Opens nothing, and gives the capability the connections that the namespace's port has taken. */
+export class PortlessListeners extends Listeners {
+  private taker: SocketTaker | undefined;
+
+  override async openSockets(_: unknown, urls: readonly string[], taker: SocketTaker): Promise<Listener> {
+    this.taker = taker;
+    return { ports: urls.map(portOf), close() {} };
+  }
+
+  accept(socket: Socket): void {
+    if (this.taker?.admits?.(socket) !== false) this.taker?.accept(socket);
+  }
+}

@@ -1,0 +1,57 @@
+/** Asks all members about their namespaces, for `synod namespace list` and the dashboard. */
+import { placementsModule } from '@synod/coordination';
+import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
+import type { ListedNamespace } from '@synod/dashboard/glance/namespace-list.ts';
+import type { NamespaceQuestion, NamespaceReport } from './kept-namespaces.ts';
+import { ANSWER_MS, NAMESPACE_QUESTION } from './limits.ts';
+import type { NamespaceSurroundings } from './namespace-surroundings.ts';
+
+const { compare } = new Intl.Collator('en', { numeric: true });
+
+export async function listNamespaces(around: NamespaceSurroundings): Promise<ListedNamespace[]> {
+  const { host, cluster } = around;
+  const namespaces = cluster.state(namespacesModule).list();
+  if (namespaces.length === 0) return [];
+  const answers = await askMembers<NamespaceReport[]>(around, { kind: 'report' });
+  const founded = host.groups.list().map(({ name }) => name);
+  return namespaces.map(({ root, stage, quotaBytes, ...namespace }) => {
+    const { group, port } = namespace;
+    const reports = answers.map(({ name, answer }) => ({
+      name,
+      ...answer.find((one) => one.group === group),
+    }));
+    const copies = reports.flatMap(({ copy }) => copy ?? []).sort((a, b) => b.revision - a.revision);
+    const isServing =
+      copies.length > 0 &&
+      reports.every((one) => one.isReady && one.port === port && one.rootEdition === (root?.edition ?? 0));
+    const hosts = founded.includes(group) ? host.groups.hostsOf(group) : [];
+    const { storeBytesMax } = host.config;
+    return {
+      ...namespace,
+      copies: cluster.state(placementsModule).copiesOf(group),
+      quotaBytes: quotaBytes || (Number.isFinite(storeBytesMax) ? storeBytesMax : 0),
+      state: stage !== 'serving' ? 'restoring' : isServing ? 'serving' : 'opening',
+      hosts: hosts.map((id) => cluster.directory.member(id)?.name || id).sort(compare),
+      urls: reports.flatMap(({ urls = [] }) => urls),
+      ...copies[0],
+      problems: reports.flatMap(({ name, portProblem }) => (portProblem ? `${name} ${portProblem}` : [])),
+    };
+  });
+}
+
+/** The answers of the members that run, by their names. */
+export async function askMembers<Answer>(
+  { host, cluster }: NamespaceSurroundings,
+  question: NamespaceQuestion,
+): Promise<{ readonly name: string; readonly answer: Answer }[]> {
+  const reached = cluster.directory.list().filter(({ id }) => host.reaches(id));
+  const answers = await Promise.all(
+    reached.map(({ id, name }) =>
+      host.members.ask<Answer>(id, NAMESPACE_QUESTION, question, ANSWER_MS).then(
+        (answer) => [{ name, answer }],
+        () => [],
+      ),
+    ),
+  );
+  return answers.flat().sort((a, b) => compare(a.name, b.name));
+}
