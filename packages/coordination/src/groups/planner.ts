@@ -101,9 +101,7 @@ function searchAfterRecovery(choice: HostChoice, group: SeenGroup): GroupStep | 
   const { placement, leader } = group;
   if (placement === undefined || leader !== undefined) return undefined;
   if (placement.hosts.some((id) => choice.host(id) !== undefined)) return undefined;
-  const untried = choice.all.filter(
-    (host) => canConfirm(group, host) && !placement.holders.includes(host.id),
-  );
+  const untried = choice.all.filter((host) => isLive(group, host) && !placement.holders.includes(host.id));
   const target = choice.filled(group, [], untried, choice.wanted(group));
   return target.length === 0 ? undefined : move(group, target, 'all its hosts are gone');
 }
@@ -111,7 +109,7 @@ function searchAfterRecovery(choice: HostChoice, group: SeenGroup): GroupStep | 
 /** For a move under way. */
 function helpFor(choice: HostChoice, group: SeenGroup, placement: Placement): GroupStep {
   const { name, edition, stage, hosts, target, holders, awaited } = placement;
-  const absent = stage === 'vacating' ? awaited.find((id) => !hearsCluster(choice.host(id))) : undefined;
+  const absent = stage === 'vacating' ? awaited.find((id) => !choice.host(id)?.isUp) : undefined;
   if (absent !== undefined) return { kind: 'excuse', name, edition, member: absent };
 
   const blockers = blockersOf(choice, group, placement);
@@ -121,7 +119,7 @@ function helpFor(choice: HostChoice, group: SeenGroup, placement: Placement): Gr
       .hostsAmong(holders)
       .filter((host) => isLive(group, host) || (hosts.includes(host.id) && mayVote(group, host.id)));
     const next = choice.targetFrom(group, present);
-    const isStuck = blockers.some((id) => !canConfirm(group, choice.host(id)));
+    const isStuck = blockers.some((id) => !isLive(group, choice.host(id)));
     if (isStuck || !areSame(next, target)) {
       const reason = troubleOf(choice, blockers[0]!);
       return hasMajority(group, next) ? move(group, next, reason) : waitingForMajority(group, next, reason);
@@ -243,19 +241,10 @@ function presentHosts(choice: HostChoice, { placement }: SeenGroup): readonly Se
   return placement === undefined ? choice.all : choice.hostsAmong(placement.hosts);
 }
 
-/** A removed member still votes in its groups, but it gets no more of group 0's log. */
-function hearsCluster(host: SeenHost | undefined): boolean {
-  return host?.isUp === true && host.role !== 'removed';
-}
-
-function canConfirm(group: SeenGroup, host: SeenHost | undefined): boolean {
-  return hearsCluster(host) && isLive(group, host);
-}
-
-/** A majority must confirm its copy, and one of it must be able to lead. */
+/** A majority must be live, and one of it must be able to lead. */
 function hasMajority(group: SeenGroup, target: readonly SeenHost[]): boolean {
-  const awaited = target.filter((host) => canConfirm(group, host));
-  return awaited.length >= majoritySize(target.length) && awaited.some(({ isWitness }) => !isWitness);
+  const live = target.filter((host) => isLive(group, host));
+  return live.length >= majoritySize(target.length) && live.some(({ isWitness }) => !isWitness);
 }
 
 function areSame(hosts: readonly SeenHost[], ids: readonly string[]): boolean {
@@ -269,7 +258,7 @@ function move(group: SeenGroup, hosts: readonly SeenHost[], reason: string): Gro
     name: group.name,
     edition: group.placement?.edition ?? 0,
     target: idsOf(hosts),
-    awaited: idsOf(hosts.filter((host) => canConfirm(group, host))),
+    awaited: idsOf(hosts.filter((host) => isLive(group, host))),
     reason,
   };
 }

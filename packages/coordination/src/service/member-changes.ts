@@ -3,9 +3,9 @@
  * others, and answers once the consensus has adopted the change where the client depends on that.
  */
 import {
-  allMembers,
   ByteReader,
   ByteWriter,
+  isVoter,
   MalformedBytes,
   type MemberId,
   memberId,
@@ -184,8 +184,7 @@ export class MemberChanges {
     const { machine, replica, peers, otherGroups } = this.parts;
     if (machine.directory.standing(id) === 'gone') return true;
     const { membership, changingMembership } = replica.status();
-    if (changingMembership || allMembers(membership).includes(memberId(id)) || !otherGroups?.need(id))
-      return false;
+    if (changingMembership || isVoter(membership, memberId(id)) || !otherGroups?.need(id)) return false;
     const isLinked = peers().some(
       ({ peer, connectedSinceMs }) => peer === id && connectedSinceMs !== undefined,
     );

@@ -29,6 +29,8 @@ export interface MembershipKeeperParts {
   readonly replica: Pick<ReplicaApi, 'status' | 'changeMembership'>;
   readonly electionTimeoutTicks: number;
   readonly otherGroups?: Pick<OtherGroups, 'need'>;
+  /** Whether a placement names the member as a holder. */
+  readonly isHolder?: (member: string) => boolean;
   /** Submits a command of the member itself. `done` is called whatever the result. */
   readonly submit: (command: MemberCommand, done: () => void) => void;
 }
@@ -50,7 +52,9 @@ export class MembershipKeeper {
     const status = replica.status();
     // Only with everything committed applied: an outdated list could undo an acknowledged change.
     if (!this.steps.tick(status) || machine.appliedIndex !== status.commitIndex) return;
-    const change = this.steps.next(status, machine.directory);
+    // A removed holder goes on as a learner. Without the log it could neither follow its placements nor reopen its groups.
+    const holders = machine.directory.leaving().filter(({ id }) => this.parts.isHolder?.(id));
+    const change = this.steps.next(status, machine.directory, holders);
     if (change !== undefined) replica.changeMembership(change);
     else this.retire(status);
   }
@@ -93,8 +97,14 @@ export class MembershipSteps {
   }
 
   /** Undefined: nothing can be changed now. */
-  next(status: ReplicaStatus, directory: Machine['directory']): MembershipChange | undefined {
-    const wanted = this.wanted(status, directory.list(), this.votersMin(status, directory));
+  next(
+    status: ReplicaStatus,
+    directory: Machine['directory'],
+    moreLearners: readonly MemberFacts[] = [],
+  ): MembershipChange | undefined {
+    const { voters, learners } = this.wanted(status, directory.list(), this.votersMin(status, directory));
+    const more = moreLearners.map(({ id }) => toMemberId(id)).filter((id) => !voters.includes(id));
+    const wanted = { voters, learners: sortedIds([...learners, ...more]) };
     return isAsWanted(status, wanted) ? undefined : wanted;
   }
 

@@ -138,7 +138,6 @@ test('a move that cannot end is replaced, or its member is excused', () => {
   assert.equal(plan('a b c:drained e', moving('copying', 'd')), 'g abe: the member d is gone');
   assert.equal(plan('a b:down c d', moving('copying', 'b')), 'g acd: b is down');
   assert.equal(plan('a b c:down d', moving('vacating', 'c')), 'excuse c');
-  assert.equal(plan('a b c:removed d', moving('vacating', 'c')), 'excuse c');
   assert.equal(plan('a b d', moving('vacating', 'c')), 'excuse c');
   assert.equal(plan('a b c d:down', moving('switching', '')), 'g abc: d is down');
   // A voter that is down does not keep the switch from ending.

@@ -17,6 +17,7 @@ function keeperUnderTest(founders: string, voters = founders, learners = '') {
   );
   const asked: MembershipChange[] = [];
   const retired: string[] = [];
+  const holders = new Set<string>();
   let status = {
     role: 'leader',
     membership: simpleMembership({ voters: ids(voters), learners: ids(learners) }),
@@ -30,6 +31,7 @@ function keeperUnderTest(founders: string, voters = founders, learners = '') {
   const keeper = new MembershipKeeper({
     machine,
     electionTimeoutTicks: ELECTION_TICKS,
+    isHolder: (member) => holders.has(member),
     replica: { status: () => status, changeMembership: (change) => void asked.push(change) },
     submit: (command, done) => {
       retired.push(command.id);
@@ -55,6 +57,7 @@ function keeperUnderTest(founders: string, voters = founders, learners = '') {
     machine,
     asked,
     retired,
+    holders,
     command,
     stands: (change: Partial<ReplicaStatus>) => {
       status = { ...status, ...change };
@@ -94,6 +97,17 @@ test('a new voter is a learner until it has started and keeps up', () => {
   assert.equal(ticks(3 * ELECTION_TICKS), undefined, 'it was not heard of lately');
   stands({ progress: [follower('d', 100)] });
   assert.equal(ticks(), 'abcd:');
+});
+
+test('H4 a removed member gets the log as a learner until its last group has released it', () => {
+  const { command, ticks, stands, holders } = keeperUnderTest('abc');
+  holders.add(C);
+  command({ kind: 'remove', id: C });
+  assert.equal(ticks(), 'ab:c');
+  stands({ membership: simpleMembership({ voters: ids('ab'), learners: ids('c') }) });
+  assert.equal(ticks(), undefined);
+  holders.clear();
+  assert.equal(ticks(), 'ab:');
 });
 
 test('RP3 a replaced voter counts until its replacement may vote, so quorums keep their size', () => {
