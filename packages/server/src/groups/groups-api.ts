@@ -131,6 +131,8 @@ export interface ServedCopy {
 export const VACATE_MS = 5_000;
 
 export interface PlacedGroup {
+  /** False: the group is on every member, or is not founded yet. */
+  readonly hasPlacement: boolean;
   /** Whether this member should serve the group from its own copy, now or as soon as that is open. */
   readonly isHost: boolean;
   /** The ids of all hosts. Empty: the group is not founded yet, or was dropped. */

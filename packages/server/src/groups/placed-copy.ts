@@ -52,6 +52,10 @@ export class PlacedCopy implements PlacedGroup {
     this.ports = ports;
   }
 
+  get hasPlacement(): boolean {
+    return this.placement !== undefined;
+  }
+
   get isHost(): boolean {
     return hostsGroup(this.around.cluster.machine, this.own);
   }
