@@ -8,11 +8,11 @@ import type { SizedBlob } from '@synod/coordination/files/blobs/keeper-ports.ts'
 import { blobInRow } from '@synod/coordination/files/state/file-tables.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { ImageReader } from '@synod/coordination/machine/image.ts';
+import type { BackupHolds } from '../../../backup/taking/backup-holds.ts';
 import { catchUpWith, isStopped, storeObstacle, storePart } from '../../../backup/taking/store-part.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart, PartRun } from '../../../contract/backup.ts';
 import type { GroupState, StoredState } from '../../../groups/groups-api.ts';
 import type { Host } from '../../../host/host.ts';
-import type { BackupHolds } from '../core/backup-holds.ts';
 import type { BlobStreams } from '../core/blob-streams.ts';
 import { BlobList } from './blob-list.ts';
 import { BLOB_FORMAT, BLOBS, encodeBlobHead, GROUP } from './blob-record.ts';

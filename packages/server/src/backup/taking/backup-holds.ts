@@ -1,7 +1,10 @@
-/** Keeps all members from a kind of work during a backup: from deleting blobs (B3), or from taking events (F18). A hold ends by itself if its member does. */
+/**
+ * Keeps all members from a kind of work during a backup: from deleting blobs (B3), taking events (F18), or bringing letters (B2).
+ * A hold ends by itself if its member does.
+ */
 import { randomUUID } from 'node:crypto';
-import { membersOf } from '../../../host/health.ts';
-import type { Host } from '../../../host/host.ts';
+import { membersOf } from '../../host/health.ts';
+import type { Host } from '../../host/host.ts';
 
 const QUESTION_MS = 5_000;
 const HOLD_MS = 60_000;
@@ -21,7 +24,7 @@ export class BackupHolds {
   /** @param settled resolves when the work that had begun has ended */
   constructor(
     host: Host,
-    question: 'hold-blobs' | 'hold-events',
+    question: 'hold-blobs' | 'hold-events' | 'hold-letters',
     settled = async (): Promise<unknown> => undefined,
   ) {
     this.host = host;
