@@ -7,6 +7,7 @@ import { COUNT, fieldsOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend } from '../backend/backend.ts';
 import { rowOf } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
+import { QUEUE_GROUPS_MAX } from './limits.ts';
 import type { Letter, NumberedLetter } from './queue-commands.ts';
 import {
   ADOPTED_TABLE,
@@ -52,6 +53,15 @@ export class QueueOutbox {
     return [...this.routes].filter(([, route]) => route.posted > route.handedOver).map(([group]) => group);
   }
 
+  /** A text that changes whenever this group adopts letters or hands them over. */
+  get marks(): string {
+    const routes = Array.from({ length: QUEUE_GROUPS_MAX + 1 }, (_, group) => [
+      this.adoptedFrom(group),
+      this.handedOverTo(group),
+    ]);
+    return JSON.stringify(routes);
+  }
+
   load(): void {
     this.routes.clear();
     for (const { key, value } of this.backend.scan(FACTS_TABLE, rowsOf(SECTION.outbox)))
@@ -94,6 +104,11 @@ export class QueueOutbox {
   /** The last sequence number that was used for a group. */
   postedTo(group: number): number {
     return this.routeTo(group).posted;
+  }
+
+  /** The last sequence number that has left the outbox for a group. */
+  handedOverTo(group: number): number {
+    return this.routeTo(group).handedOver;
   }
 
   /** The latest series of letters from a group, and the last of its numbers that has arrived. */

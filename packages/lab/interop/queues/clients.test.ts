@@ -4,13 +4,13 @@ import { execFile } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { until } from '@synod/network/test/until.ts';
+import { type ClientCall, tourOfActions } from '../../../server/test/capabilities/queues/action-tour.ts';
 import type { Message } from '../../../server/test/capabilities/queues/queue-client.ts';
 import type { TestKey } from '../../../server/test/capabilities/queues/signing.ts';
 import { requireClient } from '../../harness/npm-clients.ts';
 import { pythonPackages } from '../../harness/paths.ts';
 import { target } from '../../harness/target.ts';
 import { connect } from '../keys/etcd3/client.ts';
-import { type ClientCall, tourOfActions } from './action-tour.ts';
 import { OFFLINE, QueueCluster } from './cluster.ts';
 import { lossyRelay } from './lossy-relay.ts';
 

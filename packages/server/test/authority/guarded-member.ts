@@ -22,6 +22,7 @@ import type { AuditEntry } from '../../src/log/audit-entry.ts';
 import type { RunningMember } from '../../src/member/running-member.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import type { Credentials } from '../capabilities/files/door-client.ts';
+import { onServedCopy } from '../capabilities/queues/queue-member.ts';
 import { logInto, TEST_TUNING } from '../member/test-cluster.ts';
 import { grpcFrame, grpcReply, type Reply, SecureClient, type Sender, succeeded } from './secure-requests.ts';
 
@@ -252,6 +253,7 @@ export class GuardedMember {
       if (group !== undefined) this.groups.set(asked.name, group.service);
       return group;
     };
+    onServedCopy(host, (name, service) => this.groups.set(name, service));
   }
 
   /** Replaces the certificate for clients and their authority. Returns a client that knows only the new authority. */

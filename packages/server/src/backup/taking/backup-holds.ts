@@ -20,24 +20,27 @@ export class BackupHolds {
   private readonly host: Host;
   /** By id: when it ends. */
   private readonly endsMs = new Map<string, number>();
+  private readonly underWay = new Set<Promise<unknown>>();
 
-  /** @param settled resolves when the work that had begun has ended */
-  constructor(
-    host: Host,
-    question: 'hold-blobs' | 'hold-events' | 'hold-letters',
-    settled = async (): Promise<unknown> => undefined,
-  ) {
+  constructor(host: Host, question: 'hold-blobs' | 'hold-events' | 'hold-letters') {
     this.host = host;
     this.question = question;
     host.members.serve(question, async ({ id, forMs }: BackupHold) => {
       this.endsMs.set(id, performance.now() + forMs);
-      await settled();
+      await Promise.allSettled(this.underWay);
     });
   }
 
   get isHeld(): boolean {
     for (const [id, endMs] of this.endsMs) if (endMs <= performance.now()) this.endsMs.delete(id);
     return this.endsMs.size > 0;
+  }
+
+  /** Runs work for whose end a new hold waits. Begin it in the turn in which `isHeld` was false. */
+  async counted<Result>(work: () => Promise<Result>): Promise<Result> {
+    const working = work();
+    this.underWay.add(working);
+    return await working.finally(() => this.underWay.delete(working));
   }
 
   /** Resolves when the members that answer have the hold. */

@@ -30,7 +30,7 @@ export const QUEUE_FLAGS = {
 
 type Values = FlagReader<typeof QUEUE_FLAGS>;
 
-/** Queues are never off: every member keeps a copy of every queue. */
+/** Queues are never off: any member may become a host of their groups. */
 export function configureQueues(values: Values): Configured<SqsSettings> {
   const listenUrls = optionalUrlsOf(values.of('listen-sqs-urls'));
   const region = values.of('sqs-region');

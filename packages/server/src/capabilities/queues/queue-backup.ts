@@ -1,5 +1,5 @@
 /**
- * The groups of queues in a backup. This member's copies lag by different amounts, so they are captured in a turn in which
+ * The groups of queues in a backup, at a member that hosts them all. Its copies lag by different amounts, so they are captured in a turn in which
  * none shows the effect of a step that another lacks (B2).
  */
 
@@ -9,9 +9,11 @@ import type { QueueStore } from '@synod/coordination/queues/queue-store.ts';
 import { QUEUE_GROUP_MODULES } from '@synod/coordination/topics/topics-module.ts';
 import { catchUpWith, isStopped, storeObstacle, storePart } from '../../backup/taking/store-part.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart } from '../../contract/backup.ts';
-import type { Groups, StoredState } from '../../groups/groups-api.ts';
+import type { StoredState } from '../../groups/groups-api.ts';
+import type { Host } from '../../host/host.ts';
 import type { QueueBroker } from './broker/broker.ts';
 import type { QueueGroup } from './broker/queue-group.ts';
+import { groupNameOf, groupNumberIn } from './model/queue-names.ts';
 
 /** One group shows the effect of a step that this member's copy of another group lacks. */
 export interface GroupSkew {
@@ -21,11 +23,11 @@ export interface GroupSkew {
 }
 
 export interface QueueBackupParts {
-  readonly groups: Groups;
+  readonly host: Pick<Host, 'groups'>;
   broker(): QueueBroker | undefined;
 }
 
-const nameOf = ({ number }: QueueGroup): string => `queues-${number}`;
+const nameOf = ({ number }: QueueGroup): string => groupNameOf(number);
 
 export class QueueBackup implements BackupShare {
   private readonly parts: QueueBackupParts;
@@ -46,12 +48,13 @@ export class QueueBackup implements BackupShare {
   }
 
   async prepare(): Promise<string[]> {
-    const { open, parts } = this;
+    const { open } = this;
+    const { groups } = this.parts.host;
     const haveQuorum = await Promise.all(open.map(({ service }) => catchUpWith(service)));
     this.withoutQuorum = open.filter((_, at) => !haveQuorum[at]);
-    for (const { name } of this.underWay.takesStored ? parts.groups.list() : []) {
-      if (!/^queues-\d+$/.test(name) || this.stores.has(name)) continue;
-      const stored = await parts.groups.storedState({ name, modules: QUEUE_GROUP_MODULES });
+    for (const { name } of this.underWay.takesStored ? groups.list() : []) {
+      if (groupNumberIn(name) === undefined || this.stores.has(name)) continue;
+      const stored = await groups.storedState({ name, modules: QUEUE_GROUP_MODULES });
       if (stored !== undefined) this.stored.set(name, stored.service);
     }
     return [...this.withoutQuorum.filter(({ number }) => number !== 0).map(nameOf), ...this.stored.keys()];
@@ -73,7 +76,7 @@ export class QueueBackup implements BackupShare {
   }
 
   private get open(): QueueGroup[] {
-    return [...(this.parts.broker()?.groups.values() ?? [])].filter((group) => !isStopped(group));
+    return [...(this.parts.broker()?.groups.served.values() ?? [])].filter((group) => !isStopped(group));
   }
 
   /** By name, without group 0. */
@@ -106,7 +109,7 @@ export function skewsOf(
   for (const [from, store] of stores) {
     for (let to = 0; to <= QUEUE_GROUPS_MAX; to++) {
       const posted = store.outbox.postedTo(to);
-      const handedOver = (store.outbox.lettersTo(to, 0)[0]?.sequence ?? posted + 1) - 1;
+      const handedOver = store.outbox.handedOverTo(to);
       const adopted = stores.get(to)?.outbox.adoptedFrom(from).last ?? 0;
       const route = `of the letters from group ${from} to ${to}, ${adopted} have arrived`;
       if (handedOver > adopted) skews.push({ behind: to, text: `${route} and ${handedOver} have left` });

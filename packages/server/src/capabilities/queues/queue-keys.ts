@@ -23,6 +23,7 @@ import { present } from '@synod/coordination/state/present.ts';
 import { StaleCaller } from '../../host/own-calls.ts';
 import { demand, type QueueCaller, type QueueMember, type QueueRight } from './actions/action-call.ts';
 import { PLACE, peek, peekedOutput } from './actions/peek.ts';
+import { MessageCounts } from './broker/message-counts.ts';
 import { catchUp } from './broker/service-calls.ts';
 import { RESULTS_A_LIST } from './model/limits.ts';
 import type { DefinedQueue } from './model/queue-definition.ts';
@@ -122,16 +123,11 @@ interface Found extends Pick<RangeResult, 'more' | 'count'> {
 async function findReceipt(caller: QueueCaller, span: KeySpan): Promise<Found> {
   const { broker } = caller.member;
   const { queue, receipt } = await receiptIn(caller, span, 'read');
-  await broker.catchUpWith([queue]);
-  const shelf = broker.groups.get(receipt.group)?.partOf(queue)?.shelf;
-  const [taken] = shelf?.list(receipt.number, 1) ?? [];
-  if (shelf === undefined || taken?.number !== receipt.number || taken.fence !== receipt.fence)
+  const input = { part: queue.id, from: receipt.number, count: 1, bytesMax: 1 };
+  const [stored] = (await broker.router.read(receipt.group, 'listMessages', input)).messages;
+  if (stored?.message.number !== receipt.number || stored.message.fence !== receipt.fence)
     return { found: [], more: false, count: 0 };
-  const output = peekedOutput(caller.member, queue, {
-    group: receipt.group,
-    taken,
-    content: present(shelf.content(taken.number), 'a stored message has its content'),
-  });
+  const output = peekedOutput(caller.member, queue, stored);
   return { found: [[span.from, output]], more: false, count: 1 };
 }
 
@@ -146,15 +142,18 @@ async function findMessages(caller: QueueCaller, { span, limit }: RangeQuery): P
     );
   demand(caller, name, 'read');
   const queue = await broker.current(name);
-  await broker.catchUpWith([queue]);
   const keyAt = (place: string): string => `${KEY_PREFIX}${name}/${place}`;
   const count = Math.min(limit || RESULTS_A_LIST.max, RESULTS_A_LIST.max);
-  const { messages, next } = peek(caller.member, queue, { from, count: count + 1 });
+  const { messages, next } = await peek(caller.member, queue, { from, count: count + 1 });
   const found = messages
     .map(({ place, output }) => [keyAt(place), output] as const)
     .filter(([one]) => isInSpan(one, span));
   const more = found.length > count || (next !== undefined && isInSpan(keyAt(next), span));
-  return { found: found.slice(0, count), more, count: more ? totalOf(caller.member, queue) : found.length };
+  return {
+    found: found.slice(0, count),
+    more,
+    count: more ? await totalOf(caller.member, queue) : found.length,
+  };
 }
 
 async function committedReceipt(
@@ -183,10 +182,9 @@ async function receiptIn(caller: QueueCaller, { from }: KeySpan, right: QueueRig
   return { queue, receipt: readHandle(queue, handle) };
 }
 
-function totalOf({ broker }: QueueMember, queue: DefinedQueue): number {
-  return (
-    broker.countOf(queue, 'ready') + broker.countOf(queue, 'inFlight') + broker.countOf(queue, 'delayed')
-  );
+async function totalOf({ broker }: QueueMember, queue: DefinedQueue): Promise<number> {
+  const counts = await MessageCounts.of(broker, [queue]);
+  return counts.sum(queue, 'ready') + counts.sum(queue, 'inFlight') + counts.sum(queue, 'delayed');
 }
 
 function isInSpan(name: string, { from, to }: KeySpan): boolean {

@@ -1,6 +1,7 @@
 /** Queues and topics in a running member: connects the broker with the HTTP port, the calls of the SDK, the keys and the metrics. */
 
 import type { ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import { type AccessKeys, accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
@@ -16,9 +17,9 @@ import { Counts, Distributions, doubling } from '../../metrics/distribution.ts';
 import type { ActionCall, QueueMember } from './actions/action-call.ts';
 import { ACTIONS } from './actions/action-list.ts';
 import { type BrokerHost, QueueBroker } from './broker/broker.ts';
-import { Receivers } from './broker/receivers.ts';
+import type { Question } from './broker/group-router.ts';
 import { catchUp, inTime, unavailable } from './broker/service-calls.ts';
-import { QueueUpkeep } from './broker/upkeep.ts';
+import { type LetterHolds, QueueUpkeep } from './broker/upkeep.ts';
 import { type ServedQueues, SqsFront, type SqsFrontParts } from './http/front.ts';
 import { Signers } from './http/signers.ts';
 import { RequestParameters } from './model/parameters.ts';
@@ -26,6 +27,7 @@ import type { SqsSettings } from './model/settings.ts';
 import { SqsError, type SqsErrorName, shown } from './model/sqs-error.ts';
 import { commitWithReceipts, KEY_PREFIX, namesQueueKey, queueCaller, rangeOfQueue } from './queue-keys.ts';
 import { addQueueMetrics } from './queue-metrics.ts';
+import { answerQuestions, type HostReply, NOT_BEGUN } from './streams/question-streams.ts';
 import { EVENT_ACTIONS } from './topics/events.ts';
 import { TOPIC_ACTIONS } from './topics/topic-actions.ts';
 import type { TopicParts } from './topics/topic-call.ts';
@@ -55,6 +57,7 @@ type QueueServerHost = BrokerHost &
 export class QueueServer implements SqsFrontParts {
   private readonly host: QueueServerHost;
   private readonly settings: SqsSettings;
+  private readonly letters: LetterHolds;
   private readonly starting: Promise<ServedQueues>;
   private readonly seconds = new Distributions(doubling(0.001, 16), (action) => ({ action }));
   private readonly errors = new Counts((error) => ({ error }));
@@ -63,7 +66,8 @@ export class QueueServer implements SqsFrontParts {
   private upkeep: QueueUpkeep | undefined;
   private isStopping = false;
 
-  constructor(host: QueueServerHost, settings: SqsSettings) {
+  constructor(host: QueueServerHost, settings: SqsSettings, letters: LetterHolds) {
+    this.letters = letters;
     this.host = host;
     this.settings = settings;
     this.starting = host.serving.then(() => this.start());
@@ -148,11 +152,33 @@ export class QueueServer implements SqsFrontParts {
     });
   }
 
+  /** Answers the questions of a member that lacks a copy. */
+  accept(stream: Socket): void {
+    answerQuestions<Question>(stream, (question, client) => this.reply(question, client));
+  }
+
   /** Takes no new requests, and answers the receives that wait. */
-  shutDown(): void {
+  stop(): void {
     this.isStopping = true;
     this.upkeep?.stop();
-    this.started?.member.receivers.stop();
+    this.broker?.router.stop();
+    this.broker?.receivers.stop();
+  }
+
+  /** Resolves when other members have the answers to what they had asked before `stop`. */
+  async untilAnswered(): Promise<void> {
+    await Promise.all(Array.from(this.broker?.groups.served.values() ?? [], (group) => group.untilUnused()));
+  }
+
+  /** Before this member serves, the other one must ask another host. */
+  private async reply(question: Question, client: WaitingClient): Promise<HostReply> {
+    try {
+      return (await this.broker?.router.reply(question, client)) ?? NOT_BEGUN;
+    } catch (error) {
+      // The member that asks counts the error.
+      const { name, message } = error instanceof SqsError ? error : this.failed(error);
+      return { kind: 'failed', name, message };
+    }
   }
 
   private async tellHealth(host: Host, response: ServerResponse): Promise<void> {
@@ -171,8 +197,8 @@ export class QueueServer implements SqsFrontParts {
     ]);
     if (this.isStopping) throw unavailable('stopped');
     const broker = new QueueBroker(this.host, directory);
-    const member = { broker, receivers: new Receivers(broker), auth, settings: this.settings, log };
-    this.upkeep = new QueueUpkeep(broker, log);
+    const member = { broker, auth, settings: this.settings, log };
+    this.upkeep = new QueueUpkeep(broker, log, this.letters);
     addQueueMetrics(metrics, member);
     const topics = new TopicRegistry(broker, topicDirectory);
     this.topicParts = { topics, counts: addTopicMetrics(metrics, member, topics) };

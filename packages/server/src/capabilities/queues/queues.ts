@@ -1,21 +1,25 @@
 /**
  * Queues, for clients of Amazon SQS and for Synod's own. A member loads the rest of this folder when it has a port for
- * them, gets a call for them, or sees that the cluster has a queue or topic: every member keeps a copy of every queue.
+ * them, gets a call for them, or sees that the cluster has a queue or topic: any member may become a host of its group.
  */
 
 import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
 import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
+import { BackupHolds } from '../../backup/taking/backup-holds.ts';
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import type { Host } from '../../host/host.ts';
 import { QUEUE_AUDIT_RULES } from './model/audit-rules.ts';
+import { QUESTION_STREAM } from './model/limits.ts';
 import type { SqsSettings } from './model/settings.ts';
 import { QueueBackup } from './queue-backup.ts';
 import type { QueueServer } from './queue-server.ts';
+import { foundedGroups, SpreadBackup } from './spread-backup.ts';
 
 export class QueuesOnDemand implements RunningCapability {
   private readonly host: Host;
   private readonly settings: SqsSettings;
+  private readonly letters: BackupHolds;
   private loading: Promise<QueueServer> | undefined;
   private server: QueueServer | undefined;
   private isStopping = false;
@@ -23,6 +27,8 @@ export class QueuesOnDemand implements RunningCapability {
   constructor(host: Host, settings: SqsSettings) {
     this.host = host;
     this.settings = settings;
+    this.letters = new BackupHolds(host, 'hold-letters');
+    host.streams.serve(QUESTION_STREAM, (stream) => void this.load().then((server) => server.accept(stream)));
     host.calls.auditAs('queues', QUEUE_AUDIT_RULES);
     host.calls.serve('queues', async (call) => (await this.load()).answer(call));
   }
@@ -49,22 +55,27 @@ export class QueuesOnDemand implements RunningCapability {
   }
 
   backup(underWay: BackupUnderWay): BackupShare {
-    return new QueueBackup({ groups: this.host.groups, broker: () => this.server?.broker }, underWay);
+    const { host, letters } = this;
+    const parts = { host, letters, broker: () => this.server?.broker };
+    const self = host.service.memberId;
+    const hostsAll = foundedGroups(host).every((name) => host.groups.hostsOf(name).some((id) => id === self));
+    return hostsAll ? new QueueBackup(parts, underWay) : new SpreadBackup(parts, underWay);
   }
 
   async shutDown(): Promise<void> {
     this.stop();
+    await this.server?.untilAnswered();
   }
 
   stop(): void {
     this.isStopping = true;
-    this.server?.shutDown();
+    this.server?.stop();
   }
 
   private load(): Promise<QueueServer> {
     this.loading ??= import('./queue-server.ts').then((loaded) => {
-      this.server = new loaded.QueueServer(this.host, this.settings);
-      if (this.isStopping) this.server.shutDown();
+      this.server = new loaded.QueueServer(this.host, this.settings, this.letters);
+      if (this.isStopping) this.server.stop();
       return this.server;
     });
     return this.loading;

@@ -1,4 +1,5 @@
 /** Queues and topics in a member of `synod/testing`: the production code, with all of them in group 0. */
+import assert from 'node:assert';
 import type { StartSimulated } from '../../contract/simulation.ts';
 import { MetricFamilies } from '../../metrics/families.ts';
 import type { SqsSettings } from './model/settings.ts';
@@ -15,11 +16,19 @@ const SETTINGS: SqsSettings = {
 };
 
 export const startSimulated: StartSimulated = (host) => {
-  const groups = { list: () => [], faultOf: () => undefined, openState: async () => undefined };
+  const alone = (): never => assert.fail('a simulated member has only group 0');
   const server = new QueueServer(
-    { ...host, groups, config: { accessKeyPassphrases: [] }, metrics: new MetricFamilies() },
+    {
+      ...host,
+      groups: { list: () => [], faultOf: () => undefined, keepPlaced: alone },
+      streams: { open: alone },
+      reaches: alone,
+      config: { accessKeyPassphrases: [] },
+      metrics: new MetricFamilies(),
+    },
     SETTINGS,
+    { isHeld: false, counted: (work) => work() },
   );
   host.calls.serve('queues', (call) => server.answer(call));
-  return { stop: () => server.shutDown() };
+  return { stop: () => server.stop() };
 };

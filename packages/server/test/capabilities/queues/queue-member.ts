@@ -16,19 +16,30 @@ export function clientAt({ running }: TestMember): QueueClient {
   return new QueueClient(running!.protocolPorts['sqs']![0]!);
 }
 
+/** Tells each time that the member begins to serve a group from its own copy. */
+export function onServedCopy(
+  { groups }: Host,
+  see: (name: string, service: CoordinationService) => void,
+): void {
+  const keep = groups.keepPlaced.bind(groups);
+  groups.keepPlaced = (options) =>
+    keep({
+      ...options,
+      serve(state) {
+        see(options.name, state.service);
+        return options.serve(state);
+      },
+    });
+}
+
 export async function queueMember(ending: Ending, options: ClusterOptions = {}) {
   /** Group 0, and then the others as they are opened. */
   const services: CoordinationService[] = [];
   const hosts: Host[] = [];
   const onHost = (host: Host): void => {
     hosts.push(host);
-    const open = host.groups.openState.bind(host.groups);
     services.push(host.service);
-    host.groups.openState = async (asked) => {
-      const group = await open(asked);
-      if (group !== undefined) services.push(group.service);
-      return group;
-    };
+    onServedCopy(host, (_name, service) => services.push(service));
   };
   const cluster = await TestCluster.started(ending, {
     ...options,

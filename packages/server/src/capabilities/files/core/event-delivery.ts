@@ -29,8 +29,6 @@ interface DeliveryParts {
 
 export class EventDelivery {
   readonly holds: BackupHolds;
-  /** Those that are on their way through the log. */
-  private readonly takes = new Set<Promise<unknown>>();
   private readonly parts: DeliveryParts;
   private readonly courier: EventCourier;
   private readonly totals = { delivered: 0, dropped: 0 };
@@ -41,12 +39,10 @@ export class EventDelivery {
   constructor(parts: DeliveryParts) {
     const { host, state, isLeader } = parts;
     this.parts = parts;
-    this.holds = new BackupHolds(host, 'hold-events', () => Promise.allSettled(this.takes));
+    this.holds = new BackupHolds(host, 'hold-events');
     const change: FileStatePort['change'] = async (kind, input) => {
       while (this.holds.isHeld) await delay(HELD_POLL_MS, undefined, { ref: false });
-      const take = state.change(kind, input);
-      this.takes.add(take);
-      return await take.finally(() => this.takes.delete(take));
+      return await this.holds.counted(() => state.change(kind, input));
     };
     this.courier = new EventCourier({
       state: { peek: state.peek, change },

@@ -6,7 +6,6 @@ import { keyOfQueue } from '@synod/coordination/auth/guarded-names.ts';
 import type { WaitingClient } from '../../../host/own-calls.ts';
 import type { Log } from '../../../log/log.ts';
 import type { QueueBroker } from '../broker/broker.ts';
-import type { Receivers } from '../broker/receivers.ts';
 import type { RequestParameters } from '../model/parameters.ts';
 import { nameInUrl } from '../model/queue-names.ts';
 import type { SqsSettings } from '../model/settings.ts';
@@ -15,7 +14,6 @@ import { SqsError, shown } from '../model/sqs-error.ts';
 /** What all calls at a member share. */
 export interface QueueMember {
   readonly broker: QueueBroker;
-  readonly receivers: Receivers;
   readonly auth: AuthState;
   readonly settings: SqsSettings;
   readonly log: Log;

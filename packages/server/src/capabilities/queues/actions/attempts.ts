@@ -1,6 +1,5 @@
 /** Synod's own actions by which a worker tells how an attempt goes: ReportProgress, FinishMessage and FailMessage. */
 import type { JobCommand, JobFailure } from '@synod/coordination/queues/queue-commands.ts';
-import type { QueueGroup } from '../broker/queue-group.ts';
 import {
   ERROR_LENGTH_MAX,
   LONG_DELAY_MS_MAX,
@@ -18,7 +17,6 @@ type AttemptCommand = Extract<JobCommand, { receipt: unknown }>;
 interface Attempt {
   readonly call: ActionCall;
   readonly queue: DefinedQueue;
-  readonly group: QueueGroup;
   readonly receipt: PlacedReceipt;
 }
 
@@ -49,7 +47,7 @@ export const failMessage = attemptAction(async (attempt) => {
     deadLetters:
       input.text('IsFinal') === 'true'
         ? await finalPlace(attempt)
-        : await member.broker.deadLettersOf(attempt.queue, attempt.group),
+        : await member.broker.deadLettersOf(attempt.queue, attempt.receipt.group),
   };
 });
 
@@ -63,9 +61,8 @@ function attemptAction(
     return broker.use(name, async (queue) => {
       const handle = call.input.requiredText('ReceiptHandle');
       const receipt = readHandle(queue, handle);
-      const group = await broker.group(receipt.group);
-      const command = await commandOf({ call, queue, group, receipt });
-      const [outcome] = (await group.run(queue, command)).outcomes;
+      const command = await commandOf({ call, queue, receipt });
+      const [outcome] = (await broker.run(receipt.group, queue, command)).outcomes;
       // The first attempt of a repeated call may have taken the message away.
       if (outcome === 'done' || (outcome === 'gone' && command.kind !== 'report')) return undefined;
       throw new SqsError(
@@ -76,13 +73,13 @@ function attemptAction(
   };
 }
 
-async function finalPlace({ call, queue, group }: Attempt): Promise<JobFailure['deadLetters']> {
+async function finalPlace({ call, queue, receipt }: Attempt): Promise<JobFailure['deadLetters']> {
   const { broker } = call.member;
   const name = deadLetterName(queue);
   // Whoever has set the redrive policy had this right.
   if (queue.deadLetters === undefined) demand(call, name, 'write');
   const target = broker.named(name) ?? (await broker.current(name));
-  return { receivesMax: 0, to: await broker.addressOf(target, group) };
+  return { receivesMax: 0, to: await broker.addressOf(target, receipt.group) };
 }
 
 function jsonIn(input: RequestParameters, name: string, bytesMax: number): string {

@@ -1,7 +1,6 @@
 /** A job as answers show it. */
 import type { AnsweredJob, AnsweredStory, JobState } from '@synod/client/queue-messages.ts';
 import type { MessageStory } from '@synod/coordination/queues/queue-commands.ts';
-import { present } from '@synod/coordination/state/present.ts';
 import type { FoundJob } from '../broker/job-search.ts';
 import { decodeContent, messageIdOf } from '../model/message-content.ts';
 
@@ -18,15 +17,11 @@ export function jobOutput(found: FoundJob): AnsweredJob {
       Result: result || undefined,
     };
   }
-  const { queue, group, message, story } = found;
-  const bytes = present(
-    group.partOf(queue)?.shelf.content(message.number),
-    'a stored message has its content',
-  );
-  const { sentMs, body } = decodeContent(bytes);
+  const { content, message, story } = found;
+  const { sentMs, body } = decodeContent(content);
   return {
     ...storyOutput(story),
-    Id: story?.id || messageIdOf(bytes),
+    Id: story?.id || messageIdOf(content),
     State: stateOf(found),
     Attempts: message.receives,
     SentMs: sentMs,

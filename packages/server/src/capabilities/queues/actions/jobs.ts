@@ -8,6 +8,7 @@ import {
   jobsWithId,
   latestJob,
   searchMessage,
+  untilJobLeaves,
 } from '../broker/job-search.ts';
 import { WAIT_SECONDS } from '../model/limits.ts';
 import { deadLetterName } from '../model/queue-definition.ts';
@@ -17,19 +18,20 @@ import { jobOutput, stateOf } from './job-output.ts';
 
 /** With `WaitTimeSeconds`, it finds only a job with a sender's id, and waits for its end. */
 export async function getJob(call: ActionCall): Promise<object> {
-  const { broker, receivers } = call.member;
-  const endMs = broker.clock.nowMs() + (call.input.whole('WaitTimeSeconds', WAIT_SECONDS) ?? 0) * 1000;
-  const { id, places } = await readJobCall(call, 'read');
-  let found = await latestJob(broker, places, id);
-  if (!call.input.has('WaitTimeSeconds'))
-    found ??= await searchMessage(broker, places, id, () => !call.client.isGone);
-  while (
-    found !== undefined &&
-    !hasEnded(stateOf(found)) &&
-    (await receivers.awaitJob(id, call.client, endMs))
-  )
-    found = await latestJob(broker, places, id);
-  return { Job: found && jobOutput(found) };
+  const { member, input, client } = call;
+  const { broker } = member;
+  const endMs = broker.clock.nowMs() + (input.whole('WaitTimeSeconds', WAIT_SECONDS) ?? 0) * 1000;
+  let { id, queue, places } = await readJobCall(call, 'read');
+  for (;;) {
+    const known = await jobsWithId(broker, places, id);
+    let found = await latestJob(broker, places, known);
+    if (!input.has('WaitTimeSeconds')) found ??= await searchMessage(broker, places, id, client);
+    const waitMs = client.isGone || broker.receivers.isStopping ? 0 : endMs - broker.clock.nowMs();
+    if (found === undefined || hasEnded(stateOf(found)) || waitMs <= 0)
+      return { Job: found && jobOutput(found) };
+    await untilJobLeaves(broker, { queue, places, id, known }, client, waitMs);
+    if (broker.withId(queue.id) !== queue) ({ queue, places } = await readJobCall(call, 'read'));
+  }
 }
 
 /** A dead letter goes back to its queue. A job that waits for its time, or for its next attempt, is ready at once. */
@@ -44,7 +46,7 @@ export async function retryJob(call: ActionCall): Promise<object> {
     message.source === 0
       ? ({ kind: 'hasten', queue: queue.id, number } as const)
       : ({ kind: 'move', queue: queue.id, moves: [{ number, to: await wayBack(call, found) }] } as const);
-  return { Count: (await group.run(queue, command)).count };
+  return { Count: (await call.member.broker.run(group, queue, command)).count };
 }
 
 /** Removes the job in any state, and frees its id. */
@@ -58,12 +60,13 @@ export async function removeJob(call: ActionCall): Promise<object> {
     const numbers = job.end === undefined ? [job.message.number] : [];
     // Also for a job that ends before this command is applied.
     const ended = [{ id, source: job.end === undefined ? job.message.source : job.source }];
-    count += (await group.run(queue, { kind: 'remove', queue: queue.id, numbers, ended })).count;
+    const command = { kind: 'remove', queue: queue.id, numbers, ended } as const;
+    count += (await call.member.broker.run(group, queue, command)).count;
   }
   return { Count: Math.min(1, count) };
 }
 
-async function readJobCall(call: ActionCall, right: QueueRight): Promise<{ id: string; places: JobPlace[] }> {
+async function readJobCall(call: ActionCall, right: QueueRight) {
   const { broker } = call.member;
   const name = permittedName(call, right);
   const id = call.input.token('Id');
@@ -71,11 +74,10 @@ async function readJobCall(call: ActionCall, right: QueueRight): Promise<{ id: s
   const queue = await broker.current(name);
   if (right !== 'read') broker.demandJobs();
   const dead = broker.named(deadLetterName(queue));
-  const places = [{ queue, source: 0 }];
+  const places: JobPlace[] = [{ queue, source: 0 }];
   if (dead !== undefined && isPermitted(call, dead.name, 'read'))
     places.push({ queue: dead, source: queue.id });
-  await broker.catchUpWith(places.map((place) => place.queue));
-  return { id, places };
+  return { id, queue, places };
 }
 
 async function find(
@@ -83,9 +85,9 @@ async function find(
   places: readonly JobPlace[],
   id: string,
 ): Promise<FoundJob[]> {
-  const jobs = jobsWithId(member.broker, places, id);
+  const jobs = await jobsWithId(member.broker, places, id);
   if (jobs.length > 0) return jobs;
-  const message = await searchMessage(member.broker, places, id, () => !client.isGone);
+  const message = await searchMessage(member.broker, places, id, client);
   return message === undefined ? [] : [message];
 }
 

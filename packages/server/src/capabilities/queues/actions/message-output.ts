@@ -40,13 +40,10 @@ export function messageOutput(view: MessageView, message: ReceivedMessage, handl
 
 function systemAttributes(
   { member, queue, systemNames }: MessageView,
-  { group, taken }: ReceivedMessage,
+  { taken, story }: ReceivedMessage,
   content: MessageContent,
 ): object | undefined {
   const source = member.broker.withId(taken.source);
-  const story = systemNames.includes(STORY_ATTRIBUTE)
-    ? member.broker.groups.get(group)?.partOf(queue)?.storyOf(taken.number)
-    : undefined;
   const all = {
     SenderId: content.sender,
     SentTimestamp: String(content.sentMs),

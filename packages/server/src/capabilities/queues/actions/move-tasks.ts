@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { parseJsonInput } from '../../../host/json-input.ts';
+import { MessageCounts } from '../broker/message-counts.ts';
 import { catchUp } from '../broker/service-calls.ts';
 import { MOVES_A_SECOND, TASKS_A_LIST } from '../model/limits.ts';
 import { messageIdOf } from '../model/message-content.ts';
@@ -27,7 +28,7 @@ export async function startMessageMoveTask(call: ActionCall): Promise<object> {
     : undefined;
   if (destination !== undefined && (destination.isFifo !== source.isFifo || destination.id === source.id))
     throw invalidValue('DestinationArn', destination.name, 'Must be another queue of the same type');
-  await broker.catchUpWith([source]);
+  const counts = await MessageCounts.of(broker, [source]);
   const invocation = invocationOf(call, 'move', source.id);
   const targets = destination === undefined ? broker.all() : [destination];
   const task: MoveTask = {
@@ -39,7 +40,7 @@ export async function startMessageMoveTask(call: ActionCall): Promise<object> {
       : undefined,
     perSecond,
     startedMs: broker.clock.dateMs(),
-    total: broker.countOf(source, 'ready'),
+    total: counts.sum(source, 'ready'),
     moved: 0,
   };
   await broker.change(source.name, ({ definition }) => {

@@ -1,8 +1,6 @@
 /** PeekMessages, Synod's own action: shows messages in every state without receiving them. */
 
-import type { MessageState } from '@synod/coordination/queues/message-state.ts';
-import { present } from '@synod/coordination/state/present.ts';
-import type { ReceivedMessage } from '../broker/receivers.ts';
+import type { StoredMessage } from '../broker/part-reads.ts';
 import { MESSAGES_A_RECEIVE, PEEK_BYTES_MAX, RESULTS_A_LIST } from '../model/limits.ts';
 import type { DefinedQueue } from '../model/queue-definition.ts';
 import { invalidValue } from '../model/sqs-error.ts';
@@ -25,39 +23,38 @@ export async function peekMessages(call: ActionCall): Promise<object> {
   if (from !== '' && !PLACE.test(from))
     throw invalidValue('NextToken', from, 'Must be the NextToken of an earlier answer');
   const queue = await member.broker.current(permittedName(call, 'read'));
-  await member.broker.catchUpWith([queue]);
-  const { messages, next } = peek(member, queue, { from, count });
+  const { messages, next } = await peek(member, queue, { from, count });
   return { Messages: messages.map(({ output }) => output), NextToken: next };
 }
 
 /** @param from a place, or empty for the start */
-export function peek(
+export async function peek(
   member: QueueMember,
   queue: DefinedQueue,
   { from, count }: { readonly from: string; readonly count: number },
-): PeekedPage {
+): Promise<PeekedPage> {
   const [fromGroup = 0, fromNumber = 0] = from.split('-').map(Number);
   const messages: PeekedPage['messages'][number][] = [];
-  let bytes = 0;
-  for (const group of queue.definition.groups) {
-    const shelf = member.broker.groups.get(group)?.partOf(queue)?.shelf;
-    if (group < fromGroup || shelf === undefined) continue;
-    for (const state of shelf.list(group === fromGroup ? fromNumber : 0, count + 1)) {
-      const place = `${String(group).padStart(2, '0')}-${String(state.number).padStart(14, '0')}`;
-      if (messages.length >= count || bytes >= PEEK_BYTES_MAX) return { messages, next: place };
-      const content = present(shelf.content(state.number), 'a stored message has its content');
-      bytes += content.length;
-      messages.push({ place, output: peekedOutput(member, queue, { group, taken: state, content }) });
+  let bytesMax = PEEK_BYTES_MAX;
+  for (const group of queue.definition.groups.filter((number) => number >= fromGroup)) {
+    const placeOf = (number: number): string =>
+      `${String(group).padStart(2, '0')}-${String(number).padStart(14, '0')}`;
+    const page = await member.broker.router.read(group, 'listMessages', {
+      part: queue.id,
+      from: group === fromGroup ? fromNumber : 0,
+      count: count - messages.length,
+      bytesMax,
+    });
+    for (const stored of page.messages) {
+      bytesMax -= stored.content.length;
+      messages.push({ place: placeOf(stored.message.number), output: peekedOutput(member, queue, stored) });
     }
+    if (page.next !== undefined) return { messages, next: placeOf(page.next) };
   }
   return { messages, next: undefined };
 }
 
-export function peekedOutput(
-  member: QueueMember,
-  queue: DefinedQueue,
-  message: ReceivedMessage & { readonly taken: MessageState },
-): object {
+export function peekedOutput(member: QueueMember, queue: DefinedQueue, stored: StoredMessage): object {
   const view = { member, queue, systemNames: ['All', STORY_ATTRIBUTE], attributeNames: ['All'] };
-  return { ...messageOutput(view, message), Status: message.taken.status };
+  return { ...messageOutput(view, { ...stored, taken: stored.message }), Status: stored.message.status };
 }

@@ -1,4 +1,5 @@
 /** CreateQueue, DeleteQueue and PurgeQueue. */
+import type { QueueBroker } from '../broker/broker.ts';
 import { skipLostIds } from '../broker/lost-definitions.ts';
 import { catchUp } from '../broker/service-calls.ts';
 import { COOLDOWN_MS } from '../model/limits.ts';
@@ -40,9 +41,7 @@ export async function createQueue(call: ActionCall): Promise<object> {
   while (queue === undefined) {
     demand(call, name, isForSend(call, wanted) ? 'write' : 'readwrite', FOR_SENDERS);
     const definition = newDefinition(call, wanted);
-    for (const number of broker.groupNumbers())
-      if (definition.groups.includes(number)) await catchUp((await broker.group(number)).service);
-    await skipLostIds(broker);
+    await skipLostIds(broker, await highestKnownId(broker, definition));
     await broker.define({ id: 0, name, version: 0 }, definition);
     queue = broker.named(name);
   }
@@ -76,7 +75,19 @@ export async function purgeQueue(call: ActionCall): Promise<undefined> {
     queue: queue.id,
     invocation: invocationOf(call, 'purge', queue.id),
   } as const;
-  await Promise.all((await broker.groupsOf(queue)).map((group) => group.run(queue, command)));
+  await Promise.all(queue.definition.groups.map((group) => broker.run(group, queue, command)));
+}
+
+/** A group that is down delays only a queue that will be in it. */
+async function highestKnownId({ groups, router }: QueueBroker, definition: QueueDefinition): Promise<number> {
+  const ids = await Promise.all(
+    groups
+      .founded()
+      .map((group) =>
+        router[definition.groups.includes(group) ? 'read' : 'glance'](group, 'highestQueue', {}),
+      ),
+  );
+  return Math.max(...ids.map((id) => id ?? 0));
 }
 
 function readWanted({ input }: ActionCall): WantedQueue {

@@ -1,7 +1,8 @@
 /** The actions that find queues. A list has only those that the caller has a right to. */
+
 import type { DescribedQueue } from '@synod/client/queue-messages.ts';
-import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
 import { byBytes } from '@synod/coordination/state/values.ts';
+import { MessageCounts } from '../broker/message-counts.ts';
 import { catchUp } from '../broker/service-calls.ts';
 import { RESULTS_A_LIST } from '../model/limits.ts';
 import { type DefinedQueue, deadLetterName } from '../model/queue-definition.ts';
@@ -34,33 +35,27 @@ export async function listDeadLetterSourceQueues(call: ActionCall): Promise<obje
 export async function describeQueues(call: ActionCall): Promise<object> {
   const { broker } = call.member;
   const queues = await visibleQueues(call);
-  await broker.catchUpWith(
+  const counts = await MessageCounts.of(
+    broker,
     queues.flatMap((queue) => [queue, broker.named(deadLetterName(queue)) ?? []].flat()),
   );
-  return { Queues: queues.map((queue) => describe(call, queue)) };
+  return { Queues: queues.map((queue) => describe(call, queue, counts)) };
 }
 
-function describe(call: ActionCall, queue: DefinedQueue): DescribedQueue {
+function describe(call: ActionCall, queue: DefinedQueue, counts: MessageCounts): DescribedQueue {
   const { broker } = call.member;
-  const sum = (of: DefinedQueue, count: (part: QueuePart) => number): number =>
-    broker.partsOf(of).reduce((total, part) => total + count(part), 0);
   const dead = broker.named(deadLetterName(queue));
   const { isPaused = false, limit } = queue.definition.gate ?? {};
   return {
     Name: queue.name,
     Id: queue.id,
-    Ready: broker.countOf(queue, 'ready'),
-    InFlight: broker.countOf(queue, 'inFlight'),
-    Delayed: broker.countOf(queue, 'delayed'),
-    Retrying: sum(queue, ({ backingOff }) => backingOff.size),
-    Failed:
-      dead && isPermitted(call, dead.name, 'read or write')
-        ? sum(dead, ({ deadLetters }) => deadLetters.get(queue.id) ?? 0)
-        : 0,
-    DeadLetters: sum(queue, ({ deadLetters }) =>
-      [...deadLetters.values()].reduce((one, other) => one + other, 0),
-    ),
-    OldestAgeMs: broker.oldestAgeMs(queue),
+    Ready: counts.sum(queue, 'ready'),
+    InFlight: counts.sum(queue, 'inFlight'),
+    Delayed: counts.sum(queue, 'delayed'),
+    Retrying: counts.sum(queue, 'retrying'),
+    Failed: dead && isPermitted(call, dead.name, 'read or write') ? counts.deadLetters(dead, queue) : 0,
+    DeadLetters: counts.deadLetters(queue),
+    OldestAgeMs: counts.oldestAgeMs(queue),
     DeadLetterQueue: queue.deadLetters?.name,
     Groups: queue.definition.groups,
     IsPaused: isPaused,

@@ -1,6 +1,8 @@
 /** The actions that read and change the attributes, tags and policy of a queue. */
+
 import { keyOfQueue } from '@synod/coordination/auth/guarded-names.ts';
 import { parseJsonInput } from '../../../host/json-input.ts';
+import { MessageCounts } from '../broker/message-counts.ts';
 import { refuseUnenforced, statementsOf } from '../model/access-policy.ts';
 import {
   allowsSource,
@@ -34,13 +36,13 @@ const SHARED_ACTIONS = [
 export async function getQueueAttributes(call: ActionCall): Promise<object> {
   const { broker, settings } = call.member;
   const queue = await broker.current(permittedName(call, 'read or write'));
-  await broker.catchUpWith([queue]);
+  const counts = await MessageCounts.of(broker, [queue]);
   const { attributes, createdMs, modifiedMs } = queue.definition;
   const all = {
     QueueArn: arnOf(settings, queue.name),
-    ApproximateNumberOfMessages: broker.countOf(queue, 'ready'),
-    ApproximateNumberOfMessagesNotVisible: broker.countOf(queue, 'inFlight'),
-    ApproximateNumberOfMessagesDelayed: broker.countOf(queue, 'delayed'),
+    ApproximateNumberOfMessages: counts.sum(queue, 'ready'),
+    ApproximateNumberOfMessagesNotVisible: counts.sum(queue, 'inFlight'),
+    ApproximateNumberOfMessagesDelayed: counts.sum(queue, 'delayed'),
     CreatedTimestamp: Math.floor(createdMs / 1000),
     LastModifiedTimestamp: Math.floor(modifiedMs / 1000),
     ...attributes,

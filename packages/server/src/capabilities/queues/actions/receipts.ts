@@ -71,8 +71,7 @@ async function runInGroups<Entry extends PlacedReceipt>(
   const runIn = async (number: number): Promise<void> => {
     const own = receipts.filter(isValid).filter((receipt) => receipt.group === number);
     if (own.length === 0) return;
-    const group = await member.broker.group(number);
-    const { outcomes } = await group.run(queue, commandOf(own));
+    const { outcomes } = await member.broker.run(number, queue, commandOf(own));
     for (const [at, receipt] of own.entries()) {
       const reason = reasons[present(outcomes[at], 'each receipt has an outcome')];
       if (reason !== undefined)

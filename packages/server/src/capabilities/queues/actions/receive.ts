@@ -3,7 +3,7 @@ import { MESSAGES_A_RECEIVE, VISIBILITY_SECONDS, WAIT_SECONDS } from '../model/l
 import type { DefinedQueue } from '../model/queue-definition.ts';
 import { handleOf } from '../model/receipt-handle.ts';
 import { type ActionCall, demand, digestOf, invocationOf, permittedName } from './action-call.ts';
-import { messageOutput } from './message-output.ts';
+import { messageOutput, STORY_ATTRIBUTE } from './message-output.ts';
 
 export function receiveMessage(call: ActionCall): Promise<object> {
   return call.member.broker.use(permittedName(call, 'readwrite'), (queue) => receive(call, queue));
@@ -13,13 +13,10 @@ export function receiveMessage(call: ActionCall): Promise<object> {
 export async function cancelReceive(call: ActionCall): Promise<undefined> {
   const { broker } = call.member;
   const queue = await broker.current(permittedName(call, 'readwrite'));
-  await broker.catchUpWith([queue]);
-  for (const group of await broker.groupsOf(queue)) {
-    const part = group.partOf(queue);
-    const messages = part && group.state.deliveries.takenBy(part, invocationOf(call, 'receive', queue.id));
-    const receipts = messages?.map(({ number, fence }) => ({ number, fence }));
-    if (receipts !== undefined) await group.run(queue, { kind: 'giveBack', queue: queue.id, receipts });
-  }
+  const attempt = invocationOf(call, 'receive', queue.id);
+  await Promise.all(
+    queue.definition.groups.map((group) => broker.router.read(group, 'cancelReceive', { queue, attempt })),
+  );
 }
 
 async function receive(call: ActionCall, queue: DefinedQueue): Promise<object> {
@@ -32,13 +29,14 @@ async function receive(call: ActionCall, queue: DefinedQueue): Promise<object> {
     attributeNames: input.texts('MessageAttributeNames'),
   };
   const attemptId = queue.isFifo ? input.token('ReceiveRequestAttemptId') : undefined;
-  const messages = await member.receivers.receive(queue, {
+  const messages = await member.broker.receivers.receive(queue, {
     count: input.whole('MaxNumberOfMessages', MESSAGES_A_RECEIVE) ?? 1,
     hiddenMs: (input.whole('VisibilityTimeout', VISIBILITY_SECONDS) ?? Number(VisibilityTimeout)) * 1000,
     waitMs: (input.whole('WaitTimeSeconds', WAIT_SECONDS) ?? Number(ReceiveMessageWaitTimeSeconds)) * 1000,
     attempt:
       attemptId === undefined ? invocationOf(call, 'receive', queue.id) : digestOf(queue.id, attemptId),
     mayBeRepeated: call.mayBeRepeated || attemptId !== undefined,
+    wantsStories: view.systemNames.includes(STORY_ATTRIBUTE),
     client,
     checkRights: () => demand(call, queue.name, 'readwrite'),
   });

@@ -3,8 +3,7 @@ import { createHash, hash, randomUUID } from 'node:crypto';
 import { MESSAGE_ID_BYTES, type NewMessage } from '@synod/coordination/queues/queue-commands.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import type { QueueBroker } from '../broker/broker.ts';
-import { jobsWithId } from '../broker/job-search.ts';
-import type { QueueGroup } from '../broker/queue-group.ts';
+import { type FoundJob, jobsWithId } from '../broker/job-search.ts';
 import { KEEP_SECONDS, KEEP_SECONDS_DEFAULT, MESSAGE_BYTES_MAX } from '../model/limits.ts';
 import { encodeContent, messageIdOf, sequenceNumberOf } from '../model/message-content.ts';
 import { type DefinedQueue, deadLetterName, entrancesOf, inletsOf } from '../model/queue-definition.ts';
@@ -48,8 +47,7 @@ export const sendJob = singleAction('write', async (call, queue) => {
   const messageId = Buffer.from(digestOf(queue.id, id), 'latin1');
   const answer = [{ MessageId: messageIdOf(messageId) }];
   if (await isElsewhere(broker, queue, id)) return answer;
-  const group = await entranceOf(call, queue, messageId);
-  await group.run(queue, {
+  await broker.run(entranceOf(queue, messageId), queue, {
     kind: 'sendJob',
     queue: queue.id,
     invocation: invocationOf(call, 'sendJob', queue.id, id),
@@ -68,12 +66,11 @@ async function isElsewhere(broker: QueueBroker, queue: DefinedQueue, id: string)
     ...(inletsOf(queue.definition).length > 0 ? [{ queue, source: 0 }] : []),
     ...(dead === undefined ? [] : [{ queue: dead, source: queue.id }]),
   ];
-  const isKnown = (): boolean =>
-    jobsWithId(broker, places, id).some(({ end, queue: at }) => end === undefined || at === queue);
-  // This member has long had a job that left so long ago. It may not have its removal yet.
-  if (!isKnown()) return false;
-  await broker.catchUpWith(places.map((place) => place.queue));
-  return isKnown();
+  const isKnown = (jobs: readonly FoundJob[]): boolean =>
+    jobs.some(({ end, queue: at }) => end === undefined || at === queue);
+  // Every copy has long had a job that left so long ago. It may not have its removal yet.
+  if (places.length === 0 || !isKnown(await jobsWithId(broker, places, id, 'glance'))) return false;
+  return isKnown(await jobsWithId(broker, places, id));
 }
 
 async function sendValid(
@@ -108,10 +105,11 @@ async function send(
   const messages = outgoing.map((message, at) =>
     newMessageOf(queue, message, ids.subarray(at * MESSAGE_ID_BYTES, (at + 1) * MESSAGE_ID_BYTES)),
   );
-  const group = await entranceOf(call, queue, ids);
+  const { broker } = call.member;
+  const group = entranceOf(queue, ids);
   // Below cluster version 4 a FIFO queue remembers no answers, and has only its deduplication ids.
-  const isRemembered = !queue.isFifo || group.state.store.isRevised();
-  const sent = await group.run(queue, {
+  const isRemembered = !queue.isFifo || broker.isRevised(group);
+  const sent = await broker.run(group, queue, {
     kind: 'send',
     queue: queue.id,
     invocation: isRemembered ? invocation : '',
@@ -134,13 +132,9 @@ async function send(
   });
 }
 
-function entranceOf(
-  { member }: ActionCall,
-  { definition }: DefinedQueue,
-  [byte = 0]: Uint8Array,
-): QueueGroup | Promise<QueueGroup> {
+function entranceOf({ definition }: DefinedQueue, [byte = 0]: Uint8Array): number {
   const groups = entrancesOf(definition);
-  return member.broker.group(present(groups[byte % groups.length], 'a queue has a group'));
+  return present(groups[byte % groups.length], 'a queue has a group');
 }
 
 function newMessageOf({ definition }: DefinedQueue, message: OutgoingMessage, id: Uint8Array): NewMessage {

@@ -1,54 +1,49 @@
-/** The queues of a cluster at one member: finds them in the directory, changes their definitions, and opens their groups. */
+/** The queues of a cluster at one member: finds them in the directory, changes their definitions, and brings commands to their parts. */
 
-import { JOBS_VERSION, QUEUES_MAX } from '@synod/coordination/queues/limits.ts';
-import type { MessageStatus } from '@synod/coordination/queues/message-state.ts';
-import type { PartAddress, QueueTake } from '@synod/coordination/queues/queue-commands.ts';
+import { JOBS_VERSION, QUEUES_MAX, REVISED_IN } from '@synod/coordination/queues/limits.ts';
+import type { PartAddress, PartCommand, QueueTake } from '@synod/coordination/queues/queue-commands.ts';
 import {
   type QueueDirectory,
   type QueueListing,
   queueDirectoryModule,
 } from '@synod/coordination/queues/queue-directory.ts';
-import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
-import type { Queues } from '@synod/coordination/queues/queues.ts';
-import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
-import { present } from '@synod/coordination/state/present.ts';
-import { QUEUE_GROUP_MODULES } from '@synod/coordination/topics/topics-module.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { Host } from '../../../host/host.ts';
 import { clockOf } from '../../../host/service-calls.ts';
-import { decodeContent } from '../model/message-content.ts';
 import {
   type DefinedQueue,
   definedQueue,
   entrancesOf,
   type QueueDefinition,
+  type QueueVersion,
   SKIPPING_NAME,
 } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
+import { type CopiesHost, GroupCopies } from './group-copies.ts';
+import { GroupRouter } from './group-router.ts';
 import { LetterRoutes } from './letter-routes.ts';
-import { QueueGroup } from './queue-group.ts';
-import { catchUp, inTime, submit, unavailable } from './service-calls.ts';
+import type { OutcomeOf, QueueGroup } from './queue-group.ts';
+import { Receivers } from './receivers.ts';
+import { catchUp, submit } from './service-calls.ts';
 
-/** A quarter of what group 0 keeps in memory, because there may be many groups. A member that lags further gets a snapshot. */
-const TRIMMING = { logBytesMax: 16 * 1024 * 1024 };
+export type BrokerHost = CopiesHost &
+  Pick<Host, 'clusterVersion' | 'reaches'> & { readonly streams: Pick<Host['streams'], 'open'> };
 
-export type BrokerHost = Pick<Host, 'service' | 'follow' | 'clusterVersion'> & {
-  readonly groups: Pick<Host['groups'], 'list' | 'faultOf' | 'openState'>;
-};
+/** With the version of the queue from which it was computed. */
+export type QueueAddress = PartAddress & Pick<DefinedQueue, 'version'>;
 
 export class QueueBroker {
   readonly service: CoordinationService;
   readonly directory: QueueDirectory;
   /** For all dates and timers of queues, which also run in simulated time. */
   readonly clock: TimerClock;
-  /** By number: the groups that are open at this member. */
-  readonly groups = new Map<number, QueueGroup>();
-  /** Called inside the apply after each command of a group, with the queues that it touched. They may only take note. */
-  readonly listeners: ((group: QueueGroup, queues: ReadonlySet<number>) => void)[] = [];
+  readonly groups: GroupCopies;
+  readonly router: GroupRouter;
+  readonly receivers: Receivers;
+  readonly reaches: Host['reaches'];
   private readonly host: BrokerHost;
-  private readonly opening = new Map<number, Promise<QueueGroup>>();
-  private readonly routes = new LetterRoutes((number) => this.group(number));
+  private readonly routes: LetterRoutes;
   private readonly parsed = new WeakMap<QueueListing, DefinedQueue>();
 
   constructor(host: BrokerHost, directory: QueueDirectory) {
@@ -56,6 +51,11 @@ export class QueueBroker {
     this.service = host.service;
     this.clock = clockOf(host.service);
     this.directory = directory;
+    this.reaches = (member) => host.reaches(member);
+    this.groups = new GroupCopies(host);
+    this.router = new GroupRouter(this, host.streams);
+    this.routes = new LetterRoutes(this.router);
+    this.receivers = new Receivers(this);
   }
 
   /** As far as this member knows. */
@@ -67,6 +67,14 @@ export class QueueBroker {
   withId(id: number): DefinedQueue | undefined {
     const listing = this.directory.byId.get(id);
     return listing && this.parse(listing);
+  }
+
+  /** The queue in a version that another member knows, or a later one. Undefined: it was deleted. */
+  async atLeast({ id, version }: QueueVersion): Promise<DefinedQueue | undefined> {
+    const { directory } = this;
+    if ((directory.byId.get(id)?.version ?? 0) < version && !directory.wasDeleted(id))
+      await catchUp(this.service);
+    return this.withId(id);
   }
 
   /** In the order of their creation. */
@@ -124,56 +132,49 @@ export class QueueBroker {
   }
 
   /** Tells the groups of a queue what the directory says. If this member fails before, their leaders do it. */
-  async spread(queue: DefinedQueue): Promise<void> {
-    const next = this.withId(queue.id);
-    const groups = await this.groupsOf(queue);
+  async spread({ id, version, definition }: DefinedQueue): Promise<void> {
+    // A deletion counts as one more version.
+    const next = this.withId(id) ?? { version: version + 1, definition };
     await Promise.all(
-      groups.map((group) =>
-        next === undefined ? group.submit({ kind: 'drop', queue: queue.id }) : group.configure(next),
-      ),
+      next.definition.groups.map((group) => this.router.ask(group, 'follow', { id, version: next.version })),
     );
   }
 
-  /** Also groups whose queues were all deleted: they may still have letters, and their membership must follow the cluster's. */
-  groupNumbers(): Set<number> {
-    const founded = this.host.groups.list().flatMap(({ name }) => /^queues-(\d+)$/.exec(name)?.[1] ?? []);
-    return new Set([0, ...founded.map(Number), ...this.all().flatMap(({ definition }) => definition.groups)]);
+  /** Commits a command to the queue's part in a group. */
+  run<Command extends PartCommand>(
+    group: number,
+    queue: DefinedQueue,
+    command: Command,
+  ): Promise<OutcomeOf<Command>> {
+    return (
+      this.groups.served.get(group)?.run(queue, command) ??
+      (this.router.ask(group, 'run', { queue, command }) as Promise<OutcomeOf<Command>>)
+    );
   }
 
-  group(number: number): QueueGroup | Promise<QueueGroup> {
-    const group = this.groups.get(number);
-    if (group !== undefined) return group;
-    // The upkeep opens a group that is down.
-    return this.host.groups.faultOf(`queues-${number}`) === undefined
-      ? inTime(this.open(number))
-      : Promise.reject(this.notOpen(number));
+  /** Where messages of a group go to reach a queue: the same group if possible. A command may name it after `prepare`. */
+  addressFrom(from: number, { id, version, definition }: DefinedQueue): QueueAddress {
+    const groups = entrancesOf(definition);
+    return { queue: id, version, group: groups.includes(from) ? undefined : groups[0] };
   }
 
-  groupsOf({ definition }: DefinedQueue): Promise<QueueGroup[]> {
-    return Promise.all(definition.groups.map((number) => this.group(number)));
+  async prepare(from: QueueGroup, { queue: id, version, group }: QueueAddress): Promise<void> {
+    if (group !== undefined) return await this.routes.prepare(from, group);
+    const known = this.withId(id);
+    const queue = known && known.version >= version ? known : await this.atLeast({ id, version });
+    if (queue !== undefined && !from.isConfigured(queue)) await from.configure(queue);
   }
 
-  /** Afterwards this member knows all messages that the queues had at the call. */
-  async catchUpWith(queues: readonly DefinedQueue[]): Promise<void> {
-    const numbers = new Set(queues.flatMap(({ definition }) => definition.groups));
-    await Promise.all([...numbers].map(async (number) => catchUp((await this.group(number)).service)));
-  }
-
-  /** Where messages of a group go to reach a queue: the same group if possible. */
-  addressOf(queue: DefinedQueue, from: QueueGroup): Promise<PartAddress> {
-    const groups = entrancesOf(queue.definition);
-    const group = groups.includes(from.number) ? undefined : groups[0];
-    return this.addressIn(group, queue, from);
-  }
-
-  /** @param group undefined: the one that the messages come from */
-  async addressIn(group: number | undefined, queue: DefinedQueue, from: QueueGroup): Promise<PartAddress> {
-    await (group === undefined ? from.configure(queue) : this.routes.prepare(from, group));
-    return { queue: queue.id, group };
+  /** `addressFrom` and `prepare`. */
+  async addressOf(queue: DefinedQueue, from: number): Promise<QueueAddress> {
+    const to = this.addressFrom(from, queue);
+    const copy = this.groups.served.get(from);
+    await (copy === undefined ? this.router.ask(from, 'prepare', { to }) : this.prepare(copy, to));
+    return to;
   }
 
   /** When and where the messages of a part become dead letters. A dead-letter queue that is down does not stop its source. */
-  async deadLettersOf({ deadLetters }: DefinedQueue, from: QueueGroup): Promise<QueueTake['deadLetters']> {
+  async deadLettersOf({ deadLetters }: DefinedQueue, from: number): Promise<QueueTake['deadLetters']> {
     const target = deadLetters && this.named(deadLetters.name);
     try {
       return target && { receivesMax: deadLetters.receivesMax, to: await this.addressOf(target, from) };
@@ -192,68 +193,19 @@ export class QueueBroker {
       );
   }
 
-  openGroupsOf({ definition }: DefinedQueue): QueueGroup[] {
-    return definition.groups.flatMap((number) => this.groups.get(number) ?? []);
+  /** Whether the rules of cluster version 4 hold in a group. A copy takes the cluster's version when it is opened. */
+  isRevised(group: number): boolean {
+    return this.groups.served.get(group)?.state.store.isRevised() ?? this.host.clusterVersion() >= REVISED_IN;
   }
 
-  partsOf(queue: DefinedQueue): QueuePart[] {
-    return this.openGroupsOf(queue).flatMap((group) => group.partOf(queue) ?? []);
-  }
-
-  countOf(queue: DefinedQueue, status: MessageStatus): number {
-    return this.partsOf(queue).reduce((count, { counts }) => count + counts[status], 0);
-  }
-
-  /** How long ago the oldest message was sent. 0 without messages. */
-  oldestAgeMs(queue: DefinedQueue): number {
-    const ages = this.partsOf(queue).map(({ oldest, shelf }) =>
-      oldest === undefined
-        ? 0
-        : this.clock.dateMs() -
-          decodeContent(present(shelf.content(oldest.number), 'a stored message has its content')).sentMs,
-    );
-    return Math.max(0, ...ages);
-  }
-
-  /** Waits without a limit. */
-  open(number: number): Promise<QueueGroup> {
-    const opening = this.opening.get(number) ?? this.openOnce(number);
-    this.opening.set(number, opening);
-    return opening;
-  }
-
-  private async openOnce(number: number): Promise<QueueGroup> {
-    const modules = QUEUE_GROUP_MODULES;
-    const opened =
-      number === 0
-        ? { service: this.service, closing: undefined }
-        : await this.host.groups.openState({ name: `queues-${number}`, modules, trimming: TRIMMING });
-    const forget = (): void => {
-      this.opening.delete(number);
-      this.groups.delete(number);
-    };
-    if (opened === undefined || opened.closing?.aborted) {
-      forget();
-      throw this.notOpen(number);
+  /** This member's copies of the queue's groups. */
+  copiesOf({ definition }: DefinedQueue): QueueGroup[] {
+    const copies: QueueGroup[] = [];
+    for (const number of definition.groups) {
+      const copy = this.groups.served.get(number);
+      if (copy !== undefined) copies.push(copy);
     }
-    opened.closing?.addEventListener('abort', forget);
-    const state = await new Promise<Queues>((take) => this.host.follow(queuesModule, take, opened.service));
-    if (opened.closing?.aborted) throw this.notOpen(number);
-    const group = new QueueGroup(number, opened.service, state, this.clock);
-    group.state.listeners.add((queues) => {
-      for (const listener of this.listeners) listener(group, queues);
-    });
-    this.groups.set(number, group);
-    return group;
-  }
-
-  private notOpen(number: number): SqsError {
-    const fault = this.host.groups.faultOf(`queues-${number}`);
-    if (fault === undefined) return unavailable('stopped');
-    return new SqsError(
-      'ServiceUnavailable',
-      `The group queues-${number} is down at this member. Use another member, and see \`synod health\`. The cause: ${fault}`,
-    );
+    return copies;
   }
 
   private existing(name: string): DefinedQueue {

@@ -1,18 +1,9 @@
-/** Finds a job in this member's copies of its queue and of the dead-letter queue. Catch up with both first. */
+/** Finds a job in the parts of its queue and of the dead-letter queue. */
 
-import type { MessageState } from '@synod/coordination/queues/message-state.ts';
-import type { MessageStory } from '@synod/coordination/queues/queue-commands.ts';
-import type { JobEnd } from '@synod/coordination/queues/stories.ts';
-import { present } from '@synod/coordination/state/present.ts';
-import { messageIdOf } from '../model/message-content.ts';
+import type { WaitingClient } from '../../../host/own-calls.ts';
 import type { DefinedQueue } from '../model/queue-definition.ts';
 import type { QueueBroker } from './broker.ts';
-import type { QueueGroup } from './queue-group.ts';
-
-/** A search reads this much, and then lets the member do other work. */
-const SLICE = { messages: 1_000, bytes: 8 * 1024 * 1024 } as const;
-/** What `messageIdOf` makes. */
-const MESSAGE_ID = /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-a[\da-f]{3}-[\da-f]{12}$/;
+import type { StoredEnd, StoredMessage } from './part-reads.ts';
 
 /** Where the messages of a queue can be: in the queue itself, or as its dead letters in another. */
 export interface JobPlace {
@@ -21,54 +12,62 @@ export interface JobPlace {
   readonly source: number;
 }
 
-export interface FoundMessage {
-  readonly queue: DefinedQueue;
-  readonly group: QueueGroup;
-  readonly message: MessageState;
-  readonly story: MessageStory | undefined;
-  readonly end?: undefined;
-}
+export type FoundMessage = JobPlace & StoredMessage;
+export type FoundJob = FoundMessage | (JobPlace & StoredEnd);
 
-export interface FoundEnd extends JobPlace {
-  readonly group: QueueGroup;
-  readonly story: MessageStory;
-  readonly end: JobEnd;
-}
-
-export type FoundJob = FoundMessage | FoundEnd;
-
-/** All that the places know of a sender's id. The latest comes first. */
-export function jobsWithId(broker: QueueBroker, places: readonly JobPlace[], id: string): FoundJob[] {
-  const found: (FoundJob & { readonly story: MessageStory })[] = [];
-  for (const { queue, source } of places)
-    for (const group of broker.openGroupsOf(queue)) {
-      const part = group.partOf(queue);
-      const record = part?.job(id, source);
-      if (part === undefined || record === undefined) continue;
-      const { number, end } = record;
-      const story = end?.story ?? present(part.storyOf(number), 'a job has a story');
-      if (end === undefined) found.push({ queue, group, story, message: part.shelf.indexed(number) });
-      else found.push({ queue, group, story, source, end });
-    }
-  return found.sort(
-    ({ story: one }, { story: other }) => other.sentMs - one.sentMs || other.moves - one.moves,
-  );
-}
-
-/** What became of the job with a sender's id. A dead letter that was moved to another queue stays failed for its own. */
-export async function latestJob(
+/**
+ * All that the places know of a sender's id. The latest comes first.
+ * @param how `glance` asks no quorum, and leaves out groups that are down
+ */
+export async function jobsWithId(
   broker: QueueBroker,
   places: readonly JobPlace[],
   id: string,
+  how: 'read' | 'glance' = 'read',
+): Promise<FoundJob[]> {
+  const found = await Promise.all(
+    partsOf(places).map(async ({ place, group, part }) => {
+      const job = await broker.router[how](group, 'findJob', { ...part, id });
+      return job === undefined ? [] : { ...place, ...job };
+    }),
+  );
+  return found
+    .flat()
+    .sort(({ story: one }, { story: other }) => other.sentMs - one.sentMs || other.moves - one.moves);
+}
+
+/** What became of a job. A dead letter that was moved to another queue stays failed for its own. @param known of `jobsWithId` */
+export async function latestJob(
+  broker: QueueBroker,
+  places: readonly JobPlace[],
+  [left]: readonly FoundJob[],
 ): Promise<FoundJob | undefined> {
-  const [left] = jobsWithId(broker, places, id);
-  if (left?.end === undefined || left.end.outcome !== 'moved' || left.source === 0) return left;
-  if (left.group.state.store.outbox.targets.length > 0) return left;
-  // It has arrived. If that was in its own queue, this member's copy may not show it yet.
-  await broker.catchUpWith(places.map(({ queue }) => queue));
-  return jobsWithId(broker, places, id).find(
+  if (left?.end === undefined || left.end.outcome !== 'moved' || left.source === 0 || left.hasLetters)
+    return left;
+  // It has arrived. If that was in its own queue, that may have been read before.
+  return (await jobsWithId(broker, places, left.story.id)).find(
     ({ group, end }) => group !== left.group || end?.stamp !== left.end.stamp,
   );
+}
+
+/** Waits until the job leaves one of the places. May end early. @param known of `jobsWithId` */
+export function untilJobLeaves(
+  broker: QueueBroker,
+  {
+    queue,
+    places,
+    id,
+    known,
+  }: { queue: DefinedQueue; places: readonly JobPlace[]; id: string; known: readonly FoundJob[] },
+  client: WaitingClient,
+  waitMs: number,
+): Promise<void> {
+  return broker.receivers.firstOf({ queue, client }, partsOf(places), ({ place, group, part }, inner) => {
+    const seen = known.find((job) => job.group === group && job.queue === place.queue);
+    const number = seen?.end === undefined ? seen?.message.number : undefined;
+    const input = { ...part, id, number, endStamp: seen?.end?.stamp, waitMs };
+    return broker.router.ask(group, 'awaitJob', input, { client: inner });
+  });
 }
 
 /** Finds a message that no index has: one without a sender's id, or a dead letter by way of its dead-letter queue. */
@@ -76,29 +75,28 @@ export async function searchMessage(
   broker: QueueBroker,
   places: readonly JobPlace[],
   id: string,
-  isWanted: () => boolean,
+  client: WaitingClient,
 ): Promise<FoundMessage | undefined> {
-  const isMessageId = MESSAGE_ID.test(id);
   // Dead letters first, because they are few.
-  for (const { queue, source } of places.toReversed())
-    for (const group of broker.openGroupsOf(queue)) {
-      if (!isMessageId && (source !== 0 || !group.partOf(queue)?.deadLetters.size)) continue;
-      for (let from = 0; isWanted(); await broker.clock.pause(0)) {
-        const part = group.partOf(queue);
-        const messages = part?.shelf.list(from, SLICE.messages) ?? [];
-        if (part === undefined || messages.length === 0) break;
-        let bytes = 0;
-        for (const message of messages) {
-          if (bytes > SLICE.bytes) break;
-          from = message.number + 1;
-          if (source !== 0 && message.source !== source) continue;
-          const story = message.hasStory ? part.storyOf(message.number) : undefined;
-          const content = isMessageId ? part.shelf.content(message.number) : undefined;
-          bytes += content?.length ?? 0;
-          if (story?.id === id || (content && messageIdOf(content) === id))
-            return { queue, group, message, story };
-        }
-      }
+  for (const { place, group, part } of partsOf(places.toReversed()))
+    for (let from = 0; !client.isGone; await broker.clock.pause(0)) {
+      const input = { ...part, id, from };
+      const { found, next } = await broker.router.ask(group, 'searchMessages', input, {
+        isCurrent: from === 0,
+      });
+      if (found !== undefined) return { ...place, ...found };
+      if (next === undefined) break;
+      from = next;
     }
   return undefined;
+}
+
+function partsOf(places: readonly JobPlace[]) {
+  return places.flatMap((place) =>
+    place.queue.definition.groups.map((group) => ({
+      place,
+      group,
+      part: { part: place.queue.id, source: place.source },
+    })),
+  );
 }

@@ -1,8 +1,11 @@
 /**
- * The numbers of letters between two groups. A group that a recovery or a restore has set back uses numbers again, and the
+ * Letters between two groups, and their numbers. A group that a recovery or a restore has set back uses numbers again, and the
  * receiver would take those letters for duplicates. So the receiver begins a new series first (RC7).
  */
 import { nextSeries } from '@synod/coordination/queues/outbox.ts';
+import type { NumberedLetter } from '@synod/coordination/queues/queue-commands.ts';
+import type { AskedCopy } from './group-questions.ts';
+import type { GroupRouter } from './group-router.ts';
 import type { QueueGroup } from './queue-group.ts';
 import { catchUp } from './service-calls.ts';
 
@@ -27,11 +30,11 @@ interface RouteCheck {
 }
 
 export class LetterRoutes {
-  private readonly group: (number: number) => QueueGroup | Promise<QueueGroup>;
+  private readonly router: GroupRouter;
   private readonly checks = new Map<string, RouteCheck>();
 
-  constructor(group: (number: number) => QueueGroup | Promise<QueueGroup>) {
-    this.group = group;
+  constructor(router: GroupRouter) {
+    this.router = router;
   }
 
   /** Afterwards `from` may post letters. Rejects with SqsError if one of the groups does not answer. */
@@ -51,20 +54,34 @@ export class LetterRoutes {
   }
 
   private async align(from: QueueGroup, toGroup: number): Promise<void> {
-    const to = await this.group(toGroup);
-    const adopted = async () => {
-      await catchUp(to.service);
-      return to.state.store.outbox.adoptedFrom(from.number);
-    };
+    const adopted = () => this.router.read(toGroup, 'adoptedFrom', { from: from.number });
     const { series, last } = await adopted();
     await catchUp(from.service);
     const sequence = from.state.store.outbox.postedTo(toGroup);
     // If another member has begun the next series meanwhile, `sequence` may count letters of that one.
     if (last <= sequence || (await adopted()).series !== series) return;
-    await to.submit({
-      kind: 'adopt',
-      fromGroup: nextSeries(series),
-      letters: [{ sequence, letter: OPENING_LETTER }],
-    });
+    await this.router.ask(toGroup, 'openSeries', { series: nextSeries(series), sequence });
   }
+}
+
+export async function openSeries(
+  { group }: AskedCopy,
+  { series, sequence }: { readonly series: number; readonly sequence: number },
+): Promise<void> {
+  await group.submit({ kind: 'adopt', fromGroup: series, letters: [{ sequence, letter: OPENING_LETTER }] });
+}
+
+export async function adoptLetters(
+  { broker, group }: AskedCopy,
+  { from, letters }: { readonly from: number; readonly letters: readonly NumberedLetter[] },
+): Promise<void> {
+  // A group drops a letter for a queue that it does not have, so it must have each one that exists.
+  for (const id of new Set(letters.map(({ letter }) => letter.queue))) {
+    const queue = await broker.atLeast({ id, version: 1 });
+    if (queue !== undefined) await group.configure(queue);
+  }
+  await catchUp(group.service);
+  const { series } = group.state.store.outbox.adoptedFrom(from);
+  const kind = letters.some(({ letter }) => letter.story !== undefined) ? 'adoptStories' : 'adopt';
+  await group.submit({ kind, fromGroup: series, letters });
 }

@@ -20,10 +20,12 @@ const SKIPPED: QueueDefinition = {
   tasks: [],
 };
 
-/** Creates and deletes a queue for each lost id that a group at this member knows. Their messages then go as after a deletion. */
-export async function skipLostIds(broker: QueueBroker): Promise<void> {
-  const { directory, groups } = broker;
-  const highest = Math.max(0, ...Array.from(groups.values(), ({ state }) => state.store.highestQueue));
+/**
+ * Creates and deletes a queue for each lost id. Their messages then go as after a deletion.
+ * @param highest the highest id that some groups know
+ */
+export async function skipLostIds(broker: QueueBroker, highest: number): Promise<void> {
+  const { directory } = broker;
   const isBehind = (): boolean => directory.facts.lastId < highest || directory.byName.has(SKIPPING_NAME);
   if (isBehind()) await catchUp(broker.service);
   while (isBehind()) {

@@ -1,5 +1,5 @@
 /** Moves the messages of a dead-letter queue back. The task is in the directory, so the next leader goes on with it. */
-import type { MessageMove } from '@synod/coordination/queues/queue-commands.ts';
+import type { MessageMove, PartAddress } from '@synod/coordination/queues/queue-commands.ts';
 import { activeTask, type DefinedQueue, type MoveTask, withActiveTask } from '../model/queue-definition.ts';
 import type { QueueBroker } from './broker.ts';
 
@@ -36,19 +36,24 @@ export async function runMoveTask(broker: QueueBroker, id: number, mayGoOn: () =
 async function moveRound(broker: QueueBroker, queue: DefinedQueue, task: MoveTask): Promise<Progress> {
   const goal = Math.min(task.total, task.moved + (task.perSecond ?? MOVES_A_ROUND));
   let { moved } = task;
-  await broker.catchUpWith([queue]);
-  for (const group of await broker.groupsOf(queue))
+  for (const group of queue.definition.groups)
     while (moved < goal) {
-      const messages = group.partOf(queue)?.order.next(Math.min(MOVES_AN_ENTRY, goal - moved)) ?? [];
+      const count = Math.min(MOVES_AN_ENTRY, goal - moved);
+      const messages = await broker.router.read(group, 'nextMessages', { part: queue.id, count });
       if (messages.length === 0) break;
+      const addresses = new Map<DefinedQueue, PartAddress>();
       const moves: MessageMove[] = [];
       for (const { number, source } of messages) {
         const target = targetOf(broker, task, source);
-        if (typeof target !== 'string') moves.push({ number, to: await broker.addressOf(target, group) });
-        else if (moves.length > 0) break;
-        else return { status: 'FAILED', moved, failure: target };
+        if (typeof target === 'string') {
+          if (moves.length > 0) break;
+          return { status: 'FAILED', moved, failure: target };
+        }
+        const to = addresses.get(target) ?? (await broker.addressOf(target, group));
+        addresses.set(target, to);
+        moves.push({ number, to });
       }
-      moved += (await group.run(queue, { kind: 'move', queue: queue.id, moves })).count;
+      moved += (await broker.run(group, queue, { kind: 'move', queue: queue.id, moves })).count;
     }
   return { status: moved < goal || moved === task.total ? 'COMPLETED' : 'RUNNING', moved };
 }

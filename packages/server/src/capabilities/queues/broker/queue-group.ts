@@ -1,4 +1,4 @@
-/** One group with parts of queues, as this member sees it. */
+/** This member's copy of one group with parts of queues. */
 
 import { MEMBER_CALLER } from '@synod/coordination';
 import type { PartCommand, QueueCommand, QueueOutcome } from '@synod/coordination/queues/queue-commands.ts';
@@ -9,7 +9,9 @@ import type { CoordinationService, OrderedRequests } from '@synod/coordination/s
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { type DefinedQueue, gateIn } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
-import { errorOf, isFailure, unavailable } from './service-calls.ts';
+import { errorOf, isFailure, leads, unavailable } from './service-calls.ts';
+
+const UNUSED_POLL_MS = 5;
 
 type WithoutModule<Command> = Command extends unknown ? Omit<Command, 'module'> : never;
 
@@ -29,12 +31,21 @@ interface OutcomeKinds {
   remove: 'queueMoved';
 }
 
-type OutcomeOf<Command extends PartCommand> = Extract<QueueOutcome, { kind: OutcomeKinds[Command['kind']] }>;
+export type OutcomeOf<Command extends PartCommand> = Extract<
+  QueueOutcome,
+  { kind: OutcomeKinds[Command['kind']] }
+>;
 
 export class QueueGroup {
   readonly number: number;
   readonly service: CoordinationService;
   readonly state: Queues;
+  /** False for good once the group moves away or closes. Begin nothing more then. */
+  isServed = true;
+  /** The commands and questions that are under way. */
+  users = 0;
+  private readonly clock: TimerClock;
+  private knownLeader: { readonly term: number; readonly id: string | undefined } | undefined;
   /** The commands of a turn share an entry, as do those that come while one is on its way. */
   private requests: OrderedRequests;
   private readonly openRequests: () => OrderedRequests;
@@ -43,8 +54,28 @@ export class QueueGroup {
     this.number = number;
     this.service = service;
     this.state = state;
+    this.clock = clock;
     this.openRequests = () => service.openOrderedRequests((propose) => clock.defer(propose));
     this.requests = this.openRequests();
+  }
+
+  /** A term has one leader, so the whole status is seldom needed. */
+  get leader(): string | undefined {
+    const { term } = this.service;
+    if (this.knownLeader?.term !== term || this.knownLeader.id === undefined)
+      this.knownLeader = { term, id: this.service.status().leader };
+    return this.knownLeader.id;
+  }
+
+  /** Whether this member does the group's upkeep. */
+  get leads(): boolean {
+    return this.isServed && leads(this.service);
+  }
+
+  /** It looks between turns, so it does not take the moment between two steps of a request for its end. */
+  async untilUnused(calledOff?: AbortSignal): Promise<void> {
+    do await this.clock.pause(UNUSED_POLL_MS);
+    while (this.users > 0 && !calledOff?.aborted);
   }
 
   /** A purge or a snapshot replaces the object, so do not keep it. */
@@ -81,8 +112,10 @@ export class QueueGroup {
 
   submit(command: WithoutModule<QueueCommand>): Promise<{ readonly kind: string }> {
     const { requests } = this;
+    this.users++;
     return new Promise((resolve, reject) => {
       const complete = (result: { readonly kind: string }): void => {
+        this.users--;
         // After an unknown outcome, the order abandons all later commands.
         if (isFailure(result) && requests === this.requests) this.requests = this.openRequests();
         if (isFailure(result)) reject(errorOf(result));

@@ -1,9 +1,11 @@
 /**
- * Work for queues that no client waits for. Every member opens the groups that the directory names. The leader of a group
+ * Work for queues that no client waits for. Every member keeps track of the groups that the directory names. The leader of a group
  * makes it follow the directory, and brings its letters to other groups. Each step may be repeated, also by two members at once.
  */
+
 import { present } from '@synod/coordination/state/present.ts';
 import type { Timer } from '@synod/network/timers/timer-clock.ts';
+import type { BackupHolds } from '../../../backup/taking/backup-holds.ts';
 import type { Log } from '../../../log/log.ts';
 import { activeTask, type DefinedQueue, inletsOf } from '../model/queue-definition.ts';
 import { SqsError } from '../model/sqs-error.ts';
@@ -11,7 +13,7 @@ import type { QueueBroker } from './broker.ts';
 import { skipLostIds, skipLostVersions } from './lost-definitions.ts';
 import { runMoveTask } from './move-task.ts';
 import type { QueueGroup } from './queue-group.ts';
-import { catchUp, leads } from './service-calls.ts';
+import { leads } from './service-calls.ts';
 
 /** Changes begin their work at once. This interval finds what failed, and what a former leader left. */
 const REVIEW_INTERVAL_MS = 1_000;
@@ -20,21 +22,27 @@ const LETTER_BYTES_MAX = 128 * 1024;
 /** Messages that one entry takes from an inlet. */
 const PASSED_ON_MAX = 50;
 
+const HELD_POLL_MS = 10;
+
+export type LetterHolds = Pick<BackupHolds, 'isHeld' | 'counted'>;
+
 export class QueueUpkeep {
   private readonly broker: QueueBroker;
   private readonly log: Log;
+  private readonly letters: LetterHolds;
   private readonly timer: Timer;
   /** The names of the jobs that run. */
   private readonly running = new Set<string>();
   private isStopped = false;
 
-  constructor(broker: QueueBroker, log: Log) {
+  constructor(broker: QueueBroker, log: Log, letters: LetterHolds) {
+    this.letters = letters;
     this.broker = broker;
     this.log = log;
     this.timer = broker.clock.setInterval(() => this.review(), REVIEW_INTERVAL_MS);
     this.timer.unref();
     broker.directory.listeners.add(() => queueMicrotask(() => this.followDirectory()));
-    broker.listeners.push((group, queues) => {
+    broker.groups.listeners.push((group, queues) => {
       this.emptyOutbox(group);
       this.emptyInlets(group, queues);
     });
@@ -48,23 +56,23 @@ export class QueueUpkeep {
 
   private review(): void {
     this.followDirectory();
-    if (leads(this.broker.service)) this.begin('lost ids', () => skipLostIds(this.broker));
-    for (const group of this.broker.groups.values()) {
+    for (const group of this.broker.groups.served.values()) {
       this.emptyOutbox(group);
       this.emptyInlets(group, group.state.store.parts.keys());
-      if (leads(group.service)) this.begin(`parts of group ${group.number}`, () => this.mendParts(group));
+      if (group.leads) this.begin(`parts of group ${group.number}`, () => this.mendParts(group));
     }
   }
 
   private followDirectory(): void {
     const { broker } = this;
-    for (const number of broker.groupNumbers())
-      if (!broker.groups.has(number)) this.begin(`opening group ${number}`, () => broker.open(number));
-    for (const { id, name, definition } of broker.all())
+    for (const number of broker.groups.founded()) broker.groups.keep(number);
+    for (const { id, name, definition } of broker.all()) {
+      for (const number of definition.groups) broker.groups.keep(number);
       if (activeTask(definition) !== undefined)
         this.begin(`move task of ${name}`, () =>
           runMoveTask(broker, id, () => !this.isStopped && leads(broker.service)),
         );
+    }
   }
 
   private emptyOutbox(group: QueueGroup): void {
@@ -75,7 +83,7 @@ export class QueueUpkeep {
   private emptyInlets(group: QueueGroup, ids: Iterable<number>): void {
     for (const id of ids) {
       const queue = this.broker.withId(id);
-      if (queue !== undefined && inletsOf(queue.definition).includes(group.number) && leads(group.service))
+      if (queue !== undefined && inletsOf(queue.definition).includes(group.number) && group.leads)
         this.begin(`inlet ${group.number} of ${queue.name}`, () => this.passOn(group, queue));
     }
   }
@@ -83,8 +91,9 @@ export class QueueUpkeep {
   /** The inlet has been closed to receivers before, so that no message of a FIFO group is worked on in each part. */
   private async passOn(group: QueueGroup, queue: DefinedQueue): Promise<void> {
     await group.configure(queue);
-    const to = await this.broker.addressIn(0, queue, group);
-    while (!this.isStopped && leads(group.service)) {
+    const to = { queue: queue.id, version: queue.version, group: 0 };
+    await this.broker.prepare(group, to);
+    while (!this.isStopped && group.leads) {
       const moves = group
         .partOf(queue)
         ?.order.next(PASSED_ON_MAX)
@@ -95,7 +104,11 @@ export class QueueUpkeep {
   }
 
   private async mendParts(group: QueueGroup): Promise<void> {
-    for (const id of [...group.state.store.parts.keys()]) {
+    const { store } = group.state;
+    const ids = [...store.parts.keys()];
+    await skipLostIds(this.broker, store.highestQueue);
+    for (const id of ids) {
+      if (!group.isServed) return;
       await skipLostVersions(this.broker, group, id);
       const queue = this.broker.withId(id);
       if (this.broker.directory.wasDeleted(id)) await group.submit({ kind: 'drop', queue: id });
@@ -104,26 +117,16 @@ export class QueueUpkeep {
   }
 
   private async bringLetters(from: QueueGroup, toGroup: number): Promise<void> {
-    const { broker } = this;
-    const to = await broker.group(toGroup);
-    while (!this.isStopped && leads(from.service)) {
+    while (!this.isStopped && from.leads) {
       const letters = from.state.store.outbox.lettersTo(toGroup, LETTER_BYTES_MAX);
       if (letters.length === 0) return;
-      // A group drops a letter for a queue that it does not have, so it must have each one that exists.
-      for (const id of new Set(letters.map(({ letter }) => letter.queue))) {
-        if (broker.withId(id) === undefined) await catchUp(broker.service);
-        const queue = broker.withId(id);
-        if (queue !== undefined) await to.configure(queue);
-      }
-      await catchUp(to.service);
-      const { series } = to.state.store.outbox.adoptedFrom(from.number);
-      const kind = letters.some(({ letter }) => letter.story !== undefined) ? 'adoptStories' : 'adopt';
-      await to.submit({ kind, fromGroup: series, letters });
-      await from.submit({
-        kind: 'handedOver',
-        toGroup,
-        through: present(letters.at(-1), 'a hand-over has a message').sequence,
-      });
+      const through = present(letters.at(-1), 'a hand-over has a message').sequence;
+      if (this.letters.isHeld) await this.broker.clock.pause(HELD_POLL_MS);
+      else
+        await this.letters.counted(async () => {
+          await this.broker.router.ask(toGroup, 'adoptLetters', { from: from.number, letters });
+          await from.submit({ kind: 'handedOver', toGroup, through });
+        });
     }
   }
 

@@ -52,3 +52,13 @@ export const PEEK_BYTES_MAX = 2 * MESSAGE_BYTES_MAX;
 export const UNAVAILABLE_AFTER_MS = 5_000;
 /** Fields of a form. A full batch has less than half as many. */
 export const FORM_FIELDS_MAX = 1_000;
+
+/** The stream on which a member asks the hosts of groups. The number is the version of its frames and of `GROUP_QUESTIONS`. */
+export const QUESTION_STREAM = 'queues-1';
+/** Questions that a member has open at one host, and the bytes that wait for the connection. Past either: RequestThrottled. */
+export const OPEN_QUESTIONS_MAX = 100_000;
+export const UNSENT_BYTES_MAX = 32 * 1024 * 1024;
+/** No question and no answer comes near this. A longer frame ends the stream. */
+export const FRAME_BYTES_MAX = 64 * 1024 * 1024;
+/** Far above the longest wait of a receive. An answer that is later ends the stream. */
+export const ANSWER_MS_MAX = 60_000;

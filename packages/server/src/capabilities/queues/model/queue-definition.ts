@@ -51,6 +51,8 @@ export interface DefinedQueue {
   readonly deadLetters: { readonly name: string; readonly receivesMax: number } | undefined;
 }
 
+export type QueueVersion = Pick<DefinedQueue, 'id' | 'version'>;
+
 export function definedQueue({ id, name, version, definition: text }: QueueListing): DefinedQueue {
   const definition = JSON.parse(text) as QueueDefinition;
   const { attributes } = definition;

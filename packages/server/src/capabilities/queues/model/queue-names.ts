@@ -44,3 +44,13 @@ export function nameInArn(arn: unknown): string | undefined {
 export function arnOf({ region, account }: SqsSettings, name: string): string {
   return `arn:aws:sqs:${region}:${account}:${name}`;
 }
+
+/** Not for 0, which is the group of the keys. */
+export function groupNameOf(number: number): string {
+  return `queues-${number}`;
+}
+
+/** Undefined: it is no group of queues. */
+export function groupNumberIn(name: string): number | undefined {
+  return /^queues-\d+$/.test(name) ? Number(name.slice('queues-'.length)) : undefined;
+}

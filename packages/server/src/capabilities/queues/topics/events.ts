@@ -44,11 +44,11 @@ async function deliverEvents(call: TopicCall): Promise<undefined> {
     return;
   }
   const queue = await broker.current(name);
-  const group = await broker.group(present(entrancesOf(queue.definition)[0], 'a queue has a group'));
-  const to = [await broker.addressOf(queue, group)];
+  const group = present(entrancesOf(queue.definition)[0], 'a queue has a group');
+  const to = [broker.addressFrom(group, queue)];
   for (const events of bundles) {
     const publications = events.map((event) => publicationOf(event, [rawForm(event, to)]));
-    await commitPublications(group, publications, origin);
+    await commitPublications(broker, { group, to }, publications, origin);
   }
 }
 

@@ -1,4 +1,5 @@
 /** Turns messages into the one command that puts each into all its queues (docs/internals/spec/topics.md). */
+
 import type { AcceptedMessage, PartAddress } from '@synod/coordination/queues/queue-commands.ts';
 import {
   NUMBER_DIGITS,
@@ -9,8 +10,7 @@ import {
 import { topicsModule } from '@synod/coordination/topics/topics-module.ts';
 import { digestOf } from '../actions/action-call.ts';
 import { strandOf } from '../actions/send.ts';
-import type { QueueGroup } from '../broker/queue-group.ts';
-import { submit } from '../broker/service-calls.ts';
+import type { QueueAddress, QueueBroker } from '../broker/broker.ts';
 import { isBinary, type MessageAttribute } from '../model/message-attributes.ts';
 import {
   encodeContent,
@@ -44,15 +44,12 @@ export async function fanOut(
   origin: Origin,
 ): Promise<readonly AcceptedMessage[]> {
   const { broker, settings } = call.member;
-  const home = await broker.group(topic.group);
   const matches = messages.map((message) => matching(call, topic, message));
-  const addresses = new Map<StoredSubscription, PartAddress>();
-  await Promise.all(
-    Array.from(new Set(matches.flat()), async (subscription) => {
-      const queue = broker.named(subscription.queue);
-      if (queue !== undefined) addresses.set(subscription, await broker.addressOf(queue, home));
-    }),
-  );
+  const addresses = new Map<StoredSubscription, QueueAddress>();
+  for (const subscription of new Set(matches.flat())) {
+    const queue = broker.named(subscription.queue);
+    if (queue !== undefined) addresses.set(subscription, broker.addressFrom(topic.group, queue));
+  }
   const publications = messages.map((message, at) => {
     const queuesThat = (areRaw: boolean): PartAddress[] =>
       (matches[at] ?? []).flatMap((one) => (one.isRaw === areRaw && addresses.get(one)) || []);
@@ -63,7 +60,12 @@ export async function fanOut(
     ];
     return publicationOf(message, forms, deduplicationOf(topic, message));
   });
-  const accepted = await commitPublications(home, publications, origin);
+  const accepted = await commitPublications(
+    broker,
+    { group: topic.group, to: [...addresses.values()] },
+    publications,
+    origin,
+  );
   const copies = matches.flat();
   const delivered = copies.filter((subscription) => addresses.has(subscription)).length;
   const counts = {
@@ -89,8 +91,10 @@ export function publicationOf(
   return { id: id.toString('latin1'), sequence, deduplication, strand, priority, forms };
 }
 
+/** @param to all queues that the messages name */
 export async function commitPublications(
-  group: QueueGroup,
+  { router }: QueueBroker,
+  { group, to }: { readonly group: number; readonly to: readonly QueueAddress[] },
   messages: readonly PublishedMessage[],
   origin: Origin,
 ): Promise<readonly AcceptedMessage[]> {
@@ -100,7 +104,7 @@ export async function commitPublications(
       'Message',
       `The copies for all queues have more than ${COPIES_BYTES_MAX} bytes. Publish smaller messages`,
     );
-  const result = await submit(group.service, topicsModule, command);
+  const result = await router.ask(group, 'publish', { command, to });
   if (result.kind === 'published') return result.messages;
   if (result.kind === 'topicOutOfRange') throw new Error('a publish was out of range');
   throw new SqsError(

@@ -34,9 +34,8 @@ export function addTopicMetrics(metrics: MetricFamilies, member: QueueMember, to
     'synod_queue_outbox_messages',
     'Messages that wait in a group for a queue of another group.',
     () =>
-      [...broker.groups.values()].map(({ number, state: { store } }) => {
-        const waitingFor = (to: number): number =>
-          store.outbox.postedTo(to) + 1 - (store.outbox.lettersTo(to, 0)[0]?.sequence ?? 0);
+      [...broker.groups.served.values()].map(({ number, state: { store } }) => {
+        const waitingFor = (to: number): number => store.outbox.postedTo(to) - store.outbox.handedOverTo(to);
         return [{ group: String(number) }, store.outbox.targets.reduce((sum, to) => sum + waitingFor(to), 0)];
       }),
   );

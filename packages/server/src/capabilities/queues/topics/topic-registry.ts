@@ -55,8 +55,8 @@ export class TopicRegistry {
   constructor(broker: QueueBroker, directory: TopicDirectory) {
     this.broker = broker;
     this.directory = directory;
-    directory.listeners.add(() => queueMicrotask(() => this.openGroups()));
-    this.openGroups();
+    directory.listeners.add(() => queueMicrotask(() => this.keepGroups()));
+    this.keepGroups();
   }
 
   /** As far as this member knows, by name. */
@@ -120,12 +120,8 @@ export class TopicRegistry {
     return outcome === 'done';
   }
 
-  /** A new group has a leader only when most members have opened it. The upkeep of queues tries again, and logs what fails. */
-  private openGroups(): void {
-    const numbers = new Set(
-      Array.from(this.directory.byName.values(), (listing) => this.parse(listing).group),
-    );
-    for (const number of numbers) this.broker.open(number).catch(() => undefined);
+  private keepGroups(): void {
+    for (const listing of this.directory.byName.values()) this.broker.groups.keep(this.parse(listing).group);
   }
 
   private parse(listing: TopicListing): DefinedTopic {

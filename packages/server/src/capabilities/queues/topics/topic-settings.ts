@@ -46,7 +46,8 @@ export async function createTopic(call: TopicCall): Promise<object> {
       throw invalidParameter('Tags', 'Topic already exists with different tags');
     return topic;
   });
-  await member.broker.group((await topics.current(name)).group);
+  // Its group may be new, and answers once it is founded.
+  await member.broker.router.ask((await topics.current(name)).group, 'highestQueue', {});
   return { TopicArn: topicArnOf(member.settings, name) };
 }
 

@@ -1,7 +1,7 @@
 /** Calls all 23 actions through a client of AWS, and checks what it makes of the answers. */
 import assert from 'node:assert/strict';
 import { until } from '@synod/network/test/until.ts';
-import { entries, type Output } from '../../../server/test/capabilities/queues/queue-client.ts';
+import { entries, type Output } from './queue-client.ts';
 
 export type ClientCall = (action: string, input: object) => Promise<Output>;
 

@@ -1,0 +1,113 @@
+/** Carries all questions of this member to a host on one stream, and the hang-ups of their clients (H8). */
+import type { Socket } from 'node:net';
+import type { MemberId } from '@synod/consensus';
+import type { MemberStreams } from '../../../groups/groups-api.ts';
+import { WaitingClient } from '../../../host/own-calls.ts';
+import { ANSWER_MS_MAX, OPEN_QUESTIONS_MAX, QUESTION_STREAM, UNSENT_BYTES_MAX } from '../model/limits.ts';
+import type { SqsErrorName } from '../model/sqs-error.ts';
+import { receiveFrames, sendFrame } from './question-frames.ts';
+
+export type HostReply =
+  | { readonly kind: 'answered'; readonly output: unknown; readonly leader: string | undefined }
+  | { readonly kind: 'failed'; readonly name: SqsErrorName; readonly message: string }
+  /** The question had no effect: the host was not reached, or does not serve the group. */
+  | { readonly kind: 'notBegun' }
+  /** The stream has ended. The question may have had its effect. */
+  | { readonly kind: 'lost' };
+
+export const NOT_BEGUN: HostReply = { kind: 'notBegun' };
+
+const THROTTLED: HostReply = {
+  kind: 'failed',
+  name: 'RequestThrottled',
+  message: 'Too many requests wait at this member for another one. Send more slowly.',
+};
+
+export class QuestionStreams {
+  private readonly streams: Pick<MemberStreams, 'open'>;
+  private readonly byHost = new Map<MemberId, Promise<AskingStream | undefined>>();
+
+  constructor(streams: Pick<MemberStreams, 'open'>) {
+    this.streams = streams;
+  }
+
+  /** If the client hangs up, the host hears that, and still replies. */
+  async ask(host: MemberId, question: object, client?: WaitingClient): Promise<HostReply> {
+    const stream = await (this.byHost.get(host) ?? this.open(host));
+    return (await stream?.ask(question, client)) ?? NOT_BEGUN;
+  }
+
+  private open(host: MemberId): Promise<AskingStream | undefined> {
+    const forget = (): undefined => void this.byHost.delete(host);
+    const opening = this.streams
+      .open(host, QUESTION_STREAM)
+      .then((stream) => (stream.destroyed ? forget() : new AskingStream(stream.on('close', forget))), forget);
+    this.byHost.set(host, opening);
+    return opening;
+  }
+}
+
+/** The host's end. It reads no questions while its answers wait for the connection. */
+export function answerQuestions<Question>(
+  stream: Socket,
+  answer: (question: Question, client: WaitingClient) => Promise<HostReply>,
+): void {
+  const clients = new Map<number, WaitingClient>();
+  stream.on('drain', () => stream.resume());
+  stream.on('close', () => {
+    for (const client of clients.values()) client.hangUp();
+  });
+  receiveFrames(stream, ({ kind, number, body }) => {
+    if (kind !== 'question') return clients.get(number)?.hangUp();
+    const client = new WaitingClient();
+    clients.set(number, client);
+    void answer(body as Question, client).then((reply) => {
+      clients.delete(number);
+      sendFrame(stream, { kind: 'answer', number, body: reply });
+      if (stream.writableNeedDrain) stream.pause();
+    });
+  });
+}
+
+class AskingStream {
+  private readonly stream: Socket;
+  /** By number, oldest first. */
+  private readonly open = new Map<number, { readonly askedMs: number; reply(reply: HostReply): void }>();
+  private lastNumber = 0;
+
+  constructor(stream: Socket) {
+    this.stream = stream;
+    // A firewall may drop this connection alone, while the link to the host works.
+    const watchdog = setInterval(() => {
+      const [oldest] = this.open.values();
+      if (oldest === undefined) sendFrame(stream, { kind: 'hangUp', number: this.lastNumber, body: {} });
+      else if (performance.now() > oldest.askedMs + ANSWER_MS_MAX) stream.destroy();
+    }, ANSWER_MS_MAX / 4).unref();
+    stream.on('close', () => {
+      clearInterval(watchdog);
+      for (const { reply } of this.open.values()) reply({ kind: 'lost' });
+    });
+    receiveFrames(stream, ({ number, body }) => this.open.get(number)?.reply(body as HostReply));
+  }
+
+  ask(question: object, client: WaitingClient | undefined): HostReply | Promise<HostReply> {
+    const { stream, open } = this;
+    if (stream.destroyed) return NOT_BEGUN;
+    if (open.size >= OPEN_QUESTIONS_MAX || stream.writableLength > UNSENT_BYTES_MAX) return THROTTLED;
+    this.lastNumber = (this.lastNumber + 1) >>> 0;
+    const number = this.lastNumber;
+    sendFrame(stream, { kind: 'question', number, body: question });
+    const hangUp = (): void => {
+      if (open.has(number)) sendFrame(stream, { kind: 'hangUp', number, body: {} });
+    };
+    return new Promise((resolve) => {
+      const reply = (given: HostReply): void => {
+        open.delete(number);
+        resolve(given);
+      };
+      open.set(number, { askedMs: performance.now(), reply });
+      if (client?.isGone) hangUp();
+      else if (client !== undefined) client.onGone = hangUp;
+    });
+  }
+}
