@@ -16,7 +16,6 @@ import {
   type Replica,
 } from '@synod/consensus';
 import { isNamedCorrupt } from '../alarms/alarm.ts';
-import { placementsModule } from '../groups/placements-module.ts';
 import {
   HASH_ANSWER_MAX_MS,
   REQUEST_RETRY_ELECTIONS,
@@ -139,11 +138,7 @@ export class CoordinationMember implements OutputReceivers {
     this.placement = this.makePlacement();
     this.leaderMoves = this.makeLeaderMoves();
     this.memberChanges = this.makeMemberChanges();
-    this.membershipKeeper = new MembershipKeeper({
-      ...parts,
-      isHolder: this.isHolder,
-      submit: this.submitAsMember,
-    });
+    this.membershipKeeper = new MembershipKeeper({ ...parts, submit: this.submitAsMember });
     const pieces = new PieceQueue((job) => clock.defer(job));
     const { nowMs, measurements } = this;
     this.hashes = new StateHashes({ machine, pieces, nowMs, measurements });
@@ -558,9 +553,6 @@ export class CoordinationMember implements OutputReceivers {
   }
 
   private readonly nowMs = (): number => this.parts.clock.nowMs();
-
-  private readonly isHolder = (member: string): boolean =>
-    this.machine.modules.has(placementsModule.name) && this.machine.state(placementsModule).isHolder(member);
 
   /** Bytes in use in the store, including those that are not committed yet. */
   private readonly storedBytes = (): number => {
