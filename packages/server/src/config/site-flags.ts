@@ -1,4 +1,5 @@
-/** `--zone`, `--leader-rank`, `--witness` and `--observe`, and the flags that a witness or an observer must not have. */
+/** `--zone`, `--leader-rank`, `--witness`, `--observe` and `--workers`, and the flags that a witness or an observer must not have. */
+import { availableParallelism } from 'node:os';
 import { refuse } from '../flags/config-problem.ts';
 import { booleanOf, countOf, invalid, urlsOf } from '../flags/flag-values.ts';
 import type { MemberConfig } from '../host/member-config.ts';
@@ -10,19 +11,33 @@ const PORTS_OF_WITNESS = ['listen-peer-urls', 'listen-metrics-urls'];
 
 export function siteFlags(
   values: Values,
-): Pick<MemberConfig, 'zone' | 'leaderRank' | 'isWitness' | 'observe'> {
+): Pick<MemberConfig, 'zone' | 'leaderRank' | 'isWitness' | 'observe' | 'workers'> {
   const zone = values.of('zone');
   if (!/^[\w.-]{0,63}$/.test(zone.text))
     invalid(zone, 'it must have at most 63 letters, digits, dots, hyphens and underscores');
   const isWitness = booleanOf(values.of('witness'));
   const leaderRank = isWitness ? 0 : countOf(values.of('leader-rank'), 0);
   if (isWitness) refuseContradictions(values);
+  const workers = workersOf(values);
   return {
     leaderRank,
+    // Neither has work for them, and both share their settings with the members.
+    ...(workers > 0 && !isWitness && !values.hasText('observe') && { workers }),
     ...(zone.text !== '' && { zone: zone.text }),
     ...(isWitness && { isWitness }),
     ...observeFlag(values),
   };
+}
+
+const WORKERS_MAX = 64;
+/** Each takes memory, and the disk limits what more could do. */
+const AUTOMATIC_WORKERS_MAX = 4;
+
+function workersOf(values: Values): number {
+  const given = values.of('workers');
+  if (given.text === 'auto') return Math.min(availableParallelism() - 1, AUTOMATIC_WORKERS_MAX);
+  if (!/^\d+$/.test(given.text)) invalid(given, 'it must be a number, or auto');
+  return countOf(given, 0, WORKERS_MAX);
 }
 
 const FOUNDS = 'an observer neither founds nor joins the membership. Leave the flag out';

@@ -11,8 +11,8 @@ export interface BackupShare {
   prepare(): Promise<readonly string[]>;
   /** Why this moment does not suit. It is asked again until there is no reason. */
   obstacle(): string | undefined;
-  /** Called in the turn of `obstacle`, and of the capture of all other groups. */
-  capture(): readonly CapturedPart[];
+  /** Called in the turn of `obstacle`, and of the capture of all other groups of this process. */
+  capture(): readonly CapturedPart[] | Promise<readonly CapturedPart[]>;
 }
 
 export interface BackupUnderWay {

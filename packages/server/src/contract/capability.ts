@@ -55,6 +55,11 @@ export interface Capability<Settings = unknown> {
    * listen yet.
    */
   load(settings: Settings): Promise<(host: Host) => RunningCapability>;
+  /**
+   * With `--workers` it runs in one of them. Of group 0 its host there has only `MIRRORED_MODULES`, and it lacks what only the clients
+   * of group 0 need.
+   */
+  readonly inWorker?: true;
   /** All its data is in group 0. */
   readonly isServedByObservers?: true;
   /** In the place of `load`, for a capability that is off at a witness and has a group in which the witness must vote. */

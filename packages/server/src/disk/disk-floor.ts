@@ -40,6 +40,8 @@ export interface DiskFloorParts {
   readonly tellObservers?: (message: Uint8Array) => void;
   /** Its own disk stops only its own clients. */
   readonly isObserver?: boolean;
+  /** In a worker: has the member watch the directory too. The member also keeps the reserve. */
+  readonly watchedToo?: (directory: string, group: string | undefined) => void;
   /** For tests: replaces what the file system says. */
   readonly space?: ((directory: string) => VolumeSpace) | undefined;
 }
@@ -93,7 +95,10 @@ export class DiskFloor implements HostDisk {
     const covers = ({ last }: OwnVolume): boolean => last.group === undefined || last.group === group;
     if (this.own.some((volume) => volume.device === device && covers(volume))) return;
     const last = this.volumeOf({ directory, group }, (this.parts.space ?? spaceNow)(directory));
-    this.own.push({ device, last, reserve: group === undefined ? new ReserveFile(directory) : undefined });
+    const { watchedToo } = this.parts;
+    watchedToo?.(directory, group);
+    const keepsReserve = group === undefined && watchedToo === undefined;
+    this.own.push({ device, last, reserve: keepsReserve ? new ReserveFile(directory) : undefined });
     this.sumUp();
   }
 

@@ -9,23 +9,42 @@ import type {
   Transport,
 } from '@synod/consensus';
 import type { CoordinationMember, CoordinationMemberParts, MemberEvent } from '@synod/coordination';
+import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { DiskFloor } from '../disk/disk-floor.ts';
 import type { Log } from '../log/log.ts';
 import type { LmdbBackend } from '../storage/lmdb-backend.ts';
 import type { StateCheckPlan } from './state-check.ts';
 
+/** Group 0, which has the lists of members and groups. A worker has a mirror of it. */
+export interface ClusterAccess extends Pick<CoordinationMember, 'machine' | 'voterReports'> {
+  readonly service: CoordinationService;
+  readonly replica: Pick<Replica, 'read'>;
+}
+
+/** Groups have the identity, links, timing and limits of group 0. */
+export type SharedSettings = Omit<
+  CoordinationMemberParts,
+  | 'replica'
+  | 'machine'
+  | 'backend'
+  | 'transport'
+  | 'agreedTransport'
+  | 'autoCompaction'
+  | 'corruptionChecks'
+  | 'membersChanged'
+  | 'observe'
+>;
+
 export interface GroupSurroundings {
-  /** Group 0, which has the lists of members and groups. */
-  readonly cluster: CoordinationMember;
-  /** Groups have the identity, links, timing and limits of group 0. */
-  readonly settings: CoordinationMemberParts;
+  readonly cluster: ClusterAccess;
+  readonly settings: SharedSettings;
   readonly transport: Transport;
   readonly disk: DiskFloor;
   readonly dataDirectory: string;
   /** The directory of all journals. */
   readonly journalDirectory: string;
   readonly log: Log;
-  /** Undefined: the corruption checks are off. */
+  /** Undefined: the corruption checks are off. A store that differs takes its group down before `differs` is called. */
   readonly stateChecks: StateCheckPlan | undefined;
   /** Whether a member runs, and has the group open or is opening it. */
   readonly hosts: (member: string, group: string) => Promise<boolean>;

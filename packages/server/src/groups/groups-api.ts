@@ -152,10 +152,6 @@ export interface GroupReport {
   readonly name: string;
   /** Undefined: the group is not open at this member. */
   readonly status: ReplicaStatus | undefined;
-  /** Why this member has taken the group down. */
-  readonly fault?: string | undefined;
-  /** Names of the members that should host the group, and have never opened it. */
-  readonly missingAt: readonly string[];
 }
 
 /** The member took the connection, and does not know the stream's name. */
@@ -168,12 +164,12 @@ export class StreamNotServed extends Error {}
 export interface MemberStreams {
   /** @param name at most 16 ASCII characters */
   serve(name: string, accept: (stream: Socket, from: MemberId) => void): void;
-  /** Rejects if the member cannot be reached or does not serve the name. Not for this member itself. */
+  /** Rejects if the member cannot be reached or does not serve the name. Also for this member itself, whose other processes serve streams too. */
   open(member: MemberId, name: string): Promise<Socket>;
   /** The time that opening a stream, a question and its answer spend on the way. Add it to their timeout. */
   travelMs(member: MemberId): number;
   /** What `ThreadStreams` needs to reach a member. */
-  routeTo(member: MemberId): object | undefined;
+  routeTo(member: MemberId): object | undefined | Promise<object | undefined>;
   /** They hear when a member becomes unreachable, so that other threads can destroy their streams to it. */
   readonly lossListeners: Set<(member: MemberId) => void>;
 }

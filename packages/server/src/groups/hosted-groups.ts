@@ -1,14 +1,11 @@
-/** The groups that a member hosts beside group 0: opens them for protocols, and passes on ticks and messages. */
+/** The groups that one process of a member hosts beside group 0: opens them for protocols, and passes on ticks and messages. */
 import { setTimeout as delay } from 'node:timers/promises';
 import {
-  allMembers,
   assert,
   type Entry,
   type GroupNumber,
-  isVoter,
   type Lane,
   type MemberId,
-  majoritySize,
   type Replica,
   memberId as toMemberId,
 } from '@synod/consensus';
@@ -21,8 +18,8 @@ import {
 } from '@synod/coordination';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { deleteState } from '../storage/replaced-state.ts';
+import { type CopyFacts, type CopyKeeper, storeReport } from './copy-facts.ts';
 import { groupDirectory, isGroupName } from './group-directory.ts';
-import { deleteGroup } from './group-files.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type {
   GroupLog,
@@ -36,12 +33,11 @@ import type {
   StoredState,
 } from './groups-api.ts';
 import { driverOf, HostedGroup } from './hosted-group.ts';
+import { hasOpened } from './member-groups.ts';
 import { PlacedCopy } from './placed-copy.ts';
 import { openStateGroup } from './state-group.ts';
 import { journalEntries, readStoredState } from './stored-group.ts';
 
-/** How long a removed member is kept for a group without a placement whose membership this member cannot see. */
-const UNSEEN_LEAVING_MS = 30_000;
 /** Members that do not host a group are first reported this long after it was opened, and then at an interval. */
 const MISSING_FIRST_MS = 10_000;
 const MISSING_INTERVAL_MS = 300_000;
@@ -61,7 +57,9 @@ interface GroupFault {
   readonly pauseMs: number;
 }
 
-export class HostedGroups implements Groups {
+export class HostedGroups implements Groups, CopyKeeper {
+  /** For `list`: how a group is in another process of the member. */
+  elsewhere: ((name: string) => CopyFacts | undefined) | undefined;
   private readonly around: GroupSurroundings;
   /** A group that is down stays here, because it still knows which members its data needs. */
   private readonly groups = new Map<string, HostedGroup>();
@@ -70,15 +68,11 @@ export class HostedGroups implements Groups {
   /** By group: its files as a backup has read them. Undefined once groups may be opened. */
   private stored: Map<string, ReturnType<typeof readStoredState>> | undefined = new Map();
   private readonly begun = Promise.withResolvers<void>();
-  /** By member: when group 0 was first ready to let it go. */
-  private readonly leavingSinceMs = new Map<string, number>();
   private reportMissingAtMs = Number.POSITIVE_INFINITY;
-  private readonly copies = new Map<string, PlacedCopy>();
+  private readonly placed = new Map<string, PlacedCopy>();
   /** Infinite until groups may be opened. */
   private reviewAtMs = Number.POSITIVE_INFINITY;
-  /** The dropped groups of which this member has no files. */
-  private readonly deleted = new Set<string>();
-  private openingCount = 0;
+  private readonly opening = new Set<string>();
   private readonly closing = new AbortController();
 
   constructor(around: GroupSurroundings) {
@@ -90,9 +84,9 @@ export class HostedGroups implements Groups {
     });
   }
 
-  /** The member serves, so groups may be opened. */
-  begin(): void {
-    if (this.stored === undefined) return;
+  /** The member serves, so groups may be opened. Resolves when no backup reads their files any more. */
+  begin(): Promise<void> {
+    if (this.stored === undefined) return this.begun.promise;
     const stored = [...this.stored.values()];
     this.stored = undefined;
     if (stored.length === 0) this.begun.resolve();
@@ -100,6 +94,7 @@ export class HostedGroups implements Groups {
       void Promise.allSettled(stored.map(async (state) => (await state)?.close())).then(() =>
         this.begun.resolve(),
       );
+    return this.begun.promise;
   }
 
   openLog({ hear, ...options }: GroupLogOptions): Promise<GroupLog | undefined> {
@@ -121,25 +116,19 @@ export class HostedGroups implements Groups {
 
   keepPlaced(options: PlacedGroupOptions): PlacedGroup {
     const { name } = options;
-    assert(!this.copies.has(name), `the group ${name} is kept once`);
+    assert(!this.placed.has(name), `the group ${name} is kept once`);
     const copy = new PlacedCopy(options, this.around, {
       open: (calledOff) => this.open(name, (group) => openStateGroup(group, options, this.around), calledOff),
       catchUp: () => this.catchUp(name),
       hosts: () => this.hostsOf(name),
       giveUp: () => this.giveUp(name),
     });
-    this.copies.set(name, copy);
+    this.placed.set(name, copy);
     setImmediate(() => this.review());
     return copy;
   }
 
-  /** The names of the groups that need not be on every member, also if they are not founded yet. */
-  get placeable(): string[] {
-    const records = this.around.cluster.machine.state(groupsModule);
-    return [...this.copies.keys()].filter((name) => !records.isDropped(name));
-  }
-
-  placementOf(name: string): Placement | undefined {
+  private placementOf(name: string): Placement | undefined {
     return this.around.cluster.machine.state(placementsModule).of(name);
   }
 
@@ -207,31 +196,67 @@ export class HostedGroups implements Groups {
   }
 
   list(): GroupReport[] {
-    const members = this.around.cluster.machine.directory.list();
-    return this.records().map((record) => ({
-      name: record.name,
-      status: this.groups.get(record.name)?.replica?.status(),
-      fault: this.faultOf(record.name),
-      missingAt: members
-        .filter(
-          ({ id }) => !isHost(record, id) && (this.placementOf(record.name)?.hosts.includes(id) ?? true),
-        )
-        .map(({ id, name }) => name || id),
+    return this.records().map(({ name }) => ({
+      name,
+      status: this.groups.get(name)?.replica?.status() ?? this.elsewhere?.(name)?.status,
     }));
   }
 
-  records(): GroupRecord[] {
-    return this.around.cluster.machine.state(groupsModule).list();
+  keeps(name: string): boolean {
+    return this.groups.has(name) || this.faults.has(name) || this.placed.has(name);
   }
 
-  /** Undefined: this member does not host the group. */
-  partsOf(name: string): Pick<HostedGroup, 'replica' | 'service' | 'placement' | 'check'> | undefined {
-    return this.groups.get(name);
+  placeable(): string[] {
+    const records = this.around.cluster.machine.state(groupsModule);
+    return [...this.placed.keys()].filter((name) => !records.isDropped(name));
   }
 
-  /** The names of the groups that this member has been told to open, also if they are not founded yet. */
-  get hosted(): string[] {
-    return [...new Set([...this.groups.keys(), ...this.faults.keys()])];
+  copies(): CopyFacts[] {
+    const { machine } = this.around.cluster;
+    const ids = [...machine.directory.list(), ...machine.directory.leaving()].map(({ id }) => id);
+    // Includes what a member's last repair has set aside, which the next one deletes.
+    const isOr = (id: string) => (member: string) =>
+      member === id || replacementIn([{ id }], member) !== undefined;
+    return this.names.map((name) => {
+      const { replica, service, placement, check, needsMember, haveLastCopy } = this.groups.get(name) ?? {};
+      return {
+        name,
+        isPlaceable: this.placed.has(name) && !machine.state(groupsModule).isDropped(name),
+        isHosted: this.groups.has(name) || this.faults.has(name),
+        isOpening: this.opening.has(name),
+        status: replica?.status(),
+        fault: this.faultOf(name),
+        store: replica && service && storeReport(service),
+        account: replica && placement?.account(),
+        successors: (replica && placement?.successors()) ?? [],
+        isDisputed: check?.isUndecided === true,
+        needed: ids.filter((id) => needsMember?.(id)),
+        lastCopiesAt: ids.filter((id) => haveLastCopy?.(isOr(id))),
+      };
+    });
+  }
+
+  async refresh(): Promise<void> {}
+
+  /** Changes when a group is added, opens, closes or gets another leader. */
+  get outline(): string {
+    return this.names
+      .map((name) => [
+        name,
+        this.opening.has(name),
+        this.faultOf(name),
+        this.groups.get(name)?.replica?.wayUp,
+      ])
+      .join();
+  }
+
+  async sumAt(name: string, index: number): Promise<number | undefined> {
+    return await this.groups.get(name)?.check?.sumAt(index);
+  }
+
+  handOver(name: string, to: MemberId): void {
+    const { placement, replica } = this.groups.get(name) ?? {};
+    if (replica !== undefined && placement?.successors().includes(to)) replica.transferLeadership(to);
   }
 
   get replicas(): Replica[] {
@@ -246,112 +271,34 @@ export class HostedGroups implements Groups {
     if (performance.now() > this.reportMissingAtMs) this.reportMissing();
   }
 
-  /** Drops messages for a group that is not open here. */
-  receive(number: GroupNumber, from: MemberId, lane: Lane, bytes: Uint8Array): void {
-    for (const group of this.groups.values())
-      if (group.number === number) group.guard(() => group.driver?.receive(from, lane, bytes));
+  /** @returns false if the group is not open in this process */
+  receive(number: GroupNumber, from: MemberId, lane: Lane, bytes: Uint8Array): boolean {
+    for (const group of this.groups.values()) {
+      if (group.number !== number) continue;
+      group.guard(() => group.driver?.receive(from, lane, bytes));
+      return true;
+    }
+    return false;
   }
 
   peerUnreachable(peer: MemberId): void {
     for (const { driver } of this.groups.values()) driver?.peerUnreachable(peer);
   }
 
-  /** Whether a group may still need a removed member for its quorum (GR3, H4). */
-  needs(member: string): boolean {
-    const sinceMs = this.leavingSinceMs.get(member) ?? performance.now();
-    this.leavingSinceMs.set(member, sinceMs);
-    return this.records().some((record) => {
-      const placement = this.placementOf(record.name);
-      if (placement !== undefined) return placement.holders.includes(member);
-      if (!isHost(record, member)) return false;
-      const group = this.groups.get(record.name);
-      if (group?.needsMember?.(member)) return true;
-      const status = group?.replica?.status();
-      if (status === undefined) return performance.now() - sinceMs < UNSEEN_LEAVING_MS;
-      return status.changingMembership || allMembers(status.membership).includes(toMemberId(member));
-    });
-  }
-
-  /** Whether a group would lose its quorum or data if this removed member were destroyed now. */
-  dependOn(member: string): boolean {
-    const { cluster, reaches } = this.around;
-    const stays = (id: string): boolean =>
-      cluster.machine.directory.member(id) !== undefined && reaches(toMemberId(id));
-    return (
-      this.hasLastCopy(member) ||
-      this.records().some(({ name }) => {
-        const placement = this.placementOf(name);
-        if (placement !== undefined) {
-          const { stage, hosts, holders } = placement;
-          // The voters of a move are some of its holders. A settled group gets its lost copy back from a majority.
-          const isSafe =
-            stage !== 'vacating' &&
-            stage !== 'switching' &&
-            hosts.filter(stays).length >= majoritySize(hosts.length);
-          return holders.includes(member) && !isSafe;
-        }
-        const status = this.groups.get(name)?.replica?.status();
-        return (
-          status !== undefined &&
-          (status.changingMembership || isVoter(status.membership, toMemberId(member)))
-        );
-      })
-    );
-  }
-
-  /** The name of a group that a member has hosted, and in which no quorum confirms a read now. */
-  async withoutQuorum(member: string): Promise<string | undefined> {
-    const { settings, reaches, worksAt } = this.around;
-    for (const record of this.records()) {
-      const placement = this.placementOf(record.name);
-      if (!(placement?.holders.includes(member) ?? isHost(record, member))) continue;
-      const asked = (placement?.hosts ?? [settings.id]).filter((id) => reaches(toMemberId(id)));
-      if (!(await Promise.all(asked.map((id) => worksAt(id, record.name)))).includes(true))
-        return record.name;
-    }
-    return undefined;
-  }
-
-  /** Includes what the member's last repair has set aside, which the next one deletes. */
-  hasLastCopy(id: string): boolean {
-    const isIt = (member: string): boolean => member === id || replacementIn([{ id }], member) !== undefined;
-    return [...this.groups.values()].some((group) => group.haveLastCopy?.(isIt));
-  }
-
-  /** Whether this holds for every group that is open or being opened, and none is down. */
-  every(holds: (replica: Replica) => boolean): boolean {
-    const isAnyDown = [...this.faults.values()].some(({ reason }) => reason !== undefined);
-    return this.openingCount === 0 && !isAnyDown && this.replicas.every(holds);
-  }
-
   async close(): Promise<void> {
     this.closing.abort();
-    this.begin();
-    const ending = [...this.copies.values()].map((copy) => copy.end());
-    await this.begun.promise;
+    const begun = this.begin();
+    const ending = [...this.placed.values()].map((copy) => copy.end());
+    await begun;
     await Promise.all([...ending, ...[...this.groups.values()].map((group) => group.close())]);
   }
 
   private review(): void {
     if (this.reviewAtMs === Number.POSITIVE_INFINITY || this.closing.signal.aborted) return;
     this.reviewAtMs = performance.now() + REVIEW_MS;
-    for (const [name, copy] of this.copies) {
+    for (const [name, copy] of this.placed) {
       copy.review();
-      if (copy.isOver) this.copies.delete(name);
-    }
-    for (const record of this.around.cluster.machine.state(groupsModule).dropped()) {
-      const { name } = record;
-      if (this.deleted.has(name) || this.copies.has(name)) continue;
-      this.deleted.add(name);
-      try {
-        if (deleteGroup(this.around, record))
-          this.around.log.info('deleted the files of a dropped group', { group: name });
-      } catch (error) {
-        this.around.log.warn('the files of a dropped group stay until the next start', {
-          group: name,
-          error: (error as Error).message,
-        });
-      }
+      if (copy.isOver) this.placed.delete(name);
     }
   }
 
@@ -378,7 +325,7 @@ export class HostedGroups implements Groups {
     const before = this.groups.get(name);
     assert(before?.signal.aborted !== false, `the group ${name} is closed before it is opened again`);
     let group: HostedGroup | undefined;
-    this.openingCount++;
+    this.opening.add(name);
     try {
       group = new HostedGroup(name, this.directoryOf(name), this.around, (why) => this.takeDown(name, why));
       this.groups.set(name, group);
@@ -396,7 +343,7 @@ export class HostedGroups implements Groups {
       this.around.cannotOpen(name, error as Error);
       return undefined;
     } finally {
-      this.openingCount--;
+      this.opening.delete(name);
     }
   }
 
@@ -409,23 +356,29 @@ export class HostedGroups implements Groups {
     await delay(leftMs, undefined, { signal: this.closing.signal }).catch(() => {});
   }
 
+  private get names(): string[] {
+    return [...new Set([...this.groups.keys(), ...this.faults.keys(), ...this.placed.keys()])];
+  }
+
+  private records(): GroupRecord[] {
+    return this.around.cluster.machine.state(groupsModule).list();
+  }
+
   private recordOf(name: string): GroupRecord | undefined {
     return this.records().find((record) => record.name === name);
   }
 
   private reportMissing(): void {
     this.reportMissingAtMs = performance.now() + MISSING_INTERVAL_MS;
-    for (const { name, missingAt } of this.list())
-      if (missingAt.length > 0)
+    for (const record of this.records()) {
+      const missing = this.around.cluster.machine.directory.list().filter(({ id }) => !hasOpened(record, id));
+      if (missing.length > 0 && !this.placed.has(record.name))
         this.groups
-          .get(name)
+          .get(record.name)
           ?.log.warn(
             'some members do not host a group, and count as failed in it: start all members with the same --listen-…-urls flags',
-            { members: missingAt },
+            { members: missing.map(({ id, name }) => name || id) },
           );
+    }
   }
-}
-
-function isHost({ hosts }: GroupRecord, id: string): boolean {
-  return hosts.some(({ member }) => member === id);
 }

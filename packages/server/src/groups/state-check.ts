@@ -20,6 +20,11 @@ export interface StateCheckPlan {
   readonly differs: (group: string, reason: string) => void;
 }
 
+interface CheckedGroup {
+  readonly log: Log;
+  readonly failed: (reason: string) => void;
+}
+
 export class StateCheck implements MachineObserver {
   /** The last comparison found different hashes, and no majority for one. */
   isUndecided = false;
@@ -27,17 +32,17 @@ export class StateCheck implements MachineObserver {
   latest: Promise<void> = Promise.resolve();
   private readonly name: string;
   private readonly plan: StateCheckPlan;
-  private readonly log: Log;
+  private readonly group: CheckedGroup;
   /** By the index of the mark, oldest first. */
   private readonly sums = new Map<number, Promise<number | undefined>>();
   private member: CoordinationMember | undefined;
   private dueMs = 0;
   private runningCount = 0;
 
-  constructor(name: string, plan: StateCheckPlan, log: Log) {
+  constructor(name: string, plan: StateCheckPlan, group: CheckedGroup) {
     this.name = name;
     this.plan = plan;
-    this.log = log;
+    this.group = group;
   }
 
   /** Marks that were applied before are not compared. */
@@ -99,12 +104,12 @@ export class StateCheck implements MachineObserver {
     if (verdict.kind !== 'same' || sums.size === members.length)
       this.isUndecided = verdict.kind === 'undecided';
     if (verdict.kind === 'same')
-      this.log.info(`${sums.size} of ${members.length} stores have the same hash`, facts);
-    else this.log.error('the stores of a group differ', facts);
-    if (verdict.kind === 'differing' && verdict.members.some((member) => member === service.memberId))
-      this.plan.differs(
-        this.name,
-        `its store differs from that of a majority. Stop this member, run "synod rebuild --group ${this.name}" on its data directory, and start it`,
-      );
+      this.group.log.info(`${sums.size} of ${members.length} stores have the same hash`, facts);
+    else this.group.log.error('the stores of a group differ', facts);
+    if (verdict.kind !== 'differing' || !verdict.members.some((member) => member === service.memberId))
+      return;
+    const reason = `its store differs from that of a majority. Stop this member, run "synod rebuild --group ${this.name}" on its data directory, and start it`;
+    this.group.failed(reason);
+    this.plan.differs(this.name, reason);
   }
 }

@@ -15,7 +15,7 @@ import {
 } from '@synod/coordination';
 import { StoreShrinker } from '../disk/store-shrinker.ts';
 import { forgetAwaitedState, isStateAwaited } from '../storage/replaced-state.ts';
-import type { GroupSurroundings } from './group-surroundings.ts';
+import type { ClusterAccess, GroupSurroundings } from './group-surroundings.ts';
 import type { GroupState, GroupStateOptions } from './groups-api.ts';
 import { driverOf, type GroupDriver, type HostedGroup } from './hosted-group.ts';
 import { StateCheck } from './state-check.ts';
@@ -33,7 +33,7 @@ export async function openStateGroup(
   group.atClose(around.disk.expect(() => backend.pendingBytes));
   const modules = new StateModules([...BASE_MODULES, ...options.modules]);
   const outputs = new ConnectedOutputs();
-  const check = around.stateChecks && new StateCheck(name, around.stateChecks, group.log);
+  const check = around.stateChecks && new StateCheck(name, around.stateChecks, group);
   const machine = createMachine({
     backend,
     outputs,
@@ -76,6 +76,7 @@ export async function openStateGroup(
     corruptionChecks: NO_CORRUPTION_CHECKS,
     ...options.ownSettings,
     measurements: NOTHING_MEASURED,
+    membersChanged() {},
     observe: around.reportMember(group.log, group.failed),
   });
   outputs.connect(member);
@@ -104,7 +105,7 @@ export async function openStateGroup(
   return { service, machine, simpleTokens, setQuota, closing: signal };
 }
 
-function memberDriver(member: CoordinationMember, cluster: CoordinationMember): GroupDriver {
+function memberDriver(member: CoordinationMember, cluster: ClusterAccess): GroupDriver {
   return {
     tick() {
       member.tick();
@@ -117,7 +118,7 @@ function memberDriver(member: CoordinationMember, cluster: CoordinationMember): 
 }
 
 /** A member clears its own alarm when it has space again. A removed one never will. */
-function clearAlarmsOfRemoved({ machine, service }: CoordinationMember, cluster: CoordinationMember): void {
+function clearAlarmsOfRemoved({ machine, service }: CoordinationMember, cluster: ClusterAccess): void {
   for (const alarm of machine.alarms())
     if (cluster.machine.directory.standing(alarm.member) === 'gone')
       service.submit({ module: 'alarms', kind: 'clear', alarm }, { complete: () => {} }, MEMBER_CALLER);

@@ -4,7 +4,7 @@ import type { SeenMember } from '@synod/coordination/autopilot/planner.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { JSON_TYPE, sendText, sendWhole } from '@synod/network/http1/text-answers.ts';
-import type { ClusterHealth } from '../host/health.ts';
+import { CLUSTER_HEALTH_ROUTE, type ClusterHealth } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import type { HttpRoute, RouteHandler } from '../host/http/http-routes.ts';
 import { OwnCallError } from '../host/own-calls.ts';
@@ -22,8 +22,7 @@ const ROUTE_REQUESTS_MAX = 8;
 
 export class HealthDesk implements ClusterHealth {
   readonly route: HttpRoute = {
-    method: 'GET',
-    path: '/health/cluster',
+    ...CLUSTER_HEALTH_ROUTE,
     handler: (...request) => void this.answerRoute(...request),
   };
   readonly uplink: Uplink;

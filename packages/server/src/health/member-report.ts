@@ -1,11 +1,10 @@
 /** What a member says about itself when another one asks. Fields may be added, but none may change its meaning. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { allMembers, type Membership, memberId, type Replica, type Transport } from '@synod/consensus';
-import type { AlarmKind, CoordinationMember, PlacementAccount } from '@synod/coordination';
-import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import { allMembers, type Membership, memberId, type ReplicaStatus, type Transport } from '@synod/consensus';
+import type { CoordinationMember, PlacementAccount } from '@synod/coordination';
 import type { RunningCapability } from '../contract/capability.ts';
-import type { HostedGroup } from '../groups/hosted-group.ts';
-import type { HostedGroups } from '../groups/hosted-groups.ts';
+import { type CopyFacts, type StoreReport, storeReport } from '../groups/copy-facts.ts';
+import type { MemberGroups } from '../groups/member-groups.ts';
 import type { HealthFinding } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import { releaseVersion } from '../release/release-version.ts';
@@ -21,7 +20,7 @@ export interface HealthSources {
   readonly host: Host;
   readonly cluster: CoordinationMember;
   readonly transport: Pick<Transport, 'roundTrip'>;
-  readonly groups: HostedGroups;
+  readonly groups: MemberGroups;
   readonly capabilities: ReadonlyMap<string, RunningCapability>;
 }
 
@@ -76,13 +75,6 @@ export interface ReplicaReport {
   readonly store?: StoreReport | undefined;
 }
 
-export interface StoreReport {
-  readonly usedBytes: number;
-  /** 0: no quota. */
-  readonly quotaBytes: number;
-  readonly alarms: readonly { readonly member: string; readonly kind: AlarmKind }[];
-}
-
 /** A member keeps up with a group if a linearizable read takes less than this. It grows with the longest link of the cluster. */
 export function keepsUpMs({ cluster, transport }: HealthSources): number {
   const roundTrips = [
@@ -94,25 +86,21 @@ export function keepsUpMs({ cluster, transport }: HealthSources): number {
 
 export async function reportOf(sources: HealthSources): Promise<MemberReport> {
   const { host, cluster, groups, capabilities } = sources;
-  const open = [
-    { name: FIRST_GROUP, replica: cluster.replica, service: cluster.service, placement: cluster.placement },
-    ...groups.hosted.map((name) => ({ name, ...groups.partsOf(name) })),
-  ];
   const { directory } = cluster.machine;
   const ids = [...directory.list(), ...directory.leaving()].map(({ id }) => id);
-  const timeoutMs = keepsUpMs(sources);
-  const [findings, replicas] = await Promise.all([
-    ownFindings(host),
-    Promise.all(
-      open.map(async ({ name, replica, ...parts }) =>
-        replica === undefined ? [] : [[name, await replicaReport(replica, parts, timeoutMs)] as const],
-      ),
-    ),
-  ]);
-  const faults = groups.hosted.flatMap((name) => {
-    const fault = groups.faultOf(name);
-    return fault === undefined ? [] : [[name, fault] as const];
-  });
+  const [findings, current] = await Promise.all([ownFindings(host), currentGroups(sources)]);
+  await groups.refresh();
+  const hosted = groups.copies().filter(({ isHosted }) => isHosted);
+  const first = {
+    name: FIRST_GROUP,
+    status: cluster.replica.status(),
+    account: cluster.placement.account(),
+    store: storeReport(cluster.service),
+  };
+  const replicas = [first, ...hosted].flatMap(({ name, status, ...copy }) =>
+    status === undefined ? [] : [[name, replicaReport(status, copy, current.has(name))] as const],
+  );
+  const faults = hosted.flatMap(({ name, fault }) => (fault === undefined ? [] : [[name, fault] as const]));
   return {
     release: releaseVersion(),
     zone: host.config.zone,
@@ -120,11 +108,11 @@ export async function reportOf(sources: HealthSources): Promise<MemberReport> {
     capabilities: host.config.isWitness ? [] : [...capabilities.keys()],
     flags: host.config.sharedFlags ?? {},
     reaches: ids.filter((id) => host.reaches(id)),
-    replicas: Object.fromEntries(replicas.flat()),
-    opening: groups.hosted.filter((name) => groups.partsOf(name)?.replica === undefined),
+    replicas: Object.fromEntries(replicas),
+    opening: hosted.flatMap(({ name, status }) => (status === undefined ? name : [])),
     faults: Object.fromEntries(faults),
-    disputed: groups.hosted.filter((name) => groups.partsOf(name)?.check?.isUndecided),
-    lastCopiesAt: ids.filter((id) => groups.hasLastCopy(id)),
+    disputed: hosted.flatMap(({ name, isDisputed }) => (isDisputed ? name : [])),
+    lastCopiesAt: [...new Set(hosted.flatMap(({ lastCopiesAt }) => lastCopiesAt))],
     findings,
     network: networkReport(sources, ids),
   };
@@ -149,19 +137,32 @@ function networkReport({ host, cluster, transport }: HealthSources, ids: readonl
   };
 }
 
-async function replicaReport(
-  replica: Replica,
-  { service, placement }: Partial<Pick<HostedGroup, 'service' | 'placement'>>,
-  timeoutMs: number,
-): Promise<ReplicaReport> {
-  const isCurrent =
-    replica.status().leader !== undefined &&
-    (await Promise.race([
-      new Promise<boolean>((resolve) => replica.read((failure) => resolve(failure === undefined))),
-      delay(timeoutMs, false, { ref: false }),
-    ]));
-  const { leader, epoch, commitIndex, appliedIndex, membership, progress } = replica.status();
-  const followers = progress.filter(({ recentlyActive, state }) => recentlyActive && state === 'replicate');
+/** The names of the groups that this member keeps up with. */
+async function currentGroups(sources: HealthSources): Promise<Set<string>> {
+  const { cluster, groups } = sources;
+  const current = new Set<string>();
+  const readFirst = () =>
+    new Promise<boolean>((done) => cluster.replica.read((failure) => done(failure === undefined)));
+  const late = delay(keepsUpMs(sources), undefined, { ref: false });
+  await groups.refresh();
+  const led = [{ name: FIRST_GROUP, status: cluster.replica.status() }, ...groups.copies()].filter(
+    ({ status }) => status?.leader !== undefined,
+  );
+  const reads = led.map(async ({ name }) => {
+    if (await (name === FIRST_GROUP ? readFirst() : groups.catchUp(name))) current.add(name);
+  });
+  await Promise.race([Promise.all(reads), late]);
+  return new Set(current);
+}
+
+function replicaReport(
+  { leader, epoch, commitIndex, appliedIndex, membership, progress }: ReplicaStatus,
+  { account, store }: Pick<CopyFacts, 'account' | 'store'>,
+  isCurrent: boolean,
+): ReplicaReport {
+  const followers = progress.flatMap(({ id, recentlyActive, state }) =>
+    recentlyActive && state === 'replicate' ? id : [],
+  );
   return {
     leader,
     epoch,
@@ -169,13 +170,8 @@ async function replicaReport(
     appliedIndex,
     membership,
     isCurrent,
-    followers: followers.map(({ id }) => id),
-    placement: placement?.account(),
-    store: service && storeReport(service),
+    followers,
+    placement: account,
+    store,
   };
-}
-
-function storeReport(service: CoordinationService): StoreReport {
-  const { storeBytesUsed, storeBytesMax } = service.status();
-  return { usedBytes: storeBytesUsed, quotaBytes: storeBytesMax, alarms: service.activeAlarms() };
 }

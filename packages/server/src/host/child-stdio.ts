@@ -9,7 +9,7 @@ import { closeSync, fstatSync, openSync, readdirSync } from 'node:fs';
 export function spawnWithoutFiles(
   program: string,
   args: readonly string[],
-  options: SpawnOptions & { readonly stdio: readonly (IOType | number)[] },
+  options: SpawnOptions & { readonly stdio: readonly (IOType | 'ipc' | number)[] },
 ): ChildProcess {
   if (process.platform === 'win32') return spawn(program, args, options);
   const files = readdirSync('/dev/fd').map(Number).filter(isFile);

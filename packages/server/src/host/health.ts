@@ -24,6 +24,8 @@ export class HealthChecks {
   readonly ofCluster: HealthCheck[] = [];
 }
 
+export const CLUSTER_HEALTH_ROUTE = { method: 'GET', path: '/health/cluster' } as const;
+
 export interface ClusterHealth {
   /** A new verdict, as if the members with these names or ids were down. */
   judge(without: readonly string[]): Promise<HealthVerdict>;

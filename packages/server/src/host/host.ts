@@ -14,7 +14,7 @@ import type { Tokens } from '../tokens/tokens.ts';
 import type { ClusterHealth, HealthChecks } from './health.ts';
 import type { HttpRoutes } from './http/http-routes.ts';
 import type { Listeners } from './listeners.ts';
-import type { MemberCalls } from './member-calls.ts';
+import type { MemberQuestions } from './member-calls.ts';
 import type { MemberConfig } from './member-config.ts';
 import type { OwnCalls } from './own-calls.ts';
 import type { Follow } from './service-calls.ts';
@@ -42,7 +42,7 @@ export interface Host {
   /** For a capability that needs a replicated log of its own. */
   readonly groups: Groups;
   readonly streams: MemberStreams;
-  readonly members: MemberCalls;
+  readonly members: MemberQuestions;
   readonly checks: HealthChecks;
   readonly disk: HostDisk;
   readonly health: ClusterHealth;

@@ -108,6 +108,11 @@ export class Listeners {
     }
   }
 
+  /** For ports that a worker has opened. */
+  note(name: string, ports: readonly number[]): void {
+    this.byName.set(name, { ports, close() {} });
+  }
+
   /** Logs why an endpoint closes connections, without letting their senders fill the log. */
   refusals(endpoint: string): RefusalLog {
     return this.refusalLog(`rejected connection on ${endpoint} endpoint`);

@@ -15,6 +15,8 @@ const QUESTION_TIMEOUT_MS = 10_000;
 
 type Reply = { readonly output: unknown } | { readonly error: string };
 
+export type MemberQuestions = Pick<MemberCalls, 'serve' | 'ask'>;
+
 export class MemberCalls {
   private readonly self: string;
   private readonly streams: MemberStreams;
@@ -30,6 +32,14 @@ export class MemberCalls {
   serve<Input>(name: string, answer: (input: Input) => unknown): void {
     assert(!this.answers.has(name), `the question ${name} has one answer`);
     this.answers.set(name, answer);
+  }
+
+  /** For a question that concerns several processes of this member. Their lists are joined, without those of processes that are down. */
+  serveToo(name: string, answer: (input: unknown) => Promise<unknown>): void {
+    const first = this.answers.get(name);
+    const both = async (input: never) =>
+      (await Promise.all([first!(input), answer(input).catch(() => [])])).flat();
+    this.answers.set(name, first === undefined ? answer : both);
   }
 
   /** Also for this member itself. Rejects if the member is down or late, runs an older release, or fails to answer. */

@@ -44,6 +44,8 @@ export interface MemberConfig {
   readonly isWitness?: true;
   /** It is an observer. Then the settings for founding or joining a cluster do not count, and it may have no peer URLs. */
   readonly observe?: ObserveConfig;
+  /** How many child processes run its other groups. Undefined: none. */
+  readonly workers?: number;
   /** Its cluster was made by `synod init`. */
   readonly isManaged?: true;
   /** It can go back to former settings. So the start should fail for settings that would only fail later. */

@@ -1,7 +1,7 @@
 /** An observer has no link to most members. So it passes what needs them up the tree, to the member at the top of its branch. */
 import { HOPS_MAX } from '@synod/consensus';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
-import type { MemberCalls } from './member-calls.ts';
+import type { MemberQuestions } from './member-calls.ts';
 import { type OwnCall, OwnCallError, type OwnCalls, StaleCaller } from './own-calls.ts';
 
 export const OBSERVER_CALL_MS = 15_000;
@@ -25,10 +25,10 @@ interface Place {
 type Outcome = { readonly output: object } | { readonly status: StatusCode; readonly message: string };
 
 export class Uplink {
-  private readonly members: MemberCalls;
+  private readonly members: MemberQuestions;
   private readonly place: () => Place;
 
-  constructor(members: MemberCalls, calls: OwnCalls, place: () => Place) {
+  constructor(members: MemberQuestions, calls: OwnCalls, place: () => Place) {
     this.members = members;
     this.place = place;
     members.serve<Relayed>(RELAY, (relayed) => this.relay(relayed));

@@ -228,8 +228,7 @@ export class AssembledMember implements MemberLife {
     // Calls are not part of consensus, and an older release can answer only those.
     if (lane !== 'call' && !oldCopyCheck.mayListenTo(from)) return;
     if (group === GROUP_ZERO) (this.serving?.member ?? this.awaiting)?.receive(from, lane, bytes);
-    else if (group === DISK_GROUP) this.serving?.disk.hear(from, bytes);
-    else this.serving?.groups.receive(group, from, lane, bytes);
+    else this.serving?.receive(group, from, lane, bytes);
   }
 
   disowned(reason: string): void {
@@ -443,7 +442,7 @@ export class AssembledMember implements MemberLife {
     });
     const ready = (): void => {
       log.info('ready to serve client requests');
-      serving.groups.begin();
+      serving.openGroups();
       this.repairProgress.isServing = true;
       this.announceReady();
     };

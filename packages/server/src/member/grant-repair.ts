@@ -8,7 +8,7 @@ import {
   replacementIn,
 } from '@synod/coordination';
 import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
-import type { HostedGroups } from '../groups/hosted-groups.ts';
+import type { MemberGroups } from '../groups/member-groups.ts';
 import type { Log } from '../log/log.ts';
 import type { RepairRequest, RepairVerdict } from '../transport/cluster-question.ts';
 
@@ -21,7 +21,7 @@ const NO_QUORUM: RepairVerdict = {
 
 export interface GrantingParts {
   readonly member: CoordinationMember;
-  readonly groups: HostedGroups;
+  readonly groups: MemberGroups;
   readonly isConnected: (peer: string) => boolean;
   readonly log: Log;
 }

@@ -2,18 +2,14 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { JOURNAL_DIRECTORY, memberId, type ReplicaStatus } from '@synod/consensus';
-import type { CoordinationMember, CoordinationMemberParts } from '@synod/coordination';
+import { JOURNAL_DIRECTORY, memberId, type ReplicaStatus, type Transport } from '@synod/consensus';
 import { HASH_ANSWER_MAX_MS } from '@synod/coordination/limits.ts';
-import type { DiskFloor } from '../disk/disk-floor.ts';
 import { groupDirectory } from '../groups/group-directory.ts';
 import type { GroupSurroundings } from '../groups/group-surroundings.ts';
 import { StreamNotServed } from '../groups/groups-api.ts';
-import { HostedGroups } from '../groups/hosted-groups.ts';
-import type { MemberCalls } from '../host/member-calls.ts';
-import type { Log } from '../log/log.ts';
+import type { MemberGroups } from '../groups/member-groups.ts';
+import type { MemberQuestions } from '../host/member-calls.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
-import { GroupPlacer } from '../placement/group-placer.ts';
 import { STATE_FILE } from '../storage/lmdb-backend.ts';
 import type { PeerTransport } from '../transport/peer-transport.ts';
 import { Damage } from './damage.ts';
@@ -26,30 +22,26 @@ const HOSTS_QUESTION = 'hosts-group';
 const WORKS_QUESTION = 'group-works';
 const HASH_QUESTION = 'hash-of-group';
 
-export interface GroupHostParts extends ReplicaOwner {
+export interface GroupHostParts
+  extends ReplicaOwner,
+    Pick<GroupSurroundings, 'cluster' | 'settings' | 'log' | 'disk'> {
   readonly peers: PeerBook;
-  readonly log: Log;
-  readonly disk: DiskFloor;
-  readonly metrics: MemberMetrics;
-  readonly transport: PeerTransport;
-  readonly members: MemberCalls;
+  readonly transport: Transport & Pick<PeerTransport, 'reaches'>;
+  readonly members: MemberQuestions;
+  readonly onMalformed: (from: string) => void;
   readonly damaged: (damage: Damage) => void;
 }
 
-export function hostGroups(
-  parts: GroupHostParts,
-  cluster: CoordinationMember,
-  settings: CoordinationMemberParts,
-): { readonly groups: HostedGroups; readonly placer: GroupPlacer } {
-  const { config, log, metrics, transport } = parts;
-  const react = { onMalformed: (from: string) => metrics.peers.receiveFailed(from) };
+export function groupSurroundings(parts: GroupHostParts): GroupSurroundings {
+  const { config, log, cluster, settings, transport } = parts;
+  const react = { onMalformed: parts.onMalformed };
   const isLinked = (member: string): boolean => transport.reaches(memberId(member));
   const repair = (damage: Damage): void => {
     const isAlone = cluster.machine.directory.list().length < 2;
     if (config.autoRepair && !config.forceNewCluster && !isAlone) parts.damaged(damage);
   };
   const { periodMs, atStart } = config.corruptionChecks;
-  const around: GroupSurroundings = {
+  return {
     cluster,
     settings,
     transport,
@@ -103,31 +95,30 @@ export function hostGroups(
               parts.members
                 .ask<number | undefined>(member, HASH_QUESTION, { group, index }, HASH_ANSWER_MAX_MS)
                 .catch(() => undefined),
-            differs(group, reason) {
-              groups.takeDown(group, reason);
-              repair(new Damage('state', `the group ${group} is damaged: ${reason}`, group));
-            },
+            differs: (group, reason) =>
+              repair(new Damage('state', `the group ${group} is damaged: ${reason}`, group)),
           },
   };
-  const groups = new HostedGroups(around);
-  answerForGroups(parts.members, groups);
-  addMetrics(metrics, groups);
-  return { groups, placer: new GroupPlacer(around, groups, parts.members, config) };
 }
 
-function answerForGroups(members: MemberCalls, groups: HostedGroups): void {
+/** Tells other members and Prometheus about the groups of all processes. */
+export function showGroups(groups: MemberGroups, members: MemberQuestions, metrics: MemberMetrics): void {
   members.serve<string>(WORKS_QUESTION, (group) => groups.catchUp(group));
-  members.serve<string>(HOSTS_QUESTION, (group) => groups.partsOf(group) !== undefined);
+  members.serve<string>(HOSTS_QUESTION, async (group) => {
+    await groups.refresh();
+    return groups.copyOf(group)?.isHosted === true;
+  });
   members.serve<{ group: string; index: number }>(HASH_QUESTION, ({ group, index }) =>
-    groups.partsOf(group)?.check?.sumAt(index),
+    groups.sumAt(group, index),
   );
+  addMetrics(metrics, groups);
 }
 
-function addMetrics(metrics: MemberMetrics, groups: HostedGroups): void {
+function addMetrics(metrics: MemberMetrics, groups: MemberGroups): void {
   const gauge = (name: string, help: string, read: (status: ReplicaStatus) => number | boolean): void =>
     metrics.families.gauges(name, help, () =>
       groups
-        .list()
+        .copies()
         .flatMap(({ name: group, status }) =>
           status === undefined ? [] : [[{ group }, Number(read(status))] as const],
         ),
@@ -147,6 +138,9 @@ function addMetrics(metrics: MemberMetrics, groups: HostedGroups): void {
   metrics.families.gauges(
     'synod_group_is_down',
     'Whether a fault has taken a group down at this member.',
-    () => groups.list().map(({ name: group, fault }) => [{ group }, Number(fault !== undefined)]),
+    () => {
+      const down = groups.copies().flatMap(({ name, fault }) => (fault === undefined ? [] : name));
+      return groups.records().map(({ name: group }) => [{ group }, Number(down.includes(group))]);
+    },
   );
 }

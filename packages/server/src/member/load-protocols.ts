@@ -3,10 +3,14 @@ import { CAPABILITIES } from '../capabilities/list.ts';
 import type { RunningCapability } from '../contract/capability.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import type { MemberConfig } from '../host/member-config.ts';
+import type { WorkerPool } from '../workers/worker-pool.ts';
 import { ConfigurationFault } from './start-failure.ts';
 
 export interface LoadedProtocols {
   readonly capabilities: readonly (readonly [name: string, open: (host: Host) => RunningCapability])[];
+  /** The names of the capabilities that are on, and run in workers. */
+  readonly inWorkers: readonly string[];
+  readonly WorkerPool: typeof WorkerPool | undefined;
   readonly dashboard: ((host: Host) => Protocol) | undefined;
 }
 
@@ -17,13 +21,20 @@ export async function loadProtocols(config: MemberConfig): Promise<LoadedProtoco
     if (refusal !== undefined) throw new ConfigurationFault(refusal);
   }
   const served = CAPABILITIES.filter(({ isServedByObservers }) => isServedByObservers || !config.observe);
-  const loading = served.map(async ({ name, load, loadForWitness }) => {
-    const settings = config.capabilities[name];
-    const open = await (settings !== undefined ? load(settings) : config.isWitness && loadForWitness?.());
-    return open ? [[name, open] as const] : [];
-  });
+  const inWorkers = served.flatMap(({ name, inWorker }) =>
+    inWorker && config.workers && config.capabilities[name] !== undefined ? name : [],
+  );
+  const loading = served
+    .filter(({ name }) => !inWorkers.includes(name))
+    .map(async ({ name, load, loadForWitness }) => {
+      const settings = config.capabilities[name];
+      const open = await (settings !== undefined ? load(settings) : config.isWitness && loadForWitness?.());
+      return open ? [[name, open] as const] : [];
+    });
   return {
     capabilities: (await Promise.all(loading)).flat(),
+    inWorkers,
+    WorkerPool: config.workers ? (await import('../workers/worker-pool.ts')).WorkerPool : undefined,
     dashboard: config.dashboard && (await import('../dashboard/dashboard.ts')).dashboard(config.dashboard),
   };
 }

@@ -1,5 +1,6 @@
 /** Shows repairs in the metrics, and logs when the cluster can afford its next failure again. */
-import { isJoint, type Replica, memberId as toMemberId } from '@synod/consensus';
+import { isJoint, type Replica, type ReplicaStatus, memberId as toMemberId } from '@synod/consensus';
+import type { CopyFacts } from '../groups/copy-facts.ts';
 import type { Log } from '../log/log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import type { Damage } from './damage.ts';
@@ -37,11 +38,11 @@ export class RepairProgress {
     if (replaces !== undefined && directory.standing(replaces) !== 'gone') return;
     const id = toMemberId(this.identity.memberId);
     const hasNoVote = this.identity.observes !== undefined || directory.member(id)?.isLearner === true;
-    const hasItsRole = (one: Replica): boolean => {
-      const { membership } = one.status();
-      return !isJoint(membership) && (hasNoVote || membership.voters.includes(id));
-    };
-    if (!hasItsRole(replica) || !groups.every(hasItsRole)) return;
+    const hasItsRole = ({ membership }: ReplicaStatus): boolean =>
+      !isJoint(membership) && (hasNoVote || membership.voters.includes(id));
+    const isWhole = ({ status, fault, isOpening }: CopyFacts): boolean =>
+      !isOpening && fault === undefined && (status === undefined || hasItsRole(status));
+    if (!hasItsRole(replica.status()) || !groups.copies().every(isWhole)) return;
     this.metrics.isInProgress = false;
     if (this.repaired.length > 0) this.log.info('repaired: this member has caught up, and takes part again');
   }

@@ -2,25 +2,29 @@
 
 import { type Duplex, duplexPair } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
-import { assert, type MemberId, type Replica, memberId as toMemberId } from '@synod/consensus';
+import {
+  assert,
+  type GroupNumber,
+  type Lane,
+  type MemberId,
+  type Replica,
+  memberId as toMemberId,
+} from '@synod/consensus';
 import {
   type AgreedTransport,
   askAMember,
   type CoordinationMachine,
   CoordinationMember,
   type CoordinationMemberParts,
-  DEFAULT_LEADER_RANK,
   MEMBER_CALLER,
-  SHIPPED_PACES,
 } from '@synod/coordination';
-import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
-import { isLoginSecret } from '../access-keys/login-keys.ts';
 import { MemberBackups } from '../backup/taking/member-backups.ts';
 import type { RunningCapability } from '../contract/capability.ts';
 import type { DiskFloor } from '../disk/disk-floor.ts';
 import { StoreShrinker } from '../disk/store-shrinker.ts';
-import type { GroupState } from '../groups/groups-api.ts';
-import type { HostedGroups } from '../groups/hosted-groups.ts';
+import type { GroupSurroundings, SharedSettings } from '../groups/group-surroundings.ts';
+import { HostedGroups } from '../groups/hosted-groups.ts';
+import { MemberGroups } from '../groups/member-groups.ts';
 import { HealthDesk } from '../health/health-desk.ts';
 import { HealthChecks } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
@@ -36,30 +40,28 @@ import type { Log } from '../log/log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import { addObserverMetrics } from '../metrics/observer-metrics.ts';
 import { NAMESPACES } from '../namespaces/namespace-backup.ts';
+import { NamespaceDesk } from '../namespaces/namespace-desk.ts';
+import type { ManagingSurroundings } from '../namespaces/namespace-surroundings.ts';
 import { Namespaces } from '../namespaces/namespaces.ts';
-import { PasswordHasher } from '../passwords/password-hasher.ts';
-import type { GroupPlacer } from '../placement/group-placer.ts';
+import type { PasswordHasher } from '../passwords/password-hasher.ts';
+import { GroupPlacer } from '../placement/group-placer.ts';
 import { isRecovering } from '../recovery/list-changes.ts';
 import type { MemberRecovery } from '../recovery/member-recovery.ts';
-import { SimpleTokenKind } from '../tokens/simple-token-kind.ts';
-import type { Tokens } from '../tokens/tokens.ts';
-import { type WebTokenKeys, WebTokenKind } from '../tokens/web-token-kind.ts';
+import { tokensOf } from '../tokens/group-tokens.ts';
+import type { WebTokenKeys } from '../tokens/web-token-kind.ts';
 import type { PeerTransport } from '../transport/peer-transport.ts';
+import type { WorkerPool } from '../workers/worker-pool.ts';
 import { remindOfCertificates } from './certificate-reminder.ts';
 import { CLOCK } from './clock.ts';
-import type { Damage } from './damage.ts';
+import { Damage } from './damage.ts';
 import { memberObserver } from './events.ts';
-import { hostGroups } from './host-groups.ts';
+import { handOver, within } from './hand-over.ts';
+import { groupSurroundings, showGroups } from './host-groups.ts';
 import type { MemberIdentity } from './identity-file.ts';
-import {
-  COMMAND_OVERHEAD_BYTES,
-  DRAIN_TIMEOUT_MS,
-  HANDOVER_TIMEOUT_MS,
-  SHUTDOWN_TIMEOUT_MS,
-  STOP_POLL_MS,
-} from './limits.ts';
+import { DRAIN_TIMEOUT_MS, HANDOVER_TIMEOUT_MS, SHUTDOWN_TIMEOUT_MS } from './limits.ts';
 import type { LoadedProtocols } from './load-protocols.ts';
-import { diskFindings, openDiskFloor } from './member-disk.ts';
+import { DISK_GROUP, diskFindings, openDiskFloor } from './member-disk.ts';
+import { passwordHasher, sharedSettings } from './member-settings.ts';
 import type { ObserverLife } from './observer-life.ts';
 import { openAudit } from './open-audit.ts';
 import type { PeerBook } from './peer-book.ts';
@@ -97,13 +99,15 @@ export interface ServingMemberParts {
 
 export class ServingMember {
   readonly member: CoordinationMember;
-  readonly groups: HostedGroups;
+  readonly groups: MemberGroups;
   readonly disk: DiskFloor;
   readonly listeners: Listeners;
   readonly capabilities: ReadonlyMap<string, RunningCapability>;
   private readonly parts: ServingMemberParts;
   private readonly id: MemberId;
+  private readonly ownGroups: HostedGroups;
   private readonly placer: GroupPlacer;
+  private readonly workers: WorkerPool | undefined;
   private readonly host: Host;
   private isServing = false;
   private readonly passwords: PasswordHasher;
@@ -120,9 +124,10 @@ export class ServingMember {
     this.id = toMemberId(identity.memberId);
     this.disk = openDiskFloor(parts);
     this.disk.expect(() => storage.backend.pendingBytes);
-    const settings = this.settings();
+    const settings = sharedSettings(parts, this.disk, () => transport.traffic());
     this.member = new CoordinationMember({
       ...settings,
+      ...this.ownSettings(),
       zone: config.zone,
       observing,
       isLinkedInTree: (peer) => transport.reaches(peer as MemberId),
@@ -133,12 +138,18 @@ export class ServingMember {
         objectToRemoval: (id, done) => this.health.objectToRemoval(id, done),
       },
     });
-    ({ groups: this.groups, placer: this.placer } = hostGroups(
-      { ...parts, disk: this.disk },
-      this.member,
-      settings,
-    ));
-    this.passwords = passwordHasher(parts);
+    const around = this.surroundings(settings);
+    this.ownGroups = new HostedGroups(around);
+    this.groups = new MemberGroups(around, () => [this.ownGroups, ...(this.workers?.workers ?? [])]);
+    showGroups(this.groups, parts.members, parts.metrics);
+    this.placer = new GroupPlacer(
+      around,
+      this.groups,
+      parts.members,
+      config,
+      () => this.member.knownLeader === this.id,
+    );
+    this.passwords = passwordHasher(config, parts.machine);
     this.listeners = new Listeners({
       log: parts.log,
       tls: config.clientTls,
@@ -161,15 +172,22 @@ export class ServingMember {
       parts.recovery.serve(host.calls, {
         cluster: this.member,
         members: host.members,
-        replicaOf: (name) => this.groups.partsOf(name)?.replica,
+        groups: this.groups,
         connectedPeers: () => transport.connectedPeers,
         restart: parts.restart,
       });
     parts.tuning.onHost?.(host);
-    const { capabilities, dashboard } = parts.protocols;
-    this.capabilities = new Map(capabilities.map(([name, open]) => [name, open(host)]));
+    const { capabilities, inWorkers, dashboard } = parts.protocols;
+    const own = capabilities.map(([name, open]) => [name, open(host)] as const);
+    const workers = this.makeWorkers();
+    this.workers = workers;
+    this.capabilities = new Map([
+      ...own,
+      ...inWorkers.map((name) => [name, workers!.standIn(name)] as const),
+    ]);
     this.protocols = [
-      ...this.capabilities.values(),
+      ...own.map(([, capability]) => capability),
+      ...(workers ? [workers] : []),
       ...(observing ? [] : this.besideGroupZero(host)),
       ...(dashboard ? [dashboard(host)] : []),
     ];
@@ -177,56 +195,62 @@ export class ServingMember {
 
   /** What an observer lacks. */
   private besideGroupZero(host: Host): Protocol[] {
-    const namespaces = new Namespaces({
+    const around: ManagingSurroundings = {
       host,
       cluster: this.parts.machine,
-      tokensOf: (state, group) => this.tokensOf(state, group),
+      webTokenKeys: this.parts.webTokenKeys,
+      keeps: () => this.workers === undefined,
       plantGroup: async (planting) => (await import('./restore-group.ts')).plantGroup(this.parts, planting),
-    });
-    return [namespaces, new MemberBackups(host, new Map(this.capabilities).set(NAMESPACES, namespaces))];
+    };
+    const desk = new NamespaceDesk(around);
+    return [
+      desk,
+      new Namespaces(around),
+      new MemberBackups(host, new Map(this.capabilities).set(NAMESPACES, desk)),
+    ];
   }
 
-  private tokensOf(
-    { service, simpleTokens, machine }: Pick<GroupState, 'service' | 'simpleTokens' | 'machine'>,
-    namespace?: string,
-  ): Tokens {
-    const keys = this.parts.webTokenKeys;
-    if (keys === undefined) return new SimpleTokenKind(simpleTokens, service);
-    return new WebTokenKind({ keys, nowMs: Date.now, accounts: machine.auth, namespace });
+  private surroundings(settings: SharedSettings): GroupSurroundings {
+    const { parts, member: cluster, disk } = this;
+    const onMalformed = (from: string): void => parts.metrics.peers.receiveFailed(from);
+    return groupSurroundings({ ...parts, cluster, settings, disk, onMalformed });
   }
 
-  /** What all groups of this member have in common. */
-  private settings(): CoordinationMemberParts {
+  private makeWorkers(): WorkerPool | undefined {
     const { parts } = this;
-    const { config, identity, machine, replica, transport, storage, electionTicks, peers } = parts;
+    const { config, protocols, storage, tuning } = parts;
+    if (protocols.WorkerPool === undefined) return undefined;
+    const workers = new protocols.WorkerPool(config.workers!, {
+      ...parts,
+      host: this.host,
+      cluster: this.member,
+      disk: this.disk,
+      backend: storage.backend,
+      journalSegmentBytes: tuning.journalSegmentBytes,
+      capabilities: protocols.inWorkers,
+      damaged: (...damage) => parts.damaged(new Damage(...damage)),
+    });
+    this.ownGroups.elsewhere = (name) => workers.copyOf(name);
+    return workers;
+  }
+
+  /** What only group 0 has. */
+  private ownSettings(): Omit<CoordinationMemberParts, keyof SharedSettings> & Partial<SharedSettings> {
+    const { parts } = this;
+    const { config, machine, replica, transport, storage, peers } = parts;
     const observe = memberObserver(parts.log, peers, {
       onFatal: parts.failed,
       onMalformed: (from) => parts.metrics.peers.receiveFailed(from),
     });
     return {
-      id: this.id,
-      clusterId: identity.clusterId,
       replica,
       machine,
       backend: storage.backend,
-      clock: CLOCK,
       transport,
       agreedTransport: parts.agreedTransport,
-      peers: () => transport.traffic(),
-      tickMs: config.heartbeatMs,
-      electionTimeoutTicks: electionTicks,
-      leaseExtensionMs: config.electionTimeoutMs,
-      commandBytesMax: config.requestBytesMax + COMMAND_OVERHEAD_BYTES,
-      storeBytesMax: config.storeBytesMax,
       admitToDisk: (bytes, isBulk) => this.disk.admit(undefined, bytes, isBulk),
-      strictReconfiguration: config.strictReconfiguration,
-      learnersMax: config.learnersMax,
-      leaderRank: config.leaderRank ?? DEFAULT_LEADER_RANK,
-      isDiskFull: () => this.disk.ownFigures.some(({ freeBytes, floorBytes }) => freeBytes < floorBytes),
       autoCompaction: config.autoCompaction,
       corruptionChecks: config.corruptionChecks,
-      simpleTokenTtlMs: config.auth.simpleTokenTtlMs,
-      paces: { ...SHIPPED_PACES, ...config.paces },
       membersChanged: () => transport.setPeers(peers.addresses()),
       observe: (event) => parts.observing?.takes(event) || observe(event),
       measurements: parts.metrics.requests,
@@ -262,7 +286,7 @@ export class ServingMember {
       reaches: (member) =>
         member === this.id || this.parts.transport.connectedPeers.includes(toMemberId(member)),
       observers: this.member.observers!,
-      groups: this.groups,
+      groups: this.ownGroups,
       streams: this.parts.transport.streams,
       members: this.parts.members,
       checks: new HealthChecks(),
@@ -275,7 +299,7 @@ export class ServingMember {
       routes: new HttpRoutes(),
       calls,
       passwords: this.passwords,
-      tokens: this.tokensOf(this.member),
+      tokens: tokensOf(this.parts.webTokenKeys, this.member),
       failed: this.parts.failed,
       rangeAnswered: (query, milliseconds, succeeded) =>
         metrics.requests.rangeAnswered(query, milliseconds, succeeded),
@@ -297,7 +321,10 @@ export class ServingMember {
       await protocol.prepare?.().catch((cause: Error) => {
         throw new StartFailure(cause.message, { cause });
       });
-    for (const protocol of this.protocols) await protocol.listen();
+    for (const protocol of this.protocols)
+      await protocol.listen().catch((cause: Error) => {
+        throw protocol === this.workers ? new StartFailure(cause.message, { cause }) : cause;
+      });
   }
 
   /** Starts the ticks, and compares this member's data with the others'. Resolves to false if it must not serve. */
@@ -326,7 +353,9 @@ export class ServingMember {
         shrinker.tick(this.disk.figures(undefined));
       }
       this.member.tick();
-      this.groups.tick();
+      this.ownGroups.tick();
+      this.workers?.tick();
+      if (this.isServing) this.groups.sweep();
       this.placer.tick();
       this.parts.observing?.tick(this.host);
       this.parts.ticked();
@@ -356,9 +385,24 @@ export class ServingMember {
     });
   }
 
+  /** The member has caught up in group 0. */
+  openGroups(): void {
+    void this.ownGroups.begin().then(() => this.workers?.begin());
+  }
+
+  /** For a message that is not of group 0. */
+  receive(group: GroupNumber, from: MemberId, lane: Lane, bytes: Uint8Array): void {
+    if (group === DISK_GROUP) {
+      this.disk.hear(from, bytes);
+      this.workers?.tellAll((worker) => worker.diskFigures(from, bytes));
+    } else if (!this.ownGroups.receive(group, from, lane, bytes))
+      this.workers?.receive(group, from, lane, bytes);
+  }
+
   peerUnreachable(peer: MemberId): void {
     this.member.peerUnreachable(peer);
-    this.groups.peerUnreachable(peer);
+    this.ownGroups.peerUnreachable(peer);
+    this.workers?.tellAll((worker) => worker.linkBroke(peer));
   }
 
   roleChanged(): void {
@@ -370,7 +414,10 @@ export class ServingMember {
   async stop(): Promise<void> {
     this.member.voterReports.hinder('stopping');
     await Promise.all(this.protocols.map((protocol) => protocol.handOver?.()));
-    await Promise.all([this.parts.replica, ...this.groups.replicas].map((replica) => this.handOver(replica)));
+    const { links, reaches } = this.host;
+    await Promise.all(
+      [this.parts.replica, ...this.ownGroups.replicas].map((replica) => handOver(replica, links, reaches)),
+    );
     this.listeners.shutDown();
     const clientsGone = Promise.all(this.protocols.map((protocol) => protocol.shutDown?.()));
     await within(DRAIN_TIMEOUT_MS, () => this.member.service.pendingCount === 0);
@@ -390,7 +437,7 @@ export class ServingMember {
     this.stopped.abort();
     this.listeners.close();
     await Promise.all(this.protocols.map((protocol) => protocol.stop()));
-    await this.groups.close();
+    await this.ownGroups.close();
     await this.disk.close();
     await this.passwords.stop();
     await new Promise<void>((resolve) => this.member.stop(resolve));
@@ -459,33 +506,4 @@ export class ServingMember {
       isLearner: () => this.member.service.status().isLearner,
     });
   }
-
-  /** Transfers leadership to the connected member with the longest log, and waits until it is gone or the transfer failed. */
-  private async handOver(replica: Replica): Promise<void> {
-    const { transport } = this.parts;
-    const connected = new Set<string>();
-    for (const { peer, connectedSinceMs } of transport.traffic())
-      if (connectedSinceMs !== undefined) connected.add(peer);
-    const successor = this.member.voterReports.successor(replica.status(), (id) => connected.has(id));
-    if (successor === undefined) return;
-    replica.transferLeadership(successor);
-    await within(HANDOVER_TIMEOUT_MS * replica.distanceFactor, () => {
-      const status = replica.status();
-      return status.role === 'leader' ? !status.transferring : status.leader !== undefined;
-    });
-  }
-}
-
-function passwordHasher({ config, machine }: ServingMemberParts): PasswordHasher {
-  return new PasswordHasher({
-    cost: config.auth.bcryptCost,
-    isLoginSecret: (user, text) =>
-      isLoginSecret(machine.state(accessKeysModule), config.accessKeyPassphrases, user, text),
-  });
-}
-
-/** Waits until a condition holds, or for this long. */
-async function within(milliseconds: number, holds: () => boolean): Promise<void> {
-  const deadline = performance.now() + milliseconds;
-  while (!holds() && performance.now() < deadline) await delay(STOP_POLL_MS);
 }

@@ -7,11 +7,23 @@ import type { Metric, Registry } from 'prom-client';
 import type { Distribution, Labels } from './distribution.ts';
 import { emptyRegistry, newRegistry } from './registry.ts';
 
+export interface CollectedFamily {
+  readonly name: string;
+  readonly help: string;
+  readonly values: readonly Omit<Sample, 'le'>[];
+}
+
+/** The library's registry has this method, and its types lack it. */
+interface FamilyWriter {
+  getMetricsAsString(metric: { get(): CollectedFamily }): Promise<string>;
+}
+
 export class MetricFamilies {
   readonly registry: Registry;
   /** By the name of a family: where its samples come from. */
   private readonly sources = new Map<string, Set<Family['read']>>();
   private readonly own = new Set<string>();
+  private readonly included: (() => Promise<CollectedFamily[]>)[] = [];
   private readonly added: ((family: Family) => void) | undefined;
 
   /** @param added only for `part` */
@@ -34,6 +46,40 @@ export class MetricFamilies {
       const sources = this.sourcesOf(family).add(read);
       removals.push(() => sources.delete(read));
     });
+  }
+
+  /** Adds the families of another process, whose rows get these labels. */
+  include(labels: Labels, collect: () => Promise<readonly CollectedFamily[]>): void {
+    this.included.push(async () =>
+      (await collect()).map((family) => ({
+        ...family,
+        values: family.values.map((row) => ({ ...row, labels: { ...row.labels, ...labels } })),
+      })),
+    );
+  }
+
+  /** With the rows of other processes. Undefined: all families. */
+  async collect(name?: string): Promise<CollectedFamily[]> {
+    const metrics = this.registry
+      .getMetricsAsArray()
+      .filter((one) => name === undefined || one.name === name);
+    const own = metrics.map(
+      async (one) => [await this.registry.getSingleMetric(one.name)!.get()] as unknown as CollectedFamily[],
+    );
+    const families = (await Promise.all([...own, ...this.included.map((source) => source())])).flat();
+    return Array.from(Map.groupBy(families, (family) => family.name).values(), (alike) => ({
+      ...alike[0]!,
+      values: alike.flatMap(({ values }) => values),
+    })).filter((family) => name === undefined || family.name === name);
+  }
+
+  /** The page in Prometheus's format. */
+  async text(): Promise<string> {
+    if (this.included.length === 0) return await this.registry.metrics();
+    const texts = (await this.collect()).map((family) =>
+      (this.registry as unknown as FamilyWriter).getMetricsAsString({ get: () => family }),
+    );
+    return `${(await Promise.all(texts)).join('\n\n')}\n`;
   }
 
   gauge(name: string, help: string, read: () => number): void {

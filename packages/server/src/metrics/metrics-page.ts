@@ -1,9 +1,8 @@
 /** The page that Prometheus scrapes, and the metrics that Go's handler for it reports about itself. */
-import type { Registry } from 'prom-client';
 import type { MetricFamilies } from './families.ts';
 
 export class MetricsPage {
-  private readonly registry: Registry;
+  private readonly families: MetricFamilies;
   private inFlight = 0;
   /** Scrapes by HTTP status. As in Go's handler, these three are shown from the start. */
   private readonly answered = new Map([
@@ -13,7 +12,7 @@ export class MetricsPage {
   ]);
 
   constructor(families: MetricFamilies) {
-    this.registry = families.registry;
+    this.families = families;
     families.gauge(
       'promhttp_metric_handler_requests_in_flight',
       'Scrapes that are being answered.',
@@ -25,14 +24,14 @@ export class MetricsPage {
   }
 
   get contentType(): string {
-    return this.registry.contentType;
+    return this.families.registry.contentType;
   }
 
   async metrics(): Promise<string> {
     this.inFlight++;
     let code = 500;
     try {
-      const text = await this.registry.metrics();
+      const text = await this.families.text();
       code = 200;
       return text;
     } finally {

@@ -1,26 +1,20 @@
-/** All namespaces at one member: follows their list in group 0, and answers the other members about them. */
+/** The namespaces of one process: follows their list in group 0, and answers the other members about them. */
 import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type MemberId, unreachable } from '@synod/consensus';
+import type { MemberId } from '@synod/consensus';
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import { degraded, type HealthFinding } from '../host/health.ts';
-import type { Listener } from '../host/listeners.ts';
 import { KeptNamespace } from './kept-namespace.ts';
-import { ANSWER_MS, NAMESPACE_QUESTION, POLL_MS, PORT_HOLD_MS, REVIEW_MS } from './limits.ts';
-import { type FillPiece, NamespaceFilling } from './namespace-filling.ts';
+import { ANSWER_MS, NAMESPACE_QUESTION, POLL_MS, REVIEW_MS } from './limits.ts';
 import { addNamespaceMetrics } from './namespace-metrics.ts';
-import { namespaceUrls, openNamespacePort, type PortPlace } from './namespace-port.ts';
+import { namespaceUrls } from './namespace-port.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 import { takeRouted } from './routing.ts';
 
 export type NamespaceQuestion =
   | /** Gives a NamespaceReport for each. */ { readonly kind: 'report' }
-  /** Opens a port for a moment. Gives why it cannot, or null. */
-  | ({ readonly kind: 'holdPort' } & PortPlace)
-  | { readonly kind: 'releasePort'; readonly port: number }
   /** The member stops, and has passed on connections. */
-  | { readonly kind: 'dismiss'; readonly member: string }
-  | ({ readonly kind: 'fill' } & FillPiece);
+  | { readonly kind: 'dismiss'; readonly member: string };
 
 export interface NamespaceReport {
   readonly group: string;
@@ -40,10 +34,6 @@ export class KeptNamespaces {
   private readonly around: NamespaceSurroundings;
   /** By group. */
   private readonly kept = new Map<string, KeptNamespace>();
-  /** By group: the restores that this member takes in. */
-  private readonly fillings = new Map<string, NamespaceFilling>();
-  /** By the namespace's port. */
-  private readonly heldPorts = new Map<number, Listener>();
   private readonly timer: NodeJS.Timeout;
   private isEnding = false;
 
@@ -62,39 +52,21 @@ export class KeptNamespaces {
       this.kept.delete(group);
       this.around.host.log.info('closed a deleted namespace', { namespace: kept.namespace.name });
     }
-    for (const [group, filling] of this.fillings) {
-      if (records.inGroup(group)?.stage === 'filling') continue;
-      void filling.callOff();
-      this.fillings.delete(group);
-    }
     for (const namespace of records.list()) {
-      if (namespace.stage === 'filling') continue;
+      if (namespace.stage === 'filling' || !this.around.keeps(namespace.group)) continue;
       const kept = this.kept.get(namespace.group) ?? new KeptNamespace(this.around, namespace);
       this.kept.set(namespace.group, kept);
       kept.review(namespace);
     }
   }
 
-  async answer(question: NamespaceQuestion): Promise<unknown> {
-    switch (question.kind) {
-      case 'report':
-        this.review();
-        return [...this.kept.values()].map((kept) => this.reportOf(kept));
-      case 'holdPort':
-        return await this.holdPort(question);
-      case 'releasePort':
-        return this.releasePort(question.port);
-      case 'dismiss':
-        for (const { served } of this.kept.values()) void served?.dismiss(question.member);
-        return null;
-      case 'fill': {
-        const filling = this.fillings.get(question.group) ?? new NamespaceFilling(this.around, question);
-        this.fillings.set(question.group, filling);
-        return await filling.take(question);
-      }
-      default:
-        return unreachable(question);
+  answer(question: NamespaceQuestion): NamespaceReport[] {
+    if (question.kind === 'report') {
+      this.review();
+      return [...this.kept.values()].map((kept) => this.reportOf(kept));
     }
+    for (const { served } of this.kept.values()) void served?.dismiss(question.member);
+    return [];
   }
 
   takeRouted(stream: Socket, from: MemberId): Promise<void> {
@@ -131,29 +103,10 @@ export class KeptNamespaces {
     while (all.some(({ passed }) => passed.size > 0)) await delay(POLL_MS);
   }
 
-  async stop(): Promise<void> {
+  stop(): void {
     this.isEnding = true;
     clearInterval(this.timer);
     for (const kept of this.kept.values()) kept.end();
-    for (const port of this.heldPorts.keys()) this.releasePort(port);
-    await Promise.all([...this.fillings.values()].map((filling) => filling.callOff()));
-  }
-
-  /** Members that share a machine hold it at the same time, and so find out that they cannot both have it. */
-  private async holdPort(place: PortPlace): Promise<string | null> {
-    try {
-      const listener = await openNamespacePort(this.around.host, place, (socket) => socket.destroy());
-      this.heldPorts.set(place.port, listener);
-      setTimeout(() => listener.close(), this.isEnding ? 0 : PORT_HOLD_MS).unref();
-      return null;
-    } catch (error) {
-      return (error as Error).message;
-    }
-  }
-
-  private releasePort(port: number): void {
-    this.heldPorts.get(port)?.close();
-    this.heldPorts.delete(port);
   }
 
   private reportOf({ namespace, placed, served, isPortOpen, portProblem }: KeptNamespace): NamespaceReport {

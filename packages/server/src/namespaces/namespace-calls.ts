@@ -16,13 +16,13 @@ import { sealSecret } from '../access-keys/secret-seal.ts';
 import type { Host } from '../host/host.ts';
 import { answered, fieldIn, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
 import { read, submit } from '../host/service-calls.ts';
-import type { NamespaceQuestion } from './kept-namespaces.ts';
-import { NAMESPACE_QUESTION, PIECE_WAIT_MS } from './limits.ts';
+import { FOUNDING_QUESTION, PIECE_WAIT_MS } from './limits.ts';
 import { GROUP_PREFIX } from './namespace-backup.ts';
 import { countIn, invalid, nameIn, passwordIn, protocolIn, settingsIn } from './namespace-input.ts';
 import { askMembers, listNamespaces } from './namespace-list.ts';
 import type { PortPlace } from './namespace-port.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
+import type { FoundingQuestion } from './new-namespaces.ts';
 import { PROTOCOLS } from './protocols.ts';
 
 /** The output of `create`, `restore` and `set`. */
@@ -115,7 +115,7 @@ async function set(around: NamespaceSurroundings, call: OwnCall): Promise<Namesp
 /** The client may have gone on to another member since the restore began. */
 async function fill({ host }: NamespaceSurroundings, call: OwnCall): Promise<object> {
   const bump = countIn(call, 'bump', 'a revision is bumped by a count') ?? 0;
-  const question: NamespaceQuestion = {
+  const question: FoundingQuestion = {
     kind: 'fill',
     group: textIn(call, 'group'),
     offset: countIn(call, 'offset', 'an offset is a count') ?? 0,
@@ -123,7 +123,7 @@ async function fill({ host }: NamespaceSurroundings, call: OwnCall): Promise<obj
     change: { bump, marksCompacted: fieldIn(call, 'marksCompacted') === true },
   };
   await host.members
-    .ask(textIn(call, 'member'), NAMESPACE_QUESTION, question, PIECE_WAIT_MS)
+    .ask(textIn(call, 'member'), FOUNDING_QUESTION, question, PIECE_WAIT_MS)
     .catch(({ message }: Error) => {
       throw new OwnCallError(STATUS.failedPrecondition, `the backup was not taken in: ${message}`);
     });
@@ -187,7 +187,7 @@ async function tryPort(around: NamespaceSurroundings, place: PortPlace): Promise
     throw refused('portTaken');
   const answers = await askMembers<string | null>(around, { kind: 'holdPort', ...place });
   await askMembers(around, { kind: 'releasePort', port });
-  const problems = answers.flatMap(({ name, answer }) => (answer === null ? [] : `${name} ${answer}`));
+  const problems = answers.flatMap(({ name, answer }) => (answer ? `${name} ${answer}` : []));
   if (problems.length > 0)
     throw new OwnCallError(
       STATUS.failedPrecondition,

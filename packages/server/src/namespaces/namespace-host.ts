@@ -4,7 +4,7 @@ import { observersModule } from '@synod/coordination';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { portOf } from '@synod/network/sockets/socket-url.ts';
 import type { GroupState } from '../groups/groups-api.ts';
-import { HealthChecks } from '../host/health.ts';
+import { CLUSTER_HEALTH_ROUTE, HealthChecks } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import { HttpRoutes } from '../host/http/http-routes.ts';
 import { type Listener, Listeners, type SocketTaker } from '../host/listeners.ts';
@@ -14,6 +14,7 @@ import type { SharedRate } from '../host/shared-rate.ts';
 import { serveImports } from '../imports/serve-imports.ts';
 import { withFacts } from '../log/log.ts';
 import { MetricsPage } from '../metrics/metrics-page.ts';
+import { tokensOf } from '../tokens/group-tokens.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 
 export interface NamespaceHost extends Host {
@@ -21,7 +22,7 @@ export interface NamespaceHost extends Host {
 }
 
 export function namespaceHost(
-  { host, tokensOf }: NamespaceSurroundings,
+  { host, webTokenKeys }: NamespaceSurroundings,
   { name, group, rate }: { readonly name: string; readonly group: string; readonly rate: SharedRate },
   state: GroupState,
 ): NamespaceHost {
@@ -46,7 +47,7 @@ export function namespaceHost(
     health: Object.create(health, {
       route: {
         value: {
-          ...health.route,
+          ...CLUSTER_HEALTH_ROUTE,
           handler: (_, response) => sendText(response, 404, `${elsewhere}\n`),
         } satisfies Host['health']['route'],
       },
@@ -58,7 +59,7 @@ export function namespaceHost(
     routes: new HttpRoutes(),
     calls,
     passwords: host.passwords.withoutLoginKeys(),
-    tokens: tokensOf(state, group),
+    tokens: tokensOf(webTokenKeys, state, group),
     failed: (reason) => host.groups.takeDown(group, reason),
     rangeAnswered: () => {},
     // No client reaches these. Each is named, so that a new part of the host needs a decision here.

@@ -3,8 +3,9 @@ import { placementsModule } from '@synod/coordination';
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import type { ListedNamespace } from '@synod/dashboard/glance/namespace-list.ts';
 import type { NamespaceQuestion, NamespaceReport } from './kept-namespaces.ts';
-import { ANSWER_MS, NAMESPACE_QUESTION } from './limits.ts';
+import { ANSWER_MS, FOUNDING_QUESTION, NAMESPACE_QUESTION } from './limits.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
+import type { FoundingQuestion } from './new-namespaces.ts';
 
 const { compare } = new Intl.Collator('en', { numeric: true });
 
@@ -18,7 +19,7 @@ export async function listNamespaces(around: NamespaceSurroundings): Promise<Lis
     const { group, port } = namespace;
     const reports = answers.map(({ name, answer }) => ({
       name,
-      ...answer.find((one) => one.group === group),
+      ...answer?.find((one) => one.group === group),
     }));
     const copies = reports.flatMap(({ copy }) => copy ?? []).sort((a, b) => b.revision - a.revision);
     const isServing =
@@ -39,19 +40,18 @@ export async function listNamespaces(around: NamespaceSurroundings): Promise<Lis
   });
 }
 
-/** The answers of the members that run, by their names. */
+/** The answers of the members that run, by their names. Undefined: a member is late, or starts. */
 export async function askMembers<Answer>(
   { host, cluster }: NamespaceSurroundings,
-  question: NamespaceQuestion,
-): Promise<{ readonly name: string; readonly answer: Answer }[]> {
+  question: NamespaceQuestion | FoundingQuestion,
+): Promise<{ readonly name: string; readonly answer: Answer | undefined }[]> {
+  const topic = question.kind === 'report' ? NAMESPACE_QUESTION : FOUNDING_QUESTION;
   const reached = cluster.directory.list().filter(({ id }) => host.reaches(id));
   const answers = await Promise.all(
-    reached.map(({ id, name }) =>
-      host.members.ask<Answer>(id, NAMESPACE_QUESTION, question, ANSWER_MS).then(
-        (answer) => [{ name, answer }],
-        () => [],
-      ),
-    ),
+    reached.map(async ({ id, name }) => ({
+      name,
+      answer: await host.members.ask<Answer>(id, topic, question, ANSWER_MS).catch(() => undefined),
+    })),
   );
-  return answers.flat().sort((a, b) => compare(a.name, b.name));
+  return answers.sort((a, b) => compare(a.name, b.name));
 }

@@ -1,15 +1,20 @@
 /** What a member gives to its namespaces. */
 import type { Machine, RevisionChange } from '@synod/coordination';
-import type { GroupState } from '../groups/groups-api.ts';
 import type { Host } from '../host/host.ts';
-import type { Tokens } from '../tokens/tokens.ts';
+import type { WebTokenKeys } from '../tokens/web-token-kind.ts';
 
 export interface NamespaceSurroundings {
   readonly host: Host;
   /** Group 0. */
   readonly cluster: Pick<Machine, 'state' | 'directory'>;
-  /** Of the member's kind, and valid only in this group. */
-  readonly tokensOf: (state: GroupState, group: string) => Tokens;
+  /** Undefined: tokens are simple ones. */
+  readonly webTokenKeys: WebTokenKeys | undefined;
+  /** Whether this process of the member has the port and the copy of a namespace. The answer never changes from true to false. */
+  readonly keeps: (group: string) => boolean;
+}
+
+/** Only the member's own process restores namespaces. */
+export interface ManagingSurroundings extends NamespaceSurroundings {
   /** Writes the first copy of a group. It is durable when this resolves. */
   readonly plantGroup: (planting: GroupPlanting) => Promise<void>;
 }

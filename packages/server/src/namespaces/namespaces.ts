@@ -1,15 +1,11 @@
-/** Namespaces in a running member: their calls, health and backups. The rest loads with the first namespace. */
-
+/** The namespaces in one process of a member. Their code loads with the first one. */
 import { type NamespaceRecords, namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
-import type { BackupShare, BackupUnderWay } from '../contract/backup.ts';
-import type { RunningCapability } from '../contract/capability.ts';
-import { type HealthFinding, warning } from '../host/health.ts';
+import type { Protocol } from '../host/host.ts';
 import type { KeptNamespaces, NamespaceQuestion } from './kept-namespaces.ts';
 import { NAMESPACE_QUESTION, ROUTE_STREAM } from './limits.ts';
-import { NAMESPACES, NamespaceShare } from './namespace-backup.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 
-export class Namespaces implements RunningCapability {
+export class Namespaces implements Protocol {
   private readonly around: NamespaceSurroundings;
   private readonly records: NamespaceRecords;
   private kept: KeptNamespaces | undefined;
@@ -20,66 +16,44 @@ export class Namespaces implements RunningCapability {
     const { host, cluster } = around;
     this.around = around;
     this.records = cluster.state(namespacesModule);
-    host.calls.auditAs(NAMESPACES, {
-      reads: /^(list|fill)$/,
-      fields: /^(name|protocol|port|copies|quotaBytes|requestsPerSecondMax|root|isOpen)$/,
-    });
-    host.calls.serve(NAMESPACES, async (call) =>
-      (await import('./namespace-calls.ts')).answerNamespaceCall(around, call),
-    );
     host.members.serve<NamespaceQuestion>(NAMESPACE_QUESTION, async (question) =>
-      (await this.load()).answer(question),
+      this.keepsNone ? [] : (await this.load()).answer(question),
     );
     host.streams.serve(ROUTE_STREAM, (stream, from) => {
       if (this.kept === undefined) stream.destroy();
       else this.kept.takeRouted(stream, from).catch(() => stream.destroy());
     });
     host.checks.ofMember.push(() => this.kept?.findings() ?? []);
-    host.checks.ofCluster.push(() => this.restoreFindings());
   }
 
   async listen(): Promise<void> {}
 
   /** From now on this member's list is as new as it was at its start, so no deleted namespace returns (H9). */
   serve(): void {
-    const review = (): void => {
-      if (this.isStopped || (this.kept === undefined && this.records.list().length === 0)) return;
-      void this.load().then(
-        (kept) => kept.review(),
-        () => {},
-      );
-    };
     this.isServing = true;
-    this.records.listeners.add(() => setImmediate(review));
-    review();
+    this.records.listeners.add(() => setImmediate(() => this.review()));
+    this.review();
   }
 
-  backup(underWay: BackupUnderWay): BackupShare {
-    return new NamespaceShare(this.around, underWay);
+  review(): void {
+    if (this.keepsNone) return;
+    this.load().then(
+      (kept) => kept.review(),
+      () => {},
+    );
   }
 
   async shutDown(): Promise<void> {
     await this.kept?.shutDown();
   }
 
-  async stop(): Promise<void> {
+  stop(): void {
     this.isStopped = true;
-    await this.kept?.stop();
+    this.kept?.stop();
   }
 
-  private restoreFindings(): HealthFinding[] {
-    return this.records
-      .list()
-      .flatMap(({ name, stage }) =>
-        stage === 'serving'
-          ? []
-          : warning(
-              `The namespace ${name} is being restored, and serves nobody yet.`,
-              stage === 'filling'
-                ? `If \`synod namespace restore\` has ended, run \`synod namespace delete ${name}\` and restore it again.`
-                : '`synod group list` shows how its copies spread.',
-            ),
-      );
+  private get keepsNone(): boolean {
+    return this.kept === undefined && !this.records.list().some(({ group }) => this.around.keeps(group));
   }
 
   private async load(): Promise<KeptNamespaces> {

@@ -9,8 +9,8 @@ import {
 } from '@synod/coordination/service/groups-view.ts';
 import { NEAR_FACTOR } from '../disk/limits.ts';
 import type { GroupSurroundings } from '../groups/group-surroundings.ts';
-import type { HostedGroups } from '../groups/hosted-groups.ts';
-import type { MemberCalls } from '../host/member-calls.ts';
+import type { MemberGroups } from '../groups/member-groups.ts';
+import type { MemberQuestions } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 
 const REPORT_QUESTION = 'groups-report';
@@ -21,8 +21,9 @@ const PAUSE_MS = { move: 0, excuse: 0, handOver: 200, wait: 1_000, none: 10_000 
 
 export class GroupPlacer {
   private readonly around: GroupSurroundings;
-  private readonly groups: HostedGroups;
-  private readonly members: MemberCalls;
+  private readonly groups: MemberGroups;
+  private readonly members: MemberQuestions;
+  private readonly leads: () => boolean;
   private dueMs = 0;
   /** What the last round began with. */
   private seen = '';
@@ -30,24 +31,25 @@ export class GroupPlacer {
 
   constructor(
     around: GroupSurroundings,
-    groups: HostedGroups,
-    members: MemberCalls,
+    groups: MemberGroups,
+    members: MemberQuestions,
     config: Pick<MemberConfig, 'zone' | 'isWitness'>,
+    leads: () => boolean,
   ) {
+    this.leads = leads;
     this.around = around;
     this.groups = groups;
     this.members = members;
     members.serve(REPORT_QUESTION, () => this.report(config));
-    members.serve<{ name: string; to: MemberId }>(HAND_OVER_QUESTION, ({ name, to }) => {
-      const { placement, replica } = groups.partsOf(name) ?? {};
-      if (placement?.successors().includes(to)) replica?.transferLeadership(to);
-    });
+    members.serve<{ name: string; to: MemberId }>(HAND_OVER_QUESTION, ({ name, to }) =>
+      groups.handOver(name, to),
+    );
   }
 
   tick(): void {
-    const { cluster, settings, log } = this.around;
-    if (this.isInRound || cluster.knownLeader !== settings.id || this.groups.placeable.length === 0) return;
-    const due = dueGroups(cluster.machine, this.groups.placeable);
+    const { cluster, log } = this.around;
+    if (this.isInRound || !this.leads()) return;
+    const due = dueGroups(cluster.machine, this.groups.placeable());
     if (due.length === 0) return;
     const placements = cluster.machine.state(placementsModule);
     const editions = due.map((name) => [placements.of(name)?.edition, placements.copiesOf(name)]);
@@ -79,14 +81,14 @@ export class GroupPlacer {
         );
       }),
     );
-    return viewGroups(machine, this.groups.placeable, reports);
+    return viewGroups(machine, this.groups.placeable(), reports);
   }
 
   /** @returns the pause until the next one */
   private async round(): Promise<number> {
-    const { cluster, settings, log } = this.around;
+    const { log } = this.around;
     const { hosts, step } = await this.look();
-    if (step === undefined || cluster.knownLeader !== settings.id) return PAUSE_MS.none;
+    if (step === undefined || !this.leads()) return PAUSE_MS.none;
     const nameOf = (id: string): string => hosts.find((host) => host.id === id)?.name ?? id;
     if (step.kind === 'handOver') {
       const { name, from, to, reason } = step;
@@ -115,25 +117,22 @@ export class GroupPlacer {
     );
   }
 
-  private report({ zone, isWitness }: Pick<MemberConfig, 'zone' | 'isWitness'>): GroupsReport {
-    const { groups } = this;
+  private async report({ zone, isWitness }: Pick<MemberConfig, 'zone' | 'isWitness'>): Promise<GroupsReport> {
     const { disk, cluster } = this.around;
-    const leads = groups.hosted.flatMap((name) => {
-      const { replica, placement } = groups.partsOf(name) ?? {};
-      const status = replica?.status();
-      if (status?.role !== 'leader') return [];
-      const { epoch, membership } = status;
-      return [
-        [name, { epoch, voters: membership.voters, successors: placement?.successors() ?? [] }] as const,
-      ];
-    });
+    await this.groups.refresh();
+    const copies = this.groups.copies();
+    const leads = copies.flatMap(({ name, status, successors }) =>
+      status?.role === 'leader'
+        ? [[name, { epoch: status.epoch, voters: status.membership.voters, successors }] as const]
+        : [],
+    );
     return {
       zone,
       isWitness: isWitness === true,
       isFull: disk.ownFigures.some(({ freeBytes, floorBytes }) => freeBytes < NEAR_FACTOR * floorBytes),
       rank: cluster.voterReports.rank,
       leads: Object.fromEntries(leads),
-      down: groups.hosted.filter((name) => groups.faultOf(name) !== undefined),
+      down: copies.flatMap(({ name, fault }) => (fault === undefined ? [] : name)),
     };
   }
 }

@@ -2,7 +2,7 @@
 import type { SurvivorRules } from '@synod/consensus';
 import type { CoordinationMember } from '@synod/coordination';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import type { MemberCalls } from '../host/member-calls.ts';
+import type { MemberQuestions } from '../host/member-calls.ts';
 import { type OwnCall, OwnCallError } from '../host/own-calls.ts';
 import { type RecoveryProgress, summaryOf } from './recovery-calls.ts';
 import {
@@ -16,7 +16,7 @@ import { askSurvivor, type ForceRequest, type LiveReport, type SurvivorQuestions
 
 export interface CoordinatorParts {
   readonly cluster: CoordinationMember;
-  readonly members: MemberCalls;
+  readonly members: MemberQuestions;
   readonly rules: SurvivorRules;
   readonly connectedPeers: () => readonly string[];
 }

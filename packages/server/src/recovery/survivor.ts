@@ -1,7 +1,8 @@
 /** A member's part in a recovery that any survivor coordinates (docs/internals/spec/recovery.md). */
-import type { Replica } from '@synod/consensus';
+import type { ReplicaStatus } from '@synod/consensus';
 import type { CoordinationMember, GroupRecord } from '@synod/coordination';
-import type { MemberCalls } from '../host/member-calls.ts';
+import type { MemberGroups } from '../groups/member-groups.ts';
+import type { MemberQuestions } from '../host/member-calls.ts';
 import type { Log } from '../log/log.ts';
 import { nextDismissal } from './list-changes.ts';
 import type { OwnCopies } from './own-copies.ts';
@@ -16,12 +17,11 @@ const RESTART_DELAY_MS = 200;
 
 export interface SurvivorParts {
   readonly cluster: CoordinationMember;
-  readonly members: MemberCalls;
+  readonly members: MemberQuestions;
   readonly copies: OwnCopies;
   readonly file: RecoveryFile;
   readonly log: Log;
-  /** Undefined: the group is not open. */
-  readonly replicaOf: (name: string) => Replica | undefined;
+  readonly groups: Pick<MemberGroups, 'copyOf' | 'catchUp' | 'refresh'>;
   readonly connectedPeers: () => readonly string[];
   /** Stops the member, and starts it again in this process. */
   readonly restart: () => void;
@@ -53,7 +53,7 @@ export interface SurvivorQuestions {
   }): string;
   /** Fetches the contributions. A member that has its orders restarts, and then gives none. */
   'recover-prepare'(input: ForceRequest): Promise<null>;
-  'recover-force'(input: { readonly run: number }): null;
+  'recover-force'(input: { readonly run: number }): Promise<null>;
   'recover-progress'(input: null): Promise<{
     readonly isBusy: boolean;
     readonly groups: readonly { readonly name: string; readonly isOpen: boolean; readonly works: boolean }[];
@@ -61,7 +61,7 @@ export interface SurvivorQuestions {
 }
 
 export function askSurvivor<Name extends keyof SurvivorQuestions>(
-  members: MemberCalls,
+  members: MemberQuestions,
   member: string,
   name: Name,
   input: Parameters<SurvivorQuestions[Name]>[0],
@@ -106,7 +106,7 @@ export class Survivor {
 
   /** A group that works is not held up by reading its journal. */
   private copyOf(group: GroupRecord, works: boolean): GroupCopy {
-    const status = this.replicaOf(group.name)?.status();
+    const status = this.statusOf(group.name);
     if (status === undefined || !works) return this.parts.copies.copyOf(group, status);
     const { epoch, lastIndex, commitIndex, membership, leader } = status;
     const epochStarts = [{ index: commitIndex, epoch }];
@@ -148,14 +148,15 @@ export class Survivor {
     return null;
   }
 
-  private force(run: number): null {
-    const { file, restart, cluster } = this.parts;
+  private async force(run: number): Promise<null> {
+    const { file, restart, cluster, groups } = this.parts;
+    await groups.refresh();
     this.refuseIfBusy();
     if (run !== this.run || run !== this.prepared?.run)
       throw new Error('it has restarted, or another recovery has begun');
     const { survivors, orders } = this.prepared;
     for (const { group } of orders) {
-      const status = this.replicaOf(group.name)?.status();
+      const status = this.statusOf(group.name);
       if (status?.leader === undefined) continue;
       if (
         status.leader !== cluster.service.memberId ||
@@ -191,7 +192,7 @@ export class Survivor {
       isBusy: this.hasWork || nextDismissal(cluster, file) !== undefined,
       groups: copies.groups.map(({ name }) => ({
         name,
-        isOpen: this.replicaOf(name) !== undefined,
+        isOpen: this.statusOf(name) !== undefined,
         works: working.has(name),
       })),
     };
@@ -199,19 +200,24 @@ export class Survivor {
 
   /** The names of the groups in which a quorum confirms a read now. */
   private async workingGroups(): Promise<Set<string>> {
+    const { cluster, copies, groups } = this.parts;
     const working = new Set<string>();
+    const readFirst = async () => (await new Promise((done) => cluster.replica.read(done))) === undefined;
+    await groups.refresh();
     await Promise.all(
-      this.parts.copies.groups.map(async ({ name }) => {
-        const replica = this.replicaOf(name);
-        if (replica?.status().leader === undefined) return;
-        if ((await new Promise((done) => replica.read(done))) === undefined) working.add(name);
+      copies.groups.map(async ({ name }) => {
+        if (this.statusOf(name)?.leader === undefined) return;
+        if (await (name === '' ? readFirst() : groups.catchUp(name))) working.add(name);
       }),
     );
+    await groups.refresh();
     return working;
   }
 
-  private replicaOf(name: string): Replica | undefined {
-    return name === '' ? this.parts.cluster.replica : this.parts.replicaOf(name);
+  /** Undefined: the group is not open. */
+  private statusOf(name: string): ReplicaStatus | undefined {
+    const { cluster, groups } = this.parts;
+    return name === '' ? cluster.replica.status() : groups.copyOf(name)?.status;
   }
 
   private refuseIfBusy(): void {

@@ -68,7 +68,15 @@ interface SealedOverlay {
   readonly done: (error: Error | undefined) => void;
 }
 
+export interface RowWatcher {
+  /** Undefined: the row was removed. */
+  written(table: Table, key: Uint8Array, value: Uint8Array | undefined): void;
+  /** Reads see the rows of a snapshot now. */
+  replaced(): void;
+}
+
 export class LmdbBackend implements Backend {
+  watcher: RowWatcher | undefined = undefined;
   private readonly options: LmdbBackendOptions;
   private environment: LmdbEnvironment;
   /** Rows written since the last call of `commit`. */
@@ -129,10 +137,12 @@ export class LmdbBackend implements Backend {
 
   put(table: Table, key: Uint8Array, value: Uint8Array): void {
     this.fresh.put(table, key, value);
+    this.watcher?.written(table, key, value);
   }
 
   remove(table: Table, key: Uint8Array): void {
     this.fresh.put(table, key, REMOVED);
+    this.watcher?.written(table, key, undefined);
   }
 
   commit(done: (error: Error | undefined) => void): void {
@@ -180,7 +190,10 @@ export class LmdbBackend implements Backend {
     const environment = onDisk(aside, () => new LmdbEnvironment(aside));
     return {
       put: (table, key, value) => onDisk(aside, () => environment.fill(table, key, value)),
-      finish: (done) => onDisk(aside, () => this.finishReplace(environment, done)),
+      finish: (done) => {
+        onDisk(aside, () => this.finishReplace(environment, done));
+        this.watcher?.replaced();
+      },
       abort: () => void environment.close().then(() => removeEnvironment(aside)),
     };
   }

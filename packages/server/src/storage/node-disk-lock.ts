@@ -14,6 +14,8 @@ import { processIdIn, takeProcessIdFile } from './process-id-file.ts';
 export const PROCESS_ID_FILE = 'synod.pid';
 export const LOCK_FILE = 'synod.lock';
 
+const WORKER_LOCK = /^synod\.worker-\d+\.lock$/;
+
 export type DataDirectoryError =
   | { readonly kind: 'inUse'; readonly directory: string; readonly processId: number }
   /** The process belongs to another container or host, so its id is unknown. */
@@ -61,6 +63,32 @@ export function lockDataDirectory(
   }
 }
 
+/**
+ * A worker outlives a killed member for a moment, or longer if it hangs. Its own lock keeps the next member out until then.
+ * @returns what releases it. @throws Error
+ */
+export function lockForWorker(directory: string, number: number): () => void {
+  const lock = lockFile(join(directory, `synod.worker-${number}.lock`));
+  if (lock.kind === 'held') return lock.release;
+  throw new Error(
+    lock.kind === 'taken'
+      ? `an earlier worker still uses ${directory}`
+      : `--workers needs file locks in ${directory}, and ${lock.detail}. Leave the flag out`,
+  );
+}
+
+/** The path of a lock that a worker holds. Removes the others. */
+function heldByWorker(directory: string): string | undefined {
+  const paths = fs
+    .readdirSync(directory)
+    .flatMap((name) => (WORKER_LOCK.test(name) ? join(directory, name) : []));
+  return paths.find((path) => {
+    const lock = lockFile(path);
+    if (lock.kind === 'held') lock.release();
+    return lock.kind === 'taken';
+  });
+}
+
 /** Describes the process that holds the directory. */
 export function describeHolder(
   error: Extract<DataDirectoryError, { kind: 'inUse' | 'inUseElsewhere' }>,
@@ -79,15 +107,17 @@ function take(directory: string, realPath: string, lock: (path: string) => Kerne
   const processIdPath = join(realPath, PROCESS_ID_FILE);
   const lockPath = join(realPath, LOCK_FILE);
   const kernelLock = lock(lockPath);
-  if (kernelLock.kind === 'taken') {
-    const processId = processIdIn(processIdPath);
-    const holder = lockHolder(lockPath) ?? processId;
-    if (typeof holder === 'number') return inUse(holder);
-    return { ok: false, error: { kind: 'inUseElsewhere', directory, processId } };
-  }
   const unlock = (): void => {
     if (kernelLock.kind === 'held') kernelLock.release();
   };
+  const takenPath = kernelLock.kind === 'taken' ? lockPath : heldByWorker(realPath);
+  if (takenPath !== undefined) {
+    unlock();
+    const processId = processIdIn(processIdPath);
+    const holder = lockHolder(takenPath) ?? processId;
+    if (typeof holder === 'number') return inUse(holder);
+    return { ok: false, error: { kind: 'inUseElsewhere', directory, processId } };
+  }
   try {
     const holder = takeProcessIdFile(processIdPath);
     if (holder !== undefined) {

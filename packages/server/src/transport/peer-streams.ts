@@ -9,6 +9,7 @@ import type { Socket } from 'node:net';
 import { assert, type MemberId, type RoundTrip } from '@synod/consensus';
 import { firstSuccess } from '@synod/network/sockets/first-success.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
+import { socketPair } from '@synod/network/sockets/socket-pair.ts';
 import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import { StreamNotServed } from '../groups/groups-api.ts';
 import { dialPeer } from './dial-peer.ts';
@@ -37,6 +38,7 @@ export function mayBeStreamRequest(bytes: Buffer): boolean {
 }
 
 export interface PeerStreamsParts {
+  readonly self: MemberId;
   /** Undefined: the peer is not known. */
   readonly routeTo: (peer: MemberId) => StreamRoute | undefined;
   readonly judge: (hello: Hello | ForeignHello) => Answer;
@@ -47,6 +49,11 @@ export interface PeerStreamsParts {
 
 /** TCP, TLS, the hello, and the question. */
 const ROUND_TRIPS_A_QUESTION = 4;
+
+export function travelMsOf(roundTrip: RoundTrip | undefined): number {
+  const { smoothedMs = 0, variationMs = 0 } = roundTrip ?? {};
+  return Math.round(ROUND_TRIPS_A_QUESTION * (smoothedMs + variationMs));
+}
 
 export interface StreamRoute {
   readonly hello: Hello;
@@ -132,9 +139,16 @@ export class PeerStreams extends OutgoingStreams {
     this.served.set(name, accept);
   }
 
+  /** Takes the streams of a name that is served. Returns what has taken them so far. */
+  divert(name: string, accept: AcceptStream): AcceptStream {
+    const former = this.served.get(name);
+    assert(former !== undefined, `the stream ${name} is served`);
+    this.served.set(name, accept);
+    return former;
+  }
+
   travelMs(peer: MemberId): number {
-    const { smoothedMs = 0, variationMs = 0 } = this.parts.roundTrip(peer) ?? {};
-    return Math.round(ROUND_TRIPS_A_QUESTION * (smoothedMs + variationMs));
+    return travelMsOf(this.parts.roundTrip(peer));
   }
 
   routeTo(peer: MemberId): StreamRoute | undefined {
@@ -142,7 +156,18 @@ export class PeerStreams extends OutgoingStreams {
   }
 
   open(peer: MemberId, name: string): Promise<Socket> {
-    return this.openBy(this.routeTo(peer), peer, name);
+    return peer === this.parts.self ? this.openOwn(name) : this.openBy(this.routeTo(peer), peer, name);
+  }
+
+  /** For what another process of this member serves. */
+  private async openOwn(name: string): Promise<Socket> {
+    const { self } = this.parts;
+    const accept = this.served.get(name);
+    if (accept === undefined) throw new StreamNotServed(`this member does not serve ${name}`);
+    const [near, far] = await socketPair();
+    for (const socket of [near, far]) this.keep(socket, self);
+    accept(far, self);
+    return near;
   }
 
   override destroyAllOf(peer: MemberId): void {

@@ -126,6 +126,7 @@ export class PeerTransport implements Transport {
     this.timing = { ...TRANSPORT_TIMING, ...options.timing };
     this.pulseTimer = setInterval(() => this.pulse(), this.timing.pingIntervalMs).unref();
     this.streams = new PeerStreams({
+      self: options.id,
       routeTo: (peer) => this.links.get(peer)?.route,
       judge: (hello) => this.judge(hello),
       roundTrip: (peer) => this.roundTrip(peer),

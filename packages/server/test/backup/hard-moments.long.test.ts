@@ -85,7 +85,7 @@ test('B2 while messages move between two groups, no backup loses or doubles one'
   const receive = groups.receive.bind(groups);
   const held: Parameters<typeof receive>[] = [];
   let turn = 0;
-  groups.receive = (...message) => (message[0] === turn % 3 ? void held.push(message) : receive(...message));
+  groups.receive = (...message) => (message[0] === turn % 3 ? held.push(message) > 0 : receive(...message));
   const timer = setInterval(() => {
     turn++;
     for (const message of held.splice(0)) receive(...message);

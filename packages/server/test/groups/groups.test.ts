@@ -67,7 +67,8 @@ for (const protocol of PROTOCOLS)
         const before = hostOf(a).service.status().commitIndex;
         for (let sum = 1; sum <= 15; sum++) assert.equal(await add(sum % 2 ? atA : atB, 1), sum);
         assert.ok(hostOf(a).service.status().commitIndex < before + 15);
-        assert.deepEqual(hostOf(a).groups.list()[0]!.missingAt, [c.config.name]);
+        const { findings } = await hostOf(a).health.judge([]);
+        assert.match(findings[0]!.problem, new RegExp(`^${c.config.name} does not host group counter`));
         await Promise.all(cluster.members.map((member) => cluster.stop(member)));
         await cluster.startAll();
         for (const { machine } of await Promise.all(cluster.members.map(open)))
@@ -160,7 +161,7 @@ test(
       harm();
       await cluster.start(member);
       assert.equal(await open(member), undefined);
-      return hostOf(member).groups.list()[0]!.fault!;
+      return hostOf(member).groups.faultOf('counter')!;
     };
     const putBack = (): void => {
       for (const [path, bytes] of copies) writeFileSync(path, bytes);

@@ -60,6 +60,7 @@ export interface ClusterOptions {
   readonly capabilities?: MemberConfig['capabilities'];
   readonly backups?: MemberConfig['backups'];
   readonly autoRepair?: boolean;
+  readonly workers?: number;
   readonly strictReconfiguration?: boolean;
   readonly connectionsMax?: number;
   readonly connectionsPerAddressMax?: number;
@@ -369,6 +370,7 @@ function configOf(
       },
     },
     backups: options.backups ?? {},
+    ...(options.workers && { workers: options.workers }),
     accessKeyPassphrases: ['a passphrase that only the tests use'],
     ...tls,
     // As in `synod dev`. Names are not used again, unlike places in the list.

@@ -1,4 +1,4 @@
-/** Namespaces in a cluster of four, where each has three hosts and one member that passes connections on. */
+/** Namespaces in a cluster of four, where each has three hosts and one member that passes connections on. Some have workers. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -49,7 +49,10 @@ for (const protocol of PROTOCOLS)
       synod(endpoint, 'get', key, '--print-value-only', ...flags);
 
     before(async () => {
-      cluster = await TestCluster.started(ending, { protocol, size: 4, sqs: { groups: 1 } });
+      cluster = await TestCluster.create(ending, { protocol, size: 4, sqs: { groups: 1 } });
+      if (protocol !== 'raft' && process.platform === 'linux')
+        for (const [at, workers] of [2, 1].entries()) Object.assign(cluster.members[at]!.config, { workers });
+      await cluster.startAll();
       first = cluster.members[0]!;
       admin = endpointOf(first);
       red = await createNamespace(cluster, 'red');
@@ -110,8 +113,8 @@ for (const protocol of PROTOCOLS)
       assert.match(own, /^grpc_server_started_total\{.*"Put"/m);
       assert.doesNotMatch(own, /^(synod_group|process_)|namespace=/m);
       const ofMember = await (await pageAt(host!.running!.clientPorts[0]!, '/metrics')).text();
-      assert.match(ofMember, /^grpc_server_started_total\{.*"Put".*namespace="red"\} [1-9]/m);
-      assert.match(ofMember, /^synod_namespace_revision\{namespace="red"\} 5$/m);
+      assert.match(ofMember, /^grpc_server_started_total\{.*"Put".*namespace="red".*\} [1-9]/m);
+      assert.match(ofMember, /^synod_namespace_revision\{namespace="red".*\} 5$/m);
     });
 
     test('NS4 bad settings and a port that a member cannot open are refused, and nothing is created', async (t) => {

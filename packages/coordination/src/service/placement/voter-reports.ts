@@ -127,6 +127,15 @@ export class VoterReports {
     return among(mayLead) ?? among(({ hindrance }) => hindrance === undefined) ?? among(() => true);
   }
 
+  /** In a worker, in the place of `tick`: takes `current` and `round` of its member. */
+  mirror(reports: readonly VoterReport[], round: number): void {
+    this.round = round;
+    for (const heard of this.heard.values()) heard.isFresh = false;
+    for (const report of reports)
+      if (report.id === this.parts.self) this.own = report;
+      else this.heard.set(report.id, { report, atMs: 0, isFresh: true });
+  }
+
   /** Includes a group's journal in the time of a sync, until the result is called. */
   measure(replica: Journaled): () => void {
     this.journals.add(replica);

@@ -127,13 +127,12 @@ export class ClusterCapture implements BackupUnderWay {
         if (obstacle !== undefined) throw new BackupProblem(`${obstacle}. Try again later`);
         for (const name of missing) this.lacksGroup(name);
         const { isEmpty, ...main } = storePart(MAIN_GROUP, service, this.ended);
-        const captured = [
-          { ...main, capability: '' },
-          ...shares.flatMap(([capability, share]) =>
-            share.capture().map((part) => ({ ...part, capability })),
-          ),
-        ];
-        return { captured, isEmpty, revision: service.revision };
+        const { revision } = service;
+        const ofShares = shares.map(async ([capability, share]) =>
+          (await share.capture()).map((part) => ({ ...part, capability })),
+        );
+        const captured = [{ ...main, capability: '' }, ...(await Promise.all(ofShares)).flat()];
+        return { captured, isEmpty, revision };
       }
       await delay(CAPTURE_POLL_MS);
     }

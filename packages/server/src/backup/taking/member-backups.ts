@@ -13,6 +13,13 @@ import { HISTORY_EXCHANGE_MS, IMAGE_STREAM, PREPARE_POLL_MS, SESSION_QUESTION } 
 
 const TEXT_LENGTH_MAX = 2_000;
 
+/** Gives this process's copies of groups to the backups of any member. */
+export function serveImages(host: Host): void {
+  host.streams.serve(IMAGE_STREAM, (stream) => {
+    import('./placed-part.ts').then(({ giveImage }) => giveImage(host, stream)).catch(() => stream.destroy());
+  });
+}
+
 export class MemberBackups implements Protocol {
   private readonly host: Host;
   private readonly capabilities: ReadonlyMap<string, RunningCapability>;
@@ -35,11 +42,7 @@ export class MemberBackups implements Protocol {
     host.calls.auditAs('backup', { reads: /^(prepare|history|groups|next|renew|end)$/ });
     host.calls.serve('backup', (call) => this.answer(call));
     host.members.serve(SESSION_QUESTION, async (call: SessionCall) => (await this.load()).answer(call));
-    host.streams.serve(IMAGE_STREAM, (stream) => {
-      import('./placed-part.ts')
-        .then(({ giveImage }) => giveImage(host, stream))
-        .catch(() => stream.destroy());
-    });
+    serveImages(host);
     host.checks.ofCluster.push(() =>
       backupFindings(history.events, backups, Date.now(), host.config.isManaged),
     );

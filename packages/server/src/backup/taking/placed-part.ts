@@ -20,7 +20,7 @@ import { CAPTURE_POLL_MS, IMAGE_STREAM, MOMENT_WAIT_MS, STORE_CHUNK_BYTES } from
 import { storeObstacle, storePart } from './store-part.ts';
 
 interface ImageQuestion {
-  readonly name: string;
+  readonly group: string;
   /** Their names. */
   readonly modules: readonly string[];
   /** `open`: a copy that takes part in the group. */
@@ -44,20 +44,18 @@ export async function capturePlaced(
 ): Promise<PlacedPart | undefined> {
   const self = host.service.memberId;
   for (const needs of ['quorum', takesStored ? 'stored' : 'open'] as const) {
-    const question = { name, modules: modules.map((module) => module.name), needs };
+    const question = { group: name, modules: modules.map((module) => module.name), needs };
     const hosts = host.groups.hostsOf(name).filter((id) => host.reaches(id));
     for (const id of hosts.sort((a, b) => Number(b === self) - Number(a === self))) {
-      const capturing =
-        id === self ? captureOwn(host, question, ended) : captureAt(host, id, question, ended);
-      // Another host may have a sound copy.
-      const part = await capturing.catch(() => ended.throwIfAborted());
+      // This member's own copy may be in another process. If a host fails, another may have a sound copy.
+      const part = await captureAt(host, id, question, ended).catch(() => ended.throwIfAborted());
       if (part) return { part, hasQuorum: needs === 'quorum' };
     }
   }
   return undefined;
 }
 
-/** Answers `capturePlaced` of another member. */
+/** Answers `capturePlaced`. */
 export async function giveImage(host: Pick<Host, 'groups'>, stream: Socket): Promise<void> {
   const ending = new AbortController();
   stream.on('close', () => ending.abort());
@@ -78,7 +76,7 @@ export async function giveImage(host: Pick<Host, 'groups'>, stream: Socket): Pro
 
 async function captureOwn(
   { groups }: Pick<Host, 'groups'>,
-  { name, modules, needs }: ImageQuestion,
+  { group: name, modules, needs }: ImageQuestion,
   ended: AbortSignal,
 ): Promise<CapturedPart | undefined> {
   if (needs === 'quorum' && !(await groups.catchUp(name))) return undefined;
@@ -102,7 +100,7 @@ async function captureAt(
   question: ImageQuestion,
   ended: AbortSignal,
 ): Promise<CapturedPart | undefined> {
-  const { name } = question;
+  const { group: name } = question;
   const stream = addAbortSignal(ended, await streams.open(member, IMAGE_STREAM));
   stream.write(frameOf(Buffer.from(JSON.stringify(question))));
   const { estimatedBytes } = JSON.parse(String(await readFrame(stream))) as { estimatedBytes?: number };

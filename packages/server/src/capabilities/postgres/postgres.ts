@@ -8,13 +8,11 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
 import { present } from '@synod/coordination/state/present.ts';
-import { sendText } from '@synod/network/http1/text-answers.ts';
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import type { GroupLog } from '../../groups/groups-api.ts';
 import { degraded, failure, type HealthFinding, membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
-import type { RouteHandler } from '../../host/http/http-routes.ts';
 import { ArchiveBackup, REPLAYS_DIRECTORY } from './backup/archive-backup.ts';
 import type { WalArchive } from './log/archive.ts';
 import { openArchive, openArchiveGroup } from './log/archive-group.ts';
@@ -70,15 +68,11 @@ export class Postgres implements RunningCapability {
         serve: (client, opening) => this.serveClient(client, opening, isForReads),
       });
     this.listeners = [portsFor(settings.listenUrls, false), portsFor(settings.listenReadUrls, true)];
-    for (const role of ['primary', 'standby']) {
-      const path = `/postgres/${role}`;
-      const handler: RouteHandler = (_request, response) => {
-        const own = this.roleForBalancers;
-        sendText(response, own === role ? 200 : 503, `${own}\n`);
-      };
-      // HAProxy checks with OPTIONS by default.
-      host.routes.add({ path, handler }, { method: 'OPTIONS', path, handler });
-    }
+    for (const role of ['primary', 'standby'])
+      host.routes.addText({
+        path: `/postgres/${role}`,
+        answer: () => [this.roleForBalancers === role ? 200 : 503, this.roleForBalancers],
+      });
   }
 
   async prepare(): Promise<void> {

@@ -44,8 +44,8 @@ export class LoadHistory {
   }
 }
 
-export async function metricRows({ registry }: MetricFamilies, family: string): Promise<MetricRow[]> {
-  const metric = await registry.getSingleMetric(family)?.get();
+export async function metricRows(metrics: MetricFamilies, family: string): Promise<MetricRow[]> {
+  const [metric] = await metrics.collect(family);
   return (metric?.values ?? []).map((row) => ({
     name: 'metricName' in row ? String(row.metricName) : family,
     labels: row.labels,

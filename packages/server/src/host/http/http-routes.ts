@@ -23,6 +23,14 @@ export interface HttpRoute {
   readonly handler: RouteHandler;
 }
 
+/** A check for load balancers. It takes every method. Unlike a handler, it can come from a worker. */
+export interface TextRoute {
+  readonly path: string;
+  readonly answer: () => TextAnswer | Promise<TextAnswer>;
+}
+
+export type TextAnswer = readonly [status: number, line: string];
+
 /** The routes of one path, by method. */
 type Methods = Map<string | undefined, RouteHandler>;
 
@@ -41,6 +49,15 @@ export class HttpRoutes {
     this.prefixes = [...this.paths.keys()]
       .filter((path) => path.endsWith('/'))
       .sort((a, b) => b.length - a.length);
+  }
+
+  addText({ path, answer }: TextRoute): void {
+    const handler: RouteHandler = async (_request, response) => {
+      const [status, line] = await answer();
+      sendText(response, status, `${line}\n`);
+    };
+    // HAProxy checks with OPTIONS by default.
+    this.add({ path, handler }, { method: 'OPTIONS', path, handler });
   }
 
   /** Answers requests by this table. `access` limits which web pages may ask; undefined: any may. */

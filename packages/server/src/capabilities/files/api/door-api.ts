@@ -1,15 +1,9 @@
 /** How the wire protocols of the file store, its *doors*, are mounted in its worker thread. */
+
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
 import type { Log } from '../../../log/log.ts';
+import type { RemoteCalls } from '../../../threads/call-channel.ts';
 
-/** Functions of another thread. Arguments and results are cloned. */
-export type RemoteCalls<Calls> = {
-  readonly [Name in keyof Calls]: Calls[Name] extends (...input: infer Input) => infer Output
-    ? (...input: Input) => Promise<Awaited<Output>>
-    : never;
-};
-
-/** What the door of S3 asks the member's thread. */
 export interface S3MemberCalls {
   clusterVersion(): number;
   /** Why the user may not send events to this queue or topic. Undefined: the user may. */

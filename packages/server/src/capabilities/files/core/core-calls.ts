@@ -10,6 +10,7 @@ import type {
   KeeperPorts,
 } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.ts';
+import type { MemberStreams } from '../../../groups/groups-api.ts';
 import type { HealthFinding } from '../../../host/health.ts';
 import type { Log, LogFacts } from '../../../log/log.ts';
 import type { OpenDoors } from '../api/door-api.ts';
@@ -21,7 +22,7 @@ export interface KeeperReport {
 }
 
 export interface MemberThreadCalls extends FileStatePort, Required<Pick<KeeperPorts, 'storeSize'>> {
-  routeTo(member: MemberId): object | undefined;
+  routeTo: MemberStreams['routeTo'];
   members(isLinearizable: boolean): Promise<readonly MemberFacts[]>;
   reaches(member: string): boolean;
   isLeader(): boolean;

@@ -60,7 +60,8 @@ export class ArchiveBackup implements BackupShare {
   async prepare(): Promise<string[]> {
     const { groups } = this.parts;
     const running = this.parts.running();
-    const isUp = groups.list().some(({ name, fault }) => name === GROUP_NAME && fault === undefined);
+    const isUp =
+      groups.list().some(({ name }) => name === GROUP_NAME) && groups.faultOf(GROUP_NAME) === undefined;
     if (running === undefined && isUp && this.underWay.takesStored) this.stored = this.parts.readArchive();
     this.hasQuorum = running === undefined ? this.stored === undefined : await catchUpPatiently(running);
     if (this.hasQuorum) return [];

@@ -10,8 +10,9 @@ import {
   type StoredFile,
 } from '@synod/coordination/files/model/file-values.ts';
 import { WEB_SINCE } from '@synod/coordination/files/model/limits.ts';
+import type { RemoteCalls } from '../../../../threads/call-channel.ts';
 import type { DoorAdmission } from '../../access/admission.ts';
-import type { RemoteCalls, S3MemberCalls } from '../../api/door-api.ts';
+import type { S3MemberCalls } from '../../api/door-api.ts';
 import type { ViewedPlace } from '../../exchange/bucket-view.ts';
 import type { DoorExchange } from '../../exchange/door-exchange.ts';
 import { etagsOf } from '../../exchange/preconditions.ts';

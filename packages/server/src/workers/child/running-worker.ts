@@ -1,0 +1,273 @@
+/** A worker from its start to its stop: gives its capabilities a host, and runs their groups under the member's id. */
+import { flushCompileCache } from 'node:module';
+import { memberId } from '@synod/consensus';
+import { DEFAULT_LEADER_RANK } from '@synod/coordination';
+import { serveImages } from '../../backup/taking/member-backups.ts';
+import { CAPABILITIES } from '../../capabilities/list.ts';
+import type { RunningCapability } from '../../contract/capability.ts';
+import { DiskFloor } from '../../disk/disk-floor.ts';
+import { HostedGroups } from '../../groups/hosted-groups.ts';
+import { findingsOf } from '../../health/own-findings.ts';
+import { HealthChecks } from '../../host/health.ts';
+import type { Host, Protocol } from '../../host/host.ts';
+import { Listeners } from '../../host/listeners.ts';
+import { follower } from '../../host/service-calls.ts';
+import type { Log, LogFacts } from '../../log/log.ts';
+import { CLOCK } from '../../member/clock.ts';
+import { handOver } from '../../member/hand-over.ts';
+import { groupSurroundings } from '../../member/host-groups.ts';
+import type { MemberIdentity } from '../../member/identity-file.ts';
+import { passwordHasher, sharedSettings } from '../../member/member-settings.ts';
+import { PeerBook } from '../../member/peer-book.ts';
+import { cannotListen } from '../../member/take-places.ts';
+import { MetricFamilies } from '../../metrics/families.ts';
+import { addProcessMetrics } from '../../metrics/process-metrics.ts';
+import { Namespaces } from '../../namespaces/namespaces.ts';
+import type { CallChannel, LocalCalls } from '../../threads/call-channel.ts';
+import type { ParentCalls, WorkerCalls, WorkerPhase, WorkerStart } from '../worker-calls.ts';
+import { ClusterMirror } from './cluster-mirror.ts';
+import { backupCalls } from './worker-backups.ts';
+import { WorkerOwnCalls, WorkerQuestions, WorkerRoutes } from './worker-host.ts';
+import { WorkerStreams, WorkerTransport } from './worker-links.ts';
+
+/** The member hears of a worker's copies this often, and within a tick when one opens or closes. */
+const TELL_MS = 1_000;
+
+export class RunningWorker {
+  readonly cluster: ClusterMirror;
+  readonly streams: WorkerStreams;
+  hasStopped = false;
+  private readonly start: WorkerStart;
+  private readonly parent: CallChannel<ParentCalls>;
+  private readonly transport: WorkerTransport;
+  private readonly disk: DiskFloor;
+  private readonly groups: HostedGroups;
+  private readonly members: WorkerQuestions;
+  private readonly calls: WorkerOwnCalls;
+  private readonly routes: WorkerRoutes;
+  private readonly host: Host;
+  private readonly capabilities = new Map<string, RunningCapability>();
+  private readonly namespaces: Namespaces;
+  /** The groups of its namespaces. */
+  private readonly kept: Set<string>;
+  private readonly serving = Promise.withResolvers<void>();
+  private readonly stopped = new AbortController();
+  private readonly timer: NodeJS.Timeout;
+  private told = { outline: '', atMs: 0 };
+
+  constructor(start: WorkerStart, parent: CallChannel<ParentCalls>, failed: (reason: string) => void) {
+    const { config, electionTicks, journalSegmentBytes } = start;
+    const identity = start.identity as MemberIdentity;
+    const id = memberId(identity.memberId);
+    const logAt = (level: keyof Log) => (message: string, facts?: LogFacts) =>
+      parent.tell.log(level, message, plain(facts));
+    const log: Log = {
+      debug: logAt('debug'),
+      info: logAt('info'),
+      warn: logAt('warn'),
+      error: logAt('error'),
+    };
+    this.start = start;
+    this.parent = parent;
+    const founders = identity.founders.map((founder) => ({ ...founder, clientUrls: [], isLearner: false }));
+    const rank = config.leaderRank ?? DEFAULT_LEADER_RANK;
+    const mirror = {
+      id,
+      clusterId: identity.clusterId,
+      founders,
+      rank,
+      tickMs: config.heartbeatMs,
+      parent: parent.remote,
+    };
+    this.cluster = new ClusterMirror(mirror, start.rows, start.facts);
+    this.transport = new WorkerTransport(parent, () => this.cluster.facts.peers);
+    this.streams = new WorkerStreams(id, config.peerTls, parent, this.transport);
+    this.members = new WorkerQuestions(parent);
+    this.calls = new WorkerOwnCalls(parent);
+    this.routes = new WorkerRoutes(parent);
+    this.disk = this.openDiskFloor();
+    const { cluster, transport, disk, members } = this;
+    const peers = new PeerBook({
+      self: id,
+      directory: cluster.machine.directory,
+      acquaintances: identity.acquaintances,
+    });
+    const owner = {
+      config,
+      identity,
+      electionTicks,
+      tuning: journalSegmentBytes ? { journalSegmentBytes } : {},
+    };
+    const settings = sharedSettings(owner, disk, () =>
+      Array.from(cluster.facts.peers.keys(), (peer) => ({ peer, connectedSinceMs: 0 })),
+    );
+    this.groups = new HostedGroups(
+      groupSurroundings({
+        ...owner,
+        cluster,
+        settings,
+        peers,
+        log,
+        disk,
+        transport,
+        members,
+        onMalformed() {},
+        damaged: ({ part, message, group }) => parent.tell.damaged(part, message, group),
+      }),
+    );
+    this.host = this.makeHost(log, failed);
+    this.kept = new Set(start.namespaces);
+    this.namespaces = this.openNamespaces();
+    this.timer = setInterval(() => CLOCK.defer(() => this.tick()), config.heartbeatMs);
+  }
+
+  served(): LocalCalls<Omit<WorkerCalls, 'start'>> {
+    const { cluster, groups, capabilities, host } = this;
+    return {
+      enter: (phase) => this.enter(phase),
+      facts: (facts) => cluster.learn(facts),
+      keepNamespace: (group) => {
+        this.kept.add(group);
+        this.namespaces.review();
+      },
+      row: (row) => cluster.write(row),
+      allRows: (rows) => cluster.replaceRows(rows),
+      frame: (group, from, lane, bytes) => void groups.receive(group, from, lane, bytes),
+      linkBroke: (peer) => groups.peerUnreachable(peer),
+      peerLost: (peer) => this.streams.destroyAllOf(peer),
+      diskFigures: (from, bytes) => this.disk.hear(from, bytes),
+      copies: () => groups.copies(),
+      catchUp: (name) => groups.catchUp(name),
+      sumAt: (name, index) => groups.sumAt(name, index),
+      handOver: (name, to) => groups.handOver(name, to),
+      question: (name, input) => this.members.answer(name, input),
+      ownCall: (id, call) => this.calls.answer(id, call),
+      hangUp: (id) => this.calls.hangUp(id),
+      route: (path) => this.routes.answer(path),
+      ownFindings: () => findingsOf(host.checks.ofMember),
+      health: (name, without) => capabilities.get(name)?.health?.(without) ?? [],
+      metrics: () => host.metrics.collect(),
+      beforeBackup: (name) => capabilities.get(name)?.beforeBackup?.(),
+      ...backupCalls((name) => capabilities.get(name)),
+    };
+  }
+
+  private async enter(phase: WorkerPhase): Promise<void> {
+    const { host, groups } = this;
+    if (phase === 'prepare') await this.load();
+    const running: Protocol[] = [...this.capabilities.values(), this.namespaces];
+    if (phase === 'prepare' || phase === 'listen') {
+      for (const one of running) await one[phase]?.();
+      this.parent.tell.listens(host.listeners.ports);
+    } else if (phase === 'serve') {
+      // Node writes the cache only on exit, which a killed process never reaches.
+      flushCompileCache();
+      this.serving.resolve();
+      for (const one of running) one.serve?.();
+    } else if (phase === 'begin') await groups.begin();
+    else if (phase === 'handOver') {
+      await Promise.all(running.map((one) => one.handOver?.()));
+      await Promise.all(groups.replicas.map((replica) => handOver(replica, host.links, host.reaches)));
+    } else if (phase === 'shutDown') {
+      host.listeners.shutDown();
+      await Promise.all(running.map((one) => one.shutDown?.()));
+    } else await this.stop(running);
+  }
+
+  private openNamespaces(): Namespaces {
+    const { host, cluster, start } = this;
+    serveImages(host);
+    const keeps = (group: string): boolean => this.kept.has(group);
+    return new Namespaces({ host, cluster: cluster.machine, webTokenKeys: start.webTokenKeys, keeps });
+  }
+
+  private async load(): Promise<void> {
+    const { config, capabilities } = this.start;
+    for (const { name, load } of CAPABILITIES)
+      if (capabilities.includes(name))
+        this.capabilities.set(name, (await load(config.capabilities[name]))(this.host));
+  }
+
+  private async stop(running: readonly Protocol[]): Promise<void> {
+    this.stopped.abort();
+    this.host.listeners.close();
+    await Promise.all(running.map((one) => one.stop()));
+    clearInterval(this.timer);
+    await this.groups.close();
+    await this.disk.close();
+    await this.host.passwords.stop();
+    this.hasStopped = true;
+  }
+
+  private tick(): void {
+    const { groups } = this;
+    if (!this.stopped.signal.aborted) this.disk.tick();
+    groups.tick();
+    const { outline } = groups;
+    if (outline === this.told.outline && performance.now() < this.told.atMs + TELL_MS) return;
+    this.told = { outline, atMs: performance.now() };
+    this.parent.tell.copies(groups.copies());
+  }
+
+  /** It only decides on this worker's writes. The member logs, tells the others, and keeps the reserve. */
+  private openDiskFloor(): DiskFloor {
+    const { name, dataDirectory, journalDirectory, diskFloorBytes } = this.start.config;
+    const silent = (): void => {};
+    return new DiskFloor({
+      name,
+      directories: journalDirectory === undefined ? [dataDirectory] : [dataDirectory, journalDirectory],
+      floorBytes: diskFloorBytes,
+      log: { debug: silent, info: silent, warn: silent, error: silent },
+      tell: silent,
+      watchedToo: (directory, group) => void this.parent.remote.watchDisk(directory, group).catch(silent),
+    });
+  }
+
+  private makeHost(log: Log, failed: (reason: string) => void): Host {
+    const { cluster, transport, parent } = this;
+    const { config } = this.start;
+    const { service, machine } = cluster;
+    const metrics = new MetricFamilies();
+    addProcessMetrics(metrics);
+    const host: Omit<Host, 'observers' | 'tokens' | 'metricsPage' | 'health'> & {
+      health: Pick<Host['health'], 'diskTrouble'>;
+    } = {
+      config,
+      service,
+      follow: follower(service, this.stopped.signal),
+      clusterVersion: () => machine.clusterVersion,
+      serving: this.serving.promise,
+      listeners: new Listeners({
+        log,
+        tls: config.clientTls,
+        limits: config,
+        explain: (urls, error) => cannotListen('clients', urls, error),
+      }),
+      links: cluster.voterReports,
+      reaches: (member) => member === service.memberId || transport.reaches(memberId(member)),
+      groups: this.groups,
+      streams: this.streams,
+      members: this.members,
+      checks: new HealthChecks(),
+      health: { diskTrouble: () => cluster.facts.diskTrouble },
+      log,
+      audit: config.auditLog === undefined ? undefined : parent.tell.audit,
+      disk: this.disk,
+      metrics,
+      routes: this.routes,
+      calls: this.calls,
+      passwords: passwordHasher(config, machine),
+      failed,
+      rangeAnswered() {},
+    };
+    // What is left out belongs to the clients of group 0: see `Capability.inWorker`.
+    return host as Host;
+  }
+}
+
+/** As the log would write them. A function among them could not be cloned. */
+function plain(facts: LogFacts | undefined): LogFacts | undefined {
+  return (
+    facts && JSON.parse(JSON.stringify(facts, (_, value) => (typeof value === 'bigint' ? `${value}` : value)))
+  );
+}

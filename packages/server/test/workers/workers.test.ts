@@ -1,0 +1,98 @@
+/** Members with workers: one member to its clients and its operator, also when a worker ends. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { persistently, until } from '@synod/network/test/until.ts';
+import { lockHolder } from '../../src/storage/kernel-lock.ts';
+import { backUp, restoredCluster, temporaryDirectory } from '../backup/test-backups.ts';
+import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
+import { PROTOCOLS } from '../member/protocols.ts';
+import { TestCluster, type TestMember } from '../member/test-cluster.ts';
+import { synod } from '../recovery/counting-cluster.ts';
+
+const LIMIT = { timeout: 180_000 };
+const files = CAPABILITY_CLIENTS['files']!;
+const queues = CAPABILITY_CLIENTS['queues']!;
+const OPTIONS = { ...files.options, ...queues.options, heartbeatMs: 100, electionTimeoutMs: 1_000 };
+
+const workerOf = ({ config }: TestMember, number: number) =>
+  lockHolder(`${config.dataDirectory}/synod.worker-${number}.lock`) as number;
+const metricsOf = async ({ running }: TestMember) =>
+  (await fetch(`http://127.0.0.1:${running!.clientPorts[0]}/metrics`)).text();
+
+function isRunning(processId: number): boolean {
+  try {
+    return process.kill(processId, 0);
+  } catch {
+    return false;
+  }
+}
+
+for (const protocol of PROTOCOLS)
+  describe(protocol, { skip: process.platform !== 'linux' }, () => {
+    test(
+      'members with and without workers serve together, and a worker that is killed comes back',
+      LIMIT,
+      async (t) => {
+        const cluster = await TestCluster.create(t, { ...OPTIONS, protocol });
+        const [m1, m2, m3] = cluster.members as [TestMember, TestMember, TestMember];
+        Object.assign(m1.config, { workers: 2 });
+        Object.assign(m2.config, { workers: 1 });
+        await cluster.startAll();
+        for (const { write, read } of [files, queues])
+          for (const member of cluster.members) {
+            await persistently(() => write(member, member.config.name));
+            for (const other of cluster.members) await persistently(() => read(other, member.config.name));
+          }
+        assert.match(
+          (await synod([m1], 'health', '--wait')).stdout,
+          /^Healthy[\s\S]*^files +m\d +3 of 3[\s\S]*/m,
+        );
+        assert.match((await synod([m1], 'files', 'health')).stdout, /m1 +up/);
+        const page = await metricsOf(m1);
+        assert.match(page, /^process_cpu_seconds_total [\d.]+\nprocess_cpu_seconds_total\{worker="1"\}/m);
+        assert.match(page, /^synod_group_has_leader\{group="files"\} 1/m);
+        assert.match(page, /^synod_files_events_waiting\{worker="\d"\} 0/m);
+
+        const target = temporaryDirectory(t);
+        assert.equal((await backUp(m1, target)).member, 'm1');
+
+        await m2.client.put('key', 'before');
+        const killed = workerOf(m2, 1);
+        process.kill(killed, 'SIGKILL');
+        await m2.client.put('key', 'meanwhile');
+        await m2.lines.until((line) => line === 'a worker runs again');
+        assert.notEqual(workerOf(m2, 1), killed);
+        // From now on a quorum needs the new process.
+        await cluster.stop(m3);
+        await persistently(() => queues.write(m2, 'later'));
+        await persistently(() => queues.read(m1, 'later'));
+        await persistently(() => files.write(m2, 'later'));
+        assert.match(await metricsOf(m2), /^synod_worker_restarts_total\{worker="1"\} 1/m);
+
+        const workers = [workerOf(m1, 1), workerOf(m1, 2)];
+        await Promise.all([m1, m2].map((member) => cluster.stop(member)));
+        assert.deepEqual(workers.filter(isRunning), []);
+        const restored = await restoredCluster(t, { target }, { ...OPTIONS, protocol, size: 1, workers: 1 });
+        for (const { read } of [files, queues]) await persistently(() => read(restored.members[0]!, 'm2'));
+      },
+    );
+  });
+
+test('H1: a worker ends with its member, and keeps the next one out while it hangs', {
+  ...LIMIT,
+  skip: process.platform !== 'linux',
+}, async (t) => {
+  const cluster = await TestCluster.create(t, { size: 1, workers: 1 });
+  const [member] = cluster.members as [TestMember];
+  await cluster.startProcess(member);
+  const worker = workerOf(member, 1);
+  process.kill(worker, 'SIGSTOP');
+  await cluster.kill(member);
+  try {
+    await assert.rejects(cluster.start(member), new RegExp(`in use.*${worker}|${worker}.*use`));
+  } finally {
+    process.kill(worker, 'SIGCONT');
+  }
+  await until(() => workerOf(member, 1) !== worker);
+  await (await cluster.start(member)).ready;
+});
