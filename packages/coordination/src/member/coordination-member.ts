@@ -36,7 +36,7 @@ import type { OutputReceivers } from '../service/machine-outputs.ts';
 import { MemberChanges } from '../service/member-changes.ts';
 import { type MemberMeasurements, NOTHING_MEASURED } from '../service/member-measurements.ts';
 import { MemberService } from '../service/member-service.ts';
-import { MembershipKeeper } from '../service/membership-keeper.ts';
+import { isHolderIn, MembershipKeeper } from '../service/membership-keeper.ts';
 import { PeerCalls } from '../service/peer-calls.ts';
 import { PieceQueue } from '../service/piece-queue.ts';
 import { LeaderPlacement, type PlacementMove } from '../service/placement/leader-placement.ts';
@@ -138,7 +138,8 @@ export class CoordinationMember implements OutputReceivers {
     this.placement = this.makePlacement();
     this.leaderMoves = this.makeLeaderMoves();
     this.memberChanges = this.makeMemberChanges();
-    this.membershipKeeper = new MembershipKeeper({ ...parts, submit: this.submitAsMember });
+    const isHolder = (member: string): boolean => isHolderIn(machine, member);
+    this.membershipKeeper = new MembershipKeeper({ ...parts, isHolder, submit: this.submitAsMember });
     const pieces = new PieceQueue((job) => clock.defer(job));
     const { nowMs, measurements } = this;
     this.hashes = new StateHashes({ machine, pieces, nowMs, measurements });
@@ -555,10 +556,8 @@ export class CoordinationMember implements OutputReceivers {
   private readonly nowMs = (): number => this.parts.clock.nowMs();
 
   /** Bytes in use in the store, including those that are not committed yet. */
-  private readonly storedBytes = (): number => {
-    const { backend } = this.parts;
-    return backend.sizes().usedBytes + backend.pendingBytes;
-  };
+  private readonly storedBytes = (): number =>
+    this.parts.backend.sizes().usedBytes + this.parts.backend.pendingBytes;
 
   /** Submits a command of the member itself, not of a client. */
   private readonly submitAsMember = (

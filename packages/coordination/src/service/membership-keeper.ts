@@ -26,12 +26,18 @@ import type { MemberFacts } from '../state/values.ts';
 import type { OtherGroups } from './member-changes.ts';
 
 export interface MembershipKeeperParts {
-  readonly machine: Pick<Machine, 'directory' | 'appliedIndex' | 'modules' | 'state'>;
+  readonly machine: Pick<Machine, 'directory' | 'appliedIndex'>;
   readonly replica: Pick<ReplicaApi, 'status' | 'changeMembership'>;
   readonly electionTimeoutTicks: number;
   readonly otherGroups?: Pick<OtherGroups, 'need'>;
+  /** Whether a placement names the member as a holder. */
+  readonly isHolder?: (member: string) => boolean;
   /** Submits a command of the member itself. `done` is called whatever the result. */
   readonly submit: (command: MemberCommand, done: () => void) => void;
+}
+
+export function isHolderIn(machine: Machine, member: string): boolean {
+  return machine.modules.has(placementsModule.name) && machine.state(placementsModule).isHolder(member);
 }
 
 export class MembershipKeeper {
@@ -52,15 +58,10 @@ export class MembershipKeeper {
     // Only with everything committed applied: an outdated list could undo an acknowledged change.
     if (!this.steps.tick(status) || machine.appliedIndex !== status.commitIndex) return;
     // A removed holder goes on as a learner. Without the log it could neither follow its placements nor reopen its groups.
-    const holders = machine.directory.leaving().filter(({ id }) => this.isHolder(id));
+    const holders = machine.directory.leaving().filter(({ id }) => this.parts.isHolder?.(id));
     const change = this.steps.next(status, machine.directory, holders);
     if (change !== undefined) replica.changeMembership(change);
     else this.retire(status);
-  }
-
-  private isHolder(member: string): boolean {
-    const { machine } = this.parts;
-    return machine.modules.has(placementsModule.name) && machine.state(placementsModule).isHolder(member);
   }
 
   private retire({ membership }: ReplicaStatus): void {

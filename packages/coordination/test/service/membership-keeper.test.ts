@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type MembershipChange, memberId, type ReplicaStatus, simpleMembership } from '@synod/consensus';
-import { type MemberCommand, MODULES, replacementId, StateModules } from '@synod/coordination';
+import { type MemberCommand, replacementId } from '@synod/coordination';
 import { MembershipKeeper } from '../../src/service/membership-keeper.ts';
 import { openDirectory } from '../members/open-directory.ts';
 
@@ -27,15 +27,11 @@ function keeperUnderTest(founders: string, voters = founders, learners = '') {
     lastIndex: 100,
     progress: [],
   } as unknown as ReplicaStatus;
-  const machine = {
-    directory,
-    appliedIndex: 100 as ReplicaStatus['appliedIndex'],
-    modules: new StateModules(MODULES),
-    state: () => ({ isHolder: (member: string) => holders.has(member) }) as never,
-  };
+  const machine = { directory, appliedIndex: 100 as ReplicaStatus['appliedIndex'] };
   const keeper = new MembershipKeeper({
     machine,
     electionTimeoutTicks: ELECTION_TICKS,
+    isHolder: (member) => holders.has(member),
     replica: { status: () => status, changeMembership: (change) => void asked.push(change) },
     submit: (command, done) => {
       retired.push(command.id);
