@@ -57,9 +57,9 @@ export interface Capability<Settings = unknown> {
   load(settings: Settings): Promise<(host: Host) => RunningCapability>;
   /**
    * With `--workers` it runs in one of them. Of group 0 its host there has only `MIRRORED_MODULES`, and it lacks what only the clients
-   * of group 0 need.
+   * of group 0 need. `too`: it also runs in the member's own process, which answers for its health and backups. See `Host.process`.
    */
-  readonly inWorker?: true;
+  readonly inWorker?: 'only' | 'too';
   /** All its data is in group 0. */
   readonly isServedByObservers?: true;
   /** In the place of `load`, for a capability that is off at a witness and has a group in which the witness must vote. */

@@ -24,6 +24,8 @@ export interface Host {
   readonly config: MemberConfig;
   /** Defined if the capability serves a namespace. Then all that has to do with state, users and ports is that namespace's. */
   readonly namespace?: { readonly name: string; readonly rate: SharedRate };
+  /** Defined if the member has workers: in which of its processes the capability runs. */
+  readonly process?: 'member' | 'worker' | undefined;
   /** Group 0. `service-calls.ts` submits to it and reads it. */
   readonly service: CoordinationService;
   readonly follow: Follow;

@@ -25,7 +25,7 @@ export async function loadProtocols(config: MemberConfig): Promise<LoadedProtoco
     inWorker && config.workers && config.capabilities[name] !== undefined ? name : [],
   );
   const loading = served
-    .filter(({ name }) => !inWorkers.includes(name))
+    .filter(({ name, inWorker }) => inWorker === 'too' || !inWorkers.includes(name))
     .map(async ({ name, load, loadForWitness }) => {
       const settings = config.capabilities[name];
       const open = await (settings !== undefined ? load(settings) : config.isWitness && loadForWitness?.());

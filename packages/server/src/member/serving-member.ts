@@ -182,8 +182,8 @@ export class ServingMember {
     const workers = this.makeWorkers();
     this.workers = workers;
     this.capabilities = new Map([
-      ...own,
       ...inWorkers.map((name) => [name, workers!.standIn(name)] as const),
+      ...own,
     ]);
     this.protocols = [
       ...own.map(([, capability]) => capability),
@@ -277,6 +277,7 @@ export class ServingMember {
     serveImports(calls, service);
     return {
       config,
+      process: config.workers ? 'member' : undefined,
       service,
       follow: follower(service, this.stopped.signal),
       clusterVersion: () => this.parts.machine.clusterVersion,

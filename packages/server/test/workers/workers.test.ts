@@ -53,6 +53,27 @@ for (const protocol of PROTOCOLS)
         assert.match(page, /^synod_group_has_leader\{group="files"\} 1/m);
         assert.match(page, /^synod_files_events_waiting\{worker="\d"\} 0/m);
 
+        assert.match(page, /^synod_queue_messages\{queue=.*worker="\d"\} /m);
+
+        // A queue beside the keys stays in the member's own process. Its dead letters go to a group in a worker.
+        await synod([m1], 'queue', 'create', 'dead');
+        await synod(
+          [m1],
+          'queue',
+          'create',
+          'beside',
+          '--with-keys',
+          '--dead-letter-queue=dead',
+          '--attempts=1',
+          'VisibilityTimeout=0',
+        );
+        await synod([m1], 'queue', 'send', 'beside', 'a letter');
+        assert.match((await synod([m2], 'queue', 'receive', 'beside')).stdout, /a letter/);
+        await synod([m1], 'queue', 'receive', 'beside');
+        await until(async () =>
+          /a letter/.test((await synod([m1], 'get', '--prefix', '/synod.queues/dead/')).stdout),
+        );
+
         const target = temporaryDirectory(t);
         assert.equal((await backUp(m1, target)).member, 'm1');
 

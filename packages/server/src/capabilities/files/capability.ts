@@ -8,7 +8,7 @@ import { configureFiles, FILE_FLAGS } from './flags.ts';
 
 export const files: Capability<FileSettings> = {
   name: 'files',
-  inWorker: true,
+  inWorker: 'only',
   flags: FILE_FLAGS,
   sharedFlags: ['s3-region', 'files-allow-anonymous'],
   clientCertificates: { s3: 'unusual', webdav: 'unusual' },

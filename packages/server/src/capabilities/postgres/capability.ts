@@ -6,7 +6,7 @@ import type { PostgresSettings } from './settings/settings.ts';
 
 export const postgres: Capability<PostgresSettings> = {
   name: 'postgres',
-  inWorker: true,
+  inWorker: 'only',
   flags: POSTGRES_FLAGS,
   clientCertificates: { postgres: 'unusual' },
   configure: configurePostgres,

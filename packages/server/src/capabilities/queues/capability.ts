@@ -12,6 +12,7 @@ export const queues: Capability<SqsSettings> = {
   sharedFlags: ['sqs-region', 'sqs-account', 'queue-groups'],
   clientCertificates: { sqs: 'unusual' },
   configure: configureQueues,
+  inWorker: 'too',
   commands: {
     ...commandsOf(() => import('./commands/queue.ts'), {
       'queue create': ['queueCreate', 'create a queue'],

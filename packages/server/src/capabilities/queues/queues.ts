@@ -1,6 +1,7 @@
 /**
  * Queues, for clients of Amazon SQS and for Synod's own. A member loads the rest of this folder when it has a port for
  * them, gets a call for them, or sees that the cluster has a queue or topic: any member may become a host of its group.
+ * With workers, one of them has the port, the calls and the groups of queues. The member keeps the queues of group 0.
  */
 
 import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
@@ -10,7 +11,7 @@ import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import type { Host } from '../../host/host.ts';
 import { QUEUE_AUDIT_RULES } from './model/audit-rules.ts';
-import { QUESTION_STREAM } from './model/limits.ts';
+import { GROUP_ZERO_STREAM, QUESTION_STREAM } from './model/limits.ts';
 import type { SqsSettings } from './model/settings.ts';
 import { QueueBackup } from './queue-backup.ts';
 import type { QueueServer } from './queue-server.ts';
@@ -28,13 +29,16 @@ export class QueuesOnDemand implements RunningCapability {
     this.host = host;
     this.settings = settings;
     this.letters = new BackupHolds(host, 'hold-letters');
-    host.streams.serve(QUESTION_STREAM, (stream) => void this.load().then((server) => server.accept(stream)));
-    host.calls.auditAs('queues', QUEUE_AUDIT_RULES);
-    host.calls.serve('queues', async (call) => (await this.load()).answer(call));
+    const name = host.process === 'member' ? GROUP_ZERO_STREAM : QUESTION_STREAM;
+    host.streams.serve(name, (stream) => void this.load().then((server) => server.accept(stream)));
+    if (host.process !== 'worker') host.calls.auditAs('queues', QUEUE_AUDIT_RULES);
+    if (host.process !== 'member')
+      host.calls.serve('queues', async (call) => (await this.load()).answer(call));
   }
 
   async listen(): Promise<void> {
-    if (this.settings.listenUrls.length > 0) await (await this.load()).listen(this.host);
+    if (this.settings.listenUrls.length === 0 || this.host.process === 'member') return;
+    await (await this.load()).listen(this.host);
   }
 
   serve(): void {
@@ -59,7 +63,9 @@ export class QueuesOnDemand implements RunningCapability {
     const parts = { host, letters, broker: () => this.server?.broker };
     const self = host.service.memberId;
     const hostsAll = foundedGroups(host).every((name) => host.groups.hostsOf(name).some((id) => id === self));
-    return hostsAll ? new QueueBackup(parts, underWay) : new SpreadBackup(parts, underWay);
+    return hostsAll && host.process === undefined
+      ? new QueueBackup(parts, underWay)
+      : new SpreadBackup(parts, underWay);
   }
 
   async shutDown(): Promise<void> {

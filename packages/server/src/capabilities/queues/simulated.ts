@@ -20,7 +20,7 @@ export const startSimulated: StartSimulated = (host) => {
   const server = new QueueServer(
     {
       ...host,
-      groups: { list: () => [], faultOf: () => undefined, keepPlaced: alone },
+      groups: { list: () => [], faultOf: () => undefined, keepPlaced: alone, hostsOf: alone },
       streams: { open: alone },
       reaches: alone,
       config: { accessKeyPassphrases: [] },

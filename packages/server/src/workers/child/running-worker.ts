@@ -233,6 +233,7 @@ export class RunningWorker {
       health: Pick<Host['health'], 'diskTrouble'>;
     } = {
       config,
+      process: 'worker',
       service,
       follow: follower(service, this.stopped.signal),
       clusterVersion: () => machine.clusterVersion,

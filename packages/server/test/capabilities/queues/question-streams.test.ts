@@ -36,7 +36,7 @@ async function echoingHost(context: TestContext) {
     await once(stream, 'connect');
     return stream.on('error', () => {});
   };
-  return { streams: new QuestionStreams({ open }), open, accepted, waiting, server };
+  return { streams: new QuestionStreams({ open }, 'queues'), open, accepted, waiting, server };
 }
 
 test('questions of all sizes share one stream, and their bytes come back unchanged', async (context) => {
@@ -60,7 +60,7 @@ test('H8 a broken stream hangs up its clients, and only a question that never le
   accepted[0]!.destroy();
   assert.deepEqual(await asked, { kind: 'lost' });
   await until(() => client.isGone, { withinMs: 10_000 });
-  const unreachable = new QuestionStreams({ open: () => Promise.reject(new Error('refused')) });
+  const unreachable = new QuestionStreams({ open: () => Promise.reject(new Error('refused')) }, 'queues');
   assert.deepEqual(await unreachable.ask(HOST, {}), { kind: 'notBegun' });
 });
 

@@ -28,7 +28,7 @@ import { Receivers } from './receivers.ts';
 import { catchUp, submit } from './service-calls.ts';
 
 export type BrokerHost = CopiesHost &
-  Pick<Host, 'clusterVersion' | 'reaches'> & { readonly streams: Pick<Host['streams'], 'open'> };
+  Pick<Host, 'clusterVersion'> & { readonly streams: Pick<Host['streams'], 'open'> };
 
 /** With the version of the queue from which it was computed. */
 export type QueueAddress = PartAddress & Pick<DefinedQueue, 'version'>;

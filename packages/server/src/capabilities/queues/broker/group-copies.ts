@@ -1,5 +1,5 @@
 /** The groups of queues at this member: which exist, and its own copies of some (docs/internals/spec/placement.md). */
-import type { MemberId } from '@synod/consensus';
+import { type MemberId, memberId } from '@synod/consensus';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { QUEUE_GROUP_MODULES } from '@synod/coordination/topics/topics-module.ts';
@@ -12,12 +12,12 @@ import { QueueGroup } from './queue-group.ts';
 /** A quarter of what group 0 keeps in memory, because there may be many groups. A member that lags further gets a snapshot. */
 const TRIMMING = { logBytesMax: 16 * 1024 * 1024 };
 
-export type CopiesHost = Pick<Host, 'service' | 'follow'> & {
-  readonly groups: Pick<Host['groups'], 'list' | 'faultOf' | 'keepPlaced'>;
+export type CopiesHost = Pick<Host, 'service' | 'follow' | 'process' | 'reaches'> & {
+  readonly groups: Pick<Host['groups'], 'list' | 'faultOf' | 'keepPlaced' | 'hostsOf'>;
 };
 
 export class GroupCopies {
-  /** By number: the copies that take requests. Group 0 is at every member. */
+  /** By number: the copies that take requests. Group 0 is at every member, and in no worker. */
   readonly served = new Map<number, QueueGroup>();
   /** Called inside the apply after each command of a group, with the queues that it touched. They may only take note. */
   readonly listeners: ((group: QueueGroup, queues: ReadonlySet<number>) => void)[] = [];
@@ -28,7 +28,7 @@ export class GroupCopies {
 
   constructor(host: CopiesHost) {
     this.host = host;
-    this.serve(0, host.service, undefined);
+    if (host.process !== 'worker') this.serve(0, host.service, undefined);
   }
 
   /** Also those whose queues were all deleted: they may still have letters, and their membership must follow the cluster's. */
@@ -38,7 +38,7 @@ export class GroupCopies {
 
   /** From now on, this member has a copy whenever the placement says so. A new group is founded once most members have called this. */
   keep(number: number): void {
-    if (number === 0 || this.kept.has(number)) return;
+    if (number === 0 || this.kept.has(number) || this.host.process === 'member') return;
     const placed = this.host.groups.keepPlaced({
       name: groupNameOf(number),
       modules: QUEUE_GROUP_MODULES,
@@ -52,8 +52,18 @@ export class GroupCopies {
     return this.kept.get(number)?.hasPlacement === true;
   }
 
-  /** The other hosts to ask. None without a placement: then they may run a release that answers no questions. */
+  /**
+   * The hosts to ask. This member stands for its other process. No other member is asked for a group without a placement: it may
+   * run a release that answers no questions.
+   */
   routeTo(number: number): readonly MemberId[] {
+    const { service, process, groups, reaches } = this.host;
+    const self = memberId(service.memberId);
+    if (number === 0) return process === 'worker' ? [self] : [];
+    if (process === 'member') {
+      const hosts = groups.hostsOf(groupNameOf(number));
+      return hosts.includes(self) ? [self] : hosts.filter((id) => reaches(id));
+    }
     const placed = this.kept.get(number);
     return placed?.hasPlacement ? placed.route : [];
   }

@@ -2,7 +2,7 @@
 import type { MemberId } from '@synod/consensus';
 import type { MemberStreams } from '../../../groups/groups-api.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
-import { UNAVAILABLE_AFTER_MS } from '../model/limits.ts';
+import { GROUP_ZERO_STREAM, QUESTION_STREAM, UNAVAILABLE_AFTER_MS } from '../model/limits.ts';
 import type { QueueVersion } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
 import { type HostReply, NOT_BEGUN, QuestionStreams } from '../streams/question-streams.ts';
@@ -42,13 +42,15 @@ export interface Question {
 export class GroupRouter {
   private readonly broker: QueueBroker;
   private readonly streams: QuestionStreams;
+  private readonly toGroupZero: QuestionStreams;
   /** By group: the host to ask first. */
   private readonly chosen = new Map<number, { readonly host: MemberId; readonly sinceMs: number }>();
   private isStopping = false;
 
   constructor(broker: QueueBroker, streams: Pick<MemberStreams, 'open'>) {
     this.broker = broker;
-    this.streams = new QuestionStreams(streams);
+    this.streams = new QuestionStreams(streams, QUESTION_STREAM);
+    this.toGroupZero = new QuestionStreams(streams, GROUP_ZERO_STREAM);
   }
 
   /** Rejects with SqsError. */
@@ -125,7 +127,7 @@ export class GroupRouter {
     const queue = input.queue && { id: input.queue.id, version: input.queue.version };
     const travelling = queue === undefined ? question : { ...question, input: { ...input, queue } };
     for (const host of this.hostsOf(group)) {
-      const reply = await this.streams.ask(host, travelling, client);
+      const reply = await (group === 0 ? this.toGroupZero : this.streams).ask(host, travelling, client);
       if (reply.kind === 'failed') throw new SqsError(reply.name, reply.message);
       if (reply.kind === 'answered') {
         this.choose(group, host, reply.leader);

@@ -13,7 +13,6 @@ import type { QueueBroker } from './broker.ts';
 import { skipLostIds, skipLostVersions } from './lost-definitions.ts';
 import { runMoveTask } from './move-task.ts';
 import type { QueueGroup } from './queue-group.ts';
-import { leads } from './service-calls.ts';
 
 /** Changes begin their work at once. This interval finds what failed, and what a former leader left. */
 const REVIEW_INTERVAL_MS = 1_000;
@@ -70,7 +69,7 @@ export class QueueUpkeep {
       for (const number of definition.groups) broker.groups.keep(number);
       if (activeTask(definition) !== undefined)
         this.begin(`move task of ${name}`, () =>
-          runMoveTask(broker, id, () => !this.isStopped && leads(broker.service)),
+          runMoveTask(broker, id, () => !this.isStopped && broker.groups.served.get(0)?.leads === true),
         );
     }
   }

@@ -55,6 +55,8 @@ export const FORM_FIELDS_MAX = 1_000;
 
 /** The stream on which a member asks the hosts of groups. The number is the version of its frames and of `GROUP_QUESTIONS`. */
 export const QUESTION_STREAM = 'queues-1';
+/** The same, from a worker to its member, which has group 0. */
+export const GROUP_ZERO_STREAM = 'queues-of-keys';
 /** Questions that a member has open at one host, and the bytes that wait for the connection. Past either: RequestThrottled. */
 export const OPEN_QUESTIONS_MAX = 100_000;
 export const UNSENT_BYTES_MAX = 32 * 1024 * 1024;

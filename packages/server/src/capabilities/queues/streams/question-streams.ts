@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { MemberId } from '@synod/consensus';
 import type { MemberStreams } from '../../../groups/groups-api.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
-import { ANSWER_MS_MAX, OPEN_QUESTIONS_MAX, QUESTION_STREAM, UNSENT_BYTES_MAX } from '../model/limits.ts';
+import { ANSWER_MS_MAX, OPEN_QUESTIONS_MAX, UNSENT_BYTES_MAX } from '../model/limits.ts';
 import type { SqsErrorName } from '../model/sqs-error.ts';
 import { receiveFrames, sendFrame } from './question-frames.ts';
 
@@ -25,10 +25,12 @@ const THROTTLED: HostReply = {
 
 export class QuestionStreams {
   private readonly streams: Pick<MemberStreams, 'open'>;
+  private readonly name: string;
   private readonly byHost = new Map<MemberId, Promise<AskingStream | undefined>>();
 
-  constructor(streams: Pick<MemberStreams, 'open'>) {
+  constructor(streams: Pick<MemberStreams, 'open'>, name: string) {
     this.streams = streams;
+    this.name = name;
   }
 
   /** If the client hangs up, the host hears that, and still replies. */
@@ -40,7 +42,7 @@ export class QuestionStreams {
   private open(host: MemberId): Promise<AskingStream | undefined> {
     const forget = (): undefined => void this.byHost.delete(host);
     const opening = this.streams
-      .open(host, QUESTION_STREAM)
+      .open(host, this.name)
       .then((stream) => (stream.destroyed ? forget() : new AskingStream(stream.on('close', forget))), forget);
     this.byHost.set(host, opening);
     return opening;
