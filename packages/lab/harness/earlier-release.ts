@@ -17,6 +17,7 @@ export const EARLIER_RELEASES = {
   4: 'c1484efd',
   5: '2ced1a7d',
   6: 'e7df372e',
+  7: '8e5453db',
 } as const;
 
 /**

@@ -140,7 +140,7 @@ export class WorkerPool implements Protocol {
     );
   }
 
-  /** A new namespace goes to the worker with the fewest tasks, and stays there until the member stops (H1). */
+  /** A new namespace goes to the worker with the fewest tasks, and stays there until the member stops (WK1). */
   private shareNamespaces(): void {
     const records = this.parts.cluster.machine.state(namespacesModule);
     const tasksOf = ({ number, namespaces }: WorkerLink): number =>

@@ -99,7 +99,7 @@ for (const protocol of PROTOCOLS)
     );
   });
 
-test('H1: a worker ends with its member, and keeps the next one out while it hangs', {
+test('WK1 WK2 a worker ends with its member, and keeps the next one out while it hangs', {
   ...LIMIT,
   skip: process.platform !== 'linux',
 }, async (t) => {

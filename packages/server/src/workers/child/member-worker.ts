@@ -1,4 +1,4 @@
-/** The program of a worker. Only its member tells it to stop, and it ends at once when the member is gone (H1). */
+/** The program of a worker. Only its member tells it to stop, and it ends at once when the member is gone (WK2). */
 import type { Socket } from 'node:net';
 import { deserialize } from 'node:v8';
 import { assert } from '@synod/consensus';
