@@ -15,7 +15,7 @@ export const FLAGS = {
   zone: works('string', '', 'the site of this member; copies of files lie in two zones'),
   witness: works('boolean', 'false', 'only vote between two sites, and serve no clients'),
   observe: works('urls', '', 'peer URLs of members; serve clients as their observer, without a vote'),
-  workers: works('string', '0', 'processes for queues, files, PostgreSQL and namespaces; auto: by the cores'),
+  workers: works('string', '0', 'child processes for all that is not in group 0; auto: by the cores'),
   'data-dir': works('string', '', 'data directory; empty: NAME.etcd'),
   'wal-dir': works('string', '', 'journal directory, to put it on a separate disk; empty: inside data-dir'),
   'listen-peer-urls': works('urls', 'http://localhost:2380', 'addresses to listen on for other members'),

@@ -34,13 +34,8 @@ export async function openStateGroup(
   const modules = new StateModules([...BASE_MODULES, ...options.modules]);
   const outputs = new ConnectedOutputs();
   const check = around.stateChecks && new StateCheck(name, around.stateChecks, group);
-  const machine = createMachine({
-    backend,
-    outputs,
-    modules,
-    founders: [],
-    ...(check && { observer: check }),
-  });
+  const observed = check && { observer: check };
+  const machine = createMachine({ backend, outputs, modules, founders: [], ...observed });
   const awaitsState = isStateAwaited(directory) && machine.appliedIndex === 0;
   const agreedTransport = new AgreedTransport(transport);
   const events = new EventEmitter();

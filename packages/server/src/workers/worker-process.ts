@@ -87,7 +87,7 @@ export class WorkerProcess {
     this.phases.push(phase);
     run.entered = run.entered.then(() => run.channel.remote.enter(phase));
     // The member's start waits for the phases before this one.
-    if (phase === 'serve') run.entered.then(() => giveWay(run.child), () => {});
+    if (phase === 'serve') run.entered.then(() => giveWay(run.child)).catch(() => {});
     return run.entered;
   }
 
