@@ -4,7 +4,9 @@
  */
 
 import type { ClusterGlance } from '../glance/glance.ts';
+import type { GroupList } from '../glance/group-list.ts';
 import type { MemberLoad } from '../glance/member-load.ts';
+import type { ListedNamespace } from '../glance/namespace-list.ts';
 import type { ListedObserver } from '../glance/observer-tree.ts';
 import type { ByteString } from '../text/byte-text.ts';
 import type {
@@ -37,6 +39,8 @@ export interface DashboardCalls {
   /** `historyMs`: how far back the samples reach. */
   overview(request: { historyMs: number }): OverviewFacts;
   observers(request: Nothing): { readonly observers: readonly ListedObserver[] };
+  groups(request: Nothing): GroupList;
+  namespaces(request: Nothing): { readonly namespaces: readonly ListedNamespace[] };
   keys(request: { prefix: ByteString; from: ByteString }): TreeLevel;
   /** `revision` 0: the current one. */
   key(request: { key: ByteString; revision: number }): KeyDetails;

@@ -11,6 +11,7 @@ import { Groups } from '../views/groups.tsx';
 import { Keys } from '../views/keys.tsx';
 import { Leases } from '../views/leases.tsx';
 import { Locks } from '../views/locks.tsx';
+import { Namespaces } from '../views/namespaces.tsx';
 import { Observers } from '../views/observers.tsx';
 import { Overview } from '../views/overview.tsx';
 import { Postgres } from '../views/postgres.tsx';
@@ -37,6 +38,14 @@ export interface ListedView {
 export const VIEWS: readonly ListedView[] = [
   { section: 'Cluster', name: '', title: 'Overview', icon: 'overview', View: Overview, showsOverview: true },
   { section: 'Cluster', name: 'groups', title: 'Groups', icon: 'groups', View: Groups, showsOverview: true },
+  {
+    section: 'Cluster',
+    name: 'namespaces',
+    title: 'Namespaces',
+    icon: 'groups',
+    View: Namespaces,
+    isOnlyAtMembers: true,
+  },
   { section: 'Cluster', name: 'observers', title: 'Observers', icon: 'tree', View: Observers },
   { section: 'Data', name: 'keys', title: 'Keys', icon: 'key', View: Keys },
   { section: 'Data', name: 'watch', title: 'Watch', icon: 'watch', View: Watch },

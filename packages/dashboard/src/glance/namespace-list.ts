@@ -27,7 +27,7 @@ export interface ListedNamespace {
 }
 
 /** By the title of their column. */
-export const NAMESPACE_FIGURES: Readonly<Record<string, (namespace: ListedNamespace) => string>> = {
+export const NAMESPACE_FIGURES = {
   Name: ({ name }) => name,
   Protocol: ({ protocol }) => protocol,
   Port: ({ port }) => `${port}`,
@@ -37,4 +37,4 @@ export const NAMESPACE_FIGURES: Readonly<Record<string, (namespace: ListedNamesp
   Rate: ({ requestsPerSecondMax: rate }) => (rate === 0 ? 'any' : `${rate}/s`),
   Auth: ({ isAuthEnabled }) => (isAuthEnabled === undefined ? '-' : isAuthEnabled ? 'on' : 'off'),
   State: ({ state, problems }) => problems[0] ?? state,
-};
+} satisfies Record<string, (namespace: ListedNamespace) => string>;

@@ -195,6 +195,7 @@ export class ShownCluster {
 export const SHOWN_VIEWS = {
   overview: '',
   groups: 'groups',
+  namespaces: 'namespaces',
   observers: 'observers',
   keys: 'keys?path=config/shop/checkout',
   watch: 'watch',

@@ -23,6 +23,8 @@ export const LEADERLESS_CALLS: ReadonlySet<string> = new Set<DashboardCallName>(
   'visit',
   'overview',
   'observers',
+  'groups',
+  'namespaces',
   'backups',
   'backupHistory',
 ]);
@@ -66,6 +68,8 @@ function ownCalls({ host, settings, capabilities, clock, reports, backups }: Das
     }),
     overview: ({ fields }) => reports.overview(fields.count('historyMs')),
     observers: (call) => actionsOf(host.calls, 'observers')(call, 'list'),
+    groups: (call) => actionsOf(host.calls, 'groups')(call, 'list'),
+    namespaces: (call) => actionsOf(host.calls, 'namespaces')(call, 'list'),
     keys: listKeys,
     key: readKey,
     keyHistory: (call) => readKeyHistory(call, clock),

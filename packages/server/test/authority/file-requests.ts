@@ -143,6 +143,9 @@ export async function webdavSurface(member: GuardedMember): Promise<Surface> {
   };
 }
 
+/** They name their actions when they refuse an unknown one. */
+const LISTING_SERVICES = ['imports', 'observers', 'groups', 'namespaces', 'files', 'backup'];
+
 export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
   let [bucket, id] = ['', ''];
   /** The refusal of an unknown name lists the known ones. */
@@ -154,25 +157,25 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
       'health judge',
       'services healthy',
       'join-agent enrol',
-      ...(await known('imports unknown')).map((action) => `imports ${action}`),
-      ...(await known('observers unknown')).map((action) => `observers ${action}`),
+      ...(
+        await Promise.all(
+          LISTING_SERVICES.map(async (service) =>
+            (await known(`${service} unknown`)).map((action) => `${service} ${action}`),
+          ),
+        )
+      ).flat(),
       ...(await known('unknown call')).filter(
         (service) =>
           ![
-            'files',
+            ...LISTING_SERVICES,
             'access-keys',
             'queues',
-            'backup',
             'health',
-            'observers',
             'recover',
-            'imports',
             'services',
             'join-agent',
           ].includes(service),
       ),
-      ...(await known('files unknown')).map((action) => `files ${action}`),
-      ...(await known('backup unknown')).map((action) => `backup ${action}`),
       ...namesInSource('recovery/coordinator.ts', /case '(\w+)'/g).map((action) => `recover ${action}`),
       ...namesInSource('access-keys/access-key-calls.ts', /case '(\w+)'/g).map(
         (action) => `access-keys ${action}`,
@@ -202,6 +205,10 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
         },
         'join-agent enrol': { tokenId: 'unknown', tokenSecret: 'wrong' },
         'observers remove (of an unknown one)': { name: 'unknown' },
+        'groups set (of an unknown one)': { name: 'unknown', copies: 3 },
+        'groups drain (of an unknown one)': { member: 'unknown' },
+        'namespaces set (of an unknown one)': { name: 'unknown' },
+        'namespaces delete (of an unknown one)': { name: 'unknown' },
         'services healthy': { name: 'web' },
         'access-keys add': { user: 'root' },
         'access-keys delete': { id },
