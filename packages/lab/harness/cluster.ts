@@ -142,10 +142,14 @@ export class Cluster {
   /** Needs `hasNamespaces`. Resolves to the namespace's port, for `MemberProcess.endpointOf`, when all members serve it. */
   async createNamespace(name: string, flags: readonly string[] = []): Promise<number> {
     const port = await freePortsFrom(Array.from({ length: MEMBERS_MAX }, (_, at) => PORT_STEP * at));
-    const endpoints = `--endpoints=${this.members.map(({ ownEndpoint }) => ownEndpoint)}`;
-    const words = [SYNOD_MAIN, endpoints, 'namespace', 'create', name, `--port=${port}`, ...flags];
-    await promisify(execFile)(process.execPath, words);
+    await this.synod('namespace', 'create', name, `--port=${port}`, ...flags);
     return port;
+  }
+
+  /** Runs a command at the cluster's own ports. Resolves to its output. */
+  async synod(...words: string[]): Promise<string> {
+    const endpoints = `--endpoints=${this.members.map(({ ownEndpoint }) => ownEndpoint)}`;
+    return (await promisify(execFile)(process.execPath, [SYNOD_MAIN, endpoints, ...words])).stdout;
   }
 
   /** All client endpoints, separated by commas, as etcdctl expects them. */

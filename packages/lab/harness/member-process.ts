@@ -81,6 +81,10 @@ export class MemberProcess {
     return this.namespacePort === undefined ? this.ownEndpoint : this.endpointOf(this.namespacePort);
   }
 
+  get endpointPort(): number {
+    return Number(this.endpoint.split(':').at(-1));
+  }
+
   get ownEndpoint(): string {
     return `${this.options.clientHost ?? '127.0.0.1'}:${this.options.clientPort}`;
   }

@@ -74,3 +74,7 @@ export const target: Target = targetNamed(process.env['SYNOD_INTEROP_TARGET'] ??
 
 /** With `--once` and `--short`, suites leave out their long tests. */
 export const isOnce = process.env['SYNOD_INTEROP_ONCE'] === 'true';
+
+/** With `--namespaces`, each shared cluster of Synod has these two, and `SYNOD_INTEROP_NAMESPACE` names the one under test. */
+export const NAMESPACES = ['first', 'second'] as const;
+export const namespaceUnderTest = process.env['SYNOD_INTEROP_NAMESPACE'];

@@ -5,10 +5,12 @@
  * Runs every suite on Raft and on Multi-Paxos, then the SDK's tests on each release of etcd. With `--once`, runs each suite on only
  * one of the two, alternating, and the SDK's tests on the oldest and the newest release, in half the time. `--short` is for CI: as
  * `--once`, but only with a sample of the suites, and the newest release.
+ * `--namespaces` runs the suites of etcd's clients against two namespaces of their cluster instead, one on each protocol.
  * Words after `--` select suites by a part of their path or name: `queues`, `watch lease`, `sdk-on-etcd-3.5`.
  * `SYNOD_INTEROP_TARGET` selects a single target: `synod`, `synod-paxos`, or `etcd`, which checks the tests' expectations against the
  * real one.
  */
+
 import { spawnSync } from 'node:child_process';
 import { delimiter, join } from 'node:path';
 import {
@@ -19,6 +21,7 @@ import {
 } from '../harness/etcd-releases.ts';
 import { fail } from '../harness/install.ts';
 import { GO_PROGRAMS, ROOT } from '../harness/paths.ts';
+import { NAMESPACES } from '../harness/target.ts';
 import { allSuites, isSelected, type Suite, selectSuites } from './suite-list.ts';
 
 /** Ends a test that hangs. */
@@ -29,12 +32,15 @@ const TARGETS = ['synod', 'synod-paxos'];
 
 const isShort = process.argv.includes('--short');
 const isOnce = isShort || process.argv.includes('--once');
-const words = process.argv.slice(2).filter((word) => word !== '--once' && word !== '--short');
+const isInNamespaces = process.argv.includes('--namespaces');
+const words = process.argv.slice(2).filter((word) => !['--once', '--short', '--namespaces'].includes(word));
 const asked = process.env['SYNOD_INTEROP_TARGET'];
-const suites = selectSuites(await allSuites(), { words, isOnce, isShort });
+const suites = selectSuites(await allSuites(), { words, isOnce, isShort }).filter(
+  ({ suitsNamespaces }) => suitsNamespaces || !isInNamespaces,
+);
 const releases = ETCD_RELEASES.filter(
   (_, at, all) => !isOnce || (at === 0 && !isShort) || at === all.length - 1,
-).filter((release) => asked === undefined && isSelected(words, `sdk-on-etcd-${release}`));
+).filter((release) => asked === undefined && !isInNamespaces && isSelected(words, `sdk-on-etcd-${release}`));
 if (suites.length + releases.length === 0) fail(`No interop test has ${words.join(' or ')} in its name.`);
 
 for (const folder of new Set(suites.map(({ folder }) => folder))) folder.install?.();
@@ -45,13 +51,18 @@ process.exit(Math.max(...runSuites(), ...releases.map(runSdkOn)));
 function runSuites(): number[] {
   const targets = asked === undefined ? TARGETS : [asked];
   const statuses = targets.map((target, place) =>
-    runOnTarget(target, isOnce ? suites.filter((_, at) => at % targets.length === place) : suites),
+    runOnTarget(
+      target,
+      isOnce ? suites.filter((_, at) => at % targets.length === place) : suites,
+      isInNamespaces ? NAMESPACES[place] : undefined,
+    ),
   );
-  const confirmed = isOnce || asked !== undefined ? [] : suites.filter((suite) => suite.isConfirmedOnEtcd);
+  const confirmed =
+    isOnce || isInNamespaces || asked !== undefined ? [] : suites.filter((suite) => suite.isConfirmedOnEtcd);
   return [...statuses, runOnTarget('etcd', confirmed)];
 }
 
-function runOnTarget(target: string, chosen: readonly Suite[]): number {
+function runOnTarget(target: string, chosen: readonly Suite[], namespace?: string): number {
   if (chosen.length === 0) return 0;
   if (target === 'etcd') buildEtcdPrograms('etcd');
   const tests = [
@@ -66,6 +77,7 @@ function runOnTarget(target: string, chosen: readonly Suite[]): number {
     PATH: `${GO_PROGRAMS}${delimiter}${process.env['PATH'] ?? ''}`,
     SYNOD_INTEROP_TARGET: target,
     SYNOD_INTEROP_ONCE: String(isOnce),
+    ...(namespace !== undefined && { SYNOD_INTEROP_NAMESPACE: namespace }),
   });
 }
 

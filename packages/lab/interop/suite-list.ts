@@ -22,6 +22,8 @@ export interface SuiteTraits {
   readonly isLong?: true;
   /** It expects etcd's behaviour but starts no etcd. Without `--once` it runs on etcd too. */
   readonly isConfirmedOnEtcd?: true;
+  /** `--namespaces` runs it against each of two namespaces. It uses `sharedCluster`, and changes no members. */
+  readonly suitsNamespaces?: true;
 }
 
 export interface Suite extends SuiteTraits {

@@ -14,7 +14,7 @@ const cluster = sharedCluster();
 
 for (const step of ['keys', 'transactions', 'watches', 'leases', 'locks', 'members', 'maintenance'])
   test(`python3-etcd3: ${step}`, async () => {
-    const port = String((await cluster().follower()).options.clientPort);
+    const port = String((await cluster().follower()).endpointPort);
     const stderr = await new Promise<string>((resolve) =>
       execFile(PYTHON, [SCRIPT, port, step], { timeout: STEP_TIMEOUT_MS }, (error, _stdout, text) =>
         resolve(error === null ? '' : `${error.message}\n${text}`),

@@ -18,6 +18,7 @@ export const SUITES: SuiteFolder = {
       install: () => (['zookeeper', 'curator', 'kafka'] as const).forEach(installJavaLibrary),
     },
     kazoo: { isSample: true, install: installKazoo },
+    namespace: { install: installKazoo },
     node: { isSample: true, install: () => installNpmClients('node-zookeeper-client') },
     observers: { install: installKazoo },
     sasl: {
