@@ -446,9 +446,9 @@ export class MemberService implements CoordinationService {
     );
   }
 
-  backup(completion: Completion<StateBackup | ServiceFailure>): void {
+  backup(completion: Completion<StateBackup | ServiceFailure>, leavesRoom?: boolean): void {
     if (this.isCorrupt) completion.complete(failed('corrupt'));
-    else this.parts.backups.begin(completion);
+    else this.parts.backups.begin(completion, leavesRoom);
   }
 
   backupObstacle(): ReturnType<CoordinationService['backupObstacle']> {

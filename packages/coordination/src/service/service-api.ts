@@ -397,8 +397,11 @@ export interface CoordinationService {
   reclaim(done: () => void): void;
   /** Returns unused space of this member's store to the disk. Reads and writes go on. */
   defragment(completion: Completion<Defragmented | DefragmentFailed>): void;
-  /** Begins a backup of this member's state. The receiver closes it. */
-  backup(completion: Completion<StateBackup | ServiceFailure>): void;
+  /**
+   * Begins a backup of this member's state. The receiver closes it.
+   * @param leavesRoom fails rather than take the last place. So no tenant can block the backups of the cluster.
+   */
+  backup(completion: Completion<StateBackup | ServiceFailure>, leavesRoom?: boolean): void;
   /** Undefined: `backup` succeeds before it returns. `busy`: an entry is partly applied. */
   backupObstacle(): 'busy' | 'corrupt' | 'stopped' | 'tooManyRequests' | undefined;
   /** Transfers leadership to another voter, and answers once that one leads. Only the leader can do this. */

@@ -26,8 +26,8 @@ export class StateBackups {
     return this.open.size >= BACKUPS_AT_ONCE_MAX ? 'tooManyRequests' : undefined;
   }
 
-  begin(completion: Completion<StateBackup | ServiceFailure>): void {
-    this.parts.machine.atRest(() => completion.complete(this.beginAtRest()));
+  begin(completion: Completion<StateBackup | ServiceFailure>, leavesRoom = false): void {
+    this.parts.machine.atRest(() => completion.complete(this.beginAtRest(leavesRoom)));
   }
 
   /** Closes all open backups, because the store cannot be closed while they read it. */
@@ -36,8 +36,10 @@ export class StateBackups {
     for (const backup of this.open) backup.close();
   }
 
-  private beginAtRest(): StateBackup | ServiceFailure {
+  private beginAtRest(leavesRoom: boolean): StateBackup | ServiceFailure {
     if (this.refusal !== undefined) return { kind: 'serviceFailure', code: this.refusal };
+    if (leavesRoom && this.open.size + 1 >= BACKUPS_AT_ONCE_MAX)
+      return { kind: 'serviceFailure', code: 'tooManyRequests' };
     const { machine, storedBytes } = this.parts;
     const image = machine.capture();
     const { open } = this;

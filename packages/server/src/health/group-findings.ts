@@ -1,7 +1,9 @@
 /** Whether each group is served, and would be without some members. */
+
 import { majoritySize } from '@synod/consensus';
 import { counted, listText, percentText } from '@synod/dashboard/text/quantities.ts';
 import { degraded, failure, type HealthFinding, warning } from '../host/health.ts';
+import { namespaceOfGroup } from '../namespaces/group-name.ts';
 import { FIRST_GROUP } from './member-report.ts';
 import {
   among,
@@ -119,7 +121,11 @@ function whyNotServed(survey: Survey, { name, voterSets, hosts }: SurveyedGroup)
 }
 
 function* storeFindings(survey: Survey, { name, newest }: SurveyedGroup): Generator<HealthFinding> {
-  const free = `${name === FIRST_GROUP ? 'Delete keys and run `synod compaction`' : 'Delete data'}, or raise \`--quota-backend-bytes\`.`;
+  const namespace = namespaceOfGroup(name);
+  const free =
+    namespace !== undefined
+      ? `Delete data through its port, or run \`synod namespace set ${namespace} --quota\`.`
+      : `${name === FIRST_GROUP ? 'Delete keys and run `synod compaction`' : 'Delete data'}, or raise \`--quota-backend-bytes\`.`;
   if (survey.listed.some(({ report }) => report?.disputed.includes(name)))
     yield failure(
       `The stores of group ${name} differ, and no majority agrees on one.`,
@@ -135,7 +141,9 @@ function* storeFindings(survey: Survey, { name, newest }: SurveyedGroup): Genera
         )
       : failure(
           `Alarm CORRUPT: the data of ${who} differs from that of the others, so writes fail.`,
-          `Stop ${who}, run \`synod rebuild\` on its data directory, start it, and run \`synod alarm disarm\`.`,
+          namespace === undefined
+            ? `Stop ${who}, run \`synod rebuild\` on its data directory, start it, and run \`synod alarm disarm\`.`
+            : `Stop ${who}, run \`synod rebuild --group ${name}\` there, start it, and run \`synod alarm disarm\` at the port of the namespace ${namespace}.`,
         );
   }
   for (const { id, report } of survey.listed) {

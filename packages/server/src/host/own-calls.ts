@@ -117,7 +117,7 @@ const DEFAULT_AUDIT_RULES: AuditRules = {
 
 export class OwnCalls {
   keys: ComputedKeys | undefined;
-  /** At an observer: where to find the services that it lacks. */
+  /** At an observer or in a namespace: where to find the services that it lacks. */
   elsewhere: (() => string) | undefined;
   private readonly services = new Map<string, (call: OwnCall) => Promise<object>>();
   private readonly auditRules = new Map<string, AuditRules>();

@@ -18,7 +18,8 @@ import type { BackupRepository } from '../backup/repository/repository.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
 import type { RestoredPart, RestoreSite, RowRewrite, RowSink } from '../contract/backup.ts';
 import { groupDirectory, isGroupName } from '../groups/group-directory.ts';
-import { GROUP_PREFIX, NAMESPACES, restoreNamespaces } from '../namespaces/namespace-backup.ts';
+import { namespaceOfGroup } from '../namespaces/group-name.ts';
+import { NAMESPACES, restoreNamespaces } from '../namespaces/namespace-backup.ts';
 import { createDataDirectory, fillStore, type RestoredMember } from './restore-backup.ts';
 import { beginGroupJournal, fillGroupStore } from './restore-group.ts';
 
@@ -112,8 +113,8 @@ function siteIn(
     },
     async restoreStore(part, list, rewrite) {
       const modules = new StateModules([...BASE_MODULES, ...list]);
-      // Clients see the revision of a group with keys, as they see that of group 0.
-      const change = part.name.startsWith(GROUP_PREFIX) ? member.change : UNCHANGED_REVISION;
+      // Clients see the revision of a namespace, as they see that of group 0.
+      const change = namespaceOfGroup(part.name) === undefined ? UNCHANGED_REVISION : member.change;
       const { appliedIndex } = await fillGroupStore(site.directoryOf(part.name), part.read(), (store) =>
         imageInto(store, rewrite ? [rewrite] : [], modules, change),
       );

@@ -92,7 +92,10 @@ export class KeptNamespace implements NamespaceKeeper {
     const { host, cluster } = this.around;
     const { group } = this.namespace;
     const placements = cluster.state(placementsModule);
-    const wanted = Math.min(placements.copiesOf(group), placements.takers().length);
+    const takers = placements.takers();
+    // A member that is down gets its copy later.
+    const running = Math.max(2, takers.filter(({ id }) => host.reaches(id)).length);
+    const wanted = Math.min(placements.copiesOf(group), takers.length, running);
     const { stage = 'settled' } = placements.of(group) ?? {};
     if (this.served === undefined || stage !== 'settled' || this.placed.hosts.length < wanted) return;
     const command = { module: 'namespaces', kind: 'change', group, stage: 'serving' } as const;

@@ -12,7 +12,6 @@ import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 
 /** The name of their calls, and of the owner of their parts. */
 export const NAMESPACES = 'namespaces';
-export const GROUP_PREFIX = 'ns-';
 /** Beside those that every group has. */
 export const NAMESPACE_MODULES = MODULES.slice(BASE_MODULES.length);
 

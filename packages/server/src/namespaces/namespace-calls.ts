@@ -16,8 +16,8 @@ import { sealSecret } from '../access-keys/secret-seal.ts';
 import type { Host } from '../host/host.ts';
 import { answered, fieldIn, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
 import { read, submit } from '../host/service-calls.ts';
+import { newGroupName } from './group-name.ts';
 import { FOUNDING_QUESTION, PIECE_WAIT_MS } from './limits.ts';
-import { GROUP_PREFIX } from './namespace-backup.ts';
 import { countIn, invalid, nameIn, passwordIn, protocolIn, settingsIn } from './namespace-input.ts';
 import { askMembers, listNamespaces } from './namespace-list.ts';
 import type { PortPlace } from './namespace-port.ts';
@@ -95,7 +95,7 @@ async function create(
   const needsRoot = host.service.authEnabled && !isOpen && edition === 0;
   const { root, password } = await rootOf(host, call, { protocol, edition, needsRoot });
   await tryPort(around, { protocol, port });
-  const group = `${GROUP_PREFIX}${name}-${randomBytes(4).toString('hex')}`;
+  const group = newGroupName(name);
   const namespace = { name, group, protocol, port, quotaBytes, requestsPerSecondMax, root, stage };
   await change(host, { module: 'namespaces', kind: 'create', namespace, copies }, call);
   return { group, password, ...(stage === 'filling' && { member: host.service.memberId }) };

@@ -6,7 +6,7 @@ import { portOf } from '@synod/network/sockets/socket-url.ts';
 import type { GroupState } from '../groups/groups-api.ts';
 import { CLUSTER_HEALTH_ROUTE, HealthChecks } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
-import { HttpRoutes } from '../host/http/http-routes.ts';
+import { type HttpRoute, HttpRoutes } from '../host/http/http-routes.ts';
 import { type Listener, Listeners, type SocketTaker } from '../host/listeners.ts';
 import { OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
@@ -34,9 +34,21 @@ export function namespaceHost(
   const calls = new OwnCalls();
   calls.elsewhere = () => elsewhere;
   serveImports(calls, service);
+  const noVerdict: HttpRoute = {
+    ...CLUSTER_HEALTH_ROUTE,
+    handler: (_, response) => sendText(response, 404, `${elsewhere}\n`),
+  };
   return {
     namespace: { name, rate },
-    config: { ...config, listenClientUrls: [], listenClientHttpUrls: [], listenMetricsUrls: [] },
+    config: {
+      ...config,
+      listenClientUrls: [],
+      listenClientHttpUrls: [],
+      listenMetricsUrls: [],
+      get storeBytesMax() {
+        return service.status().storeBytesMax || Number.POSITIVE_INFINITY;
+      },
+    },
     service,
     follow: follower(service, closing),
     clusterVersion: () => machine.clusterVersion,
@@ -44,14 +56,7 @@ export function namespaceHost(
     listeners: new PortlessListeners({ log, tls: undefined, limits: config, openFilesMax: () => 0 }),
     observers: { ...host.observers, roster: machine.state(observersModule) },
     checks: new HealthChecks(),
-    health: Object.create(health, {
-      route: {
-        value: {
-          ...CLUSTER_HEALTH_ROUTE,
-          handler: (_, response) => sendText(response, 404, `${elsewhere}\n`),
-        } satisfies Host['health']['route'],
-      },
-    }),
+    health: Object.create(health, { route: { value: noVerdict } }),
     log,
     audit: audit && ((entry) => audit({ ...entry, namespace: name })),
     metrics,

@@ -108,6 +108,12 @@ for (const protocol of PROTOCOLS)
       for (const line of lines)
         await assertRefused(/port of the namespace red/, through(first, red), ...line.split(' '));
       const [host] = placesOf(cluster, red).hosts;
+      const client = new EtcdClient(portAt(host!, red));
+      t.after(() => client.close());
+      await assert.rejects(
+        client.call('Maintenance', 'Alarm', { action: 1n, alarm: 2n, memberID: 1n }),
+        /only the members raise CORRUPT/,
+      );
       assert.equal((await pageAt(portAt(host!, red), '/health/cluster')).status, 404);
       const own = await (await pageAt(portAt(host!, red), '/metrics')).text();
       assert.match(own, /^grpc_server_started_total\{.*"Put"/m);
@@ -149,6 +155,7 @@ for (const protocol of PROTOCOLS)
         { everyMs: 0, withinMs: 20_000 },
       );
       await synod(through(first, red), 'put', 'beside', 'full');
+      assert.match((await run([admin, 'health'])).stdout, /NOSPACE.*synod namespace set blue --quota/s);
       await synod(admin, 'namespace', 'set', 'blue', '--quota=64MiB', '--rate=10');
       const reads = await Promise.allSettled(
         clients.flatMap((client) => Array.from({ length: 10 }, () => client.get('k'))),
@@ -186,6 +193,28 @@ for (const protocol of PROTOCOLS)
         async () => `${(await membersAt(through(leaver!, red))).urls}` === `${urlsOf(others, red)}`,
       );
       assert.match(await synod(through(leaver!, red), 'lease', 'timetolive', lease!, '--keys'), /leased/);
+    });
+
+    test('H8 a member that stops has the open requests of its piped connections answered', async () => {
+      const [door] = placesOf(
+        cluster,
+        (await synodJson<{ namespaces: CreatedNamespace[] }>(admin, 'namespace', 'list')).namespaces[1]!,
+      ).others;
+      const other = cluster.members.find((member) => member !== door)!;
+      await synod(through(other, red), 'del', 'count');
+      const client = new EtcdClient(portAt(door!, red));
+      let count = 0;
+      const writers = Array.from({ length: 8 }, async () => {
+        while (await client.put('count', '').catch(() => false)) count++;
+      });
+      await until(() => count > 50);
+      await cluster.stop(door!);
+      await Promise.all(writers);
+      client.close();
+      const { kvs } = await synodJson<{ kvs: { version: number }[] }>(through(other, red), 'get', 'count');
+      assert.equal(kvs[0]!.version, count);
+      await (await cluster.start(door!)).ready;
+      admin = endpointOf(first);
     });
 
     test('NS4 a port that is taken at a start is a finding, and is opened later', async () => {

@@ -95,13 +95,13 @@ export class Consul implements RunningCapability {
       nodeName: config.name,
       nodeId: nodeIdOf(service.memberId),
       isObserver: config.observe !== undefined,
+      isNamespace: host.namespace !== undefined,
       observers: () => host.observers.roster.list(),
       agent: {
         address: nodeAddress([...config.advertisePeerUrls, ...config.advertiseClientUrls]),
         nodeMeta: settings.nodeMeta,
         allowsScripts: settings.allowsScriptChecks,
         hasNodesForClients: settings.hasNodesForClients,
-        isPassing: host.namespace !== undefined,
         outputs: new OutputPace(() => performance.now()),
       },
     };

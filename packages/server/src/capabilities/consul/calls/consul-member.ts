@@ -18,6 +18,8 @@ export interface ConsulMember {
   readonly nodeId: string;
   /** Then clients take it for a client agent, and not for a server. */
   readonly isObserver: boolean;
+  /** It serves a namespace, which may move to other members. */
+  readonly isNamespace?: boolean;
   readonly observers: () => readonly ObserverFacts[];
   readonly agent: AgentSettings;
 }
@@ -32,8 +34,6 @@ export interface AgentSettings {
   readonly allowsScripts: boolean;
   /** Whether clients on other machines get nodes of their own. */
   readonly hasNodesForClients: boolean;
-  /** In a namespace. The member's node goes when the group moves, so clients on this machine get a node of their own too. */
-  readonly isPassing?: boolean;
   readonly outputs: OutputPace;
 }
 

@@ -32,7 +32,8 @@ export function nodeOfCall({
 }: Pick<ConsulCall, 'member' | 'remoteAddress' | 'agent'>): AgentNode {
   const address = plainAddress(remoteAddress);
   if (agent !== undefined) return { facts: hostNode({ ...agent, address }), owner: 'agent' };
-  if (!member.agent.hasNodesForClients || (isThisMachine(address) && !member.agent.isPassing))
+  // A namespace loses the member's node when it moves.
+  if (!member.agent.hasNodesForClients || (isThisMachine(address) && !member.isNamespace))
     return { facts: memberNode(member), owner: 'member' };
   const name = CLIENT_NODE_PREFIX + address.replace(/[^\da-f]+/gi, '-').replace(/^-|-$/g, '');
   // Traefik tells instances apart by the ids of their nodes.

@@ -36,7 +36,9 @@ export async function saveSnapshot(call: ConsulCall, names: KvNames): Promise<Co
     for (const fields of registrations) yield { type: RECORD_TYPE.registration, fields };
     for (const [name, record] of keys) yield { type: RECORD_TYPE.key, fields: keyFields(name, record) };
   }
-  const backup = await promised<StateBackup>((completion) => service.backup(completion));
+  const backup = await promised<StateBackup>((completion) =>
+    service.backup(completion, call.member.isNamespace),
+  );
   const archive = snapshotArchive({ index, records: records(), backup: piecesOf(backup, call) });
   // The answer's stream gets the errors.
   const pieces = pipeline(archive, createGzip({ level: constants.Z_BEST_SPEED }), () => {});

@@ -1,7 +1,9 @@
 /** etcdserverpb.Maintenance/Alarm: lists, raises and clears alarms. */
+
 import { RPC } from '@synod/client/rpc.ts';
 import type { Alarm, AlarmCommand, Caller, CommandResult } from '@synod/coordination';
 import type { AlarmList, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
 import { ANY_ALARM, alarmKindOf, alarmNumber } from '../calls/alarm-names.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { UnaryCall } from '../calls/rpc.ts';
@@ -23,6 +25,14 @@ export function alarm(context: EtcdContext, call: UnaryCall, caller: Caller | un
   // As in etcd, a change of no alarm, or an unknown action, does nothing and is no error.
   if (kind === undefined || change === undefined) {
     respond(context, call, []);
+    return;
+  }
+  // The backups of the whole cluster would fail for want of a sound copy.
+  if (kind === 'corrupt' && change === 'raise' && context.options.namespace !== undefined) {
+    call.fail(
+      STATUS.failedPrecondition,
+      'etcdserver: in a namespace, only the members raise CORRUPT. To stop writes, raise NOSPACE',
+    );
     return;
   }
   context.service.submit(

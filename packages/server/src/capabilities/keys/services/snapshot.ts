@@ -41,7 +41,8 @@ class Snapshot implements StreamListener {
     )
       return;
     this.isRequested = true;
-    this.context.service.backup({ complete: (backup) => this.begin(backup) });
+    const { service, options } = this.context;
+    service.backup({ complete: (backup) => this.begin(backup) }, options.namespace !== undefined);
   }
 
   private begin(backup: StateBackup | ServiceFailure): void {

@@ -24,6 +24,7 @@ export const namespaceRestore = clientCommand({
     ...BACKUP_FLAG,
     ...KEY_FLAG,
   },
+  places: ['text', 'file'],
   examples: [
     'synod namespace restore events /mnt/backups --bump-revision 1000000000 --mark-compacted',
     'synod namespace restore events s3://backups/synod --as events-before --port 5379',

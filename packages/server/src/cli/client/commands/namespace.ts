@@ -151,13 +151,15 @@ export async function reportServing(
 ): Promise<number> {
   const passwordLines =
     password === undefined ? [] : [`Password of its user root, shown only once: ${password}`];
-  const namespace = await untilServing(context, group).catch(({ message }: Error) => {
-    report(context, { group, password }, passwordLines);
-    throw new CommandFailure(
-      EXIT_FAILED,
-      `the namespace was ${deed}, but is not served everywhere: ${message}`,
-    );
-  });
+  const namespace = await untilServing(context, group)
+    .finally(() => context.terminal.progress(''))
+    .catch(({ message }: Error) => {
+      report(context, { group, password }, passwordLines);
+      throw new CommandFailure(
+        EXIT_FAILED,
+        `the namespace was ${deed}, but is not served everywhere: ${message}`,
+      );
+    });
   const { name, protocol, urls, isAuthEnabled = false } = namespace;
   const tryIt = urls.length === 0 ? undefined : PROTOCOLS.get(protocol)?.tryIt(urls, isAuthEnabled);
   return report(context, { ...namespace, password }, [
@@ -176,7 +178,10 @@ async function untilServing(context: Context, group: string): Promise<ListedName
     if (namespace === undefined) throw new Error('it was deleted meanwhile');
     if (namespace.state === 'serving') return namespace;
     // Copying takes as long as the data needs.
-    if (namespace.state === 'restoring') endMs = performance.now() + OPENING_MS;
+    if (namespace.state === 'restoring') {
+      endMs = performance.now() + OPENING_MS;
+      context.terminal.progress('Waiting for its copies: see `synod group list`');
+    }
     if (namespace.problems.length > 0 || performance.now() > endMs || context.terminal.interrupted.aborted)
       throw new Error(`${namespace.problems.join('; ') || `it is ${namespace.state}`}. See \`synod health\``);
   }
