@@ -23,8 +23,9 @@ export class SecureDialer {
   /**
    * Resolves to a connection whose peer was verified. Rejects with a CertificateFailure if our own files are
    * unusable, otherwise with the error of the socket or the handshake.
+   * @param protocol offered by ALPN
    */
-  async dial(address: SocketAddress, signal: AbortSignal): Promise<TLSSocket> {
+  async dial(address: SocketAddress, signal: AbortSignal, protocol?: string): Promise<TLSSocket> {
     const host = 'path' in address ? certificateHostOf(address.path) : address.host;
     const options = this.files.options();
     const plain = await openSocket(address, signal);
@@ -32,6 +33,7 @@ export class SecureDialer {
       ...options,
       socket: plain,
       host,
+      ...(protocol !== undefined && { ALPNProtocols: [protocol] }),
       rejectUnauthorized: this.config.selfSigning === undefined,
       ...(isIP(host) === 0 ? { servername: host } : {}),
     });

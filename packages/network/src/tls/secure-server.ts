@@ -9,6 +9,7 @@ import { createServer, type SecureContextOptions, type TLSSocket } from 'node:tl
 import { type Dns, SYSTEM_DNS } from '../dns/dns.ts';
 import { CertificateFiles } from './certificate-files.ts';
 import { commonNameOf, isAllowed } from './certificate-names.ts';
+import { readFirstRecord } from './first-record.ts';
 import {
   certificateFailure,
   type HandshakeFailure,
@@ -30,6 +31,8 @@ export interface SecureServerOptions {
   /** `false`: there are too many connections, and this one was closed before its handshake. Undefined: no limit. */
   readonly admit?: ((socket: Socket) => boolean) | undefined;
   readonly onRefused: (remoteAddress: string, failure: HandshakeFailure) => void;
+  /** Asked for each connection. The function that it gives sees the client's hello, and returns whether it has taken the socket. */
+  readonly diversion?: () => ((socket: Socket, hello: Buffer) => boolean) | undefined;
   /** Used if certificates must match the client's address; undefined: the system's resolver. */
   readonly dns?: Dns | undefined;
 }
@@ -86,9 +89,11 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
     }
     pending.add(socket);
     socket.on('close', () => pending.delete(socket));
-    below.run(socket, () => {
-      for (const begin of handshakes) begin.call(server, socket);
-    });
+    unlessDiverted(socket, options, () =>
+      below.run(socket, () => {
+        for (const begin of handshakes) begin.call(server, socket);
+      }),
+    );
   });
   server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
     // Node returns null if nothing was wrong, although its types exclude that.
@@ -99,8 +104,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   });
   const refuse = (socket: TLSSocket, failure: HandshakeFailure): void => {
     onRefused(socket.remoteAddress ?? 'unknown', failure);
-    socket.on('error', () => {});
-    socket.destroy();
+    socket.on('error', () => {}).destroy();
   };
   const handOver = (socket: TLSSocket): void => {
     const raw = below.getStore();
@@ -126,6 +130,17 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
       for (const socket of pending) socket.destroy();
     },
   };
+}
+
+function unlessDiverted(socket: Socket, { diversion }: SecureServerOptions, goOn: () => void): void {
+  const divert = diversion?.();
+  if (divert === undefined) goOn();
+  else
+    readFirstRecord(socket, (hello) => {
+      if (divert(socket, hello)) return;
+      socket.unshift(hello);
+      goOn();
+    });
 }
 
 /** In a second handshake of TLS 1.2, a client could replace its checked certificate with any other. */

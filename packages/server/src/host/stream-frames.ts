@@ -13,7 +13,7 @@ export async function readFrame(stream: Socket): Promise<Buffer> {
 }
 
 /** One listener stays, because Node calls each new one at once while any byte waits. */
-function readBytes(stream: Socket, count: number): Promise<Buffer> {
+export function readBytes(stream: Socket, count: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const look = (): void => {
       const bytes = stream.read(count) as Buffer | null;

@@ -9,8 +9,9 @@ export function dialPeer(
   address: SocketAddress,
   dialer: SecureDialer | undefined,
   signal: AbortSignal,
+  protocol?: string,
 ): Promise<Socket> {
   if (address.isSecure !== true) return openSocket(address, signal);
   assert(dialer !== undefined, 'the configuration has a certificate if a peer has a secure address');
-  return dialer.dial(address, signal);
+  return dialer.dial(address, signal, protocol);
 }

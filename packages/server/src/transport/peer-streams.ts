@@ -3,6 +3,8 @@
  * A stream begins with a request, which the other side answers as it answers a hello.
  *
  *     "SYNODSTREAM1\n" · name, filled with spaces to 16 bytes · hello
+ *
+ * With TLS, the name is also offered by ALPN. No port agrees on it, but a member can hand the connection to a worker before the handshake.
  */
 
 import type { Socket } from 'node:net';
@@ -33,6 +35,8 @@ export const STREAM_REQUEST_BYTES = MAGIC.length + NAME_BYTES + HELLO_BYTES;
 /** The delay before the next address of a peer is tried as well. */
 const ADDRESS_STAGGER_MS = 250;
 
+export const alpnOf = (name: string): string => `synod-stream(${name})`;
+
 export function mayBeStreamRequest(bytes: Buffer): boolean {
   return MAGIC.startsWith(bytes.toString('latin1', 0, MAGIC.length));
 }
@@ -60,7 +64,14 @@ export interface StreamRoute {
   readonly addresses: readonly SocketAddress[];
 }
 
-type AcceptStream = (stream: Socket, from: MemberId) => void;
+export type AcceptStream = (stream: Socket, from: MemberId) => void;
+
+export interface StreamVerdict {
+  readonly name: string;
+  readonly answer: Uint8Array;
+  /** Undefined: the answer refuses. */
+  readonly from: MemberId | undefined;
+}
 
 /** The part that every thread can have. */
 export class OutgoingStreams {
@@ -81,7 +92,7 @@ export class OutgoingStreams {
       throw new Error(`member ${peer} has no known address`);
     const signal = AbortSignal.any([this.closing.signal, AbortSignal.timeout(handshakeTimeoutMs)]);
     const first = await firstSuccess(
-      route.addresses.map((address) => (calledOff) => dialPeer(address, dialer, calledOff)),
+      route.addresses.map((address) => (calledOff) => dialPeer(address, dialer, calledOff, alpnOf(name))),
       { staggerMs: ADDRESS_STAGGER_MS, signal, discard: (late) => late.destroy() },
     );
     if (first.kind !== 'success')
@@ -113,6 +124,20 @@ export class OutgoingStreams {
     for (const socket of this.peers.keys()) socket.destroy();
   }
 
+  /** Answers the request of a connection. Without a verdict or a taker, it is closed without a word. */
+  protected admit(
+    socket: Socket,
+    verdict: StreamVerdict | undefined,
+    served: ReadonlyMap<string, AcceptStream>,
+  ): void {
+    const accept = verdict && served.get(verdict.name);
+    if (verdict === undefined || accept === undefined) return void socket.destroy();
+    socket.write(verdict.answer);
+    if (verdict.from === undefined) return void socket.destroySoon();
+    this.keep(socket, verdict.from);
+    accept(socket, verdict.from);
+  }
+
   protected keep(socket: Socket, peer: string): void {
     this.peers.set(socket, peer);
     // The `close` event follows.
@@ -123,6 +148,8 @@ export class OutgoingStreams {
 
 export class PeerStreams extends OutgoingStreams {
   readonly lossListeners = new Set<(peer: MemberId) => void>();
+  /** See `SecureServerOptions.diversion`. */
+  diversion: ((socket: Socket, hello: Buffer) => boolean) | undefined;
   private readonly parts: PeerStreamsParts;
   private readonly served = new Map<string, AcceptStream>();
 
@@ -137,6 +164,11 @@ export class PeerStreams extends OutgoingStreams {
       `the stream name ${name} is short and unique`,
     );
     this.served.set(name, accept);
+  }
+
+  /** From now on, streams of this name are refused, so that their members ask another one. */
+  withdraw(name: string): void {
+    this.served.delete(name);
   }
 
   /** Takes the streams of a name that is served. Returns what has taken them so far. */
@@ -177,21 +209,21 @@ export class PeerStreams extends OutgoingStreams {
 
   /** Takes over a connection that has sent a request. The peer sends nothing more before it has the answer. */
   requested(socket: Socket, request: Buffer): void {
+    this.admit(socket, this.judge(request), this.served);
+  }
+
+  /** Undefined: it is no request. */
+  judge(request: Buffer): StreamVerdict | undefined {
     const helloAt = MAGIC.length + NAME_BYTES;
-    const accept = this.served.get(request.toString('latin1', MAGIC.length, helloAt).trimEnd());
     const hello = decodedOr(() => decodeHello(request.subarray(helloAt)));
-    if (accept === undefined || hello === undefined || request.length !== STREAM_REQUEST_BYTES) {
-      socket.destroy();
-      return;
-    }
+    if (hello === undefined || request.length !== STREAM_REQUEST_BYTES || !mayBeStreamRequest(request))
+      return undefined;
     const answer = this.parts.judge(hello);
-    socket.write(encodeAnswer(answer));
-    if (answer.kind !== 'welcome' || 'version' in hello) {
-      socket.destroySoon();
-      return;
-    }
-    this.keep(socket, hello.from);
-    accept(socket, hello.from as MemberId);
+    return {
+      name: request.toString('latin1', MAGIC.length, helloAt).trimEnd(),
+      answer: encodeAnswer(answer),
+      from: answer.kind !== 'welcome' || 'version' in hello ? undefined : (hello.from as MemberId),
+    };
   }
 }
 

@@ -331,6 +331,7 @@ export class PeerTransport implements Transport {
     assert(tls !== undefined, 'the configuration has a certificate if this member has a secure address');
     return createSecureServer({
       config: tls,
+      diversion: () => this.streams.diversion,
       protocols: [],
       dns,
       onSocket: (socket) => this.accept(socket),

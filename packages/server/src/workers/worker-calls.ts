@@ -38,6 +38,7 @@ import type { Log, LogFacts } from '../log/log.ts';
 import type { CollectedFamily } from '../metrics/families.ts';
 import { ROUTE_STREAM } from '../namespaces/limits.ts';
 import type { WebTokenKeys } from '../tokens/web-token-kind.ts';
+import type { StreamVerdict } from '../transport/peer-streams.ts';
 
 export const CROSSING_ERRORS = [StaleCaller, OwnCallError, StreamNotServed, BackupProblem] as const;
 
@@ -98,7 +99,9 @@ export interface PeerFacts {
 /** It comes with a socket, outside the channel of calls. `id` answers `dialOwn`. `head` has what the member has read. */
 export type HandedSocket =
   | { readonly name: string; readonly from: MemberId; readonly head?: Uint8Array }
-  | { readonly id: number };
+  | { readonly id: number }
+  /** Before its handshake of TLS. */
+  | { readonly isSecure: true; readonly head: Uint8Array };
 
 export type WorkerPhase = 'prepare' | 'listen' | 'serve' | 'begin' | 'handOver' | 'shutDown' | 'stop';
 
@@ -154,6 +157,7 @@ export interface ParentCalls {
     isUrgent: boolean | undefined,
   ): void;
   routeTo(member: MemberId): object | undefined;
+  judgeStream(request: Buffer): StreamVerdict | undefined;
   /** Opens a stream to this member itself. The socket comes as a `HandedSocket`. */
   dialOwn(id: number, name: string): void;
   ask(member: string, name: string, input: unknown, timeoutMs: number): unknown;

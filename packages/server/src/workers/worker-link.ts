@@ -1,7 +1,7 @@
 /** One worker as its member sees it: passes on what the worker sends, and stands in for what it serves. */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { GroupNumber, MemberId, Transport } from '@synod/consensus';
+import type { GroupNumber, MemberId } from '@synod/consensus';
 import type { Command, CoordinationMember } from '@synod/coordination';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { joinSockets, socketPair } from '@synod/network/sockets/socket-pair.ts';
@@ -13,6 +13,7 @@ import type { MemberCalls } from '../host/member-calls.ts';
 import { type OwnCall, OwnCallError } from '../host/own-calls.ts';
 import { withFacts } from '../log/log.ts';
 import type { LocalCalls, RemoteCalls } from '../threads/call-channel.ts';
+import type { PeerTransport } from '../transport/peer-transport.ts';
 import { RemoteShare } from './remote-share.ts';
 import {
   GROUP_STREAMS,
@@ -30,7 +31,7 @@ export interface WorkerLinkParts {
   readonly host: Host;
   readonly cluster: CoordinationMember;
   readonly members: MemberCalls;
-  readonly transport: Required<Pick<Transport, 'send' | 'sendPieces'>>;
+  readonly transport: PeerTransport;
   readonly disk: DiskFloor;
   readonly damaged: ParentCalls['damaged'];
   readonly start: () => WorkerStart;
@@ -43,9 +44,11 @@ export class WorkerLink implements CopyKeeper {
   readonly groupNumbers = new Set<GroupNumber>();
   /** The groups of the namespaces that it keeps. */
   readonly namespaces = new Set<string>();
+  /** The names of the streams that only this worker serves. Empty while it is down. */
+  readonly streams = new Set<string>();
   private readonly parts: WorkerLinkParts;
   /** What a process has registered stays for the next one. */
-  private readonly registered = new Set(GROUP_STREAMS.map((name) => `stream ${name}`));
+  private readonly registered = new Set<string>();
   private known: readonly CopyFacts[] = [];
   private lastId = 0;
 
@@ -108,6 +111,8 @@ export class WorkerLink implements CopyKeeper {
 
   /** A group that is down still tells which members its data needs, also until the next process knows that itself. */
   private takeDown(fault: string): void {
+    for (const name of this.streams) this.parts.transport.streams.withdraw(name);
+    this.streams.clear();
     this.known = this.known.map((copy) =>
       copy.isHosted ? { ...copy, fault, status: undefined, account: undefined, successors: [] } : copy,
     );
@@ -134,6 +139,7 @@ export class WorkerLink implements CopyKeeper {
         if (pieces.length === 1) transport.send(to, lane, pieces[0]!, group, isUrgent);
         else transport.sendPieces(to, lane, pieces, group);
       },
+      judgeStream: (request) => transport.streams.judge(request),
       routeTo: (member) => host.streams.routeTo(member),
       dialOwn: async (id, name) =>
         this.process.handOver({ id }, await host.streams.open(cluster.service.memberId as MemberId, name)),
@@ -156,10 +162,11 @@ export class WorkerLink implements CopyKeeper {
       this.registered.add(key);
     };
     return {
-      serveStream: (name) =>
-        once(`stream ${name}`, () =>
-          streams.serve(name, (stream, from) => this.pass({ name, from }, stream)),
-        ),
+      serveStream: (name) => {
+        if (GROUP_STREAMS.includes(name)) return;
+        this.streams.add(name);
+        streams.serve(name, (stream, from) => this.pass({ name, from }, stream));
+      },
       serveQuestion: (name) =>
         once(`question ${name}`, () => members.serveToo(name, (input) => this.remote.question(name, input))),
       serveCalls: (service) => calls.serve(service, (call) => this.ownCall(call)),

@@ -16,7 +16,7 @@ import type { Protocol } from '../host/host.ts';
 import { frameOf, readFrame } from '../host/stream-frames.ts';
 import type { LmdbBackend } from '../storage/lmdb-backend.ts';
 import type { RemoteNotices } from '../threads/call-channel.ts';
-import type { PeerTransport } from '../transport/peer-transport.ts';
+import { alpnOf } from '../transport/peer-streams.ts';
 import {
   GROUP_STREAMS,
   MIRRORED_MODULES,
@@ -34,7 +34,6 @@ const MIRRORED_TABLES = new Set(MIRRORED_MODULES.flatMap(({ tables }) => tables.
 export interface WorkerPoolParts
   extends Omit<WorkerLinkParts, 'start'>,
     Pick<WorkerStart, 'identity' | 'journalSegmentBytes' | 'electionTicks' | 'webTokenKeys'> {
-  readonly transport: PeerTransport;
   /** Of group 0. */
   readonly backend: LmdbBackend;
   /** The names of the capabilities that run in workers. */
@@ -76,6 +75,13 @@ export class WorkerPool implements Protocol {
     const { cluster, transport } = this.parts;
     cluster.machine.state(namespacesModule).listeners.add(() => setImmediate(() => this.shareNamespaces()));
     this.shareNamespaces();
+    transport.streams.diversion = (socket, head) => {
+      const worker = this.workers.find(({ streams }) =>
+        [...streams].some((name) => head.includes(alpnOf(name))),
+      );
+      worker?.process.handOver({ isSecure: true, head }, socket);
+      return worker !== undefined;
+    };
     for (const name of GROUP_STREAMS) {
       const own = transport.streams.divert(name, (stream, from) => {
         this.passToKeeper(name, stream, from, own).catch(() => stream.destroy());

@@ -1,8 +1,13 @@
 /** Members with workers: one member to its clients and its operator, also when a worker ends. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { describe, test } from 'node:test';
+import { connect } from 'node:tls';
+import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { persistently, until } from '@synod/network/test/until.ts';
 import { lockHolder } from '../../src/storage/kernel-lock.ts';
+import { alpnOf } from '../../src/transport/peer-streams.ts';
+import { WorkerLink } from '../../src/workers/worker-link.ts';
 import { backUp, restoredCluster, temporaryDirectory } from '../backup/test-backups.ts';
 import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
 import { PROTOCOLS } from '../member/protocols.ts';
@@ -98,6 +103,41 @@ for (const protocol of PROTOCOLS)
       },
     );
   });
+
+test('a worker does the TLS of its streams, and lets in only members', {
+  ...LIMIT,
+  skip: process.platform !== 'linux',
+}, async (t) => {
+  const authority = new TestAuthority();
+  const folder = new CertificateFolder(t);
+  const peerTls = {
+    own: folder.issued('member', authority.issue()),
+    authoritiesFile: folder.write('ca.pem', authority.certificate),
+    requiresCertificate: true,
+    commonNameIsUser: false,
+    checksAddress: true,
+    versionMin: 'TLSv1.2',
+  } as const;
+  const piped = t.mock.method(WorkerLink.prototype, 'pass');
+  const cluster = await TestCluster.create(t, { ...OPTIONS, size: 2, tlsOf: () => ({ peerTls }) });
+  const [m1, m2] = cluster.members as [TestMember, TestMember];
+  Object.assign(m1.config, { workers: 1 });
+  await cluster.startAll();
+  // Its blob needs a copy at both members.
+  await persistently(() => files.write(m2, 'secure'));
+  await persistently(() => files.read(m1, 'secure'));
+  assert.equal(piped.mock.callCount(), 0);
+
+  const port = Number(new URL(m1.config.advertisePeerUrls[0]!).port);
+  const stranger = connect({
+    host: '127.0.0.1',
+    port,
+    ca: authority.certificate,
+    ALPNProtocols: [alpnOf('blobs-1')],
+  });
+  const [error] = await once(stranger.resume(), 'error');
+  assert.match(error.message, /certificate required/);
+});
 
 test('WK1 WK2 a worker ends with its member, and keeps the next one out while it hangs', {
   ...LIMIT,

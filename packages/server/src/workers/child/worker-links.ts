@@ -1,4 +1,4 @@
-/** A worker's ways to other members. Messages of groups pass through its member. Streams do not, except those that come with TLS. */
+/** A worker's ways to other members. Messages of groups pass through its member. Streams do not. */
 import type { Socket } from 'node:net';
 import {
   assert,
@@ -10,11 +10,14 @@ import {
   type RoundTrip,
   type Transport,
 } from '@synod/consensus';
+import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { MemberStreams } from '../../groups/groups-api.ts';
+import { readBytes } from '../../host/stream-frames.ts';
 import type { CallChannel } from '../../threads/call-channel.ts';
 import { ThreadStreams } from '../../threads/thread-streams.ts';
-import { travelMsOf } from '../../transport/peer-streams.ts';
+import { TRANSPORT_TIMING } from '../../transport/limits.ts';
+import { type AcceptStream, STREAM_REQUEST_BYTES, travelMsOf } from '../../transport/peer-streams.ts';
 import type { HandedSocket, ParentCalls, ParentFacts } from '../worker-calls.ts';
 
 export class WorkerTransport implements Transport {
@@ -63,8 +66,9 @@ export class WorkerStreams extends ThreadStreams implements MemberStreams {
   private readonly self: MemberId;
   private readonly parent: CallChannel<ParentCalls>;
   private readonly transport: WorkerTransport;
-  private readonly served = new Map<string, (stream: Socket, from: MemberId) => void>();
+  private readonly served = new Map<string, AcceptStream>();
   private readonly dialled = new Map<number, (stream: Socket) => void>();
+  private readonly secure: SecureServer | undefined;
   private lastId = 0;
 
   constructor(
@@ -74,12 +78,21 @@ export class WorkerStreams extends ThreadStreams implements MemberStreams {
     transport: WorkerTransport,
   ) {
     super(peerTls, parent.remote.routeTo);
+    // The member logs refusals: a peer's links meet the same ones.
+    this.secure =
+      peerTls &&
+      createSecureServer({
+        config: peerTls,
+        protocols: [],
+        onSocket: (socket) => this.readRequest(socket),
+        onRefused() {},
+      });
     this.self = self;
     this.parent = parent;
     this.transport = transport;
   }
 
-  serve(name: string, accept: (stream: Socket, from: MemberId) => void): void {
+  serve(name: string, accept: AcceptStream): void {
     this.served.set(name, accept);
     this.parent.tell.serveStream(name);
   }
@@ -107,11 +120,27 @@ export class WorkerStreams extends ThreadStreams implements MemberStreams {
   }
 
   take(message: HandedSocket, stream: Socket): void {
-    const from = 'from' in message ? message.from : this.self;
-    this.keep(stream.setNoDelay(true).pause(), from);
+    stream.setNoDelay(true).pause();
     if ('head' in message) stream.unshift(message.head);
+    if ('isSecure' in message) return void this.secure!.server.emit('connection', stream);
+    const from = 'from' in message ? message.from : this.self;
+    this.keep(stream, from);
     const accept = 'id' in message ? this.dialled.get(message.id) : this.served.get(message.name);
     if (accept === undefined) stream.destroy();
     else accept(stream, from);
+  }
+
+  private readRequest(socket: Socket): void {
+    const late = setTimeout(() => socket.destroy(), TRANSPORT_TIMING.handshakeTimeoutMs);
+    readBytes(
+      socket.on('error', () => {}),
+      STREAM_REQUEST_BYTES,
+    )
+      .then(this.parent.remote.judgeStream)
+      .then(
+        (verdict) => this.admit(socket.pause(), socket.destroyed ? undefined : verdict, this.served),
+        () => socket.destroy(),
+      )
+      .finally(() => clearTimeout(late));
   }
 }

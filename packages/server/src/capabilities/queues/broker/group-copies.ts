@@ -52,18 +52,16 @@ export class GroupCopies {
     return this.kept.get(number)?.hasPlacement === true;
   }
 
-  /**
-   * The hosts to ask. This member stands for its other process. No other member is asked for a group without a placement: it may
-   * run a release that answers no questions.
-   */
+  /** The hosts to ask. This member stands for its other process. A host of a group without a placement waits for its own copy. */
   routeTo(number: number): readonly MemberId[] {
     const { service, process, groups, reaches } = this.host;
     const self = memberId(service.memberId);
     if (number === 0) return process === 'worker' ? [self] : [];
-    if (process === 'member') {
-      const hosts = groups.hostsOf(groupNameOf(number));
-      return hosts.includes(self) ? [self] : hosts.filter((id) => reaches(id));
-    }
+    if (process === 'member')
+      return groups
+        .hostsOf(groupNameOf(number))
+        .filter((id) => reaches(id))
+        .sort((a, b) => Number(b === self) - Number(a === self));
     const placed = this.kept.get(number);
     return placed?.hasPlacement ? placed.route : [];
   }
