@@ -118,7 +118,7 @@ groups:
           summary: The disk of {{ $labels.instance }} syncs slowly.
           description: Writes and elections wait for it. Take other work off the disk, or use a faster one.
       - alert: SynodProcessStalls
-        expr: nodejs_eventloop_lag_p99_seconds{job=~".*synod.*"} > 0.1 or increase(etcd_server_heartbeat_send_failures_total{job=~".*synod.*"}[5m]) > 10
+        expr: nodejs_eventloop_lag_p99_seconds{job=~".*synod.*", worker=""} > 0.1 or increase(etcd_server_heartbeat_send_failures_total{job=~".*synod.*"}[5m]) > 10
         for: 5m
         labels: { severity: warning }
         annotations:

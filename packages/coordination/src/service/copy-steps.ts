@@ -52,3 +52,9 @@ export function isEverywhere(machine: ClusterState, name: string): boolean {
   if (groups.named(name) !== undefined) return !groups.isDropped(name);
   return machine.clusterVersion < PLACEMENT_VERSION || !machine.state(placementsModule).isDue(name);
 }
+
+/** Those about which the planner decides. */
+export function dueGroups(machine: ClusterState, placeable: readonly string[]): string[] {
+  if (machine.clusterVersion < PLACEMENT_VERSION) return [];
+  return placeable.filter((name) => machine.state(placementsModule).isDue(name));
+}

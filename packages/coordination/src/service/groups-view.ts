@@ -1,10 +1,11 @@
 /** Puts group 0's state and the members' reports together to what the planner sees (docs/internals/spec/placement.md). */
 
 import { groupsModule } from '../groups/groups-module.ts';
-import { PLACEMENT_VERSION, placementsModule } from '../groups/placements-module.ts';
+import { placementsModule } from '../groups/placements-module.ts';
 import { type GroupStep, planGroups, type SeenGroup, type SeenHost } from '../groups/planner.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import { isPlainLearner, type MemberFacts } from '../state/values.ts';
+import { dueGroups } from './copy-steps.ts';
 
 type ClusterState = Pick<Machine, 'state' | 'directory' | 'clusterVersion'>;
 
@@ -63,12 +64,6 @@ export function viewGroups(
     groups.filter(({ name }) => due.includes(name)),
   );
   return { hosts, groups, step };
-}
-
-/** Those about which the planner decides. */
-export function dueGroups(machine: ClusterState, placeable: readonly string[]): string[] {
-  if (machine.clusterVersion < PLACEMENT_VERSION) return [];
-  return placeable.filter((name) => machine.state(placementsModule).isDue(name));
 }
 
 /** A leader knows the ranks only of members that vote in group 0. */

@@ -49,7 +49,7 @@ export const RESERVED_FLAGS =
   /^((peer-)?((client-)?(cert|key)-file|trusted-ca-file|client-cert-auth|auto-tls)|access-key-file|discovery-.*|initial-cluster-(state|token))$/;
 /** Flags that describe one machine or one start. */
 const OWN_FLAGS =
-  /^(name|zone|witness|observe|leader-rank|consensus|initial-cluster|force-new-cluster|give-up-groups|log.*|(peer|client)-.*|(?!backup-).*-(urls|dir|file|bin|user|node-meta))$/;
+  /^(name|zone|witness|observe|leader-rank|namespace-port-offset|consensus|initial-cluster|force-new-cluster|give-up-groups|log.*|(peer|client)-.*|(?!backup-).*-(urls|dir|file|bin|user|node-meta))$/;
 /** Members have different working directories, so a path in these must be absolute. */
 const PATH_SETTINGS: Readonly<Record<string, RegExp>> = {
   'backup-target': /^(\w+:\/\/|$)/,

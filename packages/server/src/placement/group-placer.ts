@@ -1,12 +1,8 @@
 /** Asks the members about their groups. At the leader of group 0, it takes the planner's steps (docs/internals/spec/placement.md). */
 import { type MemberId, memberId } from '@synod/consensus';
 import { MEMBER_CALLER, type PlacementCommand, placementsModule } from '@synod/coordination';
-import {
-  dueGroups,
-  type GroupsReport,
-  type GroupsView,
-  viewGroups,
-} from '@synod/coordination/service/groups-view.ts';
+import { dueGroups } from '@synod/coordination/service/copy-steps.ts';
+import type { GroupsReport, GroupsView } from '@synod/coordination/service/groups-view.ts';
 import { NEAR_FACTOR } from '../disk/limits.ts';
 import type { GroupSurroundings } from '../groups/group-surroundings.ts';
 import type { MemberGroups } from '../groups/member-groups.ts';
@@ -69,6 +65,7 @@ export class GroupPlacer {
   }
 
   async look(): Promise<GroupsView> {
+    const { viewGroups } = await import('@synod/coordination/service/groups-view.ts');
     const { machine } = this.around.cluster;
     const members = [...machine.directory.list(), ...machine.directory.leaving()];
     const reports = new Map<string, GroupsReport>();

@@ -11,7 +11,6 @@ import type { Socket } from 'node:net';
 import { assert, type MemberId, type RoundTrip } from '@synod/consensus';
 import { firstSuccess } from '@synod/network/sockets/first-success.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
-import { socketPair } from '@synod/network/sockets/socket-pair.ts';
 import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import { StreamNotServed } from '../groups/groups-api.ts';
 import { dialPeer } from './dial-peer.ts';
@@ -196,6 +195,7 @@ export class PeerStreams extends OutgoingStreams {
     const { self } = this.parts;
     const accept = this.served.get(name);
     if (accept === undefined) throw new StreamNotServed(`this member does not serve ${name}`);
+    const { socketPair } = await import('@synod/network/sockets/socket-pair.ts');
     const [near, far] = await socketPair();
     for (const socket of [near, far]) this.keep(socket, self);
     accept(far, self);

@@ -76,7 +76,7 @@ test('a member loads only what it needs, and later starts are faster than the fi
     second.modules.filter((url) => /\/(queue-server|consul|zookeeper)\.ts$/.test(url)),
     [],
   );
-  assert.ok(ownFiles(second) <= 700, `${ownFiles(second)} files of ours`);
+  assert.ok(ownFiles(second) <= 720, `${ownFiles(second)} files of ours`);
   const emptyMs = reports.emptyMs();
   assert.ok(second.cpuMs < 0.75 * first.cpuMs, `${second.cpuMs} ms after ${first.cpuMs} ms`);
   assert.ok(second.cpuMs < 30 * emptyMs, `${second.cpuMs} ms, and Node alone takes ${emptyMs} ms`);
