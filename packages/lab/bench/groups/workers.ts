@@ -13,7 +13,7 @@ import { parseArgs } from 'node:util';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { DoorClient } from '../../../server/test/capabilities/files/door-client.ts';
 import { untilOutcome } from '../../../server/test/capabilities/files/served-doors.ts';
-import { cpuSeconds } from '../../harness/server-usage.ts';
+import { cpuSeconds, residentBytes } from '../../harness/server-usage.ts';
 import { etcdBystander } from '../floods/bystanders.ts';
 import { PutProbe } from '../put-probe.ts';
 import { builtTarget, medianOf, send, startSite, VALUE } from './site.ts';
@@ -69,6 +69,8 @@ try {
   pin(0, [process.pid, ...parents].flatMap(threadsOf));
   pin(1, [...ownThreads, ...parents.flatMap(childrenOf).flatMap(threadsOf)]);
   await probe.during(delay(3 * floodMs));
+  const memory = (ids: number[]): number => Math.round(residentBytes(ids) / ids.length / 2 ** 20);
+  console.log(`memory: a member ${memory(parents)} MiB, a worker ${memory(parents.flatMap(childrenOf))} MiB`);
   for (const [name, flood] of Object.entries(floods))
     if (positionals.length === 0 || positionals.includes(name))
       console.log(`${name}: ${await compare(probe, flood)}`);
@@ -80,26 +82,20 @@ process.exit(0);
 
 async function compare(probe: PutProbe, flood: Flood): Promise<string> {
   const rounds: Record<'calmMs' | 'busyMs' | 'perSecond' | 'parentMs', number>[] = [];
-  const during = async (work: Promise<unknown>) => {
-    const before = parents.map((id) => cpuSeconds([id]));
+  const p99During = async (work: Promise<unknown>): Promise<number> => {
     const timesMs = (await probe.during(work)).sort((one, other) => one - other);
-    const seconds = parents.map((id, at) => cpuSeconds([id]) - before[at]!);
-    return { p99Ms: timesMs[Math.floor(0.99 * timesMs.length)]!, seconds };
+    return timesMs[Math.floor(0.99 * timesMs.length)]!;
   };
   await run(flood);
   for (let round = 0; round < Number(values.rounds); round++) {
     await probe.during(delay(SETTLE_MS));
-    const calm = await during(delay(floodMs));
-    const running = run(flood);
-    const busy = await during(running);
-    const added = Math.max(...busy.seconds.map((seconds, at) => seconds - calm.seconds[at]!));
-    const count = await running;
-    rounds.push({
-      calmMs: calm.p99Ms,
-      busyMs: busy.p99Ms,
-      perSecond: (1000 * count) / floodMs,
-      parentMs: (1000 * added) / count,
-    });
+    const calmMs = await p99During(delay(floodMs));
+    const busyMs = await p99During(run(flood));
+    // Without the timed client. What an idle member costs is included.
+    const before = parents.map((id) => cpuSeconds([id]));
+    const count = await run(flood);
+    const busiest = Math.max(...parents.map((id, at) => cpuSeconds([id]) - before[at]!));
+    rounds.push({ calmMs, busyMs, perSecond: (1000 * count) / floodMs, parentMs: (1000 * busiest) / count });
   }
   const of = (figure: keyof (typeof rounds)[number]): number =>
     medianOf(rounds.map((round) => round[figure]));

@@ -51,7 +51,7 @@ for (const protocol of PROTOCOLS)
       await Promise.all(load);
     });
 
-    test('a recovery goes on from the last host of a group', LIMIT, async (t) => {
+    test('a recovery goes on from the last host of a group, or gives it up', LIMIT, async (t) => {
       const options = { protocol, size: 7, heartbeatMs: 100, electionTimeoutMs: 1_000 };
       const { cluster, command, add, settled, named } = await placedCounters(t, ['a'], options);
       assert.equal(await add('a', 7), 7);
@@ -64,7 +64,18 @@ for (const protocol of PROTOCOLS)
         assert.match((await command('recover --yes')).stdout, /^a .*go on from/m),
       );
       assert.equal(await add('a', 1), 8);
-      assert.equal((await settled()).groups[1]!.hosts.length, 3);
+      const { hosts } = (await settled()).groups[1]!;
+      assert.equal(hosts.length, 3);
+
+      for (const name of hosts) await cluster.stop(named(name));
+      await persistently(async () =>
+        assert.match((await command('recover --yes')).stderr, /--give-up-groups/),
+      );
+      await persistently(async () =>
+        assert.equal((await command('recover --yes --give-up-groups a')).code, 0),
+      );
+      assert.equal(await add('a', 1), 1);
+      assert.equal((await settled()).groups[1]!.hosts.length, 2);
     });
   });
 
