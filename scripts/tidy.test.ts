@@ -289,9 +289,9 @@ test('a capability has one name: for its folder, state, world, view, tests and p
   );
   const names = CAPABILITY_NAMES.toSorted();
   assert.deepEqual(folders.sort(), names, 'capabilities/list.ts');
-  // The worlds of locks, autopilot, observers, leaders and networks use keys. PostgreSQL needs the real server, which cannot be simulated.
+  // The worlds of locks, autopilot, observers, placement, leaders and networks use keys. PostgreSQL needs the real server.
   const worlds = Object.keys(WORLDS).filter(
-    (name) => !['locks', 'leaders', 'autopilot', 'observers', 'networks'].includes(name),
+    (name) => !['locks', 'leaders', 'autopilot', 'observers', 'placement', 'networks'].includes(name),
   );
   assert.deepEqual([...worlds, 'postgres'].sort(), names, 'WORLDS');
   const missing = names

@@ -14,6 +14,8 @@ export interface WorldTests {
   readonly longSeeds: number;
   /** Seeds that show a bug at once. If the worlds change, the search just takes longer. */
   readonly knownSeeds: Readonly<Record<string, number>>;
+  /** The same for Multi-Paxos. With them, each bug is hunted on both protocols. */
+  readonly paxosSeeds?: Readonly<Record<string, number>>;
   /** Bugs that another rule's checker may find first. */
   readonly foundByAnyRule?: boolean;
 }
@@ -32,6 +34,7 @@ export function testWorld({
   shortSeeds,
   longSeeds,
   knownSeeds,
+  paxosSeeds,
   foundByAnyRule,
 }: WorldTests): void {
   const world = { name, settle };
@@ -50,10 +53,13 @@ export function testWorld({
       assert.deepEqual([...missing], [], 'the worlds have all cases');
     });
 
-  for (const mutant of sample(WORLDS[name].mutants, 4))
-    test(`${mutant.of}: the checkers find the planted bug ${mutant.name}`, async (context) => {
-      for (const seed of new Set([knownSeeds[mutant.name] ?? 1, ...upTo(HUNT_SEEDS_MAX)])) {
-        const protocol = mutant.protocol === 'paxos' ? paxosUnderTest : raftUnderTest;
+  const hunts = sample(WORLDS[name].mutants, 4).flatMap((mutant) => [
+    { mutant, protocol: mutant.protocol === 'paxos' ? paxosUnderTest : raftUnderTest, seeds: knownSeeds },
+    ...(paxosSeeds === undefined ? [] : [{ mutant, protocol: paxosUnderTest, seeds: paxosSeeds }]),
+  ]);
+  for (const { mutant, protocol, seeds } of hunts)
+    test(`${mutant.of}: the checkers find the planted bug ${mutant.name}, on ${protocol.name}`, async (context) => {
+      for (const seed of new Set([seeds[mutant.name] ?? 1, ...upTo(HUNT_SEEDS_MAX)])) {
         const { failure } = await runWorld(world, seed, { protocol, mutant });
         if (failure === undefined) continue;
         assert.notEqual(failure.rule, 'exception', failure.stack);

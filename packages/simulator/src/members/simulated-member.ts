@@ -259,7 +259,7 @@ export class SimulatedMember {
     for (const job of waiting) this.run(job);
     if (!this.tickOwed) return;
     this.tickOwed = false;
-    this.deferOfThisLife()(() => this.life?.tick());
+    this.deferOfThisLife()(() => this.tick());
   }
 
   receive(from: MemberId, lane: Lane, bytes: Uint8Array): void {
@@ -303,6 +303,9 @@ export class SimulatedMember {
   protected createLife(parts: CoordinationMemberParts): CoordinationMember {
     return new CoordinationMember(parts);
   }
+
+  /** This life has applied all that the earlier ones had. Only in worlds with a list of members. */
+  protected published(): void {}
 
   private opened(
     result: ReplicaOpenResult,
@@ -360,11 +363,11 @@ export class SimulatedMember {
     life.begin();
     // Only worlds that change the membership by the list use the list.
     if (around.listedFounders.length > 0 || this.isObserver)
-      life.publish({ name: `m${this.place}`, peerUrls: [this.id], clientUrls: [] }, () => {});
+      life.publish({ name: `m${this.place}`, peerUrls: [this.id], clientUrls: [] }, () => this.published());
     this.planTick(shape.tickMs * new SeededRandom(this.seed, `tick of ${this.place}.${this.starts}`).next());
   }
 
-  private endLife(): void {
+  protected endLife(): void {
     this.lifeNumber++;
     this.state = 'down';
     this.life = undefined;
@@ -378,19 +381,23 @@ export class SimulatedMember {
     this.around.lifeEnded(this);
   }
 
+  protected tick(): void {
+    this.life?.tick();
+  }
+
   private planTick(localMs: number): void {
     const { lifeNumber } = this;
     this.around.queue.after(this.clock.trueSpanMs(localMs), () => {
       if (lifeNumber !== this.lifeNumber) return;
       if (this.isPaused) this.tickOwed = true;
       // The tick comes after messages that have arrived already, so that a stall does not look like a silent leader (pitfall 37).
-      else this.deferOfThisLife()(() => this.life?.tick());
+      else this.deferOfThisLife()(() => this.tick());
       this.planTick(this.around.shape.tickMs);
     });
   }
 
   /** Plans jobs as turns of the event loop. In the middle of a long entry a turn takes time, so that other members get theirs. */
-  private deferOfThisLife(machine?: CoordinationMachine): (job: () => void) => void {
+  protected deferOfThisLife(machine?: CoordinationMachine): (job: () => void) => void {
     const { lifeNumber } = this;
     const { queue, shape } = this.around;
     return (job) =>
@@ -408,7 +415,7 @@ export class SimulatedMember {
     });
   }
 
-  private newBackend(): MemoryBackend {
+  protected newBackend(): MemoryBackend {
     return new MemoryBackend((job) => this.later(5, job), this.around.shape.commitRowsMax);
   }
 

@@ -74,6 +74,8 @@ export interface WorldOptions {
   readonly isCurrent?: boolean | undefined;
   /** True: the consensus follows the list of members, whatever the faults. */
   readonly isListed?: boolean | undefined;
+  /** Default: a member that takes part in group 0 only. */
+  readonly createMember?: (...parts: ConstructorParameters<typeof SimulatedMember>) => SimulatedMember;
   readonly listener?: TraceListener | undefined;
   readonly onlooker?: MemberOnlooker | undefined;
   /** False: a member that is down stays down until the caller starts it. */
@@ -95,7 +97,7 @@ const SUPERVISOR_RESTART_MS = 700;
 /** Time for an expiry to go through the log, and to be tried again once. */
 const LEASE_EXPIRY_SLACK_MS = 5_000;
 /** The linearizability checker gives up on a key after so many states. */
-const REGISTER_STATES_MAX = 50_000;
+export const REGISTER_STATES_MAX = 50_000;
 /** A world that has not ended after so many events hangs. */
 const EVENTS_MAX = 20_000_000;
 const EVENTS_AN_OBSERVER_MAX = 200_000;
@@ -312,7 +314,8 @@ export class World {
 
   private addMember(): SimulatedMember {
     const place = this.members.length;
-    const member = new SimulatedMember(place, idOf(place), this.options.seed, this.surroundings);
+    const { seed, createMember = (...parts) => new SimulatedMember(...parts) } = this.options;
+    const member = createMember(place, idOf(place), seed, this.surroundings);
     this.members.push(member);
     this.addServer(member, place % MEMBER_ZONES);
     return member;

@@ -1,9 +1,10 @@
 /** One direction between two members. Its connections keep their own order and share its bandwidth equally, as TCP's do. */
-import type { Lane, LinkKind, RoundTrip } from '@synod/consensus';
+import type { GroupNumber, Lane, LinkKind, RoundTrip } from '@synod/consensus';
 import type { EventQueue } from './event-queue.ts';
 
 export interface Packet {
   readonly lane: Lane;
+  readonly group: GroupNumber;
   readonly bytes: Uint8Array;
   readonly connection: Connection;
   readonly sentMs: number;

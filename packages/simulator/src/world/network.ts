@@ -4,8 +4,8 @@
  */
 import {
   GROUP_ZERO,
+  type GroupNumber,
   type Lane,
-  type LinkKind,
   linkKindOf,
   type MemberId,
   type Transport,
@@ -58,7 +58,7 @@ export interface NetworkEnd {
   readonly id: MemberId;
   /** Members are always linked to each other. An observer has only the links that it or another observer has dialled. */
   readonly isObserver?: boolean;
-  receive(from: MemberId, lane: Lane, bytes: Uint8Array): void;
+  receive(from: MemberId, lane: Lane, bytes: Uint8Array, group: GroupNumber): void;
   peerUnreachable(peer: MemberId): void;
   /** Runs the job for a ping or its answer: now, after the member's pause, or never if the member is down. */
   hearPing?(job: () => void): void;
@@ -248,7 +248,7 @@ export class Network {
     const isOpen = (peer: MemberId) => outgoing(peer).cuts === 0 && incoming(peer).cuts === 0;
     return {
       send: (to, lane, bytes, group = GROUP_ZERO, isUrgent = false) =>
-        this.send(place, to, lane, bytes, linkKindOf(lane, group, isUrgent)),
+        this.send(place, to, lane, bytes, group, isUrgent),
       queuedBytes: (to, lane, group = GROUP_ZERO) =>
         outgoing(to).connection(linkKindOf(lane, group, false)).queuedBytes,
       roundTrip: (peer) => (isOpen(peer) ? outgoing(peer).roundTrip : undefined),
@@ -260,7 +260,14 @@ export class Network {
     };
   }
 
-  private send(from: number, to: MemberId, lane: Lane, bytes: Uint8Array, kind: LinkKind): void {
+  private send(
+    from: number,
+    to: MemberId,
+    lane: Lane,
+    bytes: Uint8Array,
+    group: GroupNumber,
+    isUrgent: boolean,
+  ): void {
     const place = this.places.get(to);
     if (place === undefined || place === from) return;
     if (this.isInTree(from, place) && !this.isLinkedInTree(from, to)) return;
@@ -268,15 +275,18 @@ export class Network {
     this.messages++;
     this.bytes += bytes.length;
     const link = this.link(from, place);
-    const connection = link.connection(kind);
+    const connection = link.connection(linkKindOf(lane, group, isUrgent));
     this.trace.count(from * 16 + place, LANE_NUMBER[lane], bytes.length);
-    if (this.trace.hasListener) this.trace.say(`m${from} → m${place} ${lane} ${bytes.length} bytes`);
+    if (this.trace.hasListener)
+      this.trace.say(
+        `m${from} → m${place} ${lane} ${bytes.length} bytes${group === GROUP_ZERO ? '' : ` in group ${group}`}`,
+      );
     if (this.loses(link, random) || connection.queuedBytes > QUEUED_BYTES_MAX) {
       this.lost++;
       this.tap?.({ from, to: place, lane, bytes, arrivalMs: undefined });
       return;
     }
-    const packet: Packet = { lane, bytes, connection, sentMs: this.queue.nowMs };
+    const packet: Packet = { lane, group, bytes, connection, sentMs: this.queue.nowMs };
     link.send(packet);
     if (conditions.duplicateProbability > 0 && random.chance(conditions.duplicateProbability))
       link.send(packet);
@@ -328,7 +338,12 @@ export class Network {
     });
   }
 
-  private carry(from: number, to: number, link: Link, { lane, bytes, connection, sentMs }: Packet): void {
+  private carry(
+    from: number,
+    to: number,
+    link: Link,
+    { lane, group, bytes, connection, sentMs }: Packet,
+  ): void {
     const { random, conditions, queue } = this;
     const heldMs = this.retransmissionsMs(link, bytes.length, random);
     let arrivalMs = this.arrivalMs(link, random) + heldMs;
@@ -343,7 +358,7 @@ export class Network {
     const [sender, receiver] = [this.ends[from]!.id, this.ends[to]!.id];
     queue.after(Math.max(arrivalMs - queue.nowMs, 0.001), () => {
       if (link.cuts > 0 || !link.isOpen || this.ends[to]!.id !== receiver) this.lost++;
-      else this.ends[to]!.receive(sender, lane, bytes);
+      else this.ends[to]!.receive(sender, lane, bytes, group);
     });
   }
 
