@@ -40,6 +40,8 @@ export interface ListedHost {
   /** Both count only groups that can move. */
   readonly copies: number;
   readonly leads: number;
+  /** What a drained member has yet to hand over in the other groups, as phrases that follow its name. */
+  readonly remains?: readonly string[] | undefined;
 }
 
 export function groupStateText({ hosts, move, reason = '' }: ListedGroup): string {

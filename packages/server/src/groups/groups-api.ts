@@ -31,6 +31,8 @@ export interface Groups {
   keepPlaced(options: PlacedGroupOptions): PlacedGroup;
   /** The ids of the members that serve a founded group, as far as this member knows. */
   hostsOf(name: string): MemberId[];
+  /** A drained member stays in the groups that are on every member, and should do as little as it can there. See `remainsQuestion`. */
+  isDrained(member: string): boolean;
   /** Resolves to whether this member has the group open, and a quorum has confirmed that its copy is current. */
   catchUp(name: string): Promise<boolean>;
   /** For a witness, which founds no group by itself. Resolves when the cluster has the group, or to false when the member stops. */
@@ -127,6 +129,12 @@ export interface ServedCopy {
   /** The group moves away. Take no new requests, and resolve when the open ones are answered. The copy works for VACATE_MS more. */
   vacate(): Promise<void>;
 }
+
+/**
+ * The question among members for what a drained member still has to hand over in a group that is on every member. The input is
+ * its id. The answer is a list of phrases that follow its name. Any member that has the group open can give it.
+ */
+export const remainsQuestion = (group: string): string => `remains-in-${group}`;
 
 export const VACATE_MS = 5_000;
 

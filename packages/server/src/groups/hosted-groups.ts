@@ -137,6 +137,10 @@ export class HostedGroups implements Groups, CopyKeeper {
     return (this.placementOf(name)?.hosts ?? everyone()).map(toMemberId);
   }
 
+  isDrained(member: string): boolean {
+    return this.around.cluster.machine.state(placementsModule).isDrained(member);
+  }
+
   async catchUp(name: string): Promise<boolean> {
     const replica = this.groups.get(name)?.replica;
     return replica !== undefined && (await new Promise((done) => replica.read(done))) === undefined;

@@ -5,10 +5,13 @@ import type { GroupsView } from '@synod/coordination/service/groups-view.ts';
 import type { GroupList, ListedGroup } from '@synod/dashboard/glance/group-list.ts';
 import { listText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { remainsQuestion } from '../groups/groups-api.ts';
 import type { Host } from '../host/host.ts';
 import { answered, fieldIn, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
 import { read, submit } from '../host/service-calls.ts';
 import type { GroupPlacer } from './group-placer.ts';
+
+const ANSWER_MS = 2_000;
 
 /** Rejects with OwnCallError. */
 export async function answerGroupCall(host: Host, placer: GroupPlacer, call: OwnCall): Promise<GroupList> {
@@ -30,7 +33,34 @@ export async function answerGroupCall(host: Host, placer: GroupPlacer, call: Own
       'permission denied: sign in as a user with the root role',
     );
   if (!isList) await change(host, await placer.look(), call);
-  return listOf(host, await placer.look());
+  const view = await placer.look();
+  const list = listOf(host, view);
+  const members = await Promise.all(
+    list.members.map(async (one) =>
+      one.role === 'drained' ? { ...one, remains: await remainsAt(host, view, one.id) } : one,
+    ),
+  );
+  const [awaited] = members.flatMap(({ name, remains = [] }) => remains.map((phrase) => `${name} ${phrase}`));
+  return { ...list, members, next: list.next ?? awaited };
+}
+
+/** The first answer counts, because the drained member may be down, and a witness has none. */
+async function remainsAt(
+  { members }: Host,
+  { hosts, groups }: GroupsView,
+  member: string,
+): Promise<string[]> {
+  const up = hosts.filter(({ isUp }) => isUp);
+  const answers = groups
+    .filter(({ isPlaceable }) => !isPlaceable)
+    .map(({ name }) =>
+      Promise.any(
+        up.map(({ id }) => members.ask<string[]>(id, remainsQuestion(name), member, ANSWER_MS)),
+      ).catch(
+        () => `may still have work in group ${name}, for which no member answers. See \`synod health\``,
+      ),
+    );
+  return (await Promise.all(answers)).flat();
 }
 
 async function change(host: Host, view: GroupsView, call: OwnCall): Promise<void> {

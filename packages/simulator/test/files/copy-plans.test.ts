@@ -37,6 +37,21 @@ test('a restart moves nothing, and a long absence or a full disk does', () => {
   assert.deepEqual(steps(view([1, 2], { freeBytes: 0 }, [0])), ['planCopies 3']);
 });
 
+test('a drained disk hands its blobs over: first the copy, then the drop', () => {
+  const drained = { isDrained: true };
+  assert.deepEqual(steps(view([0, 1, 2], drained)), ['planCopies 3']);
+  assert.deepEqual(steps(view([0, 1, 2], drained, [3])), []);
+  assert.deepEqual(steps(view([0, 1, 2, 3], drained)), ['dropCopies 0']);
+  assert.deepEqual(steps(view([1, 2], drained)), ['planCopies 3']);
+});
+
+test('a drained disk still gets blobs if the others are too few, or all in one zone', () => {
+  const all = view([1, 2], { isDrained: true, zone: 'west' });
+  assert.deepEqual(steps({ ...all, disks: all.disks.slice(0, 3) }), ['planCopies 0']);
+  const disks = all.disks.map((disk) => ({ zone: 'east', ...disk }));
+  assert.deepEqual(steps({ ...all, disks }), ['planCopies 0']);
+});
+
 test('blobs move from a much fuller disk: first the copy, then the drop', () => {
   const small = { freeBytes: 100 };
   assert.deepEqual(steps(view([0, 1, 2], small)), ['planCopies 3']);

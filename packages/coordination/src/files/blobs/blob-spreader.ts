@@ -134,5 +134,9 @@ function refusalOf(code: 'unavailable' | 'noSpace', ifUnavailable: string): File
 }
 
 function byPreference(a: DiskView, b: DiskView): number {
-  return Number(b.isReachable) - Number(a.isReachable) || b.freeBytes - a.freeBytes;
+  return (
+    Number(b.isReachable) - Number(a.isReachable) ||
+    Number(!b.isDrained) - Number(!a.isDrained) ||
+    b.freeBytes - a.freeBytes
+  );
 }

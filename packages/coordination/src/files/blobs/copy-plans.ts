@@ -19,9 +19,7 @@ export interface CopyStep {
 
 /** A disk with less than `roomBytes` counts as full. */
 export function nextCopySteps(view: StoreView, roomBytes: number): CopyStep[] {
-  const serving = view.disks
-    .filter(({ status, isAway }) => status === 'in' && !isAway)
-    .sort((a, b) => usedShare(a) - usedShare(b));
+  const serving = keepingDisks(view).sort((a, b) => usedShare(a) - usedShare(b));
   const takers = serving.filter(
     (disk) => disk.isReachable && disk.freeBytes >= roomBytes && plansOf(view, disk) < PLANS_OF_DISK_MAX,
   );
@@ -45,6 +43,13 @@ export function nextCopySteps(view: StoreView, roomBytes: number): CopyStep[] {
     );
   });
   return steps.length > 0 ? steps : balance(view, serving, takers[0]);
+}
+
+/** The disks that should have blobs. Drained ones are among them while the others are too few, or lack the second zone. */
+export function keepingDisks({ disks, copiesWanted }: StoreView): DiskView[] {
+  const serving = disks.filter(({ status, isAway }) => status === 'in' && !isAway);
+  const others = serving.filter(({ isDrained }) => !isDrained);
+  return others.length >= copiesWanted && inSecondZone(others, serving) === undefined ? others : serving;
 }
 
 /** Moves the first disk of another zone to the second place. */

@@ -9,6 +9,8 @@ export interface DiskView extends DiskFacts {
   readonly isReachable: boolean;
   /** It has been unreachable for so long that its blobs get other copies. */
   readonly isAway: boolean;
+  /** Its copies count, but it gets and keeps only those that the other disks cannot take. */
+  readonly isDrained?: boolean;
   readonly freeBytes: number;
   readonly heldBytes: number;
   readonly heldBlobs: number;
@@ -31,6 +33,7 @@ interface Contact {
 export class DiskWatch {
   private readonly ports: KeeperPorts;
   private readonly contacts = new Map<number, Contact>();
+  private drained: readonly string[] = [];
   private layout: BlobLayout = { disks: [], placements: [], voters: 0, receiptsNeeded: 0, copiesWanted: 0 };
 
   constructor(ports: KeeperPorts) {
@@ -49,6 +52,7 @@ export class DiskWatch {
 
   /** Resolves when all disks have answered, or count as silent. */
   async probeAll(): Promise<StoreView> {
+    if (this.ports.drained !== undefined) this.drained = await this.ports.drained();
     const { disks } = await this.refresh();
     await Promise.race([
       Promise.all(disks.map((disk) => this.probe(disk))),
@@ -100,6 +104,7 @@ export class DiskWatch {
       freeBytes,
       isReachable: failingSinceMs === undefined && !this.isSilent(contact),
       isAway: failingSinceMs !== undefined && this.ports.nowMs() - failingSinceMs >= this.ports.tuning.awayMs,
+      isDrained: this.drained.includes(member),
       heldBytes: held.reduce((sum, { bytes }) => sum + bytes, 0),
       heldBlobs: held.reduce((sum, { blobs }) => sum + blobs, 0),
     };

@@ -65,6 +65,8 @@ export interface KeeperPorts {
   /** Passes a request to another member's `BlobKeeper.serve`. Rejects with a `FileRefusal`, at the latest after a timeout. */
   call(member: string, request: BlobRequest): Promise<BlobAnswer>;
   roster(isLinearizable: boolean): Promise<ClusterRoster>;
+  /** The members that should hand their blobs over, although they stay in the cluster. */
+  drained?(): Promise<readonly string[]>;
   isLeader(): Promise<boolean>;
   /** Whether a backup reads the blobs of an earlier state, so that no garbage may be deleted. */
   isHeld?(): Promise<boolean>;

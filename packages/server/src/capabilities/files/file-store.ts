@@ -2,17 +2,19 @@
 
 import { once } from 'node:events';
 import type { MemberFacts } from '@synod/coordination';
+import { keepingDisks } from '@synod/coordination/files/blobs/copy-plans.ts';
 import { haveLastCopy, isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts';
 import { FileService } from '@synod/coordination/files/file-service.ts';
 import { FileRefusal, ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
+import { counted } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { BackupHolds } from '../../backup/taking/backup-holds.ts';
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
-import type { GroupState } from '../../groups/groups-api.ts';
+import { type GroupState, remainsQuestion } from '../../groups/groups-api.ts';
 import { failure, type HealthFinding } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { type OwnCall, OwnCallError, StaleCaller } from '../../host/own-calls.ts';
@@ -75,6 +77,7 @@ export class FileStoreServer implements RunningCapability {
       fields: /^(bucket|key|prefix|name|from|to)$/,
     });
     host.calls.serve('files', (call) => this.administer(call));
+    host.members.serve<string>(remainsQuestion(GROUP), (member) => this.remainsAt(member));
     addStoreMetrics(host.metrics, host.service.memberId, () => this.report);
   }
 
@@ -191,6 +194,19 @@ export class FileStoreServer implements RunningCapability {
     throw new FileRefusal('unavailable', '', this.whyDown());
   }
 
+  private remainsAt(member: string): string[] {
+    if (this.state === undefined || this.report === undefined) throw new FileRefusal('unavailable');
+    const { view } = this.report;
+    const disk = view.disks.find((one) => one.member === member);
+    if (disk === undefined || disk.heldBlobs === 0) return [];
+    const blobs = `${counted(disk.heldBlobs, 'blob')} of files`;
+    return [
+      disk.isDrained && keepingDisks(view).includes(disk)
+        ? `keeps ${blobs}, because they need ${view.copiesWanted} other members with a disk for files, not all in one zone. Add a member`
+        : `still has ${blobs}. \`synod files health\` shows whether the others have room`,
+    ];
+  }
+
   private whyDown(): string | undefined {
     const fault = this.host.groups.faultOf(GROUP);
     return fault && `the file store is down at this member; use another one. The cause: ${fault}`;
@@ -208,6 +224,7 @@ export class FileStoreServer implements RunningCapability {
       reaches: (member) => host.reaches(member),
       isFull: () => this.group?.machine.hasAlarm('noSpace') === true,
       storeSize: () => this.storeSize(),
+      drained: () => host.groups.hostsOf(GROUP).filter((member) => host.groups.isDrained(member)),
       isLeader: () => this.group?.service.status().leader === host.service.memberId,
       isHeld: () => this.holds.isHeld,
       log: (level, message, facts) => host.log[level](message, facts),

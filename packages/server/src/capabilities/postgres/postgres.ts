@@ -10,7 +10,7 @@ import { memberId } from '@synod/consensus';
 import { present } from '@synod/coordination/state/present.ts';
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
-import type { GroupLog } from '../../groups/groups-api.ts';
+import { type GroupLog, remainsQuestion } from '../../groups/groups-api.ts';
 import { degraded, failure, type HealthFinding, membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { ArchiveBackup, REPLAYS_DIRECTORY } from './backup/archive-backup.ts';
@@ -68,6 +68,7 @@ export class Postgres implements RunningCapability {
         serve: (client, opening) => this.serveClient(client, opening, isForReads),
       });
     this.listeners = [portsFor(settings.listenUrls, false), portsFor(settings.listenReadUrls, true)];
+    host.members.serve<string>(remainsQuestion(GROUP_NAME), (member) => this.remainsAt(member));
     for (const role of ['primary', 'standby'])
       host.routes.addText({
         path: `/postgres/${role}`,
@@ -163,6 +164,13 @@ export class Postgres implements RunningCapability {
     this.files?.directory.close();
   }
 
+  private remainsAt(member: string): string[] {
+    if (this.running === undefined) throw new Error("PostgreSQL's group is not open");
+    return this.running.router.supervisor.parts.archive.state.primary === member
+      ? ["is still PostgreSQL's primary. `synod postgres status` shows whether a standby is ready"]
+      : [];
+  }
+
   private get roleForBalancers(): string {
     if (this.isLeaving) return 'stopping';
     return this.running?.group.replica.status().leader === undefined
@@ -212,6 +220,7 @@ export class Postgres implements RunningCapability {
       clusterVersion: () => host.clusterVersion(),
       reaches: (member) => host.reaches(member),
       links: host.links,
+      isDrained: () => host.groups.isDrained(host.service.memberId),
       electionTimeoutMs: host.config.electionTimeoutMs,
       log: host.log,
       disk: host.disk,

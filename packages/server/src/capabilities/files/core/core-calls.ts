@@ -25,6 +25,7 @@ export interface MemberThreadCalls extends FileStatePort, Required<Pick<KeeperPo
   routeTo: MemberStreams['routeTo'];
   members(isLinearizable: boolean): Promise<readonly MemberFacts[]>;
   reaches(member: string): boolean;
+  drained(): string[];
   isLeader(): boolean;
   isHeld(): boolean;
   /** Whether the group's store has reached its quota. */

@@ -99,6 +99,7 @@ export class ThreadKeeper {
         const voters = members.filter(({ name, isLearner }) => name !== '' && !isLearner).length;
         return { members: members.map(({ id }) => id), voters };
       },
+      drained: remote.drained,
       isLeader: remote.isLeader,
       isHeld: remote.isHeld,
       storeSize: remote.storeSize,

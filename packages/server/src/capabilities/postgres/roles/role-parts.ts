@@ -26,6 +26,8 @@ export interface RoleParts extends ReignPorts {
   /** Whether this member has a link to another. */
   readonly reaches: (member: MemberId) => boolean;
   readonly links: Host['links'];
+  /** Then this member is the primary only while no other is fit. */
+  readonly isDrained: () => boolean;
   readonly electionTimeoutMs: number;
   readonly clusterVersion: () => number;
   readonly tell: GroupLog['tell'];

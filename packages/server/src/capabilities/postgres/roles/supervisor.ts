@@ -98,11 +98,12 @@ export class Supervisor {
     const problem = stall ?? this.problem ?? disk.ownShortage;
     const { version, features, extras } = parts.directory.programs;
     const isClose = parts.archive.state.endLsn - lsn < TAKEOVER_LAG_BYTES_MAX;
+    const isWilling = !isStopping && !parts.isDrained();
     return {
       role: stall === undefined ? role : 'waiting',
       version,
       build: { features, extras },
-      isFit: role === 'standby' && isClose && !isStopping && problem === undefined && !parts.links.isCutOff,
+      isFit: role === 'standby' && isClose && isWilling && problem === undefined && !parts.links.isCutOff,
       isStopping,
       hasRestored: role === 'waiting' && hasRestored(parts),
       lsn,
@@ -352,7 +353,7 @@ export class Supervisor {
         primary.watch();
         if (primary.quorum.isCutOff) return 'cutOff';
         this.copyIfDue('archive');
-        if (disk.isBetterElsewhere && (await this.handOver())) break;
+        if ((disk.isBetterElsewhere || parts.isDrained()) && (await this.handOver())) break;
         if (await this.givesWayToBetterLinks()) break;
         await Promise.all([
           inTime(disk.measure(), STALL_MS, 'a question to the disk'),

@@ -51,7 +51,7 @@ export const groupSet = clientCommand({
 export const memberDrain = clientCommand({
   usage: '<member> [options]',
   description:
-    '<member> is a name or an ID. It goes on taking requests, and stays in the groups that are on every member. An interrupted command leaves the drain running.',
+    '<member> is a name or an ID. It hands over its copies of groups, and all other data and roles that it can. It goes on taking requests, and stays in the groups that are on every member. An interrupted command leaves the drain running.',
   flags: {
     'no-wait': booleanFlag('do not wait until the member is empty'),
     undo: booleanFlag('let the member take copies again'),
@@ -75,9 +75,9 @@ export const memberDrain = clientCommand({
         ),
       ]);
     const list = await listWhen(context, ({ members }) => {
-      const { role, copies = 0 } = members.find((one) => one.id === id) ?? {};
+      const { role, copies = 0, remains = [] } = members.find((one) => one.id === id) ?? {};
       if (role === 'taker') throw new CommandFailure(EXIT_FAILED, `the drain of ${name} was undone`);
-      return copies === 0;
+      return copies === 0 && remains.length === 0;
     });
     return report(context, list, [
       printable(`${name} is drained. To take it out of the cluster, run \`synod member remove ${id}\`.`),
