@@ -134,8 +134,9 @@ function* storeFindings(survey: Survey, { name, newest }: SurveyedGroup): Genera
   const alarms = newest?.store?.alarms ?? [];
   for (const { member, kind } of alarms) {
     const who = survey.nameOf(member);
+    // A tenant must not hold up restarts and autopilot.
     yield kind === 'noSpace'
-      ? failure(
+      ? (namespace === undefined ? failure : warning)(
           `Alarm NOSPACE: the store of group ${name} is full at ${who}, so writes fail.`,
           name === FIRST_GROUP ? `${free} If the alarm stays, run \`synod alarm disarm\`.` : free,
         )

@@ -155,7 +155,10 @@ for (const protocol of PROTOCOLS)
         { everyMs: 0, withinMs: 20_000 },
       );
       await synod(through(first, red), 'put', 'beside', 'full');
-      assert.match((await run([admin, 'health'])).stdout, /NOSPACE.*synod namespace set blue --quota/s);
+      assert.match(
+        (await run([admin, 'health'])).stdout,
+        /^warning: Alarm NOSPACE.*synod namespace set blue --quota/ms,
+      );
       await synod(admin, 'namespace', 'set', 'blue', '--quota=64MiB', '--rate=10');
       const reads = await Promise.allSettled(
         clients.flatMap((client) => Array.from({ length: 10 }, () => client.get('k'))),
