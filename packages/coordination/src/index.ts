@@ -78,7 +78,7 @@ export * from './state/apply-meter.ts';
 export * from './state/caller.ts';
 /** The name in the first release. */
 export { MEMBER_CALLER as OWN_RESOLVE } from './state/caller.ts';
-export { readMeta } from './state/meta-row.ts';
+export { beginEmptyAt, readMeta } from './state/meta-row.ts';
 export * from './state/state-changes.ts';
 export * from './state/state-module.ts';
 export * from './state/values.ts';

@@ -62,7 +62,6 @@ export function planGroups(hosts: readonly SeenHost[], groups: readonly SeenGrou
 function* stepsByUrgency(choice: HostChoice, groups: readonly SeenGroup[]): Generator<GroupStep | undefined> {
   for (const group of groups) if (!group.isFounded) yield founding(choice, group);
   const founded = groups.filter(({ isFounded }) => isFounded);
-  for (const group of founded) yield searchAfterRecovery(choice, group);
 
   const isMoving = ({ placement }: SeenGroup): boolean => (placement?.stage ?? 'settled') !== 'settled';
   const moving = founded.filter(isMoving);
@@ -91,19 +90,6 @@ function founding(choice: HostChoice, group: SeenGroup): GroupStep {
     return waiting(group, `${majoritySize(wanted)} members to begin on`, MORE_MEMBERS);
   const down = choice.takers.filter(({ isUp }) => !isUp);
   return move(group, choice.filled(group, up, down, wanted), 'the group is new');
-}
-
-/**
- * A recovery may have forced the group on a member that is no holder, and so does not open it. Each move makes further members
- * holders, until a leader shows.
- */
-function searchAfterRecovery(choice: HostChoice, group: SeenGroup): GroupStep | undefined {
-  const { placement, leader } = group;
-  if (placement === undefined || leader !== undefined) return undefined;
-  if (placement.hosts.some((id) => choice.host(id) !== undefined)) return undefined;
-  const untried = choice.all.filter((host) => isLive(group, host) && !placement.holders.includes(host.id));
-  const target = choice.filled(group, [], untried, choice.wanted(group));
-  return target.length === 0 ? undefined : move(group, target, 'all its hosts are gone');
 }
 
 /** For a move under way. */

@@ -3,7 +3,7 @@
  * state.
  */
 import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
-import { type BackendReader, TABLE } from '../backend/backend.ts';
+import { type Backend, type BackendReader, TABLE } from '../backend/backend.ts';
 
 export interface Meta {
   readonly appliedIndex: number;
@@ -35,6 +35,15 @@ export function encodeMeta(meta: Meta): Uint8Array {
 }
 
 /** Undefined in an empty store. @throws MalformedBytes if a later release wrote it */
+/** Makes an empty store the state after an entry. The caller commits. */
+export function beginEmptyAt(backend: Pick<Backend, 'put'>, appliedIndex: number): void {
+  backend.put(
+    TABLE.meta,
+    META_KEY,
+    encodeMeta({ appliedIndex, revision: 1, compactedTo: -1, clusterVersion: 1 }),
+  );
+}
+
 export function readMeta(backend: BackendReader): Meta | undefined {
   const bytes = backend.get(TABLE.meta, META_KEY);
   return bytes === undefined ? undefined : decodeMeta(bytes);

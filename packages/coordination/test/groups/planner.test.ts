@@ -144,20 +144,6 @@ test('a move that cannot end is replaced, or its member is excused', () => {
   assert.match(plan('a b:down c d', moving('switching', '')), /^The group g waits for d to vote/);
 });
 
-test('after a recovery every member becomes a holder in turn, until one leads', () => {
-  const lost = on('xyz', { leader: undefined });
-  const searching = (holders: string, target: string, leader?: string): SeenGroup =>
-    on(
-      'xyz',
-      { leader },
-      { stage: 'copying', holders: [...holders], target: [...target], awaited: [...target] },
-    );
-  assert.equal(plan('a b c d', lost), 'g abc: all its hosts are gone');
-  assert.equal(plan('a b c d', searching('abcxyz', 'abc')), 'g d: all its hosts are gone');
-  assert.match(plan('a b c d', searching('abcdxyz', 'd')), /waits for a leader/);
-  assert.match(plan('a b c d', searching('abcxyz', 'abc', 'b')), /waits for a, b and c to get its state/);
-});
-
 test('a witness gets a copy only where the zones or the count need it, and two share no group', () => {
   assert.equal(plan('a:witness b c d', NEW), 'g bcd: the group is new');
   assert.equal(plan('a:witness b c d', on('bca')), 'g bcd: a is a witness, and d can take its place');

@@ -38,8 +38,8 @@ export class MemberRecovery {
     );
     const plan = planRecovery([report], { rules: this.copies.rules, givenUp: config.givenUpGroups ?? [] });
     const groups = plan.groups.filter(({ group }) => group.number > seenUpTo);
-    const isDamaged = ({ copies: [copy] }: GroupPlan): boolean =>
-      copy?.problem !== undefined || copy?.awaitsState === true;
+    const isDamaged = ({ outcome, copies: [copy] }: GroupPlan): boolean =>
+      outcome !== 'givenUp' && (copy?.problem !== undefined || copy?.awaitsState === true);
     const problem = plan.groups[0]?.copies[0]?.problem;
     if (problem !== undefined) throw new Error(problem);
     const obstacles = groups.flatMap((one) => (isDamaged(one) ? [] : (one.obstacle ?? [])));

@@ -1,4 +1,5 @@
 /** What this member has of each group, and how it makes itself a group's only member. Works on the journals, so a group need not be open. */
+import { promisify } from 'node:util';
 import {
   allMembers,
   type CoreStatus,
@@ -15,6 +16,7 @@ import {
   type SurvivorRules,
 } from '@synod/consensus';
 import {
+  beginEmptyAt,
   type CoordinationMachine,
   type GroupRecord,
   groupsModule,
@@ -24,7 +26,8 @@ import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { groupDirectory } from '../groups/group-directory.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
-import { isStateAwaited } from '../storage/replaced-state.ts';
+import { LmdbBackend } from '../storage/lmdb-backend.ts';
+import { forgetAwaitedState, isStateAwaited } from '../storage/replaced-state.ts';
 import type { ForceOrder, GroupIdentity, RecoveryFile, TextEntry } from './recovery-file.ts';
 import type { GroupCopy, ReportedGroup, SurvivorReport } from './recovery-plan.ts';
 
@@ -117,6 +120,7 @@ export class OwnCopies {
   private async force({ group, epoch, entries: texts }: ForceOrder): Promise<void> {
     const { log, self } = this.parts;
     makeDirectory(this.directoryOf(group));
+    if (group.number > 0 && isStateAwaited(this.directoryOf(group))) await this.beginEmpty(group);
     const journal = this.journalOf(group);
     const entries = texts.map(
       (entry): Entry => ({ ...entry, payload: Buffer.from(entry.payload, 'base64') }),
@@ -133,6 +137,17 @@ export class OwnCopies {
         group: group.name,
         ...facts,
       });
+  }
+
+  /** For a former host of a group that is given up. The log goes on, so that it agrees with the journals of other former hosts. */
+  private async beginEmpty(group: GroupIdentity): Promise<void> {
+    const directory = this.directoryOf(group);
+    const log = this.read(group);
+    if (typeof log === 'string') throw new Error(log);
+    const backend = new LmdbBackend({ directory });
+    beginEmptyAt(backend, log?.snapshot.index ?? 0);
+    await promisify(backend.commit.bind(backend))().finally(() => backend.close());
+    forgetAwaitedState(directory);
   }
 
   /** @returns undefined if there is no journal, or why it cannot be used */

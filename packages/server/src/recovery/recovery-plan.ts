@@ -112,7 +112,7 @@ function planGroup(
   { rules, givenUp }: PlanOptions,
 ): GroupPlan {
   const found = reports.map(({ groups }) => groups.find(({ number }) => number === group.number)?.copy ?? {});
-  // A former host has only an old journal, which can neither go on nor begin anew (H3).
+  // A former host has only an old journal, and no state (H3).
   const former = reports.map(
     ({ id }, at) =>
       group.holders?.includes(id) === false &&
@@ -145,18 +145,19 @@ function planGroup(
   const founders = group.founders as Membership['voters'];
   const hasMoved = group.holders !== undefined && group.holders.join() !== [...founders].sort().join();
   if (!hasMoved && areQuorum(ids, { voters: founders, outgoingVoters: [] })) return planned('kept');
+  const remains = found.flatMap(({ position }, from) => (former[from] && position ? { position, from } : []));
+  if (remains.length > 0 && givenUp.includes(group.name)) {
+    const { from } = remains[rules.best(remains.map(({ position }) => position)).at]!;
+    return { ...planned('givenUp', from), copies: found };
+  }
   const host = usable.find(({ position }) => position !== undefined) ?? usable[0];
-  if (host === undefined)
-    return refused(
-      former.includes(true)
-        ? `No survivor has a copy of ${title}, and only a member that has never had one can begin it empty. Bring one of its hosts back, add a member, or restore a backup.`
-        : `No survivor can use its journal of ${title}. Put the files back, or restore a backup.`,
-    );
+  if (host === undefined && remains.length === 0)
+    return refused(`No survivor can use its journal of ${title}. Put the files back, or restore a backup.`);
   // The first entry needs a founder, and group 0 records a host before it sends anything (GR2).
   const mayHaveHadData =
     hasMoved || holdersOf(group).some((member) => group.founders.includes(member) && !ids.includes(member));
-  if (!mayHaveHadData) return planned('founded', host.from);
-  if (givenUp.includes(group.name)) return planned('givenUp', host.from);
+  if (host !== undefined && !mayHaveHadData) return planned('founded', host.from);
+  if (host !== undefined && givenUp.includes(group.name)) return planned('givenUp', host.from);
   return refused(
     `No survivor has any data of ${title}, which other members have hosted. Bring one of those back, or restore a backup. To lose that data and begin the group empty, add --give-up-groups=${group.name}.`,
   );

@@ -64,18 +64,21 @@ for (const protocol of PROTOCOLS)
         assert.match((await command('recover --yes')).stdout, /^a .*go on from/m),
       );
       assert.equal(await add('a', 1), 8);
-      const { hosts } = (await settled()).groups[1]!;
-      assert.equal(hosts.length, 3);
+      assert.equal((await settled()).groups[1]!.hosts.length, 3);
 
-      for (const name of hosts) await cluster.stop(named(name));
+      // All others become former hosts, whose journals the new log must agree with.
+      await command('group set a --copies 5');
+      assert.equal((await settled()).groups[1]!.hosts.length, 5);
+      await command('group set a --copies 3');
+      for (const name of (await settled()).groups[1]!.hosts) await cluster.stop(named(name));
       await persistently(async () =>
         assert.match((await command('recover --yes')).stderr, /--give-up-groups/),
       );
       await persistently(async () =>
         assert.equal((await command('recover --yes --give-up-groups a')).code, 0),
       );
-      assert.equal(await add('a', 1), 1);
       assert.equal((await settled()).groups[1]!.hosts.length, 2);
+      assert.equal(await add('a', 1), 1);
     });
   });
 
