@@ -12,12 +12,16 @@ export class HostChoice {
   private readonly copies = new Map<string, number>();
 
   constructor(hosts: readonly SeenHost[], groups: readonly SeenGroup[]) {
-    this.all = hosts.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+    // Once the last taker is removed, the groups can only go to drained members.
+    const isLastResort = ({ role }: SeenHost): boolean => role === 'drained' && !hosts.some(isTaker);
+    this.all = hosts
+      .map((host): SeenHost => (isLastResort(host) ? { ...host, role: 'taker' } : host))
+      .sort((a, b) => (a.id < b.id ? -1 : 1));
     this.takers = this.all.filter(isTaker);
     this.kinds = [
       ...new Map(this.takers.map((host) => [`${host.isWitness}${host.zone ?? ''}`, host])).values(),
     ];
-    this.byId = new Map(hosts.map((host) => [host.id, host]));
+    this.byId = new Map(this.all.map((host) => [host.id, host]));
     for (const { placement } of groups)
       for (const id of placement?.target ?? []) this.copies.set(id, (this.copies.get(id) ?? 0) + 1);
   }
