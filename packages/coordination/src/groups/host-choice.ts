@@ -1,4 +1,5 @@
 /** Chooses members for the copies of a group: few witnesses, many zones, and then the members with the fewest copies. */
+import { COPIES } from './placements-module.ts';
 import type { SeenGroup, SeenHost } from './planner.ts';
 
 export class HostChoice {
@@ -12,8 +13,9 @@ export class HostChoice {
   private readonly copies = new Map<string, number>();
 
   constructor(hosts: readonly SeenHost[], groups: readonly SeenGroup[]) {
-    // Once the last taker is removed, the groups can only go to drained members.
-    const isLastResort = ({ role }: SeenHost): boolean => role === 'drained' && !hosts.some(isTaker);
+    // A removal may leave too few takers. Then a copy on a drained member is better than none.
+    const areTooFew = hosts.filter(isTaker).length < COPIES[0];
+    const isLastResort = ({ role }: SeenHost): boolean => role === 'drained' && areTooFew;
     this.all = hosts
       .map((host): SeenHost => (isLastResort(host) ? { ...host, role: 'taker' } : host))
       .sort((a, b) => (a.id < b.id ? -1 : 1));

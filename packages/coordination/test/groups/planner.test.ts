@@ -118,6 +118,7 @@ test('H2 a live copy is not given up for one that is down, nor without a member 
 test('a group shrinks with its cluster', () => {
   assert.equal(plan('a b c:removed', on('abc')), 'g ab: c was removed');
   assert.equal(plan('a:removed b:removed c:drained', on('ab')), 'g c: a was removed');
+  assert.equal(plan('a b c:removed d:drained', on('abc')), 'g abd: c was removed');
   assert.equal(plan('a', on('abc')), 'g a: the member b is gone');
 });
 

@@ -111,6 +111,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'max-requests-per-second',
       'min-free-bytes',
       'observe',
+      'workers',
       'client-cert-allowed-cn',
       'client-cert-ports',
       'config-file',
