@@ -58,7 +58,16 @@ export class GroupKeeper {
     const status = replica.status();
     if (!this.steps.tick(status) || this.isBusy || this.nextStep(status) === undefined) return;
     // H2: this member's copy of group 0 may be old, and an old placement would undo a move.
-    this.after(cluster.replica, status, (now) => this.take(this.nextStep(now), now));
+    if (this.canRead(status))
+      this.after(cluster.replica, status, (now) => this.take(this.nextStep(now), now));
+    else this.take(this.nextStep(status), status);
+  }
+
+  /** A removed member hears group 0 only as a holder. Without a placement it must still hand over the group that it leads (GR3). */
+  private canRead({ leader }: ReplicaStatus): boolean {
+    const { machine } = this.parts.cluster;
+    const isRemoved = machine.directory.leaving().some(({ id }) => id === leader);
+    return !isRemoved || machine.state(placementsModule).of(this.parts.name) !== undefined;
   }
 
   /** This member would not learn of changes to the list of members, such as its own removal. */
