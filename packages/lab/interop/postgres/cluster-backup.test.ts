@@ -18,6 +18,7 @@ for (const isSaved of [false, true])
       await PostgresCluster.prepare({ memberCount: 1 }),
     ];
     t.after(() => Promise.all([old.destroy(), restored.destroy()]));
+    if (isSaved) for (const member of old.members) member.addFlags('--workers=1');
     let primary = await old.start();
     if (isSaved) {
       // A clean stop saves the archive.
@@ -53,6 +54,7 @@ test('a backup after a load renews the base copy, so the next one does not send 
 }, async (t) => {
   const cluster = await PostgresCluster.prepare({ memberCount: 1 });
   t.after(() => cluster.destroy());
+  cluster.members[0]!.addFlags('--workers=1');
   const primary = await cluster.start();
   const connection = await connect(cluster.url);
   t.after(() => connection.close());

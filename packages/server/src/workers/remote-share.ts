@@ -42,10 +42,7 @@ export class RemoteShare implements BackupShare {
   }
 
   async capture(): Promise<CapturedPart[]> {
-    const heads = await this.reply(this.worker.backupCapture(this.id));
-    const missing = this.known.find((name) => !heads.some((head) => head.name === name));
-    if (missing !== undefined)
-      throw new BackupProblem(`the group ${missing} has closed meanwhile. Try again`);
+    const heads = await this.reply(this.worker.backupCapture(this.id, this.known));
     return heads.map((head, part) => ({ ...head, runs: () => this.runs(part) }));
   }
 

@@ -136,7 +136,8 @@ export interface WorkerCalls extends Omit<CopyKeeper, 'copies' | 'refresh' | 'ke
   /** The steps of a `BackupShare`. The first one with an id makes the share. */
   backupGroups(id: number, capability: string, takesStored: boolean): readonly string[];
   backupStep(id: number, step: 'quiet' | 'prepare'): BackupReply<readonly string[]>;
-  backupCapture(id: number): BackupReply<readonly PartHead[]>;
+  /** Fails unless it still has these groups. */
+  backupCapture(id: number, groups: readonly string[]): BackupReply<readonly PartHead[]>;
   /** Goes to the next run of a part. Undefined: there is none. */
   backupRun(id: number, part: number): BackupReply<{ readonly stamp: string | undefined } | undefined>;
   backupPiece(id: number): BackupReply<Uint8Array | undefined>;

@@ -37,9 +37,9 @@ export function backupCalls(
       return open.share?.groups() ?? [];
     },
     backupStep: (id, step) => reply(id, async ({ share }) => (await share?.[step]?.()) ?? []),
-    backupCapture: (id) =>
+    backupCapture: (id, groups) =>
       reply(id, async (open) => {
-        open.parts = open.share === undefined ? [] : await capture(open.share);
+        open.parts = open.share === undefined ? [] : await capture(open.share, groups);
         return open.parts.map(({ name, facts, estimatedBytes, chunkBytes }) => ({
           name,
           facts,
@@ -77,8 +77,11 @@ function openShare(capability: RunningCapability | undefined, takesStored: boole
   return { share, ending, lacks, parts: [], runs: [] };
 }
 
-async function capture(share: BackupShare): Promise<readonly CapturedPart[]> {
+async function capture(share: BackupShare, groups: readonly string[]): Promise<readonly CapturedPart[]> {
   for (const endMs = performance.now() + MOMENT_WAIT_MS; ; await delay(CAPTURE_POLL_MS)) {
+    const missing = groups.find((name) => !share.groups().includes(name));
+    if (missing !== undefined)
+      throw new BackupProblem(`the group ${missing} has closed meanwhile. Try again`);
     const obstacle = share.obstacle();
     if (obstacle === undefined) return await share.capture();
     if (performance.now() > endMs) throw new BackupProblem(`${obstacle}. Try again later`);
