@@ -45,7 +45,8 @@ export interface ListedHost {
 }
 
 export function groupStateText({ hosts, move, reason = '' }: ListedGroup): string {
-  if (move === undefined) return hosts.length === 0 ? 'waits to be founded' : reason;
+  if (move === undefined)
+    return hosts.length === 0 ? 'waits to be founded' : reason && `last move: ${reason}`;
   const awaited = move.awaited.length === 0 ? '' : ` at ${listText(move.awaited)}`;
   return `moves to ${listText(move.to)} (${move.stage}${awaited}): ${reason}`;
 }

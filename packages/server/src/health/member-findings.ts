@@ -31,7 +31,7 @@ export function reportedFindings({ listed }: Survey, without: readonly string[])
   return listed
     .filter(({ id }) => !without.includes(id))
     .flatMap(({ name, report }) =>
-      (report?.findings ?? []).map((one) => ({ ...one, problem: `${name}: ${one.problem}` })),
+      (report?.findings ?? []).map((one) => ({ ...one, problem: `${name || id}: ${one.problem}` })),
     );
 }
 
@@ -75,9 +75,9 @@ function unreachable(survey: Survey, { id, name, peerUrls }: SurveyedMember): He
 
 function* partInGroups(survey: Survey, member: SurveyedMember): Generator<HealthFinding> {
   const { id, name, isLearner, report } = member;
-  for (const [group, fault] of Object.entries(report?.faults ?? {}))
+  for (const [fault, down] of Map.groupBy(Object.entries(report?.faults ?? {}), ([, fault]) => fault))
     yield degraded(
-      `${name} has taken group ${group} down: ${fault}`,
+      `${name} has taken ${groupsText(down.map(([group]) => ({ name: group })))} down: ${fault}`,
       'Remove the cause. The member opens the group again by itself.',
     );
   const troubleIn = (group: SurveyedGroup) => {

@@ -98,7 +98,7 @@ export function conflictsOf(own: GivenFlags, settings: ClusterSettings): HealthF
     .map(([name, { text, origin }]) =>
       warning(
         `It runs with ${origin}=${text}, which conflicts with the cluster’s setting ${settings[name]}.`,
-        `Start it without ${origin}, or run \`synod config set ${name}\`.`,
+        `Start it without ${origin}, or run \`synod config set ${name} VALUE\`.`,
       ),
     );
 }

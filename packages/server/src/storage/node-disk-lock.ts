@@ -15,6 +15,7 @@ export const PROCESS_ID_FILE = 'synod.pid';
 export const LOCK_FILE = 'synod.lock';
 
 const WORKER_LOCK = /^synod\.worker-\d+\.lock$/;
+const ORPHAN_END_MS = 5_000;
 
 export type DataDirectoryError =
   | { readonly kind: 'inUse'; readonly directory: string; readonly processId: number }
@@ -64,7 +65,7 @@ export function lockDataDirectory(
 }
 
 /**
- * A worker outlives a killed member for a moment, or longer if it hangs. Its own lock keeps the next member out until then.
+ * A worker outlives a killed member for a moment, or longer if it hangs. Its own lock lets the next member find it.
  * @returns what releases it. @throws Error
  */
 export function lockForWorker(directory: string, number: number): () => void {
@@ -77,16 +78,38 @@ export function lockForWorker(directory: string, number: number): () => void {
   );
 }
 
-/** The path of a lock that a worker holds. Removes the others. */
+/** The path of a lock that a worker still holds. The caller has the member's lock, so that worker has lost its member. */
 function heldByWorker(directory: string): string | undefined {
   const paths = fs
     .readdirSync(directory)
     .flatMap((name) => (WORKER_LOCK.test(name) ? join(directory, name) : []));
   return paths.find((path) => {
-    const lock = lockFile(path);
-    if (lock.kind === 'held') lock.release();
-    return lock.kind === 'taken';
+    if (!isTaken(path)) return false;
+    const endMs = performance.now() + (killOrphan(path) ? ORPHAN_END_MS : 0);
+    while (isTaken(path) && performance.now() < endMs)
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+    return isTaken(path);
   });
+}
+
+function isTaken(path: string): boolean {
+  const lock = lockFile(path);
+  if (lock.kind === 'held') lock.release();
+  return lock.kind === 'taken';
+}
+
+/** A worker that hangs cannot end itself. @returns false if its process is not known for certain */
+function killOrphan(path: string): boolean {
+  const processId = lockHolder(path);
+  if (typeof processId !== 'number') return false;
+  try {
+    const files = `/proc/${processId}/fd`;
+    const hasLock = fs.readdirSync(files).some((file) => fs.readlinkSync(join(files, file)) === path);
+    return hasLock && process.kill(processId, 'SIGKILL');
+  } catch {
+    // It has ended meanwhile, or belongs to another user.
+    return false;
+  }
 }
 
 /** Describes the process that holds the directory. */

@@ -139,21 +139,23 @@ test('a worker does the TLS of its streams, and lets in only members', {
   assert.match(error.message, /certificate required/);
 });
 
-test('WK1 WK2 a worker ends with its member, and keeps the next one out while it hangs', {
+test('WK1 WK2 a worker ends with its member, or at the next start if it hangs', {
   ...LIMIT,
   skip: process.platform !== 'linux',
 }, async (t) => {
   const cluster = await TestCluster.create(t, { size: 1, workers: 1 });
   const [member] = cluster.members as [TestMember];
   await cluster.startProcess(member);
-  const worker = workerOf(member, 1);
-  process.kill(worker, 'SIGSTOP');
+  const first = workerOf(member, 1);
   await cluster.kill(member);
-  try {
-    await assert.rejects(cluster.start(member), new RegExp(`in use.*${worker}|${worker}.*use`));
-  } finally {
-    process.kill(worker, 'SIGCONT');
-  }
-  await until(() => workerOf(member, 1) !== worker);
+  await until(() => workerOf(member, 1) !== first);
+
+  await cluster.startProcess(member);
+  const hanging = workerOf(member, 1);
+  process.kill(hanging, 'SIGSTOP');
+  t.after(() => isRunning(hanging) && process.kill(hanging, 'SIGKILL'));
+  await cluster.kill(member);
+  assert.equal(workerOf(member, 1), hanging);
   await (await cluster.start(member)).ready;
+  assert.notEqual(workerOf(member, 1), hanging);
 });
