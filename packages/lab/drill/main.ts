@@ -71,7 +71,8 @@ process.exitCode = results.every((line) => line.startsWith('passed')) ? 0 : 1;
 /** Resolves to its line in the summary. */
 async function runDrill(name: string, protocol: string): Promise<string> {
   const title = `${name} on ${protocol}`;
-  if ((DRILLS[name]?.mount ?? DRILLS[name]?.init) !== undefined && prefix.length === 0)
+  const { mount, init, configure } = DRILLS[name] ?? {};
+  if ((mount ?? init ?? configure) !== undefined && prefix.length === 0)
     return `FAILED  ${title}: it needs unshare, iproute2, and root or user namespaces`;
   const directory = mkdtempSync(join(tmpdir(), `synod-drill-${protocol}-`));
   // PostgreSQL may run as another user.

@@ -20,6 +20,15 @@ export const DRILL_BUGS = {
     find: 'isBulk: () => true,',
     replacement: 'spaceOf: () => 0,',
   },
+  // Queues are refused for five seconds when they first move. Nothing is lost.
+  'move-refuses': {
+    drill: 'scale',
+    file: 'broker/group-router.ts',
+    find: 'const endMs =',
+    replacement: `if (groups.hasPlacement(question.group) && clock.nowMs() < (this.untilMs ??= clock.nowMs() + 5_000))
+      throw this.notServed(question.group);
+      $&`,
+  },
   // MC4. A chain does not lead to the former authority.
   'no-bridge': {
     drill: 'certificates',

@@ -17,11 +17,14 @@ try {
   const drill = DRILLS[name] ?? SHORT;
   const release = drill.release === undefined ? ROOT : earlierRelease(drill.release).directory;
   const isManaged = drill.init !== undefined;
-  const site = await Site.create({ directory, consensus, release, say, isManaged, zones: drill.zones });
+  const { zones, machineCount, pauseMs } = drill;
+  const plan = { directory, consensus, release, say, isManaged, zones, machineCount, pauseMs };
+  const site = await Site.create(plan);
   const operator = new Operator(site);
   // Both releases of an upgrade run the same programs.
   const programs = await findPrograms({ binDirectory: 'npm', systemUser: undefined });
   for (const { settings } of site.machines) settings['postgres-bin'] = programs.directory;
+  drill.configure?.(site);
   drill.mount?.(site);
   await (drill.init?.(site, operator) ?? site.found());
   await drill.run(site, operator);

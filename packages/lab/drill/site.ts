@@ -12,11 +12,13 @@ export interface SitePlan {
   /** The directory of the release that runs first. */
   readonly release: string;
   readonly zones?: readonly string[] | undefined;
+  readonly machineCount?: number | undefined;
+  readonly pauseMs?: number | undefined;
   readonly isManaged: boolean;
   say(line: string): void;
 }
 
-const NAMES = ['m1', 'm2', 'm3', 'm4', 'm5'];
+const MACHINE_COUNT = 5;
 const FOUNDER_COUNT = 3;
 /** For each store, before the first step and before each comparison. */
 const WRITES_BETWEEN_STEPS = 20;
@@ -27,10 +29,14 @@ export class Site {
   /** A managed cluster has none until it is founded. */
   access!: Access;
   load!: Load;
+  /** The members whose addresses the applications have. Undefined: those that serve. */
+  endpoints: readonly Machine[] | undefined;
 
   static async create(plan: SitePlan): Promise<Site> {
     const access = plan.isManaged ? undefined : createAccess(plan.directory, ['127.0.0.1']);
-    const machines = NAMES.map((name) => Machine.create(plan.directory, name, { ...plan, access }));
+    const machines = Array.from({ length: plan.machineCount ?? MACHINE_COUNT }, (_, at) =>
+      Machine.create(plan.directory, `m${at + 1}`, { ...plan, access }),
+    );
     return new Site(plan, await Promise.all(machines), access);
   }
 
@@ -67,8 +73,8 @@ export class Site {
   async startLoad(stores: readonly Store[]): Promise<void> {
     this.load = new Load({
       access: this.access,
-      pauseMs: 50,
-      members: () => this.serving.map(({ addresses }) => addresses),
+      pauseMs: this.plan.pauseMs ?? 50,
+      members: () => (this.endpoints ?? this.serving).map(({ addresses }) => addresses),
     });
     await this.load.add(stores);
     await this.work();

@@ -7,6 +7,12 @@ export interface Drill {
   readonly release?: string;
   /** For each founder its zone, or `witness`. Default: three members without zones. */
   readonly zones?: readonly string[];
+  /** Default: 5. */
+  readonly machineCount?: number;
+  /** After each write of a store. Default: 50. */
+  readonly pauseMs?: number;
+  /** Sets flags before the first start. They may name fixed ports, because such a drill has its own network. */
+  configure?(site: Site): void;
   /** Mounts small disks before the first start. */
   mount?(site: Site): void;
   /** Founds a managed cluster, and starts the load. Default: a cluster of `synod start`. */

@@ -13,12 +13,14 @@ import {
   MANAGED_RESIZE,
 } from './managed.ts';
 import { GROW_AND_SHRINK, REPLACE_ALL, replace, UPGRADE } from './members.ts';
+import { SCALE } from './scale.ts';
 import { SETTINGS } from './settings.ts';
 import { LOSE_EACH_SITE, LOSE_SITE, LOSE_SITE_OF_TWO } from './sites.ts';
 
 export const DRILLS: Readonly<Record<string, Drill>> = {
   replace: REPLACE_ALL,
   resize: GROW_AND_SHRINK,
+  scale: SCALE,
   upgrade: UPGRADE,
   'fill-disk': FILL_DISK,
   'fill-separate-disks': FILL_SEPARATE_DISKS,

@@ -18,28 +18,32 @@ export const REPLACE_ALL: Drill = {
 
 export const GROW_AND_SHRINK: Drill = {
   async run(site, operator) {
-    for (const on of site.machines.slice(site.founders.length)) {
-      const onComment = (line: string) =>
-        line.includes('start it as above') ? startEmpty(on, operator) : undefined;
-      await operator.follow(new Section('members', 'Add members').block('member add'), {
-        on,
-        as: 'm4',
-        onComment,
-      });
-    }
+    for (const on of site.machines.slice(site.founders.length)) await add(on, operator);
     await site.verify();
     await removeFounders(site, operator);
   },
 };
 
+export async function add(on: Machine, operator: Operator): Promise<void> {
+  const onComment = (line: string) =>
+    line.includes('start it as above') ? startEmpty(on, operator) : undefined;
+  await operator.follow(new Section('members', 'Add members').block('member add'), {
+    on,
+    as: 'm4',
+    onComment,
+  });
+}
+
 /** In the end the cluster has two members. */
 export async function removeFounders(site: Site, operator: Operator): Promise<void> {
-  for (const on of site.founders) {
-    on.isExpected = false;
-    await operator.follow(new Section('members', 'Remove members').block('member remove'), { on });
-    await on.untilStopsItself();
-    await on.destroy();
-  }
+  for (const on of site.founders) await remove(on, operator);
+}
+
+export async function remove(on: Machine, operator: Operator): Promise<void> {
+  on.isExpected = false;
+  await operator.follow(new Section('members', 'Remove members').block('member remove'), { on });
+  await on.untilStopsItself();
+  await on.destroy();
 }
 
 export const UPGRADE: Drill = {

@@ -30,6 +30,8 @@ const SPACE = 'load';
 const WRITES_PER_CONNECTION = 25;
 const WRITE_TIMEOUT_MS = 10_000;
 const READ_TIMEOUT_MS = 90_000;
+/** Three attempts, as AWS's SDKs make by default. Each goes to the next member. */
+const RETRY_PAUSES_MS = [100, 1_000];
 const PATIENCE = { withinMs: 120_000, everyMs: 200 };
 
 export class Load {
@@ -86,6 +88,8 @@ export class Writer {
   pauseMsMax = 0;
   /** Of the last write that failed. */
   lastError: unknown;
+  /** The errors of each request whose first attempt failed. */
+  readonly retried: { readonly errors: unknown[]; isGivenUp: boolean }[] = [];
   private readonly options: LoadOptions;
   /** Only items that are certainly there are written again. */
   private names: string[] = [];
@@ -143,24 +147,35 @@ export class Writer {
 
   private async run(): Promise<void> {
     let lastMs = performance.now();
-    while (!this.isStopped)
+    let dice = randomInt(4);
+    let errors: unknown[] = [];
+    const nextRequest = (): void => {
+      if (errors.length > 0) this.retried.push({ errors, isGivenUp: errors.length > RETRY_PAUSES_MS.length });
+      [dice, errors] = [randomInt(4), []];
+    };
+    const goesOn = (): boolean => !this.isStopped || errors.length > 0;
+    while (goesOn())
       await this.connected(async (client) => {
-        for (let count = 0; count < WRITES_PER_CONNECTION && !this.isStopped; count++) {
-          await this.write(client);
+        for (let count = 0; count < WRITES_PER_CONNECTION && goesOn(); count++) {
+          await this.write(client, dice);
+          nextRequest();
           this.pauseMsMax = Math.max(this.pauseMsMax, performance.now() - lastMs);
           lastMs = performance.now();
           await sleep((this.options.pauseMs ?? 20) * (this.store.writeCost ?? 1));
         }
       }).catch((error) => {
-        if (!(error instanceof LateSuccess)) this.lastError = error;
-        return sleep(100);
+        if (error instanceof LateSuccess) return nextRequest();
+        this.lastError = error;
+        const pauseMs = RETRY_PAUSES_MS[errors.push(error) - 1];
+        if (pauseMs === undefined) nextRequest();
+        return sleep(pauseMs ?? RETRY_PAUSES_MS[0]);
       });
   }
 
-  private async write(client: StoreClient): Promise<void> {
+  /** `dice` chooses the kind of write. A retry has the same kind and another item, since a write without an answer may still take effect. */
+  private async write(client: StoreClient, dice: number): Promise<void> {
     const timely = <Result>(call: Promise<Result>) => inTime(call, WRITE_TIMEOUT_MS, 'a write');
     const anyItem = () => this.names.splice(randomInt(this.names.length || 1), 1)[0];
-    const dice = randomInt(4);
     if (dice === 0 && (client.take ?? client.delete) !== undefined) {
       const name = client.take === undefined ? anyItem() : await timely(client.take());
       if (name !== undefined) await this.ledger.record(name, undefined, () => timely(client.delete!(name)));
