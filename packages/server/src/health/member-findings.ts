@@ -30,7 +30,7 @@ export function memberFindings(survey: Survey): HealthFinding[] {
 export function reportedFindings({ listed }: Survey, without: readonly string[]): HealthFinding[] {
   return listed
     .filter(({ id }) => !without.includes(id))
-    .flatMap(({ name, report }) =>
+    .flatMap(({ id, name, report }) =>
       (report?.findings ?? []).map((one) => ({ ...one, problem: `${name || id}: ${one.problem}` })),
     );
 }
