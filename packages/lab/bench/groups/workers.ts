@@ -81,7 +81,7 @@ try {
 process.exit(0);
 
 async function compare(probe: PutProbe, flood: Flood): Promise<string> {
-  const rounds: Record<'calmMs' | 'busyMs' | 'perSecond' | 'parentMs', number>[] = [];
+  const rounds: Record<'calmMs' | 'busyMs' | 'perSecond' | 'allMs' | 'addedMs', number>[] = [];
   const p99During = async (work: Promise<unknown>): Promise<number> => {
     const timesMs = (await probe.during(work)).sort((one, other) => one - other);
     return timesMs[Math.floor(0.99 * timesMs.length)]!;
@@ -89,13 +89,19 @@ async function compare(probe: PutProbe, flood: Flood): Promise<string> {
   await run(flood);
   for (let round = 0; round < Number(values.rounds); round++) {
     await probe.during(delay(SETTLE_MS));
+    const idleMs = await cpuMsDuring(delay(floodMs));
     const calmMs = await p99During(delay(floodMs));
     const busyMs = await p99During(run(flood));
-    // Without the timed client. What an idle member costs is included.
-    const before = parents.map((id) => cpuSeconds([id]));
-    const count = await run(flood);
-    const busiest = Math.max(...parents.map((id, at) => cpuSeconds([id]) - before[at]!));
-    rounds.push({ calmMs, busyMs, perSecond: (1000 * count) / floodMs, parentMs: (1000 * busiest) / count });
+    const flooding = run(flood);
+    const allMs = await cpuMsDuring(flooding);
+    const count = await flooding;
+    rounds.push({
+      calmMs,
+      busyMs,
+      perSecond: (1000 * count) / floodMs,
+      allMs: Math.max(...allMs) / count,
+      addedMs: Math.max(...allMs.map((ms, at) => ms - idleMs[at]!)) / count,
+    });
   }
   const of = (figure: keyof (typeof rounds)[number]): number =>
     medianOf(rounds.map((round) => round[figure]));
@@ -104,8 +110,15 @@ async function compare(probe: PutProbe, flood: Flood): Promise<string> {
     `p99 ${of('calmMs').toFixed(1)} → ${of('busyMs').toFixed(1)} ms`,
     `${medianOf(ratios).toFixed(1)} times (${ratios.map((ratio) => ratio.toFixed(1)).join(' ')})`,
     `${Math.round(of('perSecond'))} a second`,
-    `${of('parentMs').toFixed(3)} ms a ${flood.unit} in the busiest process of group 0`,
+    `the busiest process of group 0 adds ${of('addedMs').toFixed(3)} ms a ${flood.unit} (${of('allMs').toFixed(3)} with what it uses when idle)`,
   ].join(', ');
+}
+
+/** Of each process of group 0. */
+async function cpuMsDuring(work: Promise<unknown>): Promise<number[]> {
+  const before = parents.map((id) => cpuSeconds([id]));
+  await work;
+  return parents.map((id, at) => 1000 * (cpuSeconds([id]) - before[at]!));
 }
 
 async function run({ clients, step }: Flood): Promise<number> {
