@@ -270,12 +270,12 @@ function without(ids: readonly string[], others: readonly string[]): string[] {
 
 export const placementsModule: StateModule<PlacementCommand, PlacementChanged, Placements> = {
   ...commandTable<PlacementCommand>('placements', {
-    move: [160, { name: TEXT, edition: COUNT, target: IDS, awaited: IDS, reason: TEXT }],
-    confirm: [161, { name: TEXT, edition: COUNT, member: TEXT }],
-    release: [162, { name: TEXT, edition: COUNT }],
-    setCopies: [163, { name: TEXT, copies: COUNT }],
-    drain: [164, { member: TEXT, isDrained: FLAG }],
-    drop: [165, { name: TEXT }],
+    move: [96, { name: TEXT, edition: COUNT, target: IDS, awaited: IDS, reason: TEXT }],
+    confirm: [97, { name: TEXT, edition: COUNT, member: TEXT }],
+    release: [98, { name: TEXT, edition: COUNT }],
+    setCopies: [99, { name: TEXT, copies: COUNT }],
+    drain: [100, { member: TEXT, isDrained: FLAG }],
+    drop: [101, { name: TEXT }],
   }),
   // A restore gives every group to every member of the new cluster.
   tables: [

@@ -257,9 +257,9 @@ export class NamespaceRecords implements ModuleState<NamespaceCommand, Namespace
 
 export const namespacesModule: StateModule<NamespaceCommand, NamespacesChanged, NamespaceRecords> = {
   ...commandTable<NamespaceCommand>('namespaces', {
-    create: [170, { namespace: NAMESPACE_FIELDS, copies: COUNT }],
+    create: [104, { namespace: NAMESPACE_FIELDS, copies: COUNT }],
     change: [
-      171,
+      105,
       {
         group: TEXT,
         port: optional(COUNT),
@@ -270,10 +270,10 @@ export const namespacesModule: StateModule<NamespaceCommand, NamespacesChanged, 
         copies: optional(COUNT),
       },
     ],
-    delete: [172, { group: TEXT }],
-    setRoot: [173, { root: ROOT_FIELDS }],
+    delete: [106, { group: TEXT }],
+    setRoot: [107, { root: ROOT_FIELDS }],
     listHost: [
-      174,
+      108,
       {
         host: fieldsOf<ListedHostFacts>({
           id: TEXT,
@@ -283,7 +283,7 @@ export const namespacesModule: StateModule<NamespaceCommand, NamespacesChanged, 
         }),
       },
     ],
-    unlistHost: [175, { id: TEXT }],
+    unlistHost: [109, { id: TEXT }],
   }),
   tables: [
     { number: NAMESPACES_TABLE, inNewCluster: 'keptWithGroups' },
