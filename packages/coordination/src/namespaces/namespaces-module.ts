@@ -2,7 +2,7 @@
  * Namespaces as a module of the state (docs/internals/spec/namespaces.md). Group 0 has their list. A namespace's own group runs this
  * module too, for the commands with which its hosts bring in what group 0 has decided: its root user, and its list of members.
  */
-import { latin1Encode, unreachable } from '@synod/consensus';
+import { latin1Encode, readHexId, unreachable, writeHexId } from '@synod/consensus';
 import { COUNT, fieldsOf, LATIN1, listOf, oneOf, optional } from '@synod/consensus/bytes/fields.ts';
 import { type AccessKey, type AccessKeys, accessKeysModule } from '../access-keys/access-keys-module.ts';
 import { ROOT } from '../auth/auth-commands.ts';
@@ -85,6 +85,7 @@ const NAMESPACES_TABLE = 44;
 const ROOT_TABLE = 45;
 const ROOT_ROW = Uint8Array.of(0);
 const STAGES = ['filling', 'spreading', 'serving'] as const;
+const MEMBER_ID = { write: writeHexId, read: readHexId };
 const STAGE = oneOf(...STAGES);
 const ROOT_FIELDS = fieldsOf<NamespaceRoot>({
   edition: COUNT,
@@ -276,14 +277,14 @@ export const namespacesModule: StateModule<NamespaceCommand, NamespacesChanged, 
       108,
       {
         host: fieldsOf<ListedHostFacts>({
-          id: TEXT,
+          id: MEMBER_ID,
           name: TEXT,
           peerUrls: listOf(TEXT),
           clientUrls: listOf(TEXT),
         }),
       },
     ],
-    unlistHost: [109, { id: TEXT }],
+    unlistHost: [109, { id: MEMBER_ID }],
   }),
   tables: [
     { number: NAMESPACES_TABLE, inNewCluster: 'keptWithGroups' },

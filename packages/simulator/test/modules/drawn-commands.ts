@@ -297,6 +297,44 @@ const groups = {
   enter: (d) => ({ name: d.name(), host: { member: d.id(), life: d.below(9) } }),
 };
 
+const edition = (d) => ({ name: d.name(), edition: d.below(5) });
+const placements = {
+  move: (d) => {
+    const target = d.some(d.id, 2);
+    return { ...edition(d), target, awaited: d.chance(0.9) ? target : [], reason: d.name() };
+  },
+  confirm: (d) => ({ ...edition(d), member: d.id() }),
+  release: edition,
+  setCopies: (d) => ({ name: d.name(), copies: d.of(0, 3, 4, 5) }),
+  drain: (d) => ({ member: d.id(), isDrained: d.flag() }),
+  drop: (d) => ({ name: d.chance(d.harm) ? d.name() : 'other' }),
+};
+
+const namespaceRoot = (d) => ({
+  edition: d.below(9),
+  passwordHash: d.name(),
+  key: d.maybe(accessKeys.addAccessKey(d).key),
+});
+const namespaceSettings = (d) => ({
+  group: `${d.name()}${d.below(4)}`,
+  port: d.below(6),
+  quotaBytes: d.below(9),
+  requestsPerSecondMax: d.below(9),
+  root: d.maybe(namespaceRoot(d)),
+  stage: d.of('filling', 'spreading', 'serving'),
+});
+const namespaces = {
+  create: (d) => ({
+    namespace: { ...namespaceSettings(d), name: d.name(), protocol: 'etcd' },
+    copies: d.of(0, 3, 5),
+  }),
+  change: (d) => ({ ...namespaceSettings(d), copies: d.maybe(3) }),
+  delete: (d) => ({ group: namespaceSettings(d).group }),
+  setRoot: (d) => ({ root: namespaceRoot(d) }),
+  listHost: (d) => ({ host: { id: d.id(), name: d.name(), peerUrls: [d.name()], clientUrls: [] } }),
+  unlistHost: (d) => ({ id: d.id() }),
+};
+
 const accessKeys = {
   addAccessKey: (d) => ({
     key: { id: d.of('', 'SYNL') + d.name(), user: account(d).user, sealedSecret: 's', createdMs: d.nowMs },
@@ -587,7 +625,7 @@ const versions = { raise: (d) => ({ version: d.whole(1, d.latestVersion) }) };
 export const DRAWN_COMMANDS = {
   ...{ keyspace, leases, members, alarms, auth, versions, sessions, batches, tree, catalogue },
   ...{ groups, accessKeys, queueDirectory, queues, files, imports, topicDirectory, topics, setup },
-  ...{ observers, autopilot },
+  ...{ observers, autopilot, placements, namespaces },
 };
 
 /** Draws a command of a module, of this kind or any. */
@@ -621,6 +659,10 @@ export const MIXES = {
   accessKeys: mix('accessKeys auth.addUser auth.deleteUser'),
   observers: mix('observers observers.enrol observers.enrol observers.enrol observers.forget'),
   autopilot: mix('autopilot autopilot members.add members.publish'),
+  placements: mix(
+    'placements placements.move placements.confirm placements.confirm placements.confirm members.add members.publish',
+  ),
+  namespaces: mix('namespaces namespaces namespaces.create auth accessKeys'),
   setup: mix('setup setup auth'),
   queueDirectory: mix('queueDirectory'),
   queues: mix('queues queues.send queues.sendJob queues.take queues.tick'),

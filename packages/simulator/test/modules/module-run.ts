@@ -169,7 +169,7 @@ export class ModuleRun {
 /** Whether a result says that its command did nothing. */
 export function isRefusal(result): boolean {
   const { kind, outcome, outcomes, succeeded } = result;
-  if (/^(observersChanged|rolesAssigned)$/.test(kind)) return !result.isDone;
+  if (/^(observersChanged|rolesAssigned|placementChanged)$/.test(kind)) return !result.isDone;
   if (/^failure$|Refused$|Gone$|Void$|Busy$|OutOfRange$/.test(kind) || (kind === 'batch' && !succeeded))
     return true;
   const isBad = (one): boolean => (typeof one === 'string' ? one !== 'done' : one?.kind === 'refused');
