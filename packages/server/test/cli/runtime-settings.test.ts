@@ -47,7 +47,9 @@ async function run(words: string[], options: SpawnOptions = {}, before = ':') {
 }
 
 test('the heap stays small, and a file does not wait for other work of the pool', async () => {
-  assert.ok((await run(['busy', 'two words', ''])).youngMib <= 16);
+  const { youngMib } = await run(['busy', 'two words', '']);
+  // Two halves of 8 MiB; V8 has been seen to report more. Without the setting it reaches 128.
+  assert.ok(youngMib < 32, `${youngMib} MiB`);
 });
 
 test('the operator’s settings stay', async () => {
