@@ -22,7 +22,7 @@ test('a drain returns when the member has no blobs, and can be undone', LIMIT, a
 
   const { stdout, stderr } = await command(`member drain ${holder}`);
   assert.match(stdout, /is drained/, stderr);
-  assert.match(stderr, /Waiting: m\d still has 1 blob of files/);
+  assert.equal((await blobs()).get(holder), 0);
   await s3.ok('PUT /bucket/new', {}, body);
   await until(async () => (await blobs()).get(holder) === 0 && (await health()).copies[3]!.blobs === 2);
   assert.equal((await s3.ok('GET /bucket/old')).text, body);

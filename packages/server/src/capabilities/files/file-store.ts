@@ -194,9 +194,10 @@ export class FileStoreServer implements RunningCapability {
     throw new FileRefusal('unavailable', '', this.whyDown());
   }
 
-  private remainsAt(member: string): string[] {
-    if (this.state === undefined || this.report === undefined) throw new FileRefusal('unavailable');
-    const { view } = this.report;
+  private async remainsAt(member: string): Promise<string[]> {
+    if (this.report === undefined || !(await this.host.groups.catchUp(GROUP)))
+      throw new FileRefusal('unavailable');
+    const view = await this.calls.remote.view();
     const disk = view.disks.find((one) => one.member === member);
     if (disk === undefined || disk.heldBlobs === 0) return [];
     const blobs = `${counted(disk.heldBlobs, 'blob')} of files`;

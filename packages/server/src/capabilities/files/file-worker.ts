@@ -43,6 +43,7 @@ const served: FileThreadCalls = {
   serve: (request) => keeper.serve(request),
   memberLost: (member) => streams.destroyAllOf(member),
   administer: (action, input) => administer(actions, action, input),
+  view: async () => (await keeper.whenOpen()).life.watch.refresh(),
   findings: async (without) =>
     blobFindings({
       life: (await keeper.whenOpen()).life,

@@ -42,6 +42,8 @@ export interface FileThreadCalls {
   memberLost(member: MemberId): void;
   /** An action of `synod files`. */
   administer(action: string, input: object): Promise<object>;
+  /** With the blobs that this member's state has now. */
+  view(): Promise<StoreView>;
   /** @param without ids of members */
   findings(without: readonly string[]): Promise<HealthFinding[]>;
   shutDown(): Promise<void>;
