@@ -1,7 +1,4 @@
-/**
- * Preloaded into a process of `synod`: at its end it writes into the file START_REPORT which modules the process loaded and
- * how much processor time it took. Plain JavaScript, so that it costs next to nothing itself.
- */
+/** Preloaded into a process of `synod`: at its end it writes into the file START_REPORT which modules the process loaded. */
 import { writeFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 
@@ -13,10 +10,4 @@ registerHooks({
     return nextLoad(url, context);
   },
 });
-process.on('exit', () => {
-  const { user, system } = process.cpuUsage();
-  writeFileSync(
-    process.env['START_REPORT'] ?? '',
-    JSON.stringify({ modules, cpuMs: (user + system) / 1000 }),
-  );
-});
+process.on('exit', () => writeFileSync(process.env['START_REPORT'] ?? '', JSON.stringify({ modules })));

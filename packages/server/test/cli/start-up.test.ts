@@ -1,10 +1,6 @@
-/**
- * Limits on the cost of a start: the files it loads, and its processor time compared with that of an empty Node process, which makes
- * the result independent of the machine. docs/internals/start-up.md has the measured figures.
- */
+/** Limits on what a start loads and compiles. Its time is a matter for `npm run bench -- --all idle`. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -14,31 +10,33 @@ import { freeBasePort, run, SynodProcess, scratchDirectory } from './synod-proce
 interface StartReport {
   /** URLs of files and names of built-in modules, in loading order. */
   readonly modules: readonly string[];
-  readonly cpuMs: number;
 }
 
 const ROOT = new URL('../../../../', import.meta.url).href;
 const PRELOAD = fileURLToPath(new URL('start-report.mjs', import.meta.url));
 
-/** Makes processes of `synod` report at exit what they loaded and how long they ran. */
+/** Makes processes of `synod` report at exit what they loaded. */
 class Reports {
   readonly environment: Readonly<Record<string, string>>;
   private readonly file: string;
+  private readonly cache: string;
 
   constructor(context: TestContext) {
     const directory = scratchDirectory(context);
     this.file = join(directory, 'report.json');
+    this.cache = join(directory, 'compile-cache');
     this.environment = {
       NODE_OPTIONS: `--import=${PRELOAD}`,
       START_REPORT: this.file,
-      NODE_COMPILE_CACHE: join(directory, 'compile-cache'),
+      NODE_COMPILE_CACHE: this.cache,
     };
   }
 
-  /** Processor time of an empty Node process. */
-  emptyMs(): number {
-    execFileSync(process.execPath, ['--eval', '0'], { env: { ...process.env, ...this.environment } });
-    return this.last().cpuMs;
+  /** The files of the compile cache, with their times. Node writes one again if it could not use it. */
+  compiled(): string[] {
+    return readdirSync(this.cache, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map(({ parentPath, name }) => `${name} ${statSync(join(parentPath, name)).mtimeMs}`);
   }
 
   /** The report of the process that ended last. */
@@ -57,7 +55,7 @@ function libraries({ modules }: StartReport): string[] {
 const ownFiles = ({ modules }: StartReport): number =>
   modules.filter((url) => url.startsWith(`${ROOT}packages/`)).length;
 
-test('a member loads only what it needs, and later starts are faster than the first', async (context) => {
+test('a member loads only what it needs, and a later start does not compile it again', async (context) => {
   const reports = new Reports(context);
   const start = async (): Promise<StartReport> => {
     const { member } = await ready(context, reports.environment);
@@ -65,7 +63,8 @@ test('a member loads only what it needs, and later starts are faster than the fi
     assert.equal((await member.ended).code, 0);
     return reports.last();
   };
-  const first = await start();
+  await start();
+  const compiled = reports.compiled();
   const second = await start();
   for (const unwanted of ['@opentelemetry/api', 'commander', 'jose', 'pino-pretty', 'bcryptjs', 'yaml'])
     assert.ok(!libraries(second).includes(unwanted), unwanted);
@@ -77,29 +76,19 @@ test('a member loads only what it needs, and later starts are faster than the fi
     [],
   );
   assert.ok(ownFiles(second) <= 720, `${ownFiles(second)} files of ours`);
-  const emptyMs = reports.emptyMs();
-  assert.ok(second.cpuMs < 0.75 * first.cpuMs, `${second.cpuMs} ms after ${first.cpuMs} ms`);
-  assert.ok(second.cpuMs < 30 * emptyMs, `${second.cpuMs} ms, and Node alone takes ${emptyMs} ms`);
+  assert.ok(compiled.length > ownFiles(second), `${compiled.length} files in the cache`);
+  assert.deepEqual([...new Set(compiled).difference(new Set(reports.compiled()))], []);
 });
 
-test('a client command loads only the client, and starts in a few times the time of empty Node', async (context) => {
+test('a client command loads only the client', async (context) => {
   const { port } = await ready(context);
   const reports = new Reports(context);
-  const get = async (): Promise<StartReport> => {
-    const { code, stderr } = await run(
-      context,
-      ['get', 'key', `--endpoints=127.0.0.1:${port}`],
-      reports.environment,
-    );
-    assert.equal(code, 0, stderr);
-    return reports.last();
-  };
-  await get();
-  const report = await get();
+  const line = ['get', 'key', `--endpoints=127.0.0.1:${port}`];
+  const { code, stderr } = await run(context, line, reports.environment);
+  assert.equal(code, 0, stderr);
+  const report = reports.last();
   assert.deepEqual(libraries(report), []);
   assert.ok(ownFiles(report) <= 90, `${ownFiles(report)} files of ours`);
-  const emptyMs = reports.emptyMs();
-  assert.ok(report.cpuMs < 8 * emptyMs, `${report.cpuMs} ms, and Node alone takes ${emptyMs} ms`);
 });
 
 test('synod dev loads only a small part of a member’s code', async (context) => {
