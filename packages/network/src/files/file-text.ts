@@ -12,6 +12,12 @@ export function textOfFile(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** For a file with one value, such as a password. Undefined: it is not text, or has no line or several. */
+export function onlyLineOf(content: string | Uint8Array): string | undefined {
+  const text = (typeof content === 'string' ? content : textOfFile(content))?.trim() ?? '';
+  return /^[^\r\n\0]+$/.test(text) ? text : undefined;
+}
+
 /** For a file that is not valid text: the number of the first line that is not UTF-8. */
 export function firstForeignLine(bytes: Uint8Array): number {
   const lines = Buffer.from(bytes).toString('latin1').split('\n');

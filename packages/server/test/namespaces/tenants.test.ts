@@ -154,6 +154,21 @@ test('NS3 a new password replaces the former one, and one that the tenant sets s
   await synod(...at, '--user=second:second', 'user', 'get', 'second');
 });
 
+test('a file gives the same password however an editor has saved it', async () => {
+  const setFrom = (content: string | Buffer) => [
+    ...admin,
+    ...['namespace', 'set', 'blue', `--root-password-file=${folder.write('password', content)}`],
+  ];
+  for (const encoding of ['utf8', 'utf16le'] as const) {
+    const password = `pässword in ${encoding}`;
+    await synod(...setFrom(Buffer.from(`\ufeff${password} \r\n\r\n`, encoding)));
+    await synod(trust, through(host!, made['blue']!), `--user=root:${password}`, 'get', 'k');
+    made['blue'] = { ...made['blue']!, password };
+  }
+  for (const content of ['', 'two\nlines', Buffer.from('pässword', 'latin1')])
+    await assertRefused(/must have one line of UTF-8 or UTF-16/, ...setFrom(content));
+});
+
 test('NS2 a web token holds only where it was issued', async () => {
   const places = [
     { port: host!.running!.clientPorts[0]!, password: 'secret' },

@@ -1,7 +1,7 @@
 /** The flags for replicated PostgreSQL. Its parameters have their names in PostgreSQL. */
 
 import { resolve } from 'node:path';
-import { textOfFile } from '@synod/network/files/file-text.ts';
+import { onlyLineOf } from '@synod/network/files/file-text.ts';
 import type { ConfigureContext, Configured } from '../../contract/capability.ts';
 import { refuse } from '../../flags/config-problem.ts';
 import { type FlagReader, type GivenValue, works } from '../../flags/flag-table.ts';
@@ -90,10 +90,9 @@ function passwordIn(given: GivenValue, { readFile, workingDirectory }: Configure
   } catch (error) {
     invalid(given, (error as Error).message);
   }
-  const password = (typeof content === 'string' ? content : textOfFile(content))?.trim() ?? '';
-  if (!/^[^\r\n\0]+$/.test(password))
-    invalid(given, 'the file must have one line of UTF-8 or UTF-16: the password');
-  return password;
+  return (
+    onlyLineOf(content) ?? invalid(given, 'the file must have one line of UTF-8 or UTF-16: the password')
+  );
 }
 
 function parametersOf(given: GivenValue): ServerParameters {

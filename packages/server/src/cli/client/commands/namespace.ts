@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ListedNamespace, NAMESPACE_FIGURES } from '@synod/dashboard/glance/namespace-list.ts';
+import { onlyLineOf } from '@synod/network/files/file-text.ts';
 import { bytesOfSize } from '../../../flags/flag-values.ts';
 import type { NamespaceChanged } from '../../../namespaces/namespace-calls.ts';
 import { DEFAULT_PROTOCOL, PROTOCOLS } from '../../../namespaces/protocols.ts';
@@ -192,9 +193,12 @@ async function listed(context: OwnContext): Promise<ListedNamespace[]> {
 }
 
 function passwordIn(file: string): string {
+  let password: string | undefined;
   try {
-    return readFileSync(file, 'utf8').replace(/\r?\n$/, '');
+    password = onlyLineOf(readFileSync(file));
   } catch (error) {
     throw badArguments(`cannot read --root-password-file: ${(error as Error).message}`);
   }
+  if (password !== undefined) return password;
+  throw badArguments('--root-password-file must have one line of UTF-8 or UTF-16: the password');
 }
