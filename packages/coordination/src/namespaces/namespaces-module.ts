@@ -78,7 +78,7 @@ type Outcome = NamespacesChanged['outcome'];
 
 /** A hundred idle groups cost a member 3 % of a core. */
 export const GROUPS_A_MEMBER_MAX = 100;
-/** Frames between members use the two numbers above. */
+/** Frames between members reserve 0xfffe and 0xffff. */
 export const GROUP_NUMBER_MAX = 0xfffd;
 
 const NAMESPACES_TABLE = 44;

@@ -3,6 +3,9 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
+/** After one of two joined sockets has closed, the other's peer has this long to read the rest. */
+const LAST_BYTES_MS = 5_000;
+
 /** Two connected sockets, both paused. Node has no `socketpair`, and on Windows it can hand over only those of TCP. */
 export async function socketPair(): Promise<[Socket, Socket]> {
   const server = createServer({ noDelay: true, pauseOnConnect: true });
@@ -44,6 +47,12 @@ export function joinSockets(one: Socket, other: Socket): void {
   for (const [from, to] of [
     [one, other],
     [other, one],
-  ] as const)
-    from.on('close', () => to.destroySoon()).pipe(to);
+  ] as const) {
+    from.pipe(to);
+    from.once('close', () => {
+      if (to.destroyed) return;
+      to.destroySoon();
+      setTimeout(() => to.destroy(), LAST_BYTES_MS).unref();
+    });
+  }
 }

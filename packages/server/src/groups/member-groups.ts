@@ -9,7 +9,7 @@ import type { GroupSurroundings } from './group-surroundings.ts';
 const UNSEEN_LEAVING_MS = 30_000;
 const SWEEP_MS = 1_000;
 
-export class MemberGroups implements CopyKeeper {
+export class MemberGroups implements Omit<CopyKeeper, 'keeps'> {
   private readonly around: GroupSurroundings;
   private readonly keepers: () => readonly CopyKeeper[];
   /** By member: when group 0 was first ready to let it go. */
@@ -25,10 +25,6 @@ export class MemberGroups implements CopyKeeper {
 
   copies(): CopyFacts[] {
     return this.keepers().flatMap((keeper) => keeper.copies());
-  }
-
-  keeps(name: string): boolean {
-    return this.keeperOf(name) !== undefined;
   }
 
   placeable(): string[] {

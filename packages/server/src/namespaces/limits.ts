@@ -23,8 +23,6 @@ export const PORT_HOLD_MS = 3 * ANSWER_MS;
 export const HOST_WAIT_MS = 5_000;
 export const OWN_COPY_WAIT_MS = 500;
 export const POLL_MS = 25;
-/** After one end of a piped connection has closed, the other has this long to read the rest. */
-export const LAST_BYTES_MS = 5_000;
 /** A dismissed connection without requests is closed after this time. A busy one has learned of its end by then. */
 export const IDLE_DISMISSED_MS = 1_000;
 

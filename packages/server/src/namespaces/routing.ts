@@ -10,9 +10,10 @@
 import type { Socket } from 'node:net';
 import type { MemberId } from '@synod/consensus';
 import { type ClientFacts, clientFactsOf, standFor } from '@synod/network/sockets/client-facts.ts';
+import { joinSockets } from '@synod/network/sockets/socket-pair.ts';
 import type { MemberStreams } from '../groups/groups-api.ts';
 import { frameOf, readFrame } from '../host/stream-frames.ts';
-import { ANSWER_MS, LAST_BYTES_MS, ROUTE_STREAM } from './limits.ts';
+import { ANSWER_MS, ROUTE_STREAM } from './limits.ts';
 
 interface RouteRequest {
   readonly group: string;
@@ -34,8 +35,7 @@ export async function routeTo(
     stream.destroy();
     return false;
   }
-  pipe(socket, stream);
-  pipe(stream, socket);
+  joinSockets(socket, stream);
   return true;
 }
 
@@ -56,13 +56,4 @@ export async function takeRouted(
 function firstFrame(stream: Socket, timeoutMs: number): Promise<Buffer> {
   const late = setTimeout(() => stream.destroy(), timeoutMs);
   return readFrame(stream).finally(() => clearTimeout(late));
-}
-
-function pipe(from: Socket, to: Socket): void {
-  from.pipe(to);
-  from.once('close', () => {
-    if (to.destroyed) return;
-    to.destroySoon();
-    setTimeout(() => to.destroy(), LAST_BYTES_MS).unref();
-  });
 }

@@ -62,9 +62,9 @@ export class WorkerPool implements Protocol {
     this.addMetrics();
   }
 
-  /** What stands in for the capabilities that run in one worker alone, by their names. */
+  /** What stands in at the member for a capability that runs in a worker. */
   standIn(name: string): RunningCapability {
-    return this.workers[this.parts.capabilities.indexOf(name) % this.workers.length]!.capability(name);
+    return this.workers.find(({ number }) => this.capabilitiesOf(number).includes(name))!.capability(name);
   }
 
   copyOf(name: string): CopyFacts | undefined {

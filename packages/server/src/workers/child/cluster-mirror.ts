@@ -77,6 +77,7 @@ export class ClusterMirror implements ClusterAccess {
 
   learn(facts: ParentFacts): void {
     this.facts = facts;
+    Object.assign(this.service, facts.service);
     this.raiseVersion(facts.clusterVersion);
     this.voterReports.mirror(facts.reports, facts.round);
   }
@@ -138,7 +139,8 @@ export class ClusterMirror implements ClusterAccess {
       assert(MIRRORED_MODULES.includes(module), `a worker has the module ${module.name} of group 0`);
       return machine.state(module);
     };
-    const functions: Partial<CoordinationService> = {
+    const facts = (): ParentFacts => this.facts;
+    const service: Partial<CoordinationService> = {
       submit,
       submitTo: (_module, command: StateCommand, completion, caller) =>
         submit(command as never, completion as never, caller),
@@ -155,19 +157,22 @@ export class ClusterMirror implements ClusterAccess {
       },
       activeAlarms: () => machine.alarms(),
       status: () => this.facts.status,
-    };
-    const values = (): Partial<CoordinationService> => ({
-      ...this.facts.service,
       memberId: parts.id,
       clusterId: parts.clusterId,
-      hasLeader: this.facts.status.leader !== undefined,
-      term: this.facts.status.term,
-      authEnabled: machine.auth.isEnabled,
-      authRevision: machine.auth.revision,
-    });
+      get hasLeader() {
+        return facts().status.leader !== undefined;
+      },
+      get term() {
+        return facts().status.term;
+      },
+      get authEnabled() {
+        return machine.auth.isEnabled;
+      },
+      get authRevision() {
+        return machine.auth.revision;
+      },
+    };
     // Keys, leases, watches and maintenance stay with the member.
-    return new Proxy(functions as CoordinationService, {
-      get: (_, name: keyof CoordinationService) => functions[name] ?? values()[name],
-    });
+    return service as CoordinationService;
   }
 }
