@@ -77,7 +77,11 @@ test('a member loads only what it needs, and a later start does not compile it a
   );
   assert.ok(ownFiles(second) <= 720, `${ownFiles(second)} files of ours`);
   assert.ok(compiled.length > ownFiles(second), `${compiled.length} files in the cache`);
-  assert.deepEqual([...new Set(compiled).difference(new Set(reports.compiled()))], []);
+  const kept = new Set(reports.compiled());
+  assert.deepEqual(
+    compiled.filter((file) => !kept.has(file)),
+    [],
+  );
 });
 
 test('a client command loads only the client', async (context) => {
