@@ -7,7 +7,7 @@ import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { serialize } from 'node:v8';
+import { lengthOfAll } from '@synod/consensus';
 import { giveSocket } from '@synod/network/sockets/socket-pair.ts';
 import { spawnWithoutFiles } from '../host/child-stdio.ts';
 import type { Log } from '../log/log.ts';
@@ -121,7 +121,7 @@ export class WorkerProcess {
     const cache = getCompileCacheDir();
     // The member's settings of V8, but not its inspector or its script.
     const flags = process.execArgv.filter((flag) =>
-      /^--(max-|heap-grow|no-parallel|external-|disable-|cpu-prof)/.test(flag),
+      /^--(max-|heap-grow|no-parallel|external-|disable-)/.test(flag),
     );
     const child = spawnWithoutFiles(
       process.execPath,
@@ -133,10 +133,10 @@ export class WorkerProcess {
       },
     );
     const post = (letters: ChannelLetter[]): void => {
-      const bytes = serialize(letters);
-      run.unsentBytes += bytes.length;
-      child.send(bytes, () => {
-        run.unsentBytes -= bytes.length;
+      const bytes = bytesIn(letters);
+      run.unsentBytes += bytes;
+      child.send(letters, () => {
+        run.unsentBytes -= bytes;
       });
     };
     const channel = new CallChannel<WorkerCalls>({ served, post, errorClasses: CROSSING_ERRORS });
@@ -201,6 +201,12 @@ async function endOf(child: ChildProcess, log: Log): Promise<string> {
   await Promise.race([written, delay(LAST_WORDS_MS, undefined, { ref: false })]);
   child.stderr.destroy();
   return how + firstError;
+}
+
+/** Counts only the arguments that are bytes, such as the messages of groups. */
+function bytesIn(letters: readonly ChannelLetter[]): number {
+  const inputs = letters.flatMap((letter) => (letter[0] === 'call' ? letter[3] : []));
+  return lengthOfAll(inputs.filter((input) => input instanceof Uint8Array));
 }
 
 function kill(run: Run, verdict: string): void {

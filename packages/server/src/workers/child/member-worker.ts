@@ -1,9 +1,8 @@
 /** The program of a worker. Only its member tells it to stop, and it ends at once when the member is gone (WK2). */
 import type { Socket } from 'node:net';
-import { deserialize } from 'node:v8';
 import { assert } from '@synod/consensus';
 import { lockForWorker } from '../../storage/node-disk-lock.ts';
-import { CallChannel } from '../../threads/call-channel.ts';
+import { CallChannel, type ChannelLetter } from '../../threads/call-channel.ts';
 import { CROSSING_ERRORS, type HandedSocket, type ParentCalls, type WorkerStart } from '../worker-calls.ts';
 import { RunningWorker } from './running-worker.ts';
 
@@ -30,9 +29,9 @@ const parent: CallChannel<ParentCalls> = new CallChannel({
 });
 
 assert(process.connected, 'a worker is started by its member');
-process.on('message', (message: Uint8Array | HandedSocket, socket) => {
-  if (message instanceof Uint8Array) {
-    parent.receive(deserialize(message));
+process.on('message', (message: ChannelLetter[] | HandedSocket, socket) => {
+  if (Array.isArray(message)) {
+    parent.receive(message);
     worker?.cluster.load();
   } else if (socket) worker?.streams.take(message, socket as Socket);
 });
