@@ -81,13 +81,18 @@ function ofQuorum(
 }
 
 /** A host that is only down has a finding of its own. */
-function ofCopies(survey: Survey, { placement }: SurveyedGroup): HealthFinding | undefined {
+function ofCopies(
+  survey: Survey,
+  { placement, copies = 0, voterSets }: SurveyedGroup,
+): HealthFinding | undefined {
+  const remedy = '`synod health --wait` waits for that. If it lasts, see `synod group list`.';
   const removed = placement?.holders.filter((id) => !idsOf(survey.listed).includes(id)) ?? [];
-  if (removed.length === 0) return undefined;
-  return degraded(
-    `the copy of ${survey.namesOf(removed)} has not been replaced yet.`,
-    '`synod health --wait` waits for that. If it lasts, see `synod group list`.',
-  );
+  if (removed.length > 0)
+    return degraded(`the copy of ${survey.namesOf(removed)} has not been replaced yet.`, remedy);
+  const voting = Math.min(...voterSets.map(({ length }) => length));
+  return voting < copies
+    ? degraded(`only ${voting} of ${copies} copies have been made so far.`, remedy)
+    : undefined;
 }
 
 function whyNotServed(survey: Survey, { name, voterSets, hosts }: SurveyedGroup): HealthFinding {

@@ -1,7 +1,7 @@
 /** Asks all members and capabilities, and gives the one verdict on the cluster (docs/operate/health.md). */
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { holdersOf, type MemberFacts } from '@synod/coordination';
+import { holdersOf, type MemberFacts, placementsModule } from '@synod/coordination';
 import type { SeenMember } from '@synod/coordination/autopilot/planner.ts';
 import { summaryOf } from '@synod/dashboard/glance/observer-tree.ts';
 import type { GroupVerdict, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
@@ -129,9 +129,13 @@ async function takeSurvey(sources: HealthSources): Promise<Survey> {
     })),
   );
   members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  const placements = cluster.machine.state(placementsModule);
+  const takerCount = placements.takers().length;
   const records = groups.records().map((record) => {
-    const placement = groups.placementOf(record.name);
-    return { name: record.name, hosts: placement?.holders ?? holdersOf(record), placement };
+    const { name } = record;
+    const placement = groups.placementOf(name);
+    const copies = placement && Math.min(placements.copiesOf(name), takerCount);
+    return { name, hosts: placement?.holders ?? holdersOf(record), placement, copies };
   });
   return new Survey({ members, records });
 }

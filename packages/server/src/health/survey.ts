@@ -16,7 +16,7 @@ export interface SurveyFacts {
   /** Sorted by name. */
   readonly members: readonly SurveyedMember[];
   /** The groups beside group 0, with the ids of the members that may have their data. */
-  readonly records: readonly Pick<SurveyedGroup, 'name' | 'hosts' | 'placement'>[];
+  readonly records: readonly Pick<SurveyedGroup, 'name' | 'hosts' | 'placement' | 'copies'>[];
 }
 
 export interface SurveyedGroup {
@@ -26,6 +26,8 @@ export interface SurveyedGroup {
   readonly hosts: readonly string[];
   /** Undefined: it is on every member. */
   readonly placement?: Placement | undefined;
+  /** How many hosts a group with a placement should have among the present members. */
+  readonly copies?: number | undefined;
   /** The newest report. Undefined: no member that reports has the group open. */
   readonly newest: ReplicaReport | undefined;
   /** A quorum has confirmed a read. */
@@ -71,7 +73,7 @@ export class Survey {
   }
 
   private groupOf(
-    { name, hosts, placement }: SurveyFacts['records'][number],
+    { name, hosts, placement, copies }: SurveyFacts['records'][number],
     isFounded: boolean,
   ): SurveyedGroup {
     const replicas = this.members.flatMap(({ report }) => report?.replicas[name] ?? []);
@@ -92,6 +94,7 @@ export class Survey {
       isFounded,
       hosts,
       placement,
+      copies,
       newest,
       isServed,
       voterSets,

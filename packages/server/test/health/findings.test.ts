@@ -19,7 +19,7 @@ interface Sketch extends Partial<Pick<SurveyedMember, 'state' | 'isLearner' | 'i
 /** Members m1, m2 and so on, with group 0 and the group `q`. m1 leads both. */
 function surveyOf(
   sketches: readonly Sketch[],
-  q: { voters?: string; outgoing?: string; hosts?: string } = {},
+  q: { voters?: string; outgoing?: string; hosts?: string; copies?: number } = {},
 ): Survey {
   const ids = sketches.map((_, at) => `m${at + 1}`);
   const listed = (text: string | undefined, otherwise: string[]) => text?.split(' ') ?? otherwise;
@@ -52,9 +52,11 @@ function surveyOf(
             ...report,
           },
   }));
+  const hosts = listed(q.hosts, ids);
+  const placement = q.copies && ({ stage: 'settled', hosts, holders: hosts } as never);
   return new Survey({
     members: members as SurveyedMember[],
-    records: [{ name: 'q', hosts: listed(q.hosts, ids) }],
+    records: [{ name: 'q', hosts, ...(placement && { placement, copies: q.copies }) }],
   });
 }
 
@@ -84,6 +86,12 @@ const COPYING = surveyOf([{}, {}, BEHIND], { voters: 'm1 m2' });
 /** The cluster, the members to do without, and all findings. */
 const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]])[] = [
   [ALL, ''],
+  [surveyOf([{}, {}, {}, CLOSED], { voters: 'm1 m2 m3', hosts: 'm1 m2 m3', copies: 3 }), ''],
+  [
+    surveyOf([{}, {}, CLOSED], { voters: 'm1 m2', hosts: 'm1 m2', copies: 3 }),
+    '',
+    /^degraded In group q, only 2 of 3 copies/,
+  ],
   [ALL, 'm1'],
   [surveyOf([...inZones('a a b b'), WITNESS]), 'm1 m2'],
   [surveyOf([{}, {}, WITNESS]), ''],
