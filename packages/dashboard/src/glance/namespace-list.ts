@@ -14,6 +14,8 @@ export interface ListedNamespace {
   readonly requestsPerSecondMax: number;
   /** `opening`: a member that runs does not serve it yet. */
   readonly state: 'serving' | 'opening' | 'restoring';
+  /** The names of those members, if a host serves it. */
+  readonly awaited: readonly string[];
   /** The names of the members with a copy. */
   readonly hosts: readonly string[];
   /** Of all members whose port is open. */
@@ -36,5 +38,7 @@ export const NAMESPACE_FIGURES = {
   Quota: ({ quotaBytes }) => (quotaBytes === 0 ? 'none' : bytesText(quotaBytes)),
   Rate: ({ requestsPerSecondMax: rate }) => (rate === 0 ? 'any' : `${rate}/s`),
   Auth: ({ isAuthEnabled }) => (isAuthEnabled === undefined ? '-' : isAuthEnabled ? 'on' : 'off'),
-  State: ({ state, problems }) => problems[0] ?? state,
+  State: ({ state, problems, awaited }) =>
+    problems[0] ??
+    (state === 'opening' && awaited.length > 0 ? `serving, but not at ${awaited.join(' ')}` : state),
 } satisfies Record<string, (namespace: ListedNamespace) => string>;

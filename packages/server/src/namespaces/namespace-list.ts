@@ -22,9 +22,10 @@ export async function listNamespaces(around: NamespaceSurroundings): Promise<Lis
       ...answer?.find((one) => one.group === group),
     }));
     const copies = reports.flatMap(({ copy }) => copy ?? []).sort((a, b) => b.revision - a.revision);
-    const isServing =
-      copies.length > 0 &&
-      reports.every((one) => one.isReady && one.port === port && one.rootEdition === (root?.edition ?? 0));
+    const late = reports.filter(
+      (one) => !(one.isReady && one.port === port && one.rootEdition === (root?.edition ?? 0)),
+    );
+    const isServing = copies.length > 0 && late.length === 0;
     const hosts = founded.includes(group) ? host.groups.hostsOf(group) : [];
     const { storeBytesMax } = host.config;
     return {
@@ -32,6 +33,7 @@ export async function listNamespaces(around: NamespaceSurroundings): Promise<Lis
       copies: cluster.state(placementsModule).copiesOf(group),
       quotaBytes: quotaBytes || (Number.isFinite(storeBytesMax) ? storeBytesMax : 0),
       state: stage !== 'serving' ? 'restoring' : isServing ? 'serving' : 'opening',
+      awaited: copies.length > 0 && late.length < reports.length ? late.map(({ name }) => name) : [],
       hosts: hosts.map((id) => cluster.directory.member(id)?.name || id).sort(compare),
       urls: reports.flatMap(({ urls = [] }) => urls),
       ...copies[0],

@@ -26,6 +26,7 @@ import { WorkerProcess } from './worker-process.ts';
 
 /** A worker that is busy for longer is described by its last word. */
 const REFRESH_MS = 1_000;
+const SILENT = 'its worker does not answer';
 
 export interface WorkerLinkParts {
   readonly host: Host;
@@ -49,6 +50,8 @@ export class WorkerLink implements CopyKeeper {
   private readonly parts: WorkerLinkParts;
   /** What a process has registered stays for the next one. */
   private readonly registered = new Set<string>();
+  /** Each fails one call of a client, which can then go to another member. */
+  private readonly openCalls = new Set<() => void>();
   private known: readonly CopyFacts[] = [];
   private lastId = 0;
 
@@ -59,7 +62,15 @@ export class WorkerLink implements CopyKeeper {
       log: withFacts(parts.host.log, { worker: number }),
       served: { ...this.clusterCalls(), ...this.registrations() },
       start: parts.start,
-      ended: (why) => this.takeDown(`its worker has ended (${why})`),
+      ended: (why) => {
+        for (const name of this.streams) parts.transport.streams.withdraw(name);
+        this.streams.clear();
+        this.takeDown(`its worker has ended (${why})`);
+      },
+      fellSilent: () => {
+        this.takeDown(SILENT);
+        for (const giveUp of this.openCalls) giveUp();
+      },
     });
   }
 
@@ -103,7 +114,9 @@ export class WorkerLink implements CopyKeeper {
       stop() {},
       // The member reports the worker, and its groups.
       health: async (without) =>
-        this.process.trouble === undefined ? [...(await this.remote.health(name, without))] : [],
+        this.process.trouble === undefined && !this.process.isSilent
+          ? [...(await this.remote.health(name, without))]
+          : [],
       beforeBackup: () => this.remote.beforeBackup(name).catch(() => {}),
       backup: (underWay) => new RemoteShare(this.remote, ++this.lastId, name, underWay),
     };
@@ -111,8 +124,6 @@ export class WorkerLink implements CopyKeeper {
 
   /** A group that is down still tells which members its data needs, also until the next process knows that itself. */
   private takeDown(fault: string): void {
-    for (const name of this.streams) this.parts.transport.streams.withdraw(name);
-    this.streams.clear();
     this.known = this.known.map((copy) =>
       copy.isHosted ? { ...copy, fault, status: undefined, account: undefined, successors: [] } : copy,
     );
@@ -175,8 +186,7 @@ export class WorkerLink implements CopyKeeper {
         once(`route ${route.path}`, () =>
           routes.addText({
             ...route,
-            answer: async () =>
-              (await inTime(this.remote.route(route.path))) ?? [503, 'its worker does not answer'],
+            answer: async () => (await inTime(this.remote.route(route.path))) ?? [503, SILENT],
           }),
         ),
     } satisfies Partial<ParentCalls>;
@@ -200,12 +210,28 @@ export class WorkerLink implements CopyKeeper {
 
   private async ownCall({ client, ...call }: OwnCall): Promise<object> {
     const id = ++this.lastId;
-    const { channel } = this.process;
-    if (client !== undefined) client.onGone = () => channel?.tell.hangUp(id);
-    return await this.remote.ownCall(id, call).catch((error: Error) => {
+    const { channel, isSilent } = this.process;
+    const hangUp = (): void => channel?.tell.hangUp(id);
+    if (client !== undefined) client.onGone = hangUp;
+    const { promise, resolve, reject } = Promise.withResolvers<object>();
+    const giveUp = (): void => {
+      hangUp();
+      reject(new Error('a worker of this member does not answer'));
+    };
+    this.openCalls.add(giveUp);
+    if (isSilent) giveUp();
+    else this.remote.ownCall(id, call).then(resolve, reject);
+    try {
+      return await promise;
+    } catch (error) {
       if (error instanceof OwnCallError) throw error;
-      throw new OwnCallError(STATUS.unavailable, `${error.message}. Try again, or ask another member`);
-    });
+      throw new OwnCallError(
+        STATUS.unavailable,
+        `${(error as Error).message}. Try again, or ask another member`,
+      );
+    } finally {
+      this.openCalls.delete(giveUp);
+    }
   }
 }
 

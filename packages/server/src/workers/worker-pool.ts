@@ -256,8 +256,8 @@ export class WorkerPool implements Protocol {
       this.workers.map((worker) => [{ worker: `${worker.number}` }, read(worker)] as const);
     metrics.gauges(
       'synod_worker_is_up',
-      'Whether a worker runs.',
-      each(({ process }) => Number(process.trouble === undefined)),
+      'Whether a worker runs and answers.',
+      each(({ process }) => Number(process.trouble === undefined && !process.isSilent)),
     );
     metrics.counters(
       'synod_worker_restarts_total',

@@ -26,8 +26,12 @@ const NICENESS = 5;
 /** The pause before a worker starts again doubles from the first to the last value. */
 const RESTART_FIRST_MS = 100;
 const RESTART_LAST_MS = 30_000;
-/** A worker that says nothing for this long hangs. It may take a while to open a large store. */
+/** A worker speaks every second. After this long without a word it counts as down. */
+const SILENT_AFTER_MS = 5_000;
+/** After this long it is ended. It may take a while to open a large store. */
 const SILENCE_MS_MAX = 60_000;
+/** A longer pause between two ticks is the member's own, and does not count as silence. */
+const TICK_MS_MAX = 1_000;
 const STOP_MS_MAX = 30_000;
 const LAST_WORDS_MS = 500;
 /** Of messages that a worker has not taken yet. Beyond it, messages of groups are dropped, as on a full link. */
@@ -39,6 +43,7 @@ export interface WorkerProcessParts {
   readonly start: () => WorkerStart;
   /** The process has ended without being asked to. */
   readonly ended: (why: string) => void;
+  readonly fellSilent: () => void;
 }
 
 interface Run {
@@ -48,7 +53,8 @@ interface Run {
   /** The end of the phases that it was told to enter. */
   entered: Promise<void>;
   unsentBytes: number;
-  heardMs: number;
+  /** The time since its last word. Undefined: it has ended. */
+  silenceMs: number | undefined;
   /** Why this member has killed it. */
   verdict?: string;
 }
@@ -63,6 +69,7 @@ export class WorkerProcess {
   private restart: NodeJS.Timeout | undefined;
   private pauseMs = 0;
   private endedMs = Number.NEGATIVE_INFINITY;
+  private tickedMs = performance.now();
   private isStopping = false;
 
   constructor(parts: WorkerProcessParts) {
@@ -72,6 +79,10 @@ export class WorkerProcess {
   /** Its calls reject while no process runs. Undefined before the first phase. */
   get channel(): CallChannel<WorkerCalls> | undefined {
     return this.run?.channel;
+  }
+
+  get isSilent(): boolean {
+    return (this.run?.silenceMs ?? 0) > SILENT_AFTER_MS;
   }
 
   /** Whether it takes more messages that may be lost. */
@@ -97,9 +108,14 @@ export class WorkerProcess {
   }
 
   tick(): void {
-    const { run } = this;
-    if (run !== undefined && performance.now() - run.heardMs > SILENCE_MS_MAX)
-      kill(run, `it gave no sign for ${SILENCE_MS_MAX / 1000} s`);
+    const { run, isSilent: wasSilent, tickedMs } = this;
+    this.tickedMs = performance.now();
+    if (run?.silenceMs === undefined) return;
+    run.silenceMs += Math.min(this.tickedMs - tickedMs, TICK_MS_MAX);
+    if (run.silenceMs > SILENCE_MS_MAX) kill(run, `it gave no sign for ${SILENCE_MS_MAX / 1000} s`);
+    if (wasSilent || !this.isSilent) return;
+    this.parts.log.warn('a worker does not answer, and will be started again if that lasts for a minute');
+    this.parts.fellSilent();
   }
 
   /** Resolves when the process is gone. */
@@ -142,9 +158,10 @@ export class WorkerProcess {
     const channel = new CallChannel<WorkerCalls>({ served, post, errorClasses: CROSSING_ERRORS });
     const { promise: exited, resolve } = Promise.withResolvers<void>();
     const entered = channel.remote.start(start());
-    const run: Run = { child, channel, exited, entered, unsentBytes: 0, heardMs: performance.now() };
+    const run: Run = { child, channel, exited, entered, unsentBytes: 0, silenceMs: 0 };
     child.on('message', (letters: ChannelLetter[]) => {
-      run.heardMs = performance.now();
+      if (this.isSilent) log.info('a worker answers again');
+      run.silenceMs &&= 0;
       channel.receive(letters);
     });
     void endOf(child, log).then((why) => {
@@ -156,7 +173,7 @@ export class WorkerProcess {
 
   private closed(run: Run, why: string): void {
     run.channel.end(new Error(`the worker has ended (${why})`));
-    run.heardMs = Number.POSITIVE_INFINITY;
+    run.silenceMs = undefined;
     if (this.isStopping) return;
     const isRepeated = performance.now() - this.endedMs < 2 * RESTART_LAST_MS;
     this.pauseMs = isRepeated ? Math.min(2 * this.pauseMs, RESTART_LAST_MS) : RESTART_FIRST_MS;

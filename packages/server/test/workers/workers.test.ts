@@ -12,6 +12,7 @@ import { backUp, restoredCluster, temporaryDirectory } from '../backup/test-back
 import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
 import { PROTOCOLS } from '../member/protocols.ts';
 import { TestCluster, type TestMember } from '../member/test-cluster.ts';
+import { createNamespace } from '../namespaces/test-namespaces.ts';
 import { synod } from '../recovery/counting-cluster.ts';
 
 const LIMIT = { timeout: 180_000 };
@@ -137,6 +138,39 @@ test('a worker does the TLS of its streams, and lets in only members', {
   });
   const [error] = await once(stranger.resume(), 'error');
   assert.match(error.message, /certificate required/);
+});
+
+test('WK3 a worker that hangs counts as down, and its clients go to another member', {
+  ...LIMIT,
+  skip: process.platform !== 'linux',
+}, async (t) => {
+  const cluster = await TestCluster.create(t, OPTIONS);
+  const [m1, m2] = cluster.members as [TestMember, TestMember];
+  Object.assign(m1.config, { workers: 1 });
+  await cluster.startAll();
+  await createNamespace(cluster, 'red');
+  await synod([m2], 'queue', 'create', 'mail');
+  await synod([m2], 'health', '--wait');
+
+  const hanging = workerOf(m1, 1);
+  process.kill(hanging, 'SIGSTOP');
+  try {
+    const sent = await synod([m1, m2], 'queue', 'send', 'mail', 'once', '--command-timeout=60s');
+    assert.equal(sent.code, 0, sent.stderr);
+    await m1.lines.until((line) => line.startsWith('a worker does not answer'));
+    assert.match(await metricsOf(m1), /^synod_worker_is_up\{worker="1"\} 0/m);
+    assert.match(
+      (await synod([m1], 'queue', 'peek', 'mail', '--command-timeout=1s')).stderr,
+      /a worker .* does not answer/,
+    );
+    assert.match((await synod([m2], 'health')).stdout, /m1 has taken .* down: its worker does not answer/);
+    assert.match((await synod([m2], 'namespace', 'list')).stdout, /serving, but not at m1$/m);
+  } finally {
+    process.kill(hanging, 'SIGCONT');
+  }
+  assert.match((await synod([m1], 'health', '--wait')).stdout, /^Healthy/m);
+  assert.equal(workerOf(m1, 1), hanging);
+  assert.equal((await synod([m1], 'queue', 'peek', 'mail')).stdout.match(/once/g)?.length, 1);
 });
 
 test('WK1 WK2 a worker ends with its member, or at the next start if it hangs', {
