@@ -64,7 +64,8 @@ before(async () => {
     }),
   });
   [door, host] = cluster.members;
-  for (const { config } of cluster.members) Object.assign(config, { auditLog });
+  for (const { config } of cluster.members)
+    Object.assign(config, { auditLog, advertiseClientUrls: [`https://${config.name}.test:2379`] });
   const witness = { isWitness: true, leaderRank: 0, listenClientUrls: [], advertiseClientUrls: [] };
   Object.assign(cluster.members[3]!.config, witness);
   await cluster.startAll();
@@ -142,6 +143,15 @@ test('NS3 a namespace of a cluster with authentication begins with a root of its
   const lines = readFileSync(auditLog, 'utf8');
   assert.match(lines, /"user":"root".*create.*"name":"red"/);
   assert.ok(!lines.includes(red.password!));
+});
+
+test('the command that create suggests names the authority, and replaces the cluster’s variables', async () => {
+  const output = await synod(...admin, 'namespace', 'create', 'new', `--port=${await freeNamespacePort()}`);
+  assert.equal(
+    /^Try it: ETCDCTL_ENDPOINTS=https:\S+ (.*)/m.exec(output)?.[1],
+    `ETCDCTL_CACERT=${authoritiesFile} ETCDCTL_USER=root:PASSWORD etcdctl put greeting hello`,
+  );
+  await synod(...admin, 'namespace', 'delete', 'new', '--yes');
 });
 
 test('NS3 a new password replaces the former one, and one that the tenant sets stays', async () => {

@@ -45,8 +45,15 @@ export const consul: Capability<ConsulSettings> = {
   namespace: {
     protocol: 'consul',
     alpn: ['http/1.1'],
-    tryIt: ([url], hasRoot) =>
-      `CONSUL_HTTP_ADDR=${url} ${hasRoot ? 'CONSUL_HTTP_TOKEN=root:PASSWORD ' : ''}consul kv put greeting hello`,
+    tryIt: ({ urls, hasRoot, authorityFile }) =>
+      [
+        `CONSUL_HTTP_ADDR=${urls[0]}`,
+        authorityFile && `CONSUL_CACERT=${authorityFile}`,
+        hasRoot && 'CONSUL_HTTP_TOKEN=root:PASSWORD',
+        'consul kv put greeting hello',
+      ]
+        .filter(Boolean)
+        .join(' '),
     load: async (ofMember) => (await import('./namespace.ts')).serveNamespace(ofMember),
   },
   dashboard: async () => (await import('./dashboard-calls.ts')).DASHBOARD_PART,

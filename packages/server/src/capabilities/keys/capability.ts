@@ -25,8 +25,15 @@ export const keys: Capability<object> = {
   namespace: {
     protocol: 'etcd',
     alpn: ['http/1.1', 'h2'],
-    tryIt: (urls, hasRoot) =>
-      `etcdctl --endpoints ${urls} ${hasRoot ? '--user root ' : ''}put greeting hello`,
+    tryIt: ({ urls, hasRoot, authorityFile }) =>
+      [
+        `ETCDCTL_ENDPOINTS=${urls}`,
+        authorityFile && `ETCDCTL_CACERT=${authorityFile}`,
+        hasRoot && 'ETCDCTL_USER=root:PASSWORD',
+        'etcdctl put greeting hello',
+      ]
+        .filter(Boolean)
+        .join(' '),
     load: () => keys.load({}),
   },
   refuseDirectory: (directory) =>

@@ -3,6 +3,10 @@ import type { Capability } from '../../contract/capability.ts';
 import { configureZooKeeper, ZOOKEEPER_FLAGS } from './flags.ts';
 import type { ZooKeeperSettings } from './settings/settings.ts';
 
+/** The path of the authority's file comes next. */
+const JAVA_TLS =
+  '-Dzookeeper.client.secure=true -Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty -Dzookeeper.ssl.trustStore.type=PEM -Dzookeeper.ssl.trustStore.location=';
+
 export const zookeeper: Capability<ZooKeeperSettings> = {
   name: 'zookeeper',
   isServedByObservers: true,
@@ -28,7 +32,15 @@ export const zookeeper: Capability<ZooKeeperSettings> = {
     protocol: 'zookeeper',
     alpn: [],
     checksSecrets: true,
-    tryIt: (urls) => `zkCli.sh -server ${urls.map((url) => new URL(url).host).join()}`,
+    addressOf: (url) => url.replace(/^https/, 'tls').replace(/^http/, 'tcp'),
+    tryIt: ({ urls, hasRoot, authorityFile }) =>
+      [
+        hasRoot && "printf 'addauth digest root:PASSWORD\\nls /\\n' |",
+        authorityFile && `CLIENT_JVMFLAGS='${JAVA_TLS}'${authorityFile}`,
+        `zkCli.sh -server ${urls.map((url) => new URL(url).host).join()}`,
+      ]
+        .filter(Boolean)
+        .join(' '),
     load: async (ofMember) => (await import('./namespace.ts')).serveNamespace(ofMember),
   },
   dashboard: async (_, settings) => (await import('./dashboard-calls.ts')).dashboardPart(settings),

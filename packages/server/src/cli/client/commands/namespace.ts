@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type ListedNamespace, NAMESPACE_FIGURES } from '@synod/dashboard/glance/namespace-list.ts';
 import { onlyLineOf } from '@synod/network/files/file-text.ts';
 import { bytesOfSize } from '../../../flags/flag-values.ts';
+import { shellWord } from '../../../managed/credentials.ts';
 import type { NamespaceChanged } from '../../../namespaces/namespace-calls.ts';
 import { DEFAULT_PROTOCOL, PROTOCOLS } from '../../../namespaces/protocols.ts';
 import { EXIT_FAILED } from '../../process/exit-codes.ts';
@@ -162,9 +163,15 @@ export async function reportServing(
       );
     });
   const { name, protocol, urls, isAuthEnabled = false } = namespace;
-  const tryIt = urls.length === 0 ? undefined : PROTOCOLS.get(protocol)?.tryIt(urls, isAuthEnabled);
+  const support = PROTOCOLS.get(protocol);
+  const authorityFile = urls[0]?.startsWith('https:')
+    ? shellWord(context.globals.cacert || 'CA_FILE')
+    : undefined;
+  const tryIt =
+    urls.length === 0 ? undefined : support?.tryIt({ urls, hasRoot: isAuthEnabled, authorityFile });
+  const addresses = urls.map((url) => support?.addressOf?.(url) ?? url);
   return report(context, { ...namespace, password }, [
-    printable(`Namespace ${name} ${deed}. It serves ${protocol} at ${urls.join() || 'no address'}`),
+    printable(`Namespace ${name} ${deed}. It serves ${protocol} at ${addresses.join() || 'no address'}`),
     ...passwordLines,
     ...(isAuthEnabled
       ? []
@@ -184,7 +191,9 @@ async function untilServing(context: Context, group: string): Promise<ListedName
       context.terminal.progress('Waiting for its copies: see `synod group list`');
     }
     if (namespace.problems.length > 0 || performance.now() > endMs || context.terminal.interrupted.aborted)
-      throw new Error(`${namespace.problems.join('; ') || `it is ${namespace.state}`}. See \`synod health\``);
+      throw new Error(
+        `${namespace.problems.join('; ') || `it is ${NAMESPACE_FIGURES.State(namespace)}`}. See \`synod health\``,
+      );
   }
 }
 
