@@ -37,7 +37,7 @@ export function managedConfig(
   warn: (message: string) => void = () => {},
 ): MemberConfig {
   const isWitness = booleanOf(new Values(own).of('witness'));
-  const { consensus, observes, zone = '' } = home.record;
+  const { consensus, observes, zone = '', namespacePortOffset = '0' } = home.record;
   if (own.has('observe') && observes === undefined)
     refuse(
       'a managed cluster makes observers by tokens. Leave --observe out, and join with one of `synod token create --role observer`.',
@@ -52,7 +52,7 @@ export function managedConfig(
     for (const [name, text] of Object.entries(texts))
       if (flagNamed(name) === name) flags.set(name as FlagName, { text, origin: prefix + name });
   };
-  add({ ...memberFlags(home), zone });
+  add({ ...memberFlags(home), zone, 'namespace-port-offset': namespacePortOffset });
   if (!embed)
     add({
       'listen-peer-urls': listenUrl(home, PEER_OFFSET),

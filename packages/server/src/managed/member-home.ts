@@ -18,6 +18,8 @@ export interface HomeRecord extends MemberPlace {
   readonly consensus: ProtocolName;
   /** The last `--zone` that it was given. */
   readonly zone?: string;
+  /** The last `--namespace-port-offset` that it was given. */
+  readonly namespacePortOffset?: string;
   /** The flags that found or join the cluster. */
   readonly firstStart: Readonly<Record<string, string>>;
   /** Only an observer has it: the newest peer URLs of the members. */

@@ -8,6 +8,7 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
+import { freePortsFrom } from '@synod/network/test/free-ports.ts';
 import { until } from '@synod/network/test/until.ts';
 import { MAIN_FILE, run, SynodProcess } from '../cli/synod-process.ts';
 import { ManagedMachine, variablesIn } from './machines.ts';
@@ -21,6 +22,7 @@ test('a managed cluster of one', async (t) => {
     '--with=files',
     '--certificate-lifetime=10s',
     '--zone=a',
+    '--namespace-port-offset=7',
     `--audit-log=${machine.root}/audit`,
   );
   for (const line of [
@@ -206,13 +208,18 @@ async function laterStarts(t: TestContext, machine: ManagedMachine): Promise<voi
   const [, command] = /^ExecStart=\S+ \S+ (.*)/m.exec(
     readFileSync(join(machine.root, 'synod.service'), 'utf8'),
   )!;
-  assert.equal(command, `join --data-dir=${machine.directory} --zone=a`);
+  assert.equal(command, `join --data-dir=${machine.directory} --zone=a --namespace-port-offset=7`);
   for (const words of [command!.split(' '), ['start', '--data-dir', machine.directory]]) {
     await machine.kill();
     machine.process = new SynodProcess(t, words);
     await machine.process.line(/m1 is ready/);
     assert.equal(await machine.synod('get shop/b --print-value-only'), '2');
   }
+  await machine.kill();
+  await machine.start('init');
+  const port = await freePortsFrom([7]);
+  assert.match(await machine.synod(`namespace create shifted --port ${port}`), RegExp(`:${port + 7}$`, 'm'));
+  await machine.synod('namespace delete shifted --yes');
 }
 
 async function restore(t: TestContext, machine: ManagedMachine): Promise<void> {

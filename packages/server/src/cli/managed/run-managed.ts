@@ -88,6 +88,8 @@ async function prepare(
   if (existing !== undefined && line.flags.has('update-peer-urls')) move(home, line);
   const zone = line.flags.get('zone')?.text;
   if (zone !== undefined) home.record = { ...home.record, zone };
+  const namespacePortOffset = line.flags.get('namespace-port-offset')?.text;
+  if (namespacePortOffset !== undefined) home.record = { ...home.record, namespacePortOffset };
   const config = managedConfig(home, settings, line, warn);
   for (const { problem, remedy } of conflictsOf(line.flags, settings)) warn(`${problem} ${remedy}`);
   await equipMachine(config);
@@ -163,7 +165,7 @@ async function nextSteps(
       () => 'TOKEN     # from: synod token create',
     );
     const where = isLoopbackHost(address)
-      ? 'twice on this machine, each with its own --base-port and --data-dir'
+      ? 'twice on this machine, each with its own --base-port, --namespace-port-offset and --data-dir'
       : 'on two more machines';
     steps.push(`Run this ${where}. The token is secret, and lasts a day:\n\n  synod join ${token}`);
   }
