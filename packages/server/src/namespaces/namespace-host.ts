@@ -1,6 +1,7 @@
 /** The host through which a capability serves one namespace. Nothing in it gives a client a way to the cluster (NS1). */
 import type { Socket } from 'node:net';
 import { observersModule } from '@synod/coordination';
+import { STATUS } from '@synod/network/grpc/status.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { portOf } from '@synod/network/sockets/socket-url.ts';
 import type { GroupState } from '../groups/groups-api.ts';
@@ -8,7 +9,7 @@ import { CLUSTER_HEALTH_ROUTE, HealthChecks } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import { type HttpRoute, HttpRoutes } from '../host/http/http-routes.ts';
 import { type Listener, Listeners, type SocketTaker } from '../host/listeners.ts';
-import { OwnCalls } from '../host/own-calls.ts';
+import { OwnCallError, OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
 import type { SharedRate } from '../host/shared-rate.ts';
 import { serveImports } from '../imports/serve-imports.ts';
@@ -34,6 +35,11 @@ export function namespaceHost(
   const calls = new OwnCalls();
   calls.elsewhere = () => elsewhere;
   serveImports(calls, service);
+  // `synod snapshot save` asks which groups its snapshot lacks.
+  calls.serve('backup', async ({ action }) => {
+    if (action === 'groups') return { groups: [] };
+    throw new OwnCallError(STATUS.failedPrecondition, elsewhere);
+  });
   const noVerdict: HttpRoute = {
     ...CLUSTER_HEALTH_ROUTE,
     handler: (_, response) => sendText(response, 404, `${elsewhere}\n`),

@@ -107,6 +107,8 @@ for (const protocol of PROTOCOLS)
       ];
       for (const line of lines)
         await assertRefused(/port of the namespace red/, through(first, red), ...line.split(' '));
+      const saved = await run([through(first, red), 'snapshot', 'save', `${temporaryDirectory(t)}/red.db`]);
+      assert.deepEqual([saved.code, saved.stderr], [0, '']);
       const [host] = placesOf(cluster, red).hosts;
       const client = new EtcdClient(portAt(host!, red));
       t.after(() => client.close());

@@ -71,7 +71,11 @@ export class DirectoryTarget implements BackupTarget {
   private using<Result>(name: string, use: (path: string) => Promise<Result>): Promise<Result | undefined> {
     return use(join(this.address, name)).catch(({ code, message }: NodeJS.ErrnoException) => {
       if (code === 'ENOENT') return undefined;
-      throw new BackupProblem(`could not use ${this.address}: ${message}`);
+      const why =
+        code === 'ENOTDIR'
+          ? 'it is not a directory. Backups are directories, and snapshot files are for `synod snapshot`'
+          : message;
+      throw new BackupProblem(`could not use ${this.address}: ${why}`);
     });
   }
 }
