@@ -53,10 +53,10 @@ function surveyOf(
           },
   }));
   const hosts = listed(q.hosts, ids);
-  const placement = q.copies && ({ stage: 'settled', hosts, holders: hosts } as never);
+  const placement = q.copies ? ({ stage: 'settled', hosts, holders: hosts } as never) : undefined;
   return new Survey({
     members: members as SurveyedMember[],
-    records: [{ name: 'q', hosts, ...(placement && { placement, copies: q.copies }) }],
+    records: [{ name: 'q', hosts, placement, copies: q.copies }],
   });
 }
 
