@@ -249,6 +249,21 @@ test('a witness keeps the group and opens no port', async () => {
   assert.equal(code, 'ECONNREFUSED');
 });
 
+test('a session of Consul is never put on the node of a member, which a move would take away', async () => {
+  const ask = (line: string, token: string, body?: unknown) =>
+    send(portAt(host!, made['kv']!), line, { body, headers: { 'x-consul-token': token } });
+  const root = `root:${made['kv']!.password}`;
+  const sessionWith = async (Name: string) => {
+    await ask('PUT /v1/acl/policy', root, { Name, Rules: `session_prefix "${Name}" { policy = "write" }` });
+    const token = JSON.parse((await ask('PUT /v1/acl/token', root, { Policies: [{ Name }] })).text);
+    return ask('PUT /v1/session/create', token.SecretID, { TTL: '60s' });
+  };
+  const refused = await sessionWith('m');
+  assert.equal(refused.status, 403);
+  assert.match(refused.text, /session.*ip-127-0-0-2/);
+  assert.equal((await sessionWith('ip')).status, 200);
+});
+
 test('H8 sessions of ZooKeeper and Consul outlive a move', async () => {
   const { password } = made['tree']!;
   const { client, session } = await znodeClient(host!);

@@ -28,11 +28,15 @@ export async function placeSession(
     // With --consul-client-nodes=false, the member's machine stands for those of its clients.
     return { session };
   }
-  const { mayUse, exists } = await readNow(call, (catalogue, permits) => ({
-    mayUse:
-      node.owner === 'client' && catalogue.knowsAgents && permits.has('write', { kind: 'session', name }),
-    exists: catalogue.check(name, NODE_ALIVE) !== undefined,
-  }));
+  const { mayUse, exists } = await readNow(call, (catalogue, permits) => {
+    // A namespace cannot fall back on the member's node, because a move ends the sessions there.
+    if (call.member.isNamespace) permits.require('write', { kind: 'session', name });
+    return {
+      mayUse:
+        node.owner === 'client' && catalogue.knowsAgents && permits.has('write', { kind: 'session', name }),
+      exists: catalogue.check(name, NODE_ALIVE) !== undefined,
+    };
+  });
   // Without the member's check, a session on its node outlives it too.
   if (!mayUse) return { session: { ...session, node: call.member.nodeName, nodeChecks: [] } };
   if (!exists) await changeCatalogue(call, stepsForNode(node));
