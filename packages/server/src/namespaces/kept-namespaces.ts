@@ -83,7 +83,7 @@ export class KeptNamespaces {
         ? []
         : degraded(
             `the namespace ${name} ${portProblem}.`,
-            `Free the port, or choose another with \`synod namespace set ${name} --port\`. Members on one machine need \`--namespace-port-offset\`.`,
+            `Free the port, or choose another with \`synod namespace set ${name} --port\`. Members on one machine need \`--namespace-port-offset\`, except in \`synod dev\`.`,
           ),
     );
   }

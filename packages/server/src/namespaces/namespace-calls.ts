@@ -191,7 +191,7 @@ async function tryPort(around: NamespaceSurroundings, place: PortPlace): Promise
   if (problems.length > 0)
     throw new OwnCallError(
       STATUS.failedPrecondition,
-      `${problems.join('; ')}. Choose another port. Members on one machine need --namespace-port-offset`,
+      `${problems.join('; ')}. Choose another port. Members on one machine need --namespace-port-offset, except in \`synod dev\``,
     );
 }
 
