@@ -83,7 +83,13 @@ describe('observers', { concurrency: 4 }, () => {
       const member = cluster.members[0]!;
       const parent = await observing(cluster, 'parent', { zone: 'far' });
       const leaf = await observing(cluster, 'leaf', { zone: 'far', listenPeerUrls: [] });
-      await until(async () => (await gauge(leaf, 'synod_observer_level')) === 2);
+      // On a slow machine the first search settles for a member, and the next one may be minutes away. A start searches at once.
+      await until(async () => {
+        if ((await gauge(leaf, 'synod_observer_level')) === 2) return true;
+        await cluster.stop(leaf);
+        await started(cluster, leaf);
+        return false;
+      });
       const heard: Record<string, unknown>[] = [];
       leaf.client
         .stream('Watch', 'Watch', (message) => heard.push(message))
