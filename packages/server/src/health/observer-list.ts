@@ -104,13 +104,18 @@ export async function answerObserverCall(host: Host, call: OwnCall): Promise<obj
   );
 }
 
+/** False also for one that has not had time to report, since its enrolment or an election. */
+export async function isAbsent(host: Host, { id }: Pick<ObserverFacts, 'id'>): Promise<boolean> {
+  return (await listObservers(host)).find((one) => one.id === id)?.state === 'absent';
+}
+
 /** Resolves to whether it did. Rejects with OwnCallError. */
 export async function forgetIfAbsent(
   host: Host,
   { id, life }: ObserverFacts,
   caller: OwnCall['caller'],
 ): Promise<boolean> {
-  if ((await listObservers(host)).find((one) => one.id === id)?.state !== 'absent') return false;
+  if (!(await isAbsent(host, { id }))) return false;
   return answered(
     await submit(host.service, observersModule, { module: 'observers', kind: 'forget', id, life }, caller),
   ).isDone;

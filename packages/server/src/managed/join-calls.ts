@@ -4,11 +4,12 @@ import { hash } from 'node:crypto';
 import type { ProtocolName } from '@synod/consensus';
 import { type Failure, isPlainLearner, MEMBER_CALLER, type MemberFacts } from '@synod/coordination';
 import { membersModule } from '@synod/coordination/members/members-module.ts';
+import { ENDED_LIFE } from '@synod/coordination/observers/observers-module.ts';
 import type { MembersChanged, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { type ClusterSetup, setupModule } from '@synod/coordination/setup/setup-module.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { urlsOf } from '../flags/flag-values.ts';
-import { forgetIfAbsent, listObservers } from '../health/observer-list.ts';
+import { forgetIfAbsent, isAbsent } from '../health/observer-list.ts';
 import { membersOf } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import { answered, type OwnCall, OwnCallError, textIn } from '../host/own-calls.ts';
@@ -57,11 +58,9 @@ async function welcomeObserver(host: Host, call: OwnCall): Promise<ObserverWelco
   const members = await membersOf(host.service);
   if (name !== '' && members.some((member) => member.name === name))
     throw refusal(`a member has the name ${name}. Give this machine another --name, or remove that member.`);
-  // One that has just died counts as present for some seconds, so the caller tries again.
-  if (
-    host.observers.roster.named(name) &&
-    (await listObservers(host)).some((one) => one.name === name && one.parent !== undefined)
-  )
+  // A holder counts as running until it has had time to report and has not, so the caller tries again.
+  const holder = host.observers.roster.named(name);
+  if (holder !== undefined && holder.life !== ENDED_LIFE && !(await isAbsent(host, holder)))
     throw new OwnCallError(
       STATUS.unavailable,
       `the observer ${name} still runs. Stop it, or give this machine another --name.`,
