@@ -16,6 +16,14 @@ type Five = [TestMember, TestMember, TestMember, TestMember, TestMember];
 
 const s3 = ({ running }: TestMember) => new DoorClient(running!.protocolPorts['s3']![0]!);
 
+/** Waits until one blob has so many copies on members that answer. A write is acknowledged before its third. */
+const untilCopies = ({ running }: TestMember, copies: number) =>
+  until(async () =>
+    (await (await fetch(`http://127.0.0.1:${running!.clientPorts[0]}/metrics`)).text()).includes(
+      `synod_files_blobs{copies="${copies}"} 1\n`,
+    ),
+  );
+
 for (const protocol of PROTOCOLS)
   describe(protocol, () => {
     test(
@@ -37,11 +45,14 @@ for (const protocol of PROTOCOLS)
         const [first, second] = [randomBytes(20_000).toString('hex'), randomBytes(20_000).toString('hex')];
         await stop(m1, m5);
         await persistently(() => s3(m2).ok('PUT /bucket/first', {}, first));
+        await untilCopies(m2, 3);
         flags.delete('m1');
         await restart(m1);
         assert.equal(await add(m2, 10), 11);
         await stop(m2);
+        await untilCopies(m1, 2);
         await persistently(() => s3(m1).ok('PUT /bucket/second', {}, second));
+        await untilCopies(m1, 3);
         await persistently(() => m1.client.put('last', 'key'));
         await stop(m3, m4, m1);
         flags.add('m1');

@@ -77,6 +77,24 @@ test('W7: the check finds the planted bug that answers lose their zones', async 
   assert.ok((await offences({ hearsZones: false })).includes('up,up,up,up,up: 0,1,2'));
 });
 
+test('a member without a zone that has just started sends three copies, to the disks with the most room', async () => {
+  const disks = [0, 1, 2, 3].map((number) => ({ number, member: `${number}`, status: 'in' }));
+  const stored: string[] = [];
+  const ports = {
+    tuning: BLOB_TUNING,
+    nowMs: () => 0,
+    sleep: () => new Promise(() => {}),
+    state: { peek: async () => ({ disks, placements: [], copiesWanted: 3, receiptsNeeded: 2 }) },
+    async call(member: string, { kind }: BlobRequest) {
+      if (kind === 'store') stored.push(member);
+      return { disk: Number(member), freeBytes: Number(member) };
+    },
+  } as unknown as KeeperPorts;
+  const spreader = new BlobSpreader({ ports, watch: new DiskWatch(ports) } as KeeperLife);
+  await spreader.spread({ life: 1, number: 0, size: 1 }, new Uint8Array());
+  assert.deepEqual(stored, ['3', '2', '1']);
+});
+
 /** The western disks are the fullest. */
 function view(have: number[], changes: Record<number, Partial<DiskView>> = {}): StoreView {
   const disks = ZONES.map(

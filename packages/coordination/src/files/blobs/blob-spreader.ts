@@ -51,10 +51,10 @@ export class BlobSpreader {
     const { ports, watch } = this.life;
     // A disk may just have come into service.
     const view = await watch.refresh();
-    // The other zone may just have come back, or this member may have started too recently to know it.
+    // The other zone may just have come back.
     const mayMissZone =
       ports.zone !== undefined && !areTwoZonesUp(view) && view.disks.some(({ isReachable }) => !isReachable);
-    return mayMissZone ? await watch.probeAll() : view;
+    return mayMissZone || watch.hasUnprobed ? await watch.probeAll() : view;
   }
 
   private async awaitTrailing(written: WrittenBlob, allSent: Promise<void>): Promise<void> {

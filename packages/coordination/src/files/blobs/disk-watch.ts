@@ -22,6 +22,8 @@ export interface StoreView extends BlobLayout {
 }
 
 interface Contact {
+  /** No probe has ended yet. */
+  isNew: boolean;
   zone?: string | undefined;
   freeBytes: number;
   /** When the probe that has no answer yet was sent. */
@@ -43,6 +45,14 @@ export class DiskWatch {
   get view(): StoreView {
     const disks = this.layout.disks.filter(({ status }) => status !== 'gone');
     return { ...this.layout, disks: disks.map((disk) => this.viewOf(disk)) };
+  }
+
+  /** Whether a disk seems unreachable only because its first probe has not had its time. */
+  get hasUnprobed(): boolean {
+    return this.layout.disks.some(({ number, status }) => {
+      const contact = this.contactOf(number);
+      return status === 'in' && contact.isNew && !this.isSilent(contact);
+    });
   }
 
   async refresh(): Promise<StoreView> {
@@ -68,6 +78,7 @@ export class DiskWatch {
     contact.askedMs ??= ports.nowMs();
     const answer = await ports.call(member, { kind: 'probe' }).catch(ignoreRefusal);
     contact.askedMs = undefined;
+    contact.isNew = false;
     if (answer?.disk === number) {
       contact.freeBytes = answer.freeBytes;
       contact.zone = answer.zone;
@@ -82,6 +93,7 @@ export class DiskWatch {
 
   private contactOf(disk: number): Contact {
     const contact: Contact = this.contacts.get(disk) ?? {
+      isNew: true,
       freeBytes: 0,
       askedMs: undefined,
       failingSinceMs: this.ports.nowMs(),
