@@ -58,7 +58,7 @@ async function welcomeObserver(host: Host, call: OwnCall): Promise<ObserverWelco
   const members = await membersOf(host.service);
   if (name !== '' && members.some((member) => member.name === name))
     throw refusal(`a member has the name ${name}. Give this machine another --name, or remove that member.`);
-  // A holder counts as running until it has had time to report and has not, so the caller tries again.
+  // A dead observer keeps its name for some seconds, so the caller tries again.
   const holder = host.observers.roster.named(name);
   if (holder !== undefined && holder.life !== ENDED_LIFE && !(await isAbsent(host, holder)))
     throw new OwnCallError(

@@ -249,7 +249,7 @@ test('a witness keeps the group and opens no port', async () => {
   assert.equal(code, 'ECONNREFUSED');
 });
 
-test('a session of Consul is never put on the node of a member, which a move would take away', async () => {
+test('a session of Consul does not fall back on a member’s node, which a move would take away', async () => {
   const ask = (line: string, token: string, body?: unknown) =>
     send(portAt(host!, made['kv']!), line, { body, headers: { 'x-consul-token': token } });
   const root = `root:${made['kv']!.password}`;
