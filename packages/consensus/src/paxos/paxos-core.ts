@@ -150,6 +150,9 @@ const INPUTS: InputHandlers<PaxosState> = {
     // 37).
     if (state.role.kind !== 'follower') stepDown(state);
     restartRound(state);
+    // The only voter need not wait for a successor.
+    const isAlone = state.isVoter && state.memberships.latest.membership.voters.length === 1;
+    if (isAlone && !state.timeouts.diskHangs) campaign(state);
   },
 };
 

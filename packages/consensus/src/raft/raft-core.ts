@@ -2,6 +2,7 @@
  * Raft behind the ConsensusCore interface: passes each input to its handler, then ends the step. Pure: time, randomness
  * and I/O are inputs and effects.
  */
+
 import { noteApplied } from '../core/applying.ts';
 import type { ConsensusCore, CoreStatus, FollowerProgress } from '../core/core.ts';
 import { type CoreOptions, coreTiming } from '../core/core-options.ts';
@@ -9,11 +10,12 @@ import type { Effect, SnapshotMeta } from '../core/effects.ts';
 import { handleInput, type Input, type InputHandlers } from '../core/inputs.ts';
 import type { MessageCodec } from '../core/messages.ts';
 import type { Patience } from '../core/timeouts.ts';
+import { isQuorum } from '../quorum/majority.ts';
 import type { Entry } from '../vocabulary/entry.ts';
 import { isJoint } from '../vocabulary/membership.ts';
 import type { LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
 import { createRaftCodec } from './codec.ts';
-import { countOwnVote, tickCampaign } from './election.ts';
+import { campaign, countOwnVote, tickCampaign } from './election.ts';
 import {
   candidateHandlers,
   followerHandlers,
@@ -84,6 +86,8 @@ const INPUTS: InputHandlers<RaftState> = {
     // The timer is late by the length of the stall, so a follower waits a whole timeout again (pitfall 37).
     if (state.role.kind === 'follower') state.restartElectionTimer();
     else stepDown(state);
+    // The only voter need not wait for a successor.
+    if (isQuorum(state.memberships.latest.membership, (voter) => voter === state.id)) campaign(state);
   },
 };
 

@@ -114,6 +114,19 @@ export function testCoreContract(protocol: 'raft' | 'paxos', newCluster: NewClus
     }
   });
 
+  rule('after a stall, the only voter leads a new epoch at once, and a leader of three follows', () => {
+    const afterStall = (voters: number[]) => {
+      const run = record({ voters });
+      const leader = run.elect();
+      const before = run.status(leader).epoch;
+      run.cluster.step(leader, { kind: 'stalled' });
+      run.cluster.settle();
+      return { role: run.status(leader).role, isNewEpoch: run.status(leader).epoch > before };
+    };
+    assert.deepEqual(afterStall([1]), { role: 'leader', isNewEpoch: true });
+    assert.deepEqual(afterStall([1, 2, 3]), { role: 'follower', isNewEpoch: false });
+  });
+
   rule('proposals are applied everywhere, once, in order and unchanged', () => {
     const run = record({ learners: [8], limits: { applyBytesMax: 40 } });
     const leader = run.elect();
