@@ -129,17 +129,18 @@ test('a call is cancelled at once, even if no member answers', async (context) =
   const { synod, place } = await emptied(context);
   const wire = await Wire.to(context, place.endpoints);
   wire.isDeaf = true;
-  const began = performance.now();
-  await assert.rejects(connect({ endpoints: wire.endpoints, signal: AbortSignal.timeout(50) }), {
+  // Only the signal can end these calls.
+  const timeoutMs = 3_600_000;
+  await assert.rejects(connect({ endpoints: wire.endpoints, timeoutMs, signal: AbortSignal.timeout(50) }), {
     name: 'TimeoutError',
   });
   wire.isDeaf = false;
-  const other = await connected(context, wire, { timeoutMs: 3_000 });
+  const other = await connected(context, wire, { timeoutMs });
   const holder = await synod.lock('held');
   wire.isDeaf = true;
   await assert.rejects(other.lock('held', { signal: AbortSignal.timeout(50) }), { name: 'TimeoutError' });
-  assert.ok(performance.now() - began < 2_000);
   wire.isDeaf = false;
+  wire.disconnect();
   await holder.release();
 });
 

@@ -1,7 +1,7 @@
 /** The stream that renews all leases of a client. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { SYSTEM_CLOCK } from '@synod/network/timers/timer-clock.ts';
 import { LeaseKeeper } from '../src/lease.ts';
 import { type Requests, untilKnown } from '../src/requests.ts';
@@ -47,13 +47,14 @@ class Renewals {
 }
 
 test('leases: all are renewed on one stream, and never too many at once', async (context) => {
+  context.mock.timers.enable({ apis: ['setTimeout'] });
   const cluster = new Renewals();
   const keeper = new LeaseKeeper(cluster.requests);
   const leases = await Promise.all(Array.from({ length: LEASES }, () => keeper.grant({})));
   context.after(() => keeper.close());
   // The first renewal opens the stream.
   keeper.renew(leases[0]!);
-  await sleep(0);
+  await nextTurn();
   while (cluster.waiting.length > 0) {
     assert.ok(cluster.waiting.length <= UNDER_WAY_MAX, `${cluster.waiting.length} renewals wait`);
     cluster.answerAll();
@@ -63,6 +64,8 @@ test('leases: all are renewed on one stream, and never too many at once', async 
   cluster.streams[0]!.onEnd();
   // A lease that is due opens a new stream before the keeper tries again by itself.
   keeper.renew(leases[0]!);
-  await sleep(200);
+  await nextTurn();
+  context.mock.timers.tick(200);
+  await nextTurn();
   assert.equal(cluster.streams.length, 2);
 });

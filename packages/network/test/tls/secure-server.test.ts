@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect as connectPlain } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { type ConnectionOptions, connect } from 'node:tls';
+import { type ConnectionOptions, connect, createSecureContext } from 'node:tls';
 import type { Dns } from '../../src/dns/dns.ts';
 import { HANDSHAKES_MAX } from '../../src/tls/limits.ts';
 import { SecureDialer } from '../../src/tls/secure-dialer.ts';
@@ -246,10 +246,14 @@ test('T11 open connections do not count as handshakes, and survive when handshak
 }, async (t) => {
   const { authority, port, abandonHandshakes } = await world(t, {}, { keeps: true });
   const shown = authority.issue();
+  const secureContext = createSecureContext({
+    ca: authority.certificate,
+    cert: shown.certificate,
+    key: shown.key,
+  });
   const stay = () =>
     new Promise<ReturnType<typeof connect>>((resolve, reject) => {
-      const credentials = { ca: authority.certificate, cert: shown.certificate, key: shown.key };
-      const socket = connect({ host: '127.0.0.1', port, ...credentials });
+      const socket = connect({ host: '127.0.0.1', port, secureContext });
       t.after(() => socket.destroy());
       socket
         .on('error', reject)

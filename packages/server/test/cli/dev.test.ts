@@ -225,18 +225,14 @@ async function untilHealthy(port: number, cluster: ChildProcess): Promise<void> 
   }
 }
 
-/** True if the process ends within ten seconds. */
-async function gone(processId: number): Promise<boolean> {
-  const deadlineMs = performance.now() + 10_000;
-  while (performance.now() < deadlineMs) {
+function gone(processId: number): Promise<boolean> {
+  return until(`process ${processId} has ended`, () => {
     try {
-      process.kill(processId, 0);
+      return !process.kill(processId, 0);
     } catch {
       return true;
     }
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-  return false;
+  });
 }
 
 test('serves no web page and no foreign host, and checks the health of services on this machine', async (context) => {

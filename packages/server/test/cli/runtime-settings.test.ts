@@ -1,8 +1,10 @@
 /** A member's process gives itself its settings, on this version of Node. */
+
 import assert from 'node:assert/strict';
 import { type SpawnOptions, spawn } from 'node:child_process';
 import { json, text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { needsLinux } from '@synod/network/test/system-needs.ts';
 
 const PROGRAM = `
   import { pbkdf2 } from 'node:crypto';
@@ -65,13 +67,15 @@ test('a process that would lose a descriptor does not start again', async () => 
   assert.equal((await run(['/dev/fd/3'])).pool, undefined);
 });
 
-test('a process with few threads or little address space keeps the small pool', {
-  skip: process.platform !== 'linux',
-}, async () => {
-  // The limit counts all threads of a user other than root.
-  if (process.getuid!() === 0) assert.equal((await run([], {}, 'ulimit -u 50')).pool, undefined);
-  assert.equal(
-    (await run([], { env: { NODE_OPTIONS: '--disable-wasm-trap-handler' } }, 'ulimit -v 8000000')).pool,
-    undefined,
-  );
-});
+test(
+  'a process with few threads or little address space keeps the small pool',
+  needsLinux('the limits in /proc'),
+  async () => {
+    // The limit counts all threads of a user other than root.
+    if (process.getuid!() === 0) assert.equal((await run([], {}, 'ulimit -u 50')).pool, undefined);
+    assert.equal(
+      (await run([], { env: { NODE_OPTIONS: '--disable-wasm-trap-handler' } }, 'ulimit -v 8000000')).pool,
+      undefined,
+    );
+  },
+);

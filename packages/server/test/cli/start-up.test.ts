@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { ready } from './ready-member.ts';
 import { freeBasePort, run, SynodProcess, scratchDirectory } from './synod-process.ts';
 
@@ -13,7 +12,7 @@ interface StartReport {
 }
 
 const ROOT = new URL('../../../../', import.meta.url).href;
-const PRELOAD = fileURLToPath(new URL('start-report.mjs', import.meta.url));
+const PRELOAD = import.meta.resolve('./start-report.mjs');
 
 /** Makes processes of `synod` report at exit what they loaded. */
 class Reports {

@@ -39,7 +39,7 @@ async function askConsul(member: TestMember, line: string, body?: object): Promi
   return text;
 }
 
-const s3At = ({ running }: TestMember): DoorClient => new DoorClient(running!.protocolPorts['s3']![0]!);
+const s3At = ({ ports }: TestMember): DoorClient => new DoorClient(ports['s3']![0]!);
 
 /** PostgreSQL needs more than Node, so its client is in the laboratory. */
 export const CAPABILITY_CLIENTS: Readonly<Record<string, CapabilityClient>> = {
@@ -73,7 +73,7 @@ export const CAPABILITY_CLIENTS: Readonly<Record<string, CapabilityClient>> = {
       await askConsul(member, `/v1/kv/consul/${name}`);
       assert.match(await askConsul(member, `/v1/health/checks/${name}`), /"Status": ?"passing"/);
       assert.match(await askConsul(member, '/v1/catalog/services'), /"consul"/);
-      const metrics = await fetch(`http://127.0.0.1:${member.running!.clientPorts[0]}/metrics`);
+      const metrics = await fetch(`http://127.0.0.1:${member.ports['clients']![0]}/metrics`);
       assert.match(await metrics.text(), /^consul_state_nodes 3$/m);
     },
     // Its check goes to a port of the old cluster.

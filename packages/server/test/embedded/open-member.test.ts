@@ -77,9 +77,7 @@ for (const protocol of PROTOCOLS)
     for (let i = 0; i < 30; i++) await members[i % 3]!.synod.put(`k${i}`, String(i));
     // If this member leads, it first hands over the leadership.
     await members.shift()!.close();
-    const began = performance.now();
     await members[0]!.synod.put('after', '1');
-    assert.ok(performance.now() - began < 20_000);
     assert.equal(await members[1]!.synod.count({ prefix: 'k' }), 30);
   });
 

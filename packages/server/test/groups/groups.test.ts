@@ -5,9 +5,9 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, type TestContext, test } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
+import { describe, type Mock, type TestContext, test } from 'node:test';
 import { memberId } from '@synod/consensus';
+import { MembershipKeeper } from '@synod/coordination/service/membership-keeper.ts';
 import { until } from '@synod/network/test/until.ts';
 import { counterModule } from '../../../simulator/test/toy-module/counter-module.ts';
 import { rebuild } from '../../src/cli/rebuild.ts';
@@ -89,10 +89,14 @@ for (const protocol of PROTOCOLS)
       await (await cluster.start(second)).ready;
       await cluster.removeMember(first, first);
       // The group has its only copy at the first member, so that member must stay until the second one has it.
-      assert.equal(
-        await Promise.race([first.running!.removed, delay(3_000, 'still needed')]),
-        'still needed',
-      );
+      const retire = t.mock.method(MembershipKeeper.prototype as never, 'retire' as never) as Mock<
+        () => void
+      >;
+      await until('the leader has considered the retirement', () => retire.mock.callCount() > 2);
+      // This write follows whatever the leader has decided.
+      await second.client.put('later', '');
+      const { directory } = Reflect.get(retire.mock.calls[0]!.this as object, 'parts').machine;
+      assert.equal(directory.standing(first.config.memberId), 'leaving');
       const atSecond = await open(second);
       await first.running!.removed;
       await cluster.stop(first);
@@ -114,7 +118,7 @@ for (const protocol of PROTOCOLS)
       await cluster.stop(a);
       const atC = (await opened.at(-1))!;
       assert.equal(atC.machine.state(counterModule).value, 7);
-      while (typeof (await add(atC, 0)) !== 'number') await delay(10);
+      await until(async () => typeof (await add(atC, 0)) === 'number');
     });
 
     test('RP2 a member is not replaced while a group needs its copy', LIMIT, async (t) => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { SimpleTokens } from '@synod/coordination/service/simple-tokens.ts';
 import { summaryOf } from '@synod/dashboard/glance/observer-tree.ts';
 import { persistently } from '@synod/network/test/until.ts';
 import { glanceLines } from '../../src/cli/top/glance-lines.ts';
@@ -106,12 +106,13 @@ describe('observers', { concurrency: true }, () => {
       members,
       user,
       timeoutMs: 2_000,
-      settings: { 'auth-token-ttl': 10 },
     });
     t.after(() => close());
     await cluster.stop(member);
     await persistently(() => assert.rejects(synod.get('colour'), /no leader/));
-    await sleep(10_500);
+    // The client's token expires, so it must sign in again without a leader.
+    const find = t.mock.method(SimpleTokens.prototype, 'find', () => undefined);
     assert.equal((await synod.get('colour', { stale: true }))?.value, 'green');
+    assert.ok(find.mock.callCount() > 0);
   });
 });

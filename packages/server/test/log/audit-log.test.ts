@@ -161,7 +161,9 @@ test('counts and tells of lost lines, and refuses a path that cannot be opened',
   assert.throws(() => auditOutput(`${path}/below`, logInto(logged)), /cannot open --audit-log: ENOTDIR/);
 });
 
-test('counts the lines for an output that is broken', { skip: !existsSync('/dev/full') }, () => {
+test('counts the lines for an output that is broken', {
+  skip: !existsSync('/dev/full') && 'needs /dev/full',
+}, () => {
   const output = auditOutput('/dev/full', logInto(new RecordedEvents()));
   for (let count = 0; count < 3; count++) output.write('line\n');
   assert.equal(output.lostCount(), 3);

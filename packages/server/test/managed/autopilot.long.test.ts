@@ -6,7 +6,7 @@ import { until } from '@synod/network/test/until.ts';
 import { ManagedMachine } from './machines.ts';
 
 test('O10: a spare serves, evens out the zones, and replaces a dead voter', async (context) => {
-  const m1 = await new ManagedMachine(context, 'm1').start(
+  const m1 = await (await ManagedMachine.create(context, 'm1')).start(
     'init',
     '--zone=a',
     '--with=queues,files',
@@ -14,8 +14,8 @@ test('O10: a spare serves, evens out the zones, and replaces a dead voter', asyn
     '--autopilot=false',
   );
   const token = /synod1\.\S+/.exec(m1.process.said)![0];
-  const join = (name: string, zone: string) =>
-    new ManagedMachine(context, name).start('join', token, `--zone=${zone}`);
+  const join = async (name: string, zone: string) =>
+    (await ManagedMachine.create(context, name)).start('join', token, `--zone=${zone}`);
   const healthSays = (words: RegExp) =>
     until(async () => words.test((await m1.attempt('health')).stdout), { withinMs: 60_000, everyMs: 300 });
   const m2 = await join('m2', 'a');

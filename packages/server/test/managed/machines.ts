@@ -1,4 +1,5 @@
-/** Members of `synod init` and `synod join` as processes, each on a loopback address of its own. */
+/** Members of `synod init` and `synod join` as processes. Each has a loopback address of its own, if the system has several. */
+
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
@@ -8,21 +9,29 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { connect } from 'node:tls';
 import { parseEnv } from 'node:util';
+import { freePortsFrom } from '@synod/network/test/free-ports.ts';
+import { hasManyLoopbacks } from '@synod/network/test/system-needs.ts';
 import { until } from '@synod/network/test/until.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { SynodProcess } from '../cli/synod-process.ts';
 
+const PORT_OFFSETS = [...Array(10).keys()];
+
 export class ManagedMachine {
   readonly name: string;
   address = loopbackAddress();
-  /** Below those of `freePorts`. */
-  readonly port = randomInt(6_000, 9_000);
+  readonly port: number;
   readonly root = mkdtempSync(join(tmpdir(), 'synod-managed-'));
   readonly directory = join(this.root, 'data');
   process!: SynodProcess;
   private readonly test: TestContext;
 
-  constructor(test: TestContext, name: string) {
+  static async create(test: TestContext, name: string): Promise<ManagedMachine> {
+    return new ManagedMachine(test, name, await freePortsFrom(PORT_OFFSETS));
+  }
+
+  private constructor(test: TestContext, name: string, port: number) {
+    this.port = port;
     this.test = test;
     this.name = name;
     test.after(async () => {
@@ -99,6 +108,7 @@ export class ManagedMachine {
 }
 
 export function loopbackAddress(): string {
+  if (!hasManyLoopbacks) return '127.0.0.1';
   return `127.${randomInt(1, 255)}.${randomInt(255)}.${randomInt(1, 255)}`;
 }
 

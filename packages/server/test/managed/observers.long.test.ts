@@ -8,18 +8,18 @@ import { SynodProcess } from '../cli/synod-process.ts';
 import { ManagedMachine } from './machines.ts';
 
 test('observers join by token, and follow settings and authorities', { timeout: 180_000 }, async (t) => {
-  const m1 = await new ManagedMachine(t, 'm1').start('init', '--with=queues');
+  const m1 = await (await ManagedMachine.create(t, 'm1')).start('init', '--with=queues');
   const token = await m1.synod('token create --role observer');
-  const o1 = await new ManagedMachine(t, 'o1').start('join', token, '--zone=east');
+  const o1 = await (await ManagedMachine.create(t, 'o1')).start('join', token, '--zone=east');
   assert.match(o1.process.said, /It is an observer/);
-  const twin = new ManagedMachine(t, 'o1');
+  const twin = await ManagedMachine.create(t, 'o1');
   twin.spawn('join', token);
   await twin.says(/tries again for up to 30 s: the observer o1 still runs/);
   await twin.kill();
   const atObserver = { ...o1.admin, ETCDCTL_ENDPOINTS: `https://${o1.address}:${o1.port}` };
   const voterToken = await o1.synod('token create', atObserver);
   assert.match(
-    await new ManagedMachine(t, 'o1').refusedStart('join', voterToken),
+    await (await ManagedMachine.create(t, 'o1')).refusedStart('join', voterToken),
     /observer o1 may still run/,
   );
 

@@ -14,7 +14,7 @@ import { MAIN_FILE, run, SynodProcess } from '../cli/synod-process.ts';
 import { ManagedMachine, variablesIn } from './machines.ts';
 
 test('a managed cluster of one', async (t) => {
-  const machine = new ManagedMachine(t, 'm1');
+  const machine = await ManagedMachine.create(t, 'm1');
   // A wrong setting of a start that failed must not become the cluster's.
   assert.match(await machine.refusedStart('init', `--audit-log=${machine.root}/no/audit`), /cannot open/);
   await machine.start(
@@ -45,7 +45,7 @@ test('a managed cluster of one', async (t) => {
 });
 
 test('a restore turns a cluster of synod start into a managed one', async (t) => {
-  const machine = new ManagedMachine(t, 'm1');
+  const machine = await ManagedMachine.create(t, 'm1');
   const [target, key] = [join(machine.root, 'backups'), join(machine.root, 'access.key')];
   writeFileSync(key, randomBytes(32).toString('hex'), { mode: 0o600 });
   const [clients, peers] = [0, 1].map((offset) => `http://${machine.address}:${machine.port + offset}`);
@@ -194,7 +194,7 @@ async function rotation(machine: ManagedMachine): Promise<void> {
 
 async function laterStarts(t: TestContext, machine: ManagedMachine): Promise<void> {
   await machine.kill();
-  assert.match(await machine.refusedStart('init', '--address=127.0.0.1'), /has the member m1 at/);
+  assert.match(await machine.refusedStart('init', '--address=localhost'), /has the member m1 at/);
   assert.match(
     await machine.refusedStart('init', '--peer-client-cert-auth=false'),
     /conflicts with a managed/,
@@ -205,7 +205,7 @@ async function laterStarts(t: TestContext, machine: ManagedMachine): Promise<voi
     chownSync(join(machine.directory, 'last-start.json'), 0, 0);
   }
   await run(t, ['service', 'install', '--data-dir', machine.directory, '--unit-dir', machine.root]);
-  const [, command] = /^ExecStart=\S+ \S+ (.*)/m.exec(
+  const [, command] = /^ExecStart=.* .*synod\.js"? (.*)/m.exec(
     readFileSync(join(machine.root, 'synod.service'), 'utf8'),
   )!;
   assert.equal(command, `join --data-dir=${machine.directory} --zone=a --namespace-port-offset=7`);

@@ -1,17 +1,21 @@
 /** Settings, rotations and replacements at a managed cluster of three. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { NEEDS_LOOPBACKS } from '@synod/network/test/system-needs.ts';
 import { until } from '@synod/network/test/until.ts';
 import { loopbackAddress, ManagedMachine } from './machines.ts';
 
 type Machines = [ManagedMachine, ManagedMachine, ManagedMachine];
 
 test('a managed cluster of three', async (t) => {
-  const machines = ['m1', 'm2', 'm3'].map((name) => new ManagedMachine(t, name)) as Machines;
+  const machines = (await Promise.all(
+    ['m1', 'm2', 'm3'].map((name) => ManagedMachine.create(t, name)),
+  )) as Machines;
   const [first, second, third] = machines;
   await first.start('init', '--consensus=paxos');
   const [, token] = /synod join (\S+)/.exec(first.process.said)!;
@@ -22,12 +26,12 @@ test('a managed cluster of three', async (t) => {
     settings(machines),
   );
   await t.test('MC3, MC4, MC7: a member that was away finds its way back', () => absence(machines));
-  await t.test('MC6: a machine takes the place of the dead founder', () =>
-    replacement(machines, new ManagedMachine(t, 'm3')),
+  await t.test('MC6: a machine takes the place of the dead founder', async () =>
+    replacement(machines, await ManagedMachine.create(t, 'm3')),
   );
   await t.test('a setting that fails at the first member is taken back', () => takenBack(machines));
-  await t.test('a member moves to another address', () => move(machines));
-  await t.test('all members move at once', () => moveAll(machines));
+  await t.test('a member moves to another address', NEEDS_LOOPBACKS, () => move(machines));
+  await t.test('all members move at once', NEEDS_LOOPBACKS, () => moveAll(machines));
   await t.test('MC3: a member renews its certificates without a quorum', () => renewalAlone(machines));
 });
 

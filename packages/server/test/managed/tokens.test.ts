@@ -55,7 +55,7 @@ test('MC1: a server without a certificate of the pinned authority gets no call',
 });
 
 test('MC2: a refused token changes neither the cluster nor the machine', async (t) => {
-  const first = await new ManagedMachine(t, 'm1').start('init');
+  const first = await (await ManagedMachine.create(t, 'm1')).start('init');
   const retired = parseJoinToken(await first.synod('token create'), 'voter');
   for (const step of ['rotate', 'retire']) await first.synod(`authority ${step}`);
   const [good, expired, revoked, agent] = (await Promise.all(
@@ -63,7 +63,7 @@ test('MC2: a refused token changes neither the cluster nor the machine', async (
   )) as [string, string, string, string];
   await first.synod(`token revoke ${revoked}`);
   const parsed = parseJoinToken(good, 'voter');
-  const second = new ManagedMachine(t, 'm2');
+  const second = await ManagedMachine.create(t, 'm2');
   for (const [words, refusal] of [
     [[expired], /expired at .* `synod token create/],
     [[joinTokenText({ ...retired, pin: parsed.pin })], /the authority of the token is retired/],

@@ -100,18 +100,15 @@ for (const protocol of PROTOCOLS) {
     `${protocol}: M3 a stopping leader hands leadership over and answers its open requests, and writes go on`,
     LIMIT,
     async (t) => {
-      // Without a handover, the election would take ten seconds or more.
+      // Without a handover, the election would take a hundred ticks or more.
       const cluster = await TestCluster.started(t, { protocol, electionTimeoutMs: 10_000, heartbeatMs: 100 });
       const { leader, followers } = await cluster.roles(cluster.members[0]!);
       const elsewhere = followers[0]!;
       let writing = true;
-      let longestMs = 0;
+      let ticksMax = 0;
       const writer = (async () => {
-        while (writing) {
-          const began = performance.now();
-          await elsewhere.client.put('elsewhere', 'v');
-          longestMs = Math.max(longestMs, performance.now() - began);
-        }
+        while (writing)
+          ticksMax = Math.max(ticksMax, await cluster.ticksDuring(elsewhere.client.put('elsewhere', 'v')));
       })();
       const inFlight = Promise.allSettled(
         Array.from({ length: 100 }, (_, i) => leader.client.put(`in flight ${i}`, 'v')),
@@ -126,7 +123,7 @@ for (const protocol of PROTOCOLS) {
       await elsewhere.client.put('after', 'v');
       writing = false;
       await writer;
-      assert.ok(longestMs < 8_000, `a put took ${longestMs} ms`);
+      assert.ok(ticksMax < 80, `a put took ${ticksMax} ticks`);
       assert.equal(await elsewhere.client.get('in flight 99'), 'v');
     },
   );

@@ -1,20 +1,22 @@
 /** Runs a member in its own process, for tests that kill or freeze it. It gets the configuration, and reports its log and ports. */
-import type { MemberConfig } from '../../src/host/member-config.ts';
+import { deserialize } from 'node:v8';
 import type { LogFacts } from '../../src/log/log.ts';
+import type { RunningMember } from '../../src/member/running-member.ts';
 import { startMember } from '../../src/member/start-member.ts';
 
 /** The messages to the parent process. */
 export type ProcessWord =
   | { readonly kind: 'log'; readonly message: string }
   | { readonly kind: 'started'; readonly clientPort: number; readonly peerPort: number }
-  | { readonly kind: 'ready' };
+  | { readonly kind: 'ready'; readonly ports: RunningMember['protocolPorts'] };
 
 const say = (word: ProcessWord): void => void process.send?.(word);
 const line = (message: string, _facts?: LogFacts): void => say({ kind: 'log', message });
 
-const config = JSON.parse(process.argv[2]!) as MemberConfig;
+// JSON would lose the maps and infinite limits of a configuration.
+const [config, tuning] = deserialize(Buffer.from(process.argv[2]!, 'base64'));
 const log = { debug: () => {}, info: line, warn: line, error: line };
-const member = await startMember(config, log, JSON.parse(process.argv[3]!));
+const member = await startMember(config, log, tuning);
 say({ kind: 'started', clientPort: member.clientPorts[0]!, peerPort: member.peerPorts[0]! });
-member.ready.then(() => say({ kind: 'ready' }));
+member.ready.then(() => say({ kind: 'ready', ports: member.protocolPorts }));
 process.on('disconnect', () => process.exit());

@@ -7,14 +7,14 @@ import { TestCluster } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 /** Much longer than members need to notice a broken connection, even on a busy machine. */
-const ELECTION_TIMEOUT_MS = 5_000;
+const ELECTION_TICKS = 50;
 
 for (const protocol of PROTOCOLS)
   test(`M4 M5 a cluster on ${protocol} whose leaders are killed and frozen`, LIMIT, async (t) => {
     const cluster = await TestCluster.create(t, {
       protocol,
       heartbeatMs: 100,
-      electionTimeoutMs: ELECTION_TIMEOUT_MS,
+      electionTimeoutMs: 100 * ELECTION_TICKS,
     });
     await cluster.startProcesses();
 
@@ -25,14 +25,9 @@ for (const protocol of PROTOCOLS)
         const survivor = followers[0]!;
         let acknowledged = 0;
         while (acknowledged < 50) await leader.client.put('count', `${++acknowledged}`);
-        const began = performance.now();
         leader.process!.kill('SIGKILL');
-        await survivor.client.put('after', 'the kill');
-        const standstillMs = performance.now() - began;
-        assert.ok(
-          standstillMs < ELECTION_TIMEOUT_MS,
-          `writes stood still for ${Math.round(standstillMs)} ms`,
-        );
+        const ticks = await cluster.ticksDuring(survivor.client.put('after', 'the kill'));
+        assert.ok(ticks < ELECTION_TICKS, `writes stood still for ${ticks} ticks`);
         assert.equal(await survivor.client.get('count'), '50');
         await cluster.kill(leader);
         await cluster.startProcess(leader);

@@ -1,8 +1,7 @@
-/**
- * The consensus protocols that a test of whole clusters runs on. Such tests take most of the time, so `npm test` gives each file one
- * protocol, and `npm test -- --long` the other. A run that selects files has both.
- */
-const BOTH = ['raft', 'paxos'] as const;
+/** The consensus protocols that a test of whole clusters runs on: both, unless SYNOD_TEST_PROTOCOL names one. */
+import assert from 'node:assert/strict';
+
 const chosen = process.env['SYNOD_TEST_PROTOCOL'];
 
-export const PROTOCOLS = BOTH.filter((protocol) => !chosen || protocol === chosen);
+export const PROTOCOLS = (['raft', 'paxos'] as const).filter((protocol) => !chosen || protocol === chosen);
+assert.ok(PROTOCOLS.length > 0, `SYNOD_TEST_PROTOCOL is ${chosen}. Set it to raft or paxos.`);

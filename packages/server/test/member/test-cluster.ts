@@ -4,7 +4,9 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { serialize } from 'node:v8';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
+import { TickWatch } from '@synod/consensus/replica/tick-watch.ts';
 import { NO_CORRUPTION_CHECKS } from '@synod/coordination';
 import { ANY_WEB_ACCESS } from '@synod/network/http1/web-access.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
@@ -31,8 +33,16 @@ export const TEST_TUNING = {
 /** For a start that must succeed, however long the others need to elect a leader. */
 export const PATIENT = { ...TEST_TUNING, joinPaces: { ...TEST_TUNING.joinPaces, silenceMaxMs: 120_000 } };
 
-/** A single member campaigns as soon as it starts, so a long timeout only keeps it the leader if its process stalls. */
+/** A single member campaigns as soon as it starts, so a long timeout only keeps it the leader while its disk is slow. */
 const ALONE_ELECTION_MS = 10_000;
+
+// A busy machine stalls all members in this process together, and each leader would step down in the middle of a test. So these
+// members count only their ticks. Tests of stalls freeze members in processes of their own.
+const { ticked } = TickWatch.prototype;
+TickWatch.prototype.ticked = function (...facts) {
+  ticked.apply(this, facts);
+  return false;
+};
 
 /** Runs jobs when it ends, like the context of a test. */
 export interface Ending {
@@ -85,6 +95,8 @@ export class TestMember {
   /** Both are undefined while it is stopped. */
   running: RunningMember | undefined;
   process: ChildProcess | undefined;
+  /** Of its own process. */
+  processPorts: RunningMember['protocolPorts'] = {};
   private connected: EtcdClient | undefined;
   private clientPort: number | undefined;
 
@@ -100,6 +112,11 @@ export class TestMember {
   get client(): EtcdClient {
     if (this.connected === undefined) throw new Error(`${this.config.name} was not started`);
     return this.connected;
+  }
+
+  /** By protocol, wherever the member runs. */
+  get ports(): RunningMember['protocolPorts'] {
+    return this.running?.protocolPorts ?? this.processPorts;
   }
 
   /** Connects the relay and a client to the member's ports. */
@@ -220,7 +237,7 @@ export class TestCluster {
   /** Starts a member in its own process, and waits until it is ready. */
   async startProcess(member: TestMember): Promise<void> {
     const path = join(import.meta.dirname, 'member-process.ts');
-    const child = fork(path, [JSON.stringify(member.config), JSON.stringify(TEST_TUNING)], {
+    const child = fork(path, [serialize([member.config, TEST_TUNING]).toString('base64')], {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
     member.process = child;
@@ -228,8 +245,11 @@ export class TestCluster {
       child.on('exit', () => reject(new Error('the process ended before the member was ready')));
       child.on('message', (word: ProcessWord) => {
         if (word.kind === 'log') member.lines.push(word.message);
-        else if (word.kind === 'ready') resolve();
-        else member.isAt(word);
+        else if (word.kind === 'started') member.isAt(word);
+        else {
+          member.processPorts = word.ports;
+          resolve();
+        }
       });
     });
   }
@@ -283,6 +303,14 @@ export class TestCluster {
     await asked.client.call('Cluster', 'MemberRemove', { ID: BigInt(`0x${member.config.memberId}`) });
     this.members.splice(this.members.indexOf(member), 1);
     this.former.push(member);
+  }
+
+  /** Counts ticks during `work`, as members do. Ticks stop while a busy machine stalls the process. */
+  async ticksDuring(work: Promise<unknown>): Promise<number> {
+    let ticks = 0;
+    const timer = setInterval(() => ticks++, this.members[0]!.config.heartbeatMs);
+    await work.finally(() => clearInterval(timer));
+    return ticks;
   }
 
   /** Stops a member gracefully. */

@@ -1,4 +1,5 @@
 /** Who a client of a namespace is, in a cluster with TLS, web tokens and authentication. Its fourth member is a witness. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -7,6 +8,7 @@ import { connect as connectPlainly } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { type ConnectionOptions, connect } from 'node:tls';
+import { hasManyLoopbacks, NEEDS_LOOPBACKS } from '@synod/network/test/system-needs.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { until } from '@synod/network/test/until.ts';
 import { OPCODE } from '../../src/capabilities/zookeeper/records/opcodes.ts';
@@ -32,8 +34,12 @@ const folder = new CertificateFolder(ending);
 const authoritiesFile = folder.write('ca.pem', authority.certificate);
 const auditLog = folder.write('audit.log', '');
 const trust = `--cacert=${authoritiesFile}`;
-/** A client on another address than the members'. */
-const STRANGER = { host: '127.0.0.1', localAddress: '127.0.0.2', ca: authority.certificate };
+/** A client on another address than the members', if the system has one. */
+const STRANGER = {
+  host: '127.0.0.1',
+  localAddress: hasManyLoopbacks ? '127.0.0.2' : '127.0.0.1',
+  ca: authority.certificate,
+};
 
 let cluster: TestCluster;
 /** `door` is drained, so it passes all connections on. */
@@ -197,30 +203,34 @@ test('NS2 a web token holds only where it was issued', async () => {
   }
 });
 
-test("H8 the host gets the client's certificate and address, and never the other member's", async () => {
-  const issued = authority.issue({ commonName: 'root' });
-  const { certificateFile, keyFile } = folder.issued('client', issued);
-  await synod(
-    trust,
-    through(door!, made['red']!),
-    `--cert=${certificateFile}`,
-    `--key=${keyFile}`,
-    'user',
-    'list',
-  );
-  const port = portAt(door!, made['kv']!);
-  assert.equal((await send(port, 'PUT /v1/kv/routed', { body: 1 })).status, 403);
-  const tls = { cert: issued.certificate, key: issued.key };
-  assert.equal((await send(port, 'PUT /v1/kv/routed', { body: 1, tls })).text, 'true');
-  await until(() =>
-    /"user":"root","address":"127.0.0.2","protocol":"consul","namespace":"kv".*routed/.test(
-      readFileSync(auditLog, 'utf8'),
-    ),
-  );
-  const { client } = await znodeClient(door!);
-  await client.ask(OPCODE.exists, REQUESTS.watch, { path: '/', watch: false });
-  assert.deepEqual(client.heard.all.slice(0, 1), ['xid 1 error -124']);
-});
+test(
+  "H8 the host gets the client's certificate and address, and never the other member's",
+  NEEDS_LOOPBACKS,
+  async () => {
+    const issued = authority.issue({ commonName: 'root' });
+    const { certificateFile, keyFile } = folder.issued('client', issued);
+    await synod(
+      trust,
+      through(door!, made['red']!),
+      `--cert=${certificateFile}`,
+      `--key=${keyFile}`,
+      'user',
+      'list',
+    );
+    const port = portAt(door!, made['kv']!);
+    assert.equal((await send(port, 'PUT /v1/kv/routed', { body: 1 })).status, 403);
+    const tls = { cert: issued.certificate, key: issued.key };
+    assert.equal((await send(port, 'PUT /v1/kv/routed', { body: 1, tls })).text, 'true');
+    await until(() =>
+      /"user":"root","address":"127.0.0.2","protocol":"consul","namespace":"kv".*routed/.test(
+        readFileSync(auditLog, 'utf8'),
+      ),
+    );
+    const { client } = await znodeClient(door!);
+    await client.ask(OPCODE.exists, REQUESTS.watch, { path: '/', watch: false });
+    assert.deepEqual(client.heard.all.slice(0, 1), ['xid 1 error -124']);
+  },
+);
 
 test('H8 a hang-up reaches the host', async () => {
   const blocking = async (): Promise<string | undefined> =>
@@ -260,7 +270,7 @@ test('a session of Consul does not fall back on a member’s node, which a move 
   };
   const refused = await sessionWith('m');
   assert.equal(refused.status, 403);
-  assert.match(refused.text, /session.*ip-127-0-0-2/);
+  assert.match(refused.text, new RegExp(`session.*ip-${STRANGER.localAddress.replaceAll('.', '-')}`));
   assert.equal((await sessionWith('ip')).status, 200);
 });
 

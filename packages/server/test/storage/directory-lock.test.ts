@@ -1,6 +1,7 @@
 /**
  * Only one process can use a data directory: also across PID namespaces, after a crash, and if files were deleted (D12).
  */
+
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,6 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
+import { needsLinux } from '@synod/network/test/system-needs.ts';
 import { until } from '@synod/network/test/until.ts';
 import { lockFile } from '../../src/storage/kernel-lock.ts';
 import { LOCK_FILE, lockDataDirectory, PROCESS_ID_FILE } from '../../src/storage/node-disk-lock.ts';
@@ -61,18 +63,22 @@ test("D12 a directory in use is refused with the owner's process id, and is free
   assert.deepEqual(readdirSync(directory), []);
 });
 
-test('D12 a directory is free when its killed process has not been reaped yet', {
-  skip: process.platform !== 'linux',
-}, async (t) => {
-  const directory = scratch(t);
-  await other(t, directory, ['sh', '-c', '"$@" & exec sleep 600', 'sh']);
-  const processId = Number(fs.readFileSync(join(directory, PROCESS_ID_FILE), 'latin1'));
-  process.kill(processId, 'SIGKILL');
-  await until(() => /State:\sZ.*Threads:\s1\n/s.test(fs.readFileSync(`/proc/${processId}/status`, 'latin1')));
-  const result = lockDataDirectory(directory);
-  assert.ok(result.ok);
-  result.lock.release();
-});
+test(
+  'D12 a directory is free when its killed process has not been reaped yet',
+  needsLinux('the state of a process in /proc'),
+  async (t) => {
+    const directory = scratch(t);
+    await other(t, directory, ['sh', '-c', '"$@" & exec sleep 600', 'sh']);
+    const processId = Number(fs.readFileSync(join(directory, PROCESS_ID_FILE), 'latin1'));
+    process.kill(processId, 'SIGKILL');
+    await until(() =>
+      /State:\sZ.*Threads:\s1\n/s.test(fs.readFileSync(`/proc/${processId}/status`, 'latin1')),
+    );
+    const result = lockDataDirectory(directory);
+    assert.ok(result.ok);
+    result.lock.release();
+  },
+);
 
 test('D12 processes in different PID namespaces refuse each other', { skip: cannotContain }, async (t) => {
   const directory = scratch(t);

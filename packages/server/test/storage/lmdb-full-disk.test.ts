@@ -3,7 +3,7 @@
  * The failure is reported and final, visible rows stay visible, and nothing acknowledged is lost.
  */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { fstatSync, ftruncateSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,8 +16,6 @@ import { LmdbBackend } from '../../src/storage/lmdb-backend.ts';
  * killed.
  */
 const LIMITED = 'trap "" XFSZ; ulimit -f 8192; exec "$0" "$@"';
-
-const needsRoot = process.getuid?.() === 0 ? false : 'mounting a small file system needs root';
 
 interface Told {
   readonly acknowledged: number;
@@ -54,11 +52,12 @@ test('S8 LMDB: a failed commit is reported and final, and the store holds everyt
   }
 });
 
-test('a store on a completely full disk causes an error and does not kill the process', {
-  skip: needsRoot,
-}, () => {
+test('a store on a completely full disk causes an error and does not kill the process', (context) => {
   const disk = mkdtempSync(join(tmpdir(), 'synod-lmdb-no-space-'));
-  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', disk]);
+  if (spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', disk]).status !== 0) {
+    rmSync(disk, { recursive: true });
+    return context.skip('needs the right to mount a small file system, on Linux');
+  }
   try {
     const filler = openSync(join(disk, 'filler'), 'w');
     assert.throws(() => {

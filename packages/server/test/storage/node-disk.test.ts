@@ -118,7 +118,7 @@ test('a directory is created with its parents', () => {
 });
 
 test('if nothing can be created there is an error rather than an endless search', {
-  skip: !existsSync('/proc/self'),
+  skip: !existsSync('/proc/self') && 'needs /proc',
 }, () => {
   const result = lockDataDirectory('/proc/no-such-place');
   assert(!result.ok && result.error.kind === 'noPlace');

@@ -1,8 +1,10 @@
 /** Members with workers: one member to its clients and its operator, also when a worker ends. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
 import { connect } from 'node:tls';
+import { needsLinux } from '@synod/network/test/system-needs.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { persistently, until } from '@synod/network/test/until.ts';
 import { lockHolder } from '../../src/storage/kernel-lock.ts';
@@ -16,6 +18,7 @@ import { createNamespace } from '../namespaces/test-namespaces.ts';
 import { synod } from '../recovery/counting-cluster.ts';
 
 const LIMIT = { timeout: 180_000 };
+const ON_LINUX = needsLinux('the holders of locks in /proc');
 const files = CAPABILITY_CLIENTS['files']!;
 const queues = CAPABILITY_CLIENTS['queues']!;
 const OPTIONS = { ...files.options, ...queues.options, heartbeatMs: 100, electionTimeoutMs: 1_000 };
@@ -34,7 +37,7 @@ function isRunning(processId: number): boolean {
 }
 
 for (const protocol of PROTOCOLS)
-  describe(protocol, { skip: process.platform !== 'linux' }, () => {
+  describe(protocol, ON_LINUX, () => {
     test(
       'members with and without workers serve together, and a worker that is killed comes back',
       LIMIT,
@@ -107,7 +110,7 @@ for (const protocol of PROTOCOLS)
 
 test('a worker does the TLS of its streams, and lets in only members', {
   ...LIMIT,
-  skip: process.platform !== 'linux',
+  ...ON_LINUX,
 }, async (t) => {
   const authority = new TestAuthority();
   const folder = new CertificateFolder(t);
@@ -142,7 +145,7 @@ test('a worker does the TLS of its streams, and lets in only members', {
 
 test('WK3 a worker that hangs counts as down, and its clients go to another member', {
   ...LIMIT,
-  skip: process.platform !== 'linux',
+  ...ON_LINUX,
 }, async (t) => {
   const cluster = await TestCluster.create(t, OPTIONS);
   const [m1, m2] = cluster.members as [TestMember, TestMember];
@@ -175,7 +178,7 @@ test('WK3 a worker that hangs counts as down, and its clients go to another memb
 
 test('WK1 WK2 a worker ends with its member, or at the next start if it hangs', {
   ...LIMIT,
-  skip: process.platform !== 'linux',
+  ...ON_LINUX,
 }, async (t) => {
   const cluster = await TestCluster.create(t, { size: 1, workers: 1 });
   const [member] = cluster.members as [TestMember];

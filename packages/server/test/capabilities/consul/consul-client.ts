@@ -88,5 +88,5 @@ export function consulCluster(ending: Ending, options: ClusterOptions = {}): Pro
 }
 
 export function clientOf(member: TestMember): ConsulClient {
-  return new ConsulClient(member.running!.protocolPorts['consul']![0]!);
+  return new ConsulClient(member.ports['consul']![0]!);
 }

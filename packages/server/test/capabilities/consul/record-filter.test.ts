@@ -159,8 +159,6 @@ test('regular expressions of Go’s own kind', () => {
     assert.throws(() => new RegularExpression(wrong), SyntaxError, wrong.slice(0, 20));
 });
 
-test('no expression takes long', () => {
-  const started = performance.now();
+test('a match ends although backtracking would take 2 ** 5000 steps', () => {
   assert.equal(new RegularExpression('^(a+)+$').test(`${'a'.repeat(5_000)}!`), false);
-  assert.ok(performance.now() - started < 5_000);
 });

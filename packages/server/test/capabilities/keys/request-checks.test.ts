@@ -2,10 +2,16 @@
  * Requests that are refused before they reach the service, with the code and text of etcd 3.4.23 for the same bytes (of 3.7 for sort
  * options, which 3.4 does not check), and surprising ones that etcd accepts.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ProtobufReader } from '@synod/client/protobuf/reader.ts';
 import { type TableMessage, tableEncode } from '@synod/client/test/wire/table-codec.ts';
 import { WIRE_RPCS } from '@synod/client/test/wire/wire-tables.ts';
+import {
+  checkTransaction,
+  decodeTransactionRequest,
+} from '../../../src/capabilities/keys/messages/transaction.ts';
 import { call, setUp } from './fake-calls.ts';
 
 const bytes = (text: string) => Buffer.from(text, 'latin1');
@@ -169,7 +175,7 @@ test('nested transactions with more than 10,000 operations are refused, even if 
   assert.equal(call(setup, 'KV/Txn', ['etcdserverpb.TxnRequest', { success: refused }]).answer, TOO_MANY);
 });
 
-test('the most expensive transaction that is accepted is checked within a tenth of a second', () => {
+test('the most expensive transaction that is accepted is checked without comparing all pairs of keys', () => {
   const setup = setUp();
   const key = (i: number) => `k${i}`;
   let count = 0;
@@ -179,11 +185,18 @@ test('the most expensive transaction that is accepted is checked within a tenth 
   let chain = inner([...middle]);
   for (let depth = 0; depth < 3; depth++) chain = inner([chain, remove(`e${depth}`)]);
   const request = tableEncode('etcdserverpb.TxnRequest', { success: [chain] });
-  const begin = process.cpuUsage();
   call(setup, 'KV/Txn', request);
-  const spent = process.cpuUsage(begin);
   assert.equal(setup.service.commands.length, 1);
-  assert.ok((spent.user + spent.system) / 1000 < 100, `${(spent.user + spent.system) / 1000} ms of CPU`);
+
+  // Each key becomes an object that counts how often it is compared.
+  let reads = 0;
+  const counting = (text: string) => ({ toString: () => ++reads && text });
+  const reader = new ProtobufReader();
+  reader.open(request);
+  const decoded = JSON.stringify(decodeTransactionRequest(reader));
+  const counted = JSON.parse(decoded, (name, value) => (name === 'key' ? counting(value) : value));
+  assert.equal(checkTransaction(counted, 128), undefined);
+  assert.ok(reads > count && reads < 100 * count, `${count} keys were read ${reads} times`);
 });
 
 test('malformed bytes get gRPC’s status and do not reach the service', () => {

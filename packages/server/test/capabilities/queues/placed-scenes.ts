@@ -12,7 +12,7 @@ import { run } from '../../cli/client/recorded-terminal.ts';
 import type { TestMember } from '../../member/test-cluster.ts';
 import { type ClientCall, tourOfActions } from './action-tour.ts';
 import { invocation, type Output, type QueueClient, type Refused, TestQueue } from './queue-client.ts';
-import { clientAt } from './queue-member.ts';
+import { clientAt, suspendPollTimeouts } from './queue-member.ts';
 import { SPREAD_SQS, SpreadCluster } from './spread-cluster.ts';
 import { TestTopic } from './topic-client.ts';
 
@@ -59,7 +59,7 @@ export const REQUESTS: Record<string, Scene> = {
     assert.deepEqual(await dead.counts(), [0, 0, 0]);
   },
 
-  async 'U7 a job is followed, retried and removed across both groups'(_, __, client) {
+  async 'U7 a job is followed, retried and removed across both groups'(context, _, client) {
     const dead = await client.queue({}, FIRST);
     const queue = await client.queue(dead.asDeadLetters(1), SECOND);
     const job = async (more = {}) => (await queue.call('GetJob', { Id: 'a', ...more }))['Job'];
@@ -82,13 +82,12 @@ export const REQUESTS: Record<string, Scene> = {
     assert.equal(await job(), undefined);
 
     await queue.call('SendJob', { Id: 'a', MessageBody: 'y' });
-    const startedMs = performance.now();
+    suspendPollTimeouts(context);
     const ended = job({ WaitTimeSeconds: 20 });
     const { ReceiptHandle, Attributes } = await queue.one({ AttributeNames: ['SynodStory'] });
     assert.equal(JSON.parse(Attributes['SynodStory']!).Id, 'a');
     await queue.call('FinishMessage', { ReceiptHandle, Result: '7' });
     assert.partialDeepStrictEqual(await ended, { State: 'done', Result: '7' });
-    assert.ok(performance.now() - startedMs < 19_000);
   },
 
   async 'Q7 Q29 a queue with a part in each group gives each message to one long poll, and repeats a receive'(
@@ -305,9 +304,9 @@ export const LOSS: Record<string, Scene> = {
       return leader === handOver.to;
     });
     const sent: string[] = [];
-    let endMs = Number.POSITIVE_INFINITY;
+    let sendsMax = Number.POSITIVE_INFINITY;
     const senders = [...'abcd'].map(async (sender) => {
-      while (performance.now() < endMs) {
+      while (sent.length < sendsMax) {
         const MessageBody = `${sender}${sent.length}`;
         sent.push(MessageBody);
         await withRetries((options) => queue.call('SendMessage', { MessageBody }, options));
@@ -315,7 +314,7 @@ export const LOSS: Record<string, Scene> = {
     });
     await until(() => sent.length > 100);
     await spread.cluster.kill(victim);
-    endMs = performance.now() + 100;
+    sendsMax = sent.length + 20;
     await Promise.all(senders);
     assert.deepEqual((await allBodies([queue])).sort(), sent.sort());
   },

@@ -1,6 +1,8 @@
-/** A plain client of the JSON form, without retries. */
+/** A plain client of the JSON form. It repeats no request but the creation of a queue. */
+
 import assert from 'node:assert/strict';
 import { Agent, type IncomingHttpHeaders, type RequestOptions, request } from 'node:http';
+import { until } from '@synod/network/test/until.ts';
 
 export type Texts = Record<string, string>;
 
@@ -88,11 +90,13 @@ export class QueueClient {
   /** Its timeout is long, so that none ends by itself on a slow machine. */
   async queue(attributes: object = {}, tags: object = {}): Promise<TestQueue> {
     const QueueName = `q${++queues}${'FifoQueue' in attributes ? '.fifo' : ''}`;
-    await this.call('CreateQueue', {
-      QueueName,
-      Attributes: { VisibilityTimeout: '600', ...attributes },
-      tags,
-    });
+    await whenServed(() =>
+      this.call('CreateQueue', {
+        QueueName,
+        Attributes: { VisibilityTimeout: '600', ...attributes },
+        tags,
+      }),
+    );
     return new TestQueue(this, QueueName);
   }
 
@@ -174,6 +178,13 @@ export class TestQueue {
   asDeadLetters(maxReceiveCount: number): object {
     return { RedrivePolicy: JSON.stringify({ deadLetterTargetArn: this.arn, maxReceiveCount }) };
   }
+}
+
+/** The first queue or topic of a group founds the group. On a slow disk, that takes longer than a request waits. */
+export async function whenServed(create: () => Promise<unknown>): Promise<void> {
+  await until('the group is served', () =>
+    create().catch((error: Refused) => error.code !== 'ServiceUnavailable' && Promise.reject(error)),
+  );
 }
 
 export function entries(count: number, fields: object = { MessageBody: 'x' }): { Entries: object[] } {

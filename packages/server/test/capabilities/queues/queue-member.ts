@@ -1,8 +1,10 @@
 /** A single member with a port for SQS clients, whose queue time a test can advance. */
 
+import type { TestContext } from 'node:test';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { until } from '@synod/network/test/until.ts';
+import { SYSTEM_CLOCK } from '@synod/network/timers/timer-clock.ts';
 import { submit } from '../../../src/capabilities/queues/broker/service-calls.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { run } from '../../cli/client/recorded-terminal.ts';
@@ -12,8 +14,16 @@ import { QueueClient, type TestQueue } from './queue-client.ts';
 
 export const ANY_PORT = { listenUrls: ['http://127.0.0.1:0'] };
 
-export function clientAt({ running }: TestMember): QueueClient {
-  return new QueueClient(running!.protocolPorts['sqs']![0]!);
+export function clientAt({ ports }: TestMember): QueueClient {
+  return new QueueClient(ports['sqs']![0]!);
+}
+
+/** For the rest of this test, a long poll ends only if something wakes it. */
+export function suspendPollTimeouts({ mock }: TestContext): void {
+  const { setTimeout } = SYSTEM_CLOCK;
+  mock.method(SYSTEM_CLOCK, 'setTimeout', (job: () => void, delayMs: number) =>
+    setTimeout(delayMs > 15_000 && delayMs < 21_000 ? () => {} : job, delayMs),
+  );
 }
 
 /** Tells each time that the member begins to serve a group from its own copy. */

@@ -4,7 +4,7 @@ import { after, test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
 import { QueueGroup } from '../../../src/capabilities/queues/broker/queue-group.ts';
 import { attribute, entries, invocation } from './queue-client.ts';
-import { queueMember } from './queue-member.ts';
+import { queueMember, suspendPollTimeouts } from './queue-member.ts';
 
 const { client, pass, untilWaiting, services } = await queueMember({ after });
 const INVALID = { code: 'InvalidParameterValue' };
@@ -78,7 +78,8 @@ test('Q6 with a timeout of 0 a message stays ready, and its count rises', async 
     );
 });
 
-test('Q7 a long poll ends with the first message, and each message wakes a poll', async () => {
+test('Q7 a long poll ends with the first message, and each message wakes a poll', async (context) => {
+  suspendPollTimeouts(context);
   const queue = await client.queue();
   const poll = queue.bodies({ WaitTimeSeconds: 20 });
   await untilWaiting(queue, 1);
@@ -86,10 +87,8 @@ test('Q7 a long poll ends with the first message, and each message wakes a poll'
   assert.deepEqual(await poll, ['a']);
   const polls = Array.from({ length: 10 }, () => queue.one({ WaitTimeSeconds: 20 }));
   await untilWaiting(queue, 10);
-  const startedMs = performance.now();
   await queue.call('SendMessageBatch', entries(10));
   assert.equal(new Set((await Promise.all(polls)).map(({ MessageId }) => MessageId)).size, 10);
-  assert.ok(performance.now() - startedMs < 15_000);
 });
 
 test('Q8 the wait time of the request beats that of the queue', async () => {

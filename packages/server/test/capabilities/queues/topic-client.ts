@@ -1,6 +1,6 @@
 /** A plain client of Amazon SNS's API, without retries. */
 import type { RequestOptions } from 'node:http';
-import type { QueueClient, TestQueue, Texts } from './queue-client.ts';
+import { type QueueClient, type TestQueue, type Texts, whenServed } from './queue-client.ts';
 
 export const RAW = { RawMessageDelivery: 'true' };
 let topics = 0;
@@ -55,7 +55,7 @@ export class TestTopic {
   static async created(client: QueueClient, attributes: Texts = {}): Promise<TestTopic> {
     const Name = `t${++topics}${'FifoTopic' in attributes ? '.fifo' : ''}`;
     const tag = { 'Tags.member.1.Key': 'synod:group', 'Tags.member.1.Value': '1' };
-    await sns(client, 'CreateTopic', { Name, ...tag, ...attributeFields(attributes) });
+    await whenServed(() => sns(client, 'CreateTopic', { Name, ...tag, ...attributeFields(attributes) }));
     return new TestTopic(client, Name);
   }
 

@@ -88,7 +88,7 @@ test('a subscription holds at once at every member, and /health tells when the m
   for (const client of clients) await new TestTopic(client, topic.name).publish('a', {}, invocation('one'));
   assert.deepEqual(await queue.bodies(), ['a']);
   const health = async () => (await clients[0]!.post('', { method: 'GET', path: '/health' })).status;
-  assert.equal(await health(), 200);
+  await until(async () => (await health()) === 200);
   await Promise.all(cluster.members.slice(1).map((member) => cluster.stop(member)));
   assert.equal(await health(), 503);
 });

@@ -16,7 +16,7 @@ let bystander: FrameClient;
 before(async () => {
   cluster = await servedCluster({ after: (job) => endings.push(job) });
   bystander = new FrameClient(port());
-  await bystander.begin({ timeOut: 60_000 });
+  await bystander.begin();
   const create = { path: '/watched', data: null, acl: OPEN_ACL, flags: 0 };
   assert.equal((await bystander.ask(OPCODE.create, REQUESTS.create, create)).err, 0);
 });
@@ -218,7 +218,7 @@ test('pings are not read while their answers pile up', { timeout: 120_000 }, asy
   const client = new FrameClient(port());
   const { socket } = client;
   t.after(() => socket.destroy());
-  await client.begin({ timeOut: 60_000 });
+  await client.begin();
   const ping = framed((writer) => REQUEST_HEADER.write(writer, { xid: -2, type: OPCODE.ping }));
   const pings = 1_000_000;
   const answerBytes = 20;

@@ -23,7 +23,8 @@ import {
 const NEW_SESSION: ValueOf<typeof CONNECT_REQUEST> = {
   protocolVersion: 0,
   lastZxidSeen: 0,
-  timeOut: 10_000,
+  // This client sends no pings.
+  timeOut: 60_000,
   sessionId: NO_SESSION,
   passwd: new Uint8Array(16),
   readOnly: false,

@@ -47,7 +47,7 @@ test('four-letter words, pages and metrics tell the same facts', LIMIT, async (t
   assert.equal(monitored.get('zk_ephemerals_count'), '1');
   assert.equal(monitored.get('zk_watch_count'), '1');
   assert.equal(monitored.get('zk_server_state'), 'standalone');
-  assert.match(await ask(port, 'cons'), new RegExp(`sid=${session},lop=GETD,.*to=10000,lcxid=0x3,`));
+  assert.match(await ask(port, 'cons'), new RegExp(`sid=${session},lop=GETD,.*to=60000,lcxid=0x3,`));
   assert.match(await ask(port, 'dump'), new RegExp(`${session}:\\n\\t/a/é\\n`));
   assert.equal(await ask(port, 'wchs'), '1 connections watching 1 paths\nTotal watches:1\n');
   assert.equal(await ask(port, 'wchp'), `/a\n\t${session}\n\n`);

@@ -1,8 +1,9 @@
 /** What ZooKeeper promises its clients about order: of answers, of what reads show, and of events. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
 import { OPEN_ACL } from '@synod/coordination/tree/znode.ts';
+import { until } from '@synod/network/test/until.ts';
 import { OPCODE } from '../../../src/capabilities/zookeeper/records/opcodes.ts';
 import { REPLIES, REQUESTS } from '../../../src/capabilities/zookeeper/records/records.ts';
 import { askWord, FrameClient } from './frame-client.ts';
@@ -19,8 +20,7 @@ test(
     const { followers } = await cluster.roles(cluster.members[0]!);
     const client = new FrameClient(zookeeperPort(followers[0]));
     t.after(() => client.socket.destroy());
-    // This client sends no pings while it waits for 300 commits in a row.
-    await client.begin({ timeOut: 60_000 });
+    await client.begin();
     client.send(OPCODE.create, REQUESTS.create, node('/a'));
     const reads: number[] = [];
     for (let at = 0; at < 300; at++) {
@@ -112,7 +112,7 @@ test('pings are answered while no write can be', LIMIT, async (t) => {
   const { leader, followers } = await cluster.roles(cluster.members[0]!);
   const client = new FrameClient(zookeeperPort(followers[0]));
   t.after(() => client.socket.destroy());
-  await client.begin({ timeOut: 60_000 });
+  await client.begin();
   await Promise.all([cluster.stop(leader), cluster.stop(followers[1]!)]);
   const write = client.send(OPCODE.create, REQUESTS.create, node('/late'));
   for (let count = 1; count <= 3; count++) {
@@ -132,13 +132,13 @@ test('without a leader, clients that accept it may read', LIMIT, async (t) => {
   const port = zookeeperPort(left);
   const writer = new FrameClient(port);
   t.after(() => writer.socket.destroy());
-  await writer.begin({ timeOut: 60_000 });
+  await writer.begin();
   await writer.ask(OPCODE.create, REQUESTS.create, node('/a'));
   await Promise.all([cluster.stop(leader), cluster.stop(other!)]);
+  // The member needs a moment to notice that it has no leader.
+  await until(async () => (await askWord(port, 'isro')) === 'ro');
   const reader = new FrameClient(port);
   t.after(() => reader.socket.destroy());
-  // The member needs a moment to notice that it has no leader.
-  while ((await askWord(port, 'isro')) !== 'ro') await delay(20);
   assert.equal((await reader.begin({ readOnly: true })).readOnly, true);
   assert.equal((await reader.ask(OPCODE.exists, REQUESTS.watch, { path: '/a', watch: false })).err, 0);
   assert.equal((await reader.ask(OPCODE.create, REQUESTS.create, node('/b'))).err, -119);

@@ -37,5 +37,5 @@ export function servedCluster(
 }
 
 export function zookeeperPort(member: TestMember | undefined): number {
-  return member!.running!.protocolPorts['zookeeper']![0]!;
+  return member!.ports['zookeeper']![0]!;
 }
