@@ -1,6 +1,6 @@
 /**
- * Runs the installed package on several versions of Node, which come from npm. `SYNOD_NODE_VERSIONS="22 26.1.0"` chooses them. Without
- * it, CI tries none, and everybody else the oldest that works, the newest of each kept-up version, and two that are too old.
+ * Runs the installed package on several versions of Node, which come from npm. `SYNOD_NODE_VERSIONS="22 26.1.0"` chooses them. The default
+ * outside CI is `all`: the oldest that works, the newest of each kept-up version, and two that are too old.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -13,8 +13,9 @@ const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   engines: { node: string };
 };
 const oldest = engines.node.replace('>=', '');
-const usual = process.env['CI'] === undefined ? ['18', '20', oldest, '22', '24', 'latest'] : [];
-const versions = process.env['SYNOD_NODE_VERSIONS']?.split(/[\s,]+/).filter((one) => one !== '') ?? usual;
+const chosen = process.env['SYNOD_NODE_VERSIONS'] ?? (process.env['CI'] === undefined ? 'all' : '');
+const versions =
+  chosen === 'all' ? ['18', '20', oldest, '22', '24', 'latest'] : (chosen.match(/[^\s,]+/g) ?? []);
 
 const HELLO = `import { connect } from 'synod';
 const synod = await connect(process.argv[2]);

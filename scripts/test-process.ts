@@ -1,70 +1,90 @@
 /** Runs test files in one child process, and collects what passed and what failed. */
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { run } from 'node:test';
 import type { TestEvent } from 'node:test/reporters';
 import { inspect } from 'node:util';
-import { ROOT, type TestProcess } from './test-selection.ts';
+import { isPure } from './test-tiers.ts';
 
-/** Ends a test that hangs. Many times the duration of the slowest test, because other processes may keep the machine busy. */
-const TEST_TIMEOUT_MS = 300_000;
-/** Ends a process that is stuck in a loop, or that stays after its tests. */
-const PROCESS_TIMEOUT_MS = 600_000;
-/** How much of the end of a process's output is kept. */
+/** How much of the end of a file's output is kept. */
 const OUTPUT_LENGTH_MAX = 8_000;
 /** These failures only repeat the failure of a test inside. */
 const FAILED_INSIDE = 'subtestsFailed';
+/** Simulations make much short-lived garbage. */
+const PURE_FLAGS = ['--min-semi-space-size=32'];
 
-interface TestFailure {
-  readonly title: string;
-  /** The test's file. If that is not known, the name of its process. */
+export interface FileResult {
   readonly file: string;
-  readonly message: string;
-}
-
-export interface ProcessResult {
-  readonly name: string;
-  readonly failures: TestFailure[];
+  readonly failures: { readonly title: string; readonly message: string }[];
   /** One line for each test and suite. */
   readonly lines: string[];
+  /** The reason of each skipped test. */
+  readonly skips: string[];
   passed: number;
-  skipped: number;
   seconds: number;
   /** The end of its standard output and standard error. */
   output: string;
 }
 
-/** A process that crashes, or that is still running after `timeoutMs`, counts as a failure. */
-export async function runTestProcess(
-  { name, files, protocol = '' }: TestProcess,
-  timeoutMs = PROCESS_TIMEOUT_MS,
-): Promise<ProcessResult> {
-  const result: ProcessResult = {
-    name,
-    failures: [],
-    lines: [],
-    passed: 0,
-    skipped: 0,
-    seconds: 0,
-    output: '',
-  };
-  const startMs = performance.now();
-  const signal = AbortSignal.timeout(timeoutMs);
-  const entry =
-    files.length === 1 ? { files } : { files: [join(import.meta.dirname, 'test-imports.ts')], argv: files };
-  const env = { ...process.env, SYNOD_TEST_PROTOCOL: protocol };
-  for await (const event of run({ ...entry, env, timeout: Math.max(TEST_TIMEOUT_MS, timeoutMs / 2), signal }))
-    record(event, files, result);
-  if (signal.aborted)
-    result.failures.push({
-      title: 'the process hangs',
-      file: name,
-      message: `Stopped after ${timeoutMs / 1000} s.`,
-    });
-  result.seconds = (performance.now() - startMs) / 1000;
-  return result;
+export interface ProcessOptions {
+  /** Ends a process in which no test has ended for so long. */
+  readonly silenceMsMax: number;
+  readonly interruption?: AbortSignal;
 }
 
-function record(event: TestEvent, files: readonly string[], result: ProcessResult): void {
+/** Yields a result for every file. If the process crashes or hangs, the file that it was running fails, and a new process runs the rest. */
+export async function* runTestFiles(
+  files: readonly string[],
+  options: ProcessOptions,
+): AsyncGenerator<FileResult> {
+  const { silenceMsMax, interruption } = options;
+  const hang = new AbortController();
+  const silence = setTimeout(() => hang.abort(), silenceMsMax);
+  const events: AsyncIterable<TestEvent> = run({
+    files: [join(import.meta.dirname, 'test-imports.ts')],
+    argv: files,
+    execArgv: files.every(isPure) ? PURE_FLAGS : [],
+    signal: AbortSignal.any([hang.signal, ...(interruption ? [interruption] : [])]),
+  });
+  const waiting = [...files];
+  let result = emptyResult(waiting.shift()!);
+  let startSeconds = process.uptime();
+  let hasEnded = false;
+  let lastBegun = result.file;
+  for await (const event of events) {
+    if (event.type === 'test:dequeue') lastBegun = event.data.name;
+    if (event.type === 'test:complete') silence.refresh();
+    if (!endsFile(event, result.file)) record(event, result);
+    // The last file also answers for the end of the process.
+    else if (waiting.length === 0) hasEnded = true;
+    else {
+      yield { ...result, seconds: process.uptime() - startSeconds };
+      result = emptyResult(waiting.shift()!);
+      startSeconds = process.uptime();
+    }
+  }
+  clearTimeout(silence);
+  if (interruption?.aborted) return;
+  if (hang.signal.aborted)
+    result.failures.push({
+      title: 'the process hangs',
+      message: `No test has ended for ${silenceMsMax / 1000} s. The last to begin was: ${lastBegun}`,
+    });
+  else if (!hasEnded)
+    result.failures.push({ title: 'the process ended early', message: 'Not all tests have run.' });
+  if (hasEnded && files.length > 1) result.output += `The process ran these files: ${files.join(' ')}`;
+  yield { ...result, seconds: process.uptime() - startSeconds };
+  if (waiting.length > 0) yield* runTestFiles(waiting, options);
+}
+
+function emptyResult(file: string): FileResult {
+  return { file, failures: [], lines: [], skips: [], passed: 0, seconds: 0, output: '' };
+}
+
+function endsFile(event: TestEvent, file: string): boolean {
+  return event.type === 'test:pass' && event.data.name === file && event.data.details.type !== 'suite';
+}
+
+function record(event: TestEvent, result: FileResult): void {
   const addOutput = (text: string): void => {
     result.output = (result.output + text).slice(-OUTPUT_LENGTH_MAX);
   };
@@ -77,17 +97,17 @@ function record(event: TestEvent, files: readonly string[], result: ProcessResul
     addOutput(`${event.data.message}\n`);
   if (event.type !== 'test:pass' && event.type !== 'test:fail') return;
   const { name: title, skip, todo, details } = event.data;
-  const isSkipped = skip !== undefined || todo !== undefined;
-  const mark = isSkipped ? '﹣' : event.type === 'test:pass' ? '✔' : '✖';
-  result.lines.push(`${mark} ${title} (${details.duration_ms.toFixed(0)} ms)`);
+  const reason = skip ?? todo;
+  const mark = reason !== undefined ? '﹣' : event.type === 'test:pass' ? '✔' : '✖';
+  if (title !== result.file) result.lines.push(`${mark} ${title} (${details.duration_ms.toFixed(0)} ms)`);
   if (event.type === 'test:pass') {
-    if (details.type !== 'suite') result[isSkipped ? 'skipped' : 'passed']++;
+    if (reason !== undefined) result.skips.push(typeof reason === 'string' ? reason : title);
+    else if (details.type !== 'suite') result.passed++;
     return;
   }
   const { error } = event.data.details;
   if ('failureType' in error && error.failureType === FAILED_INSIDE && result.failures.length > 0) return;
-  const file = files.find((each) => each === relative(ROOT, event.data.file ?? '')) ?? result.name;
-  result.failures.push({ title, file, message: messageOf(error.cause ?? error) });
+  result.failures.push({ title, message: messageOf(error.cause ?? error) });
 }
 
 /** The error with its stack, without the frames of Node itself. */

@@ -36,7 +36,7 @@ const shipped = sourceFiles('packages/*/src/**/*.{ts,tsx}');
 const everything = [
   ...shipped,
   ...sourceFiles('packages/*/{test,harness,bench,fuzz,interop,nemesis,drill,crash-images,site}/**/*.ts'),
-  ...sourceFiles('scripts/*.ts'),
+  ...sourceFiles('scripts/**/*.ts'),
 ];
 
 /** Fails with one line per offence, followed by the remedy for all of them. */

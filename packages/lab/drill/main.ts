@@ -1,4 +1,5 @@
 /** `npm run drill`: follows the operator's manual on real members under load, and compares all data. See docs/internals/drill.md. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, mkdtempSync } from 'node:fs';
@@ -6,21 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Argument, Command, Option } from 'commander';
 import { installBundle } from '../../server/src/capabilities/postgres/commands/install.ts';
-import { installDebianPackages, isOnPath, succeeds } from '../harness/install.ts';
+import { installDebianPackages, isOnPath } from '../harness/install.ts';
+import { isolation } from '../harness/namespaces.ts';
 import { removeData } from '../harness/remove-data.ts';
 import { DRILLS } from './drills/list.ts';
 import { DRILL_BUGS } from './plant.ts';
-
-/**
- * The kernel removes every process and mount of a drill when it ends. Bash stays as the first process, because that one must
- * collect the children of a killed member. A user other than root keeps its id, because PostgreSQL does not run as root.
- */
-const ISOLATED = [
-  'unshare',
-  ...(process.getuid?.() === 0 ? [] : ['--map-current-user', '--keep-caps']),
-  ...['--net', '--mount', '--pid', '--mount-proc', '--kill-child'],
-  ...['bash', '-c', 'ip link set lo up && "$@"; exit', 'drill'],
-];
 
 const command: Command = new Command('npm run drill --')
   .addArgument(new Argument('[drills...]', 'default: all').choices(Object.keys(DRILLS)))
@@ -52,7 +43,7 @@ if ((short || managed) && command.args.length > 0)
 const all = Object.keys(DRILLS).filter((name) => !managed || DRILLS[name]!.init !== undefined);
 const byDefault = plant === undefined ? all : [DRILL_BUGS[plant].drill];
 const names = short ? ['short'] : command.args.length > 0 ? command.args : byDefault;
-const prefix = succeeds([...ISOLATED, 'true']) ? ISOLATED : [];
+const prefix = isolation();
 
 await installBundle();
 if (names.some((name) => /fill-disk|settings/.test(name)))

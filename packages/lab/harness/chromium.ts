@@ -1,6 +1,6 @@
 /** Debian's Chromium for tests of pages. It reaches only this machine. */
 import { existsSync } from 'node:fs';
-import { type Browser, chromium, type Page } from 'playwright-core';
+import type { Browser, Page } from 'playwright-core';
 import { installDebianPackages } from './install.ts';
 
 const DEBIAN_CHROMIUM = '/usr/bin/chromium';
@@ -15,11 +15,17 @@ const LOOPBACK_ONLY = [
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost',
 ];
 
-/** Installs the browser if it is missing. `SYNOD_CHROMIUM` names another program. */
-export function launchChromium(): Promise<Browser> {
+/** Returns the browser's path. `SYNOD_CHROMIUM` names another program. */
+export function installChromium(): string {
   const chosen = process.env['SYNOD_CHROMIUM'];
   if (chosen === undefined) installDebianPackages([[existsSync(DEBIAN_CHROMIUM), 'chromium']]);
-  return chromium.launch({ executablePath: chosen ?? DEBIAN_CHROMIUM, args: LOOPBACK_ONLY });
+  return chosen ?? DEBIAN_CHROMIUM;
+}
+
+export async function launchChromium(): Promise<Browser> {
+  // Playwright is large, and the list of suites imports this file.
+  const { chromium } = await import('playwright-core');
+  return chromium.launch({ executablePath: installChromium(), args: LOOPBACK_ONLY });
 }
 
 /** A list that grows by the page's uncaught errors, violations of its content security policy, and requests to other machines. */

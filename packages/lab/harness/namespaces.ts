@@ -1,5 +1,6 @@
 /** Machines as network namespaces on a bridge without a route out. A process that `UNSHARE` starts makes them, and they end with it. */
 import { execFileSync } from 'node:child_process';
+import { succeeds } from './install.ts';
 
 export const UNSHARE: readonly string[] = [
   'unshare',
@@ -8,6 +9,22 @@ export const UNSHARE: readonly string[] = [
 ];
 /** The address of this process on the bridge. */
 export const HUB = '10.77.0.100';
+
+/**
+ * The words that run a command with its own network, mounts and processes. Empty if the system does not allow that. The network has only
+ * the loopback interface, and the kernel removes every process and mount when the command ends.
+ */
+export function isolation(): readonly string[] {
+  const words = [
+    'unshare',
+    // A user other than root keeps its id, because PostgreSQL does not run as root.
+    ...(process.getuid?.() === 0 ? [] : ['--map-current-user', '--keep-caps']),
+    ...['--net', '--mount', '--pid', '--mount-proc', '--kill-child'],
+    // Bash stays as the first process, which must collect the children of a killed member.
+    ...['bash', '-c', 'ip link set lo up && "$@"; exit', 'isolated'],
+  ];
+  return succeeds([...words, 'true']) ? words : [];
+}
 
 export function createHub(): void {
   if (process.pid !== 1) throw new Error('a run may change only its own namespaces: start it with UNSHARE');

@@ -6,6 +6,7 @@
  * one of the two, alternating, and the SDK's tests on the oldest and the newest release, in half the time. `--short` is for CI: as
  * `--once`, but only with a sample of the suites, and the newest release.
  * `--namespaces` runs the suites of etcd's clients against two namespaces of their cluster instead, one on each protocol.
+ * `--install` only installs.
  * Words after `--` select suites by a part of their path or name: `queues`, `watch lease`, `sdk-on-etcd-3.5`.
  * `SYNOD_INTEROP_TARGET` selects a single target: `synod`, `synod-paxos`, or `etcd`, which checks the tests' expectations against the
  * real one.
@@ -33,7 +34,9 @@ const TARGETS = ['synod', 'synod-paxos'];
 const isShort = process.argv.includes('--short');
 const isOnce = isShort || process.argv.includes('--once');
 const isInNamespaces = process.argv.includes('--namespaces');
-const words = process.argv.slice(2).filter((word) => !['--once', '--short', '--namespaces'].includes(word));
+const words = process.argv
+  .slice(2)
+  .filter((word) => !['--once', '--short', '--namespaces', '--install'].includes(word));
 const asked = process.env['SYNOD_INTEROP_TARGET'];
 const suites = selectSuites(await allSuites(), { words, isOnce, isShort }).filter(
   ({ suitsNamespaces }) => suitsNamespaces || !isInNamespaces,
@@ -45,6 +48,10 @@ if (suites.length + releases.length === 0) fail(`No interop test has ${words.joi
 
 for (const folder of new Set(suites.map(({ folder }) => folder))) folder.install?.();
 for (const suite of suites) suite.install?.({ isOnce });
+if (process.argv.includes('--install')) {
+  for (const release of releases) installEtcdServer(release);
+  process.exit(0);
+}
 // Run everything even if something fails, since the other results help to find the cause.
 process.exit(Math.max(...runSuites(), ...releases.map(runSdkOn)));
 

@@ -7,6 +7,8 @@ export interface SuiteFolder {
   readonly prefix?: string;
   /** Installs what all of its suites need. */
   readonly install?: () => void;
+  /** A client of AWS that ignores its endpoint would call the real service. So CI runs these suites without a network. */
+  readonly hasAwsClients?: true;
   /** By path in the folder, without `.test.ts`. A suite that is like the default needs no entry. */
   readonly suites?: Readonly<Record<string, SuiteTraits>>;
 }

@@ -1,7 +1,14 @@
 /** The tests that every named world has: its rules hold on both protocols, and it finds each of its planted bugs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { paxosUnderTest, raftUnderTest, runWorld, WORLDS, type WorldName } from '@synod/simulator';
+import {
+  type ProtocolUnderTest,
+  paxosUnderTest,
+  raftUnderTest,
+  runWorld,
+  WORLDS,
+  type WorldName,
+} from '@synod/simulator';
 import { byEffort, sample } from './effort.ts';
 
 export interface WorldTests {
@@ -20,12 +27,35 @@ export interface WorldTests {
   readonly foundByAnyRule?: boolean;
 }
 
+/** By default, the seed draws them. */
+export interface WorldSize {
+  readonly members?: number;
+  readonly observers?: number;
+}
+
 const HUNT_SEEDS_MAX = 200;
 
 /** A tick that a promise's reaction asks for runs when no reaction is left. */
 export const settle = () => new Promise<void>((resolve) => process.nextTick(resolve));
 
 const upTo = (last: number): number[] => Array.from({ length: last }, (_, at) => at + 1);
+
+/** Fails if the seed breaks a rule. @returns the tally of its cases */
+export async function checkSeed(
+  name: WorldName,
+  seed: number,
+  protocol: ProtocolUnderTest,
+  size: WorldSize = {},
+) {
+  const { failure, tally } = await runWorld({ name, settle }, seed, { protocol, ...size });
+  const flags = Object.entries({ world: name, protocol: protocol.name, seed, ...size });
+  assert.equal(
+    failure,
+    undefined,
+    `npm run sim -- ${flags.map((flag) => `--${flag.join(' ')}`).join(' ')} fails`,
+  );
+  return tally;
+}
 
 export function testWorld({
   name,
@@ -42,12 +72,7 @@ export function testWorld({
     test(`${rules} hold under faults, on ${protocol.name}`, async () => {
       const missing = new Set(['operations', ...cases]);
       for (const seed of byEffort({ short: shortSeeds, long: upTo(longSeeds) })) {
-        const { failure, tally } = await runWorld(world, seed, { protocol });
-        assert.equal(
-          failure,
-          undefined,
-          `npm run sim -- --world ${name} --protocol ${protocol.name} --seed ${seed} fails`,
-        );
+        const tally = await checkSeed(name, seed, protocol);
         for (const [what, count] of Object.entries(tally)) if (count > 0) missing.delete(what);
       }
       assert.deepEqual([...missing], [], 'the worlds have all cases');

@@ -1,6 +1,8 @@
 /** What the suites of the files need, and when they run. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { installChromium } from '../../harness/chromium.ts';
 import {
   downloadGoModule,
   installDebianPackages,
@@ -15,6 +17,7 @@ import type { SuiteFolder } from '../suite-list.ts';
 const RCLONE = 'github.com/rclone/rclone@v1.76.0';
 
 export const SUITES: SuiteFolder = {
+  hasAwsClients: true,
   suites: {
     clients: { name: 'doors-clients', isSample: true, install: installClients },
     events: { name: 'file-events', isSample: true },
@@ -24,6 +27,7 @@ export const SUITES: SuiteFolder = {
 };
 
 function installClients(): void {
+  installChromium();
   installDebianPackages([
     ...['litmus', 'restic', 's3fs'].map((name) => [isOnPath(name), name] as const),
     [existsSync('/usr/sbin/mount.davfs'), 'davfs2'],

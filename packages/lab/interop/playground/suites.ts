@@ -1,4 +1,5 @@
 /** What the suites of the playground need, and when they run. */
+import { installChromium } from '../../harness/chromium.ts';
 import type { SuiteFolder } from '../suite-list.ts';
 
-export const SUITES: SuiteFolder = { suites: { playground: { isSample: true } } };
+export const SUITES: SuiteFolder = { install: installChromium, suites: { playground: { isSample: true } } };

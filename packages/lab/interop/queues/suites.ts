@@ -8,6 +8,7 @@ import type { SuiteFolder } from '../suite-list.ts';
 
 export const SUITES: SuiteFolder = {
   prefix: 'sqs-',
+  hasAwsClients: true,
   suites: {
     clients: {
       isSample: true,

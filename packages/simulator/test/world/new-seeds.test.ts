@@ -1,0 +1,22 @@
+/** Every world keeps its rules on seeds that no test pins. `npm test` derives SYNOD_TEST_SEED from the commit. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { paxosUnderTest, raftUnderTest, WORLD_NAMES, type WorldName } from '@synod/simulator';
+import { checkSeed, type WorldSize } from '../world-tests.ts';
+
+/** A seed that draws a large cluster takes several times as long in these worlds. */
+const SIZES: Partial<Record<WorldName, WorldSize>> = {
+  files: { members: 3 },
+  observers: { members: 3, observers: 3 },
+  placement: { members: 4 },
+  queues: { members: 3 },
+};
+
+const first = Number(process.env['SYNOD_TEST_SEED'] ?? 0);
+assert.ok(Number.isSafeInteger(first) && first >= 0, 'SYNOD_TEST_SEED must be a whole number');
+
+for (const name of WORLD_NAMES)
+  for (const [at, protocol] of [raftUnderTest, paxosUnderTest].entries())
+    test(`the world ${name} keeps its rules on ${protocol.name}, with seed ${first + at}`, async () => {
+      await checkSeed(name, first + at, protocol, SIZES[name]);
+    });

@@ -1,0 +1,7 @@
+/** Installs PostgreSQL and the system's tools without which tests and faults are skipped. Stages of CI begin with it. */
+
+import { installTools } from '../../packages/lab/nemesis/cluster/abilities.ts';
+import { installBundle } from '../../packages/server/src/capabilities/postgres/commands/install.ts';
+
+installTools();
+await installBundle();

@@ -1,0 +1,133 @@
+/** The stages of `.ci/run` and of `npm run test:all`. See docs/internals/tests.md. */
+
+import { crc32 } from 'node:zlib';
+import { DRILLS } from '../../packages/lab/drill/drills/list.ts';
+import { ETCD_RELEASES } from '../../packages/lab/harness/etcd-releases.ts';
+import { allSuites, type Suite } from '../../packages/lab/interop/suite-list.ts';
+import { selectedFiles } from '../test-selection.ts';
+import type { Stage, Step } from './stage-run.ts';
+
+const INSTALL_TOOLS = 'node scripts/stages/install-tools.ts';
+const INTEROP = 'npm run test:interop --';
+const NEMESIS = 'npm run nemesis -- --seed 1';
+const PROTOCOLS = ['raft', 'paxos'];
+const TARGETS = ['synod', 'synod-paxos'];
+const suites = await allSuites();
+
+const steps = (...commands: string[]): Step[] => commands.map((command) => ({ command }));
+
+const CHECK: Stage = { name: 'check', steps: steps('npm run check') };
+const QUICK: Stage = { name: 'quick', steps: steps('npm test') };
+const CLUSTERS: Stage = {
+  name: 'clusters',
+  installs: [INSTALL_TOOLS],
+  steps: steps('npm test -- --kind clusters', 'npm test -- --long --no-pure'),
+};
+
+export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
+  ci: [
+    CHECK,
+    QUICK,
+    {
+      name: 'searches',
+      isBackground: true,
+      steps: steps(
+        'npm test -- --kind searches',
+        'npm test -- --long test/world/ test/mutants/ test/placement/',
+      ),
+    },
+    CLUSTERS,
+    { name: 'package', steps: steps('SYNOD_NODE_VERSIONS= npm run test:package') },
+    {
+      name: 'nemesis',
+      installs: [INSTALL_TOOLS],
+      steps: steps(
+        `${NEMESIS} --minutes 1 --faults swarm`,
+        `${NEMESIS} --minutes 0.5 --consensus raft --faults destroy,partition,kill --rate 100 --everything --secure`,
+      ),
+    },
+    {
+      name: 'drills',
+      installs: [INSTALL_TOOLS],
+      stepsAtOnce: 2,
+      steps: steps(
+        'npm run drill -- --short --consensus raft',
+        'npm run drill -- lose-site --consensus paxos',
+        'npm run drill -- managed-lose-all --consensus paxos',
+      ),
+    },
+    {
+      name: 'clients',
+      installs: [INSTALL_TOOLS, `${INTEROP} --short --install`],
+      stepsAtOnce: 2,
+      steps: [
+        // The name chooses the protocol, so a new suite does not change the protocol of others.
+        ...suites
+          .filter(({ isSample }) => isSample)
+          .map((suite) => suiteStep(suite, TARGETS[crc32(suite.name) % 2]!, '--short')),
+        ...steps(`${INTEROP} --short sdk-on-etcd`),
+      ],
+    },
+  ],
+  all: [
+    CHECK,
+    QUICK,
+    {
+      name: 'searches',
+      isBackground: true,
+      stepsAtOnce: 2,
+      steps: steps(
+        'npm test -- --kind searches',
+        ...selectedFiles({ words: [], kind: 'long', pure: true }).map((file) => `npm test -- --long ${file}`),
+        ...PROTOCOLS.map((protocol) => `npm run sim -- --connectivity --protocol ${protocol}`),
+      ),
+    },
+    CLUSTERS,
+    { name: 'package', steps: steps('SYNOD_NODE_VERSIONS=all npm run test:package') },
+    { name: 'fuzz', steps: steps('npm run fuzz') },
+    { name: 'crash-images', installs: [INSTALL_TOOLS], steps: steps('npm run crash-images') },
+    {
+      name: 'nemesis',
+      installs: [INSTALL_TOOLS],
+      steps: steps(
+        `${NEMESIS} --minutes 2 --faults swarm`,
+        `${NEMESIS} --minutes 1 --observers`,
+        ...PROTOCOLS.map(
+          (protocol) => `${NEMESIS} --minutes 1 --consensus ${protocol} --rate 100 --everything --secure`,
+        ),
+        `${NEMESIS} --autopilot`,
+      ),
+    },
+    {
+      name: 'clients',
+      installs: [INSTALL_TOOLS, `${INTEROP} --install`],
+      stepsAtOnce: 2,
+      steps: [
+        ...TARGETS.flatMap((target) => suites.map((suite) => suiteStep(suite, target))),
+        ...suites
+          .filter(({ isConfirmedOnEtcd }) => isConfirmedOnEtcd)
+          .map((suite) => suiteStep(suite, 'etcd')),
+        ...steps(
+          ...suites
+            .filter(({ suitsNamespaces }) => suitsNamespaces)
+            .map(({ file }) => `${INTEROP} --namespaces interop/${file}`),
+          ...ETCD_RELEASES.map((release) => `${INTEROP} sdk-on-etcd-${release}`),
+        ),
+        ...PROTOCOLS.map((protocol) => ({
+          command: `node packages/lab/interop/sdk/orders/main.ts --consensus ${protocol}`,
+          isOffline: true,
+        })),
+      ],
+    },
+    {
+      name: 'drills',
+      installs: [INSTALL_TOOLS],
+      steps: steps(...Object.keys(DRILLS).map((name) => `npm run drill -- ${name}`)),
+    },
+  ],
+};
+
+function suiteStep({ file, folder }: Suite, target: string, ...flags: string[]): Step {
+  const command = [`SYNOD_INTEROP_TARGET=${target}`, INTEROP, ...flags, `interop/${file}`].join(' ');
+  return { command, isOffline: folder.hasAwsClients === true };
+}

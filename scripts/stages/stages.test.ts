@@ -1,0 +1,130 @@
+/** The tiers leave out no test, and a run of stages reports failures and goes on after an interruption. */
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { appendFileSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { selectedFiles } from '../test-selection.ts';
+import { type FileKind, isLong, ROOT, testFiles } from '../test-tiers.ts';
+import { PassedSteps, sourceIn } from './passed-steps.ts';
+import { STAGES } from './stage-list.ts';
+import { runStage, type Stage, type StageSurroundings } from './stage-run.ts';
+
+const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
+
+/** The tests of the examples, each with the file that runs it. */
+const EXAMPLES = {
+  'examples/worker.test.ts': 'scripts/package.test.ts',
+  'examples/orders/shop.test.ts': 'packages/lab/test/examples/orders.test.ts',
+};
+
+function filesOf(command: string): string[] {
+  if (command.endsWith('test:package'))
+    return JSON.parse(read('package.json')).scripts['test:package'].split(' ');
+  if (command.includes('test:interop')) return [`packages/lab/${command.split(' ').at(-1)}`];
+  if (command === 'npm test') return selectedFiles({ words: [], kind: 'quick' });
+  const [isTest, kind = 'long', noPure, words = ''] =
+    /npm test -- --(?:kind (\w+)|long)( --no-pure)?(.*)/.exec(command) ?? [];
+  if (!isTest) return [];
+  return selectedFiles({
+    words: words.match(/\S+/g) ?? [],
+    kind: kind as FileKind,
+    pure: noPure ? false : undefined,
+  });
+}
+
+function leftOut(files: readonly string[], stages: readonly Stage[]): string[] {
+  const run = new Set(stages.flatMap(({ steps }) => steps.flatMap(({ command }) => filesOf(command))));
+  for (const [example, runner] of Object.entries(EXAMPLES))
+    if (run.has(runner) && read(runner).includes(basename(example))) run.add(example);
+  return files.filter((file) => !run.has(file));
+}
+
+test('every test file of the repository is in a tier', () => {
+  const files = globSync('**/*.{test,spec}.{ts,tsx,mts,js,mjs,cjs}', {
+    cwd: ROOT,
+    exclude: ['**/node_modules', 'dist'],
+  });
+  assert.ok(files.length > testFiles().length);
+  const missing = leftOut(files, STAGES.all);
+  assert.deepEqual(
+    missing,
+    [],
+    `No tier runs ${missing}. Name it packages/*/test/**/*.test.ts, or give it a step in stage-list.ts.`,
+  );
+});
+
+test('of the files that need only Node, CI leaves out only long searches of the simulator', () => {
+  for (const file of leftOut(testFiles(), STAGES.ci))
+    assert.ok(isLong(file) && file.includes('/simulator/'), file);
+});
+
+function scratch(t: TestContext): string {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-stages-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  return directory;
+}
+
+function run(t: TestContext, commands: string[], more: Partial<StageSurroundings & Stage> = {}) {
+  const around = { logDirectory: scratch(t), passedSteps: undefined, interruption: t.signal, say() {} };
+  return runStage(
+    { name: 'stage', steps: commands.map((command) => ({ command })), ...more },
+    { ...around, ...more },
+  );
+}
+
+test('the exit code decides a step, its closing line counts its tests, and a failure stops no other step', async (t) => {
+  const results = await run(t, ['false', 'no-such-program', 'true', 'echo 7 passed, 0 failed, 2 skipped']);
+  assert.deepEqual(
+    results.map(({ passed, failed, skipped }) => `${passed} ${failed} ${skipped}`),
+    ['0 1 0', '0 1 0', '1 0 0', '7 0 2'],
+  );
+});
+
+test('a failed install fails its stage', async (t) => {
+  const results = await run(t, ['true'], { installs: ['false'] });
+  assert.deepEqual(
+    results.map(({ command, failed }) => [command, failed]),
+    [['false', 1]],
+  );
+});
+
+test('after an interruption, only the steps that passed on the same source are skipped', async (t) => {
+  const file = join(scratch(t), 'passed');
+  const commands = ['true', 'false', 'echo interrupted', 'echo last'];
+  const on = (source: string, acceptsOtherSources = false) => ({
+    passedSteps: new PassedSteps({ file, source, acceptsOtherSources }),
+  });
+  const ran = async (more: Partial<StageSurroundings>) =>
+    (await run(t, commands, more)).filter(({ source }) => source === undefined).map(({ command }) => command);
+  const interrupter = new AbortController();
+  const say = (text: string) => text.includes('interrupted') && interrupter.abort();
+  await ran({ ...on('old'), interruption: interrupter.signal, say });
+  appendFileSync(file, '\n{"command":"cut sh');
+  assert.deepEqual(await ran(on('old')), commands.slice(1));
+  assert.deepEqual(await ran(on('new', true)), ['false']);
+  assert.deepEqual(await ran(on('new')), commands);
+});
+
+const NEEDS_GIT = { skip: spawnSync('git', ['--version']).status !== 0 && 'needs git' };
+
+test('a commit, an edit and a new file each make another source', NEEDS_GIT, (t) => {
+  const cwd = scratch(t);
+  const env = { PATH: process.env['PATH'], GIT_CONFIG_NOSYSTEM: '1' };
+  const git = (words: string) =>
+    execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test', ...words.split(' ')], {
+      cwd,
+      env,
+      stdio: 'pipe',
+    });
+  const write = (text: string) => () => writeFileSync(join(cwd, 'a file'), text);
+  const commit = () => ['add .', 'commit --allow-empty -m change'].map((words) => git(words));
+  git('init');
+  const sources = [commit, write('1'), write('2'), commit, write('3')].map((change) => {
+    change();
+    return sourceIn(cwd);
+  });
+  assert.equal(new Set(sources).size, 5);
+  assert.equal(sourceIn(cwd), sources.at(-1));
+});
