@@ -8,8 +8,8 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { SHIPPED_MODULES, TABLE } from '@synod/coordination';
-import { CAPABILITIES } from '@synod/server/capabilities/list.ts';
 import { WORLDS } from '@synod/simulator';
+import { CAPABILITIES } from '../packages/server/src/capabilities/list.ts';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 

@@ -8,7 +8,7 @@ interface SourceEdit {
   readonly replacement: string;
 }
 
-function limit(file: string, name: string, value: number): SourceEdit {
+export function limit(file: string, name: string, value: number): SourceEdit {
   return { file, find: new RegExp(`const ${name} = .*`), replacement: `const ${name} = ${value};` };
 }
 

@@ -3,7 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { succeeds } from './install.ts';
 
 export const UNSHARE: readonly string[] = [
-  'unshare',
+  // unshare ignores Ctrl-C, so it must end with its parent.
+  ...['setpriv', '--pdeathsig=KILL', 'unshare'],
   ...(process.getuid?.() === 0 ? [] : ['--map-root-user']),
   ...['--net', '--mount', '--pid', '--mount-proc', '--kill-child'],
 ];

@@ -26,14 +26,8 @@ test('three commands make a cluster that serves every client with credentials, a
     recursive: true,
     verbatimSymlinks: true,
   });
-  // The members end with this process, also if it is killed.
-  const words = [
-    '--pdeathsig=KILL',
-    ...UNSHARE,
-    process.execPath,
-    join(import.meta.dirname, 'three-machines.ts'),
-  ];
-  const { status, stdout, stderr } = spawnSync('setpriv', words, {
+  const [command, ...words] = [...UNSHARE, process.execPath, join(import.meta.dirname, 'three-machines.ts')];
+  const { status, stdout, stderr } = spawnSync(command!, words, {
     cwd: prefix,
     encoding: 'utf8',
     timeout: 600_000,

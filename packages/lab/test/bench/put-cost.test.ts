@@ -21,7 +21,7 @@ import { NEEDS_STRACE } from '../../interop/keys/etcd-bugs/held-call.ts';
 const LIMITS = { workingCalls: 29, waitingCalls: 36, heapBytes: 128_000 };
 const WAITING = /^(futex|epoll_p?wait)$/;
 const PUTS = 100;
-/** A member that a busy machine has stalled takes its disk for slow, and makes more calls for some seconds. */
+/** On a busy machine, timers may run during most puts of a round. */
 const ROUNDS_MAX = 20;
 /** Optimized code allocates less, from a moment that differs between runs. */
 const NODE_FLAGS = [

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MEMBER_CALLER } from '@synod/coordination';
-import { persistently, until } from '@synod/network/test/until.ts';
+import { persistently, until, untilReading } from '@synod/network/test/until.ts';
 import { PROTOCOLS } from '../member/protocols.ts';
 import { keepPort, LIMIT } from '../recovery/counting-cluster.ts';
 import { hasStore, placedCounters } from './placed-counters.ts';
@@ -27,7 +27,8 @@ for (const protocol of PROTOCOLS)
       t.after(() => (isLoaded = false));
 
       const m4 = await grow();
-      const grown = await settled();
+      // The last hand-over of a leadership may still be under way.
+      const grown = await untilReading(settled, ({ groups }) => groups.every(({ leader }) => leader));
       assert.deepEqual(
         grown.members.map(({ copies, leads }) => [copies, leads]),
         Array(4).fill([3, 1]),

@@ -20,9 +20,9 @@ after(async () => {
   for (const end of endings) await end();
 });
 
-/** Runs a command line, split at blanks. */
-function synod(line: string, stdin: string | Uint8Array = ''): Promise<Ran> {
-  return run([`--endpoints=${endpoint}`, ...line.split(' ')], { stdin });
+/** Runs a command line, split at blanks unless it is a list of words. */
+function synod(line: string | string[], stdin: string | Uint8Array = ''): Promise<Ran> {
+  return run([`--endpoints=${endpoint}`, ...(Array.isArray(line) ? line : line.split(' '))], { stdin });
 }
 
 /** Starts a command that runs until it is stopped, at the latest when the tests end. */
@@ -242,7 +242,14 @@ test('watch runs a command for each event', async (context) => {
   );
   await synod('put exec/a it"s');
   const revision = await headerRevision();
-  const { code, stderr } = await synod(`watch exec/a --rev=${revision} -- ${process.execPath} ${script}`);
+  const { code, stderr } = await synod([
+    'watch',
+    'exec/a',
+    `--rev=${revision}`,
+    '--',
+    process.execPath,
+    script,
+  ]);
   assert.equal(code, 1);
   assert.match(stderr, /error \(exit status 7\)$/m);
 });
@@ -305,7 +312,7 @@ test('lock: holds the lock while a command runs, and returns its exit code', asy
     script,
     'process.exit(/^run\\/[0-9a-f]+$/.test(process.env.ETCD_LOCK_KEY) && process.env.ETCD_LOCK_REV > 1 ? 7 : 8);',
   );
-  assert.equal((await synod(`lock run ${process.execPath} ${script}`)).code, 7);
+  assert.equal((await synod(['lock', 'run', process.execPath, script])).code, 7);
   assert.deepEqual(await synod('get --prefix run/'), ok(''));
   const missing = await synod('lock run no-such-command');
   assert.equal(missing.code, 1);
