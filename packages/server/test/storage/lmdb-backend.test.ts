@@ -69,6 +69,20 @@ test('defragmentation frees disk space, and a failed one leaves the store unchan
   rmSync(directory, { recursive: true });
 });
 
+test('a view that opens during a commit has the rows of that commit', async (t) => {
+  const { backend, dispose } = subjectIn(mkdtempSync(join(tmpdir(), 'synod-lmdb-')));
+  t.after(dispose);
+  const commits = [1, 2].map((number) => {
+    backend.put(TABLE.revisions, Uint8Array.of(number), Uint8Array.of(number));
+    return new Promise((resolve) => backend.commit(resolve));
+  });
+  const view = backend.view();
+  await Promise.all(commits);
+  const values = [1, 2].map((number) => view.get(TABLE.revisions, Uint8Array.of(number))?.[0]);
+  view.close();
+  assert.deepEqual(values, [1, 2]);
+});
+
 test('a running commit is counted once: as pending until it ends, then as used', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'synod-lmdb-'));
   const backend = new LmdbBackend({ directory });

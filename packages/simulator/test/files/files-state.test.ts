@@ -196,6 +196,17 @@ test('a quota refuses what grows the bucket, and nothing else', () => {
   files.put('c', '12345');
 });
 
+test('a shared lock outlasts the expiry of another lock on its file', () => {
+  const files = new LoneState();
+  const shared = { bucket, key: 'a', user: 'ann', owner: '', isExclusive: false, isDeep: false };
+  for (const durationMs of [1000, 2000])
+    files.change('lock', { ...shared, token: `t${durationMs}`, durationMs });
+  files.pass(1999);
+  refuses('locked', () => files.put('a'));
+  files.pass(1);
+  files.put('a');
+});
+
 test('a lock stops every change of others until it expires, and ends with its name', () => {
   const files = new LoneState();
   const lock = {
