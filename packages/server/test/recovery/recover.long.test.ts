@@ -44,6 +44,17 @@ for (const protocol of PROTOCOLS)
         // Only m2 gets the first file and the last sum, and only m1 the second file and the last key.
         const [first, second] = [randomBytes(20_000).toString('hex'), randomBytes(20_000).toString('hex')];
         await stop(m1, m5);
+        // A third copy that is meant for a stopped member would wait ten minutes for its return.
+        for (const member of [m2, m3, m4])
+          await until(async () => {
+            const { stdout } = await synod([member], 'files', 'health', '-w', 'json');
+            return (
+              stdout
+                .match(/m\d(?=: down)/g)
+                ?.sort()
+                .join() === 'm1,m5'
+            );
+          });
         await persistently(() => s3(m2).ok('PUT /bucket/first', {}, first));
         await untilCopies(m2, 3);
         flags.delete('m1');
