@@ -16,8 +16,8 @@ const DURATIONS = JSON.parse(readFileSync(DURATIONS_FILE, 'utf8')) as Readonly<R
 const UNRECORDED_SECONDS = 0.2;
 /** Longer processes load and optimize the source less often, and shorter ones spread better over the processors. */
 const PROCESS_SECONDS = 25;
-/** The example changes how its process loads modules. The SDK's helper stops its shared member only once. */
-const NEEDS_OWN_PROCESS = /lab\/test\/examples\/|sdk\/test\//;
+/** The example and the toy change what their process loads. The SDK's helper stops its shared member only once. */
+const NEEDS_OWN_PROCESS = /lab\/test\/examples\/|toy-capability\/|sdk\/test\//;
 /** Calls every capability with every kind of credential. */
 const OF_EVERY_CAPABILITY = 'packages/server/test/authority/';
 /** These packages are clients of the keys. */

@@ -105,7 +105,7 @@ function countTests(output: string, hasPassed: boolean): Pick<StepResult, 'passe
     [...output.matchAll(line)].reduce((total, [, ours, nodes]) => total + Number(ours ?? nodes), 0);
   const passed = sum(/^(\d+) passed, \d+ failed|^ℹ pass (\d+)/gm);
   const failed = sum(/^\d+ passed, (\d+) failed|^ℹ fail (\d+)/gm);
-  const skipped = sum(/ failed, (\d+) skipped$|^ℹ skipped (\d+)/gm);
+  const skipped = sum(/^\d+ passed, \d+ failed, (\d+) skipped$|^ℹ skipped (\d+)/gm);
   if (!hasPassed) return { passed, failed: Math.max(1, failed), skipped };
   return { passed: passed + skipped === 0 ? 1 : passed, failed, skipped };
 }

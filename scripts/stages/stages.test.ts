@@ -75,7 +75,8 @@ function run(t: TestContext, commands: string[], more: Partial<StageSurroundings
 }
 
 test('the exit code decides a step, its closing line counts its tests, and a failure stops no other step', async (t) => {
-  const results = await run(t, ['false', 'no-such-program', 'true', 'echo 7 passed, 0 failed, 2 skipped']);
+  const progress = 'echo 1 of 2 files: 3 passed, 0 failed, 1 skipped';
+  const results = await run(t, ['false', 'no-such-program', progress, 'echo 7 passed, 0 failed, 2 skipped']);
   assert.deepEqual(
     results.map(({ passed, failed, skipped }) => `${passed} ${failed} ${skipped}`),
     ['0 1 0', '0 1 0', '1 0 0', '7 0 2'],
