@@ -1,7 +1,6 @@
 /** Autopilot with real members: spares, zones, a dead voter, and its return. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
 import { until } from '@synod/network/test/until.ts';
 import { ManagedMachine } from './machines.ts';
 
@@ -27,7 +26,6 @@ test('O10: a spare serves, evens out the zones, and replaces a dead voter', asyn
   for (const voter of [m2, m3]) await voter.says(/It is a voter/);
   await m4.says(/It is a spare/);
   await m4.synod('put key value', { ...m4.admin, ETCDCTL_ENDPOINTS: `https://${m4.address}:${m4.port}` });
-  await delay(4_000);
   await healthSays(/Autopilot is off/);
   await healthSays(/Zone a has 2 of 3/);
 
