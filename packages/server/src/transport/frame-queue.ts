@@ -64,6 +64,11 @@ export class FrameQueue {
     socket.uncork();
   }
 
+  /** Ends the connection at once. */
+  destroy(): void {
+    this.socket.destroy();
+  }
+
   /** Sends queued frames if that takes less than `timeoutMs`. Resolves when the connection is closed. */
   close(timeoutMs: number): Promise<void> {
     const { socket } = this;

@@ -38,8 +38,8 @@ const LANE_CODES: Readonly<Record<FrameLane, number>> = {
 
 /**
  * Lanes of replicas, and those of the link itself:
- * - `ping`, `pong`: carry the sender's clock. The link answers a ping by itself. An empty pong says that bytes
- * still arrive.
+ * - `ping`, `pong`: carry the sender's clock. The link answers a ping by itself. A pong without a clock says that bytes
+ * still arrive. It carries the length of the unfinished frame as u32, or nothing if the peer's release is older.
  * - `backlog`: names the sender's backlogged links. Only on `beat` links.
  * - `introduction`: the first frame of a link. Says where the sender can be reached, and what it can do.
  * - `returnHello`, `returnAnswer`: the accepting side asks to send on the link too, and the other side allows or
@@ -104,6 +104,11 @@ export class PeerFrameReader {
   private needed = HEAD_BYTES;
   private chunks: Buffer[] = [];
   private chunkBytes = 0;
+
+  /** The length of the unfinished frame, without its header. 0 if no header has arrived. */
+  get awaitedBytes(): number {
+    return this.needed - HEAD_BYTES;
+  }
 
   /** @throws MalformedBytes if the bytes are not frames; the connection is then useless */
   read(chunk: Buffer, take: (frame: PeerFrame) => void): void {

@@ -43,7 +43,7 @@ import { decodeIntroduction, encodeIntroduction, type Introduction } from './int
 import { STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
 import { LinkProgress } from './link-progress.ts';
 import { mayBeStreamRequest, STREAM_REQUEST_BYTES } from './peer-streams.ts';
-import { type PingEvents, Pings } from './pings.ts';
+import { type PingEvents, Pings, signOfLife } from './pings.ts';
 
 export interface IncomingLinkOwner {
   /** Decides whether to accept this peer. */
@@ -73,8 +73,6 @@ export interface IncomingLinkOwner {
   streamRequested(socket: Socket, request: Buffer): void;
   ended(link: IncomingLink): void;
 }
-
-const NO_BYTES = new Uint8Array(0);
 
 export class IncomingLink {
   private readonly socket: Socket;
@@ -156,7 +154,7 @@ export class IncomingLink {
   /** Called once a ping interval. The peer's pings may wait behind its data, so it is told that bytes arrive (W1). */
   pulse(): void {
     if (this.hello === undefined) return;
-    if (this.silentPulses++ === 0 && !this.hasAnswered) this.queue.put('pong', NO_BYTES);
+    if (this.silentPulses++ === 0 && !this.hasAnswered) this.queue.put('pong', signOfLife(this.frames));
     this.hasAnswered = false;
   }
 

@@ -35,7 +35,7 @@ import {
 } from './handshake.ts';
 import { RARE_PING_INTERVALS, STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
 import { LinkProgress } from './link-progress.ts';
-import { type PingEvents, Pings } from './pings.ts';
+import { type PingEvents, Pings, signOfLife } from './pings.ts';
 import { reconnectDelayMs } from './reconnect-delay.ts';
 
 export interface OutgoingLinkEvents extends PingEvents {
@@ -63,6 +63,8 @@ export class OutgoingLink {
   /** The queue of `socket`, once the peer has accepted this member. */
   private queue: FrameQueue | undefined;
   private pings: Pings | undefined;
+  /** The reader of the latest connection. */
+  private frames = new PeerFrameReader();
   /** Aborts the attempt that is running. Has no effect after it ended. */
   private opening: AbortController | undefined;
   /** Set once the peer has accepted this member. */
@@ -137,6 +139,7 @@ export class OutgoingLink {
   /** Called once a ping interval. Closes the connection if the peer has long been silent. */
   pulse(mayPingRarely: boolean): void {
     if (this.pings === undefined) return;
+    if (this.frames.awaitedBytes > 0) this.put('pong', signOfLife(this.frames));
     const { pingIntervalMs, silenceMaxMs } = this.timing;
     const isRare = mayPingRarely && this.isAnswering && !this.pings.hasManyBytes;
     if (this.pingsUnanswered * pingIntervalMs >= silenceMaxMs) this.socket?.destroy();
@@ -238,6 +241,7 @@ export class OutgoingLink {
     this.pingsUnanswered = 0;
     queue.put('introduction', this.introduction);
     const frames = new PeerFrameReader();
+    this.frames = frames;
     const progress = new LinkProgress();
     const read = (chunk: Buffer): void => {
       this.bytesReceived += chunk.length;

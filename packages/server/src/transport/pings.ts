@@ -3,9 +3,11 @@
  * have arrived. Nothing else shows that: the kernel takes megabytes at once.
  */
 import type { FrameQueue } from './frame-queue.ts';
+import type { PeerFrameReader } from './frames.ts';
 import { BACKLOG_BYTES_MIN, BYTES_BETWEEN_PINGS } from './limits.ts';
 
 const PING_BYTES = 8;
+const SIGN_OF_LIFE_BYTES = 4;
 
 export interface PingEvents {
   roundTrip(milliseconds: number): void;
@@ -23,6 +25,10 @@ export class Pings {
   private watched: { readonly sentMs: number; readonly timer: NodeJS.Timeout; isLate: boolean } | undefined;
   /** Whether the last watched ping was answered late, or is overdue. */
   isBacklogged = false;
+  /** No frame that may still be under way is longer. */
+  private longestBytes = 0;
+  /** An unanswered ping, and the longest frame behind it. Its answer rules out the frames before it. */
+  private mark: { readonly sentMs: number; longestBytes: number } | undefined;
 
   constructor(queue: FrameQueue, events: PingEvents) {
     this.queue = queue;
@@ -36,6 +42,8 @@ export class Pings {
 
   /** A frame of this size was queued. */
   sent(bytes: number): void {
+    this.longestBytes = Math.max(this.longestBytes, bytes);
+    if (this.mark !== undefined) this.mark.longestBytes = Math.max(this.mark.longestBytes, bytes);
     this.unwatchedBytes += bytes;
     if (this.unwatchedBytes >= BYTES_BETWEEN_PINGS && this.watched === undefined) this.ping();
   }
@@ -45,6 +53,7 @@ export class Pings {
     const bytes = Buffer.allocUnsafe(PING_BYTES);
     bytes.writeDoubleBE(sentMs);
     this.queue.put('ping', bytes);
+    this.mark ??= { sentMs, longestBytes: 0 };
     if (this.watched !== undefined) return;
     if (this.hasManyBytes) {
       const timer = setTimeout(() => this.overdue(), this.events.lateAfterMs()).unref();
@@ -53,22 +62,35 @@ export class Pings {
     this.unwatchedBytes = 0;
   }
 
-  /** Takes the bytes of a pong. An empty one is only a sign of life. */
+  /** Takes the bytes of a pong. Ends the link if the peer waits for a frame that was never sent, since its length was damaged (W1). */
   answered(bytes: Uint8Array): void {
-    if (bytes.length !== PING_BYTES) return;
-    const sentMs = new DataView(bytes.buffer, bytes.byteOffset).getFloat64(0);
-    this.events.roundTrip(performance.now() - sentMs);
-    const { watched } = this;
-    if (watched === undefined || sentMs < watched.sentMs) return;
-    this.stop();
-    const hasMore = this.unwatchedBytes >= (watched.isLate ? BACKLOG_BYTES_MIN : BYTES_BETWEEN_PINGS);
-    if (hasMore) this.ping();
-    this.setBacklogged(hasMore && watched.isLate);
+    const view = new DataView(bytes.buffer, bytes.byteOffset);
+    if (bytes.length === PING_BYTES) this.pingAnswered(view.getFloat64(0));
+    // `sent` does not see the link's own frames, which are small.
+    else if (
+      bytes.length === SIGN_OF_LIFE_BYTES &&
+      view.getUint32(0) > Math.max(this.longestBytes, BACKLOG_BYTES_MIN)
+    )
+      this.queue.destroy();
   }
 
   stop(): void {
     clearTimeout(this.watched?.timer);
     this.watched = undefined;
+  }
+
+  private pingAnswered(sentMs: number): void {
+    this.events.roundTrip(performance.now() - sentMs);
+    const { watched, mark } = this;
+    if (mark !== undefined && sentMs >= mark.sentMs) {
+      this.longestBytes = mark.longestBytes;
+      this.mark = undefined;
+    }
+    if (watched === undefined || sentMs < watched.sentMs) return;
+    this.stop();
+    const hasMore = this.unwatchedBytes >= (watched.isLate ? BACKLOG_BYTES_MIN : BYTES_BETWEEN_PINGS);
+    if (hasMore) this.ping();
+    this.setBacklogged(hasMore && watched.isLate);
   }
 
   private overdue(): void {
@@ -81,4 +103,11 @@ export class Pings {
     this.isBacklogged = isBacklogged;
     this.events.backlogChanged();
   }
+}
+
+/** A pong that answers no ping. It names the length of the frame that the reader waits for. */
+export function signOfLife({ awaitedBytes }: PeerFrameReader): Uint8Array {
+  const bytes = Buffer.allocUnsafe(SIGN_OF_LIFE_BYTES);
+  bytes.writeUInt32BE(awaitedBytes);
+  return bytes;
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { GROUP_ZERO, groupNumber, type LinkKind, type MemberId } from '@synod/consensus';
+import { GROUP_ZERO, groupNumber, type Lane, type LinkKind, type MemberId } from '@synod/consensus';
 import type { TcpAddress } from '@synod/network/sockets/socket-address.ts';
 import { until } from '@synod/network/test/until.ts';
 import { frameHead } from '../../src/transport/frames.ts';
@@ -13,6 +13,7 @@ import { A, answerHello, B, isConnected, LIFE, listeningMember, stubListener } f
 const LIMIT = { timeout: 60_000 };
 const TIMING = { pingIntervalMs: 50, silenceMaxMs: 500 };
 const LARGE = new Uint8Array(256 * 1024);
+const WRONG_LENGTH = 4 * 1024 * 1024;
 const text = (value: string): Uint8Array => Buffer.from(value);
 
 /** A reaches B through a relay. Of a throttled kind of link, it passes on only this many bytes every 10 ms. */
@@ -20,15 +21,16 @@ async function relayedPair(t: TestContext, { bConnects = true } = {}) {
   const throttled = new Map<LinkKind, number>();
   const kinds = new Set<LinkKind>();
   const arrived: string[] = [];
-  /** Each makes one link's reader wait for a frame that never ends. */
-  const damage = new Map<LinkKind, () => void>();
+  /** Each makes the reader at one end of a link wait for a frame that was never sent. */
+  const damage = new Map<LinkKind, (at: MemberId) => void>();
+  const receive = (_from: MemberId, _lane: Lane, bytes: Uint8Array) =>
+    arrived.push(bytes.length < LARGE.length ? Buffer.from(bytes).toString() : 'large');
   const peersOfB = new Map<MemberId, readonly TcpAddress[]>();
   const b = await listeningMember(t, B, {
     peers: peersOfB,
     timing: TIMING,
     hostsGroup: () => true,
-    receive: (_from, _lane, bytes) =>
-      arrived.push(bytes.length < LARGE.length ? Buffer.from(bytes).toString() : 'large'),
+    receive,
   });
   const relay = await stubListener(t, (near) => {
     const far = connect({ ...b.address, noDelay: true }).on('error', () => {});
@@ -43,7 +45,9 @@ async function relayedPair(t: TestContext, { bConnects = true } = {}) {
       waiting = Buffer.concat([waiting, chunk]);
       kind ??= (decodeHello(waiting.subarray(0, HELLO_BYTES)) as Hello).kind;
       kinds.add(kind);
-      damage.set(kind, () => far.write(frameHead('consensus', [new Uint8Array(2 ** 24)])));
+      damage.set(kind, (at) =>
+        (at === A ? near : far).write(frameHead('consensus', [new Uint8Array(WRONG_LENGTH)])),
+      );
       if (!throttled.has(kind)) pass(waiting.length);
     });
     near.on('close', () => {
@@ -52,7 +56,7 @@ async function relayedPair(t: TestContext, { bConnects = true } = {}) {
     });
     far.pipe(near);
   });
-  const a = await listeningMember(t, A, { peers: new Map([[B, [relay]]]), timing: TIMING });
+  const a = await listeningMember(t, A, { peers: new Map([[B, [relay]]]), timing: TIMING, receive });
   peersOfB.set(A, bConnects ? [a.address] : []);
   a.transport.start(LIFE);
   b.transport.start(LIFE);
@@ -119,9 +123,29 @@ for (const kind of ['beat', 'prompt'] as const)
       return arrived.includes(message);
     };
     await until(() => passes('before'));
-    damage.get(kind)!();
+    damage.get(kind)!(B);
     await until(() => passes('after'), { withinMs: 20_000 });
   });
+
+for (const receiver of [A, B])
+  test(
+    `W1 entries do not keep a link open whose ${receiver === A ? 'maker' : 'acceptor'} reads a wrong length`,
+    LIMIT,
+    async (t) => {
+      const { a, b, arrived, damage } = await relayedPair(t, { bConnects: false });
+      let sentBytes = 0;
+      const passes = (word: string) => {
+        const entry = word.padEnd(16 * 1024);
+        (receiver === A ? b : a).send(receiver, 'consensus', text(entry));
+        sentBytes += entry.length;
+        return arrived.includes(entry);
+      };
+      await until(() => passes('before'));
+      damage.get('prompt')!(receiver);
+      await until(() => passes('after'));
+      assert.ok(sentBytes < WRONG_LENGTH, 'the link worked again only when the wrong length was filled');
+    },
+  );
 
 for (const bConnects of [true, false])
   test(
