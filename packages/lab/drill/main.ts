@@ -54,7 +54,9 @@ for (const name of names) {
   if (isInterrupted) break;
   console.log(`\n${name}`);
   const protocols = consensus === 'both' ? ['raft', 'paxos'] : [consensus];
-  results.push(...(await Promise.all(protocols.map((protocol) => runDrill(name, protocol)))));
+  if (DRILLS[name]?.runsAlone) {
+    for (const protocol of protocols) if (!isInterrupted) results.push(await runDrill(name, protocol));
+  } else results.push(...(await Promise.all(protocols.map((protocol) => runDrill(name, protocol)))));
 }
 console.log(`\n${results.join('\n')}`);
 process.exitCode = results.every((line) => line.startsWith('passed')) ? 0 : 1;

@@ -9,6 +9,8 @@ export interface Drill {
   readonly zones?: readonly string[];
   /** Default: 5. */
   readonly machineCount?: number;
+  /** Its protocols run one after the other, because a second cluster would leave it too little of the machine. */
+  readonly runsAlone?: true;
   /** After each write of a store. Default: 50. */
   readonly pauseMs?: number;
   /** Sets flags before the first start. They may name fixed ports, because such a drill has its own network. */

@@ -27,6 +27,7 @@ export const SCALE: Drill = {
   machineCount: 7,
   // Seven members share this machine, and their workers get only the processor time that is left.
   pauseMs: 250,
+  runsAlone: true,
   configure({ machines }) {
     for (const [at, { name, settings }] of machines.entries()) {
       settings['namespace-port-offset'] = `${at}`;
