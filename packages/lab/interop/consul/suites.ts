@@ -91,5 +91,5 @@ function buildGoTests(): void {
   cpSync(downloadGoModule(CONSUL_API), source, { recursive: true });
   // Go keeps its modules read-only.
   if (!succeeds(['chmod', '-R', 'u+w', source])) fail(`${source} is not writable.`);
-  runGo(['test', '-c', '-o', program, '.'], source);
+  runGo(['test', '-vet=off', '-c', '-o', program, '.'], source);
 }

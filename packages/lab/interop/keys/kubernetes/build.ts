@@ -20,5 +20,5 @@ export function buildStorageTests(): void {
     .replace('e.Server.Cluster().ClientURLs()', 'externalEndpoints(t, cfg)');
   writeFileSync(file, patched);
   copyFileSync(join(import.meta.dirname, 'external_server.go'), join(folder, 'external_server.go'));
-  runGo(['test', '-c', '-o', STORAGE_TESTS, './pkg/storage/etcd3'], SOURCE);
+  runGo(['test', '-vet=off', '-c', '-o', STORAGE_TESTS, './pkg/storage/etcd3'], SOURCE);
 }
