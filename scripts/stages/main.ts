@@ -5,7 +5,7 @@ import { Argument, Command } from 'commander';
 import { ROOT } from '../../packages/lab/harness/paths.ts';
 import { PassedSteps, type StepResult, sourceIn } from './passed-steps.ts';
 import { STAGES } from './stage-list.ts';
-import { clockTime, runStage, type Stage } from './stage-run.ts';
+import { clockTime, runStages, type StageResult } from './stage-run.ts';
 
 const tier = process.argv[2] as keyof typeof STAGES;
 const command = new Command(tier === 'ci' ? '.ci/run' : 'npm run test:all --')
@@ -24,10 +24,10 @@ const stages = STAGES[tier].filter(({ name }) => command.args.length === 0 || co
 if (list)
   for (const { name, installs = [], steps } of stages)
     console.log([name, ...installs, ...steps.map((step) => step.command)].join('\n  '));
-else process.exitCode = await runStages();
+else process.exitCode = await runChosen();
 
 /** @returns the exit code */
-async function runStages(): Promise<number> {
+async function runChosen(): Promise<number> {
   process.chdir(ROOT);
   const logDirectory = join(ROOT, '.cache', `stages-${tier}`);
   if (again) rmSync(logDirectory, { recursive: true, force: true });
@@ -41,31 +41,13 @@ async function runStages(): Promise<number> {
   const interrupter = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interrupter.abort());
   const interruption = interrupter.signal;
-
-  const timed = async (stage: Stage): Promise<StageResult> => {
-    const startSeconds = process.uptime();
-    const steps = await runStage(stage, { logDirectory, passedSteps, interruption, say: console.log });
-    return { stage, steps, seconds: process.uptime() - startSeconds };
-  };
-  const runs: Promise<StageResult>[] = [];
-  for (const stage of stages) {
-    if (interruption.aborted) break;
-    runs.push(timed(stage));
-    if (!stage.isBackground) await runs.at(-1);
-  }
-  const results = await Promise.all(runs);
+  const results = await runStages(stages, { logDirectory, passedSteps, interruption, say: console.log });
   if (interruption.aborted) {
     console.log(`\nInterrupted.${passedSteps ? ' The same command goes on from here.' : ''}`);
     return 130;
   }
   printSummary(results);
   return results.some(({ steps }) => steps.some(({ failed }) => failed > 0)) ? 1 : 0;
-}
-
-interface StageResult {
-  readonly stage: Stage;
-  readonly steps: readonly StepResult[];
-  readonly seconds: number;
 }
 
 function printSummary(results: readonly StageResult[]): void {

@@ -24,6 +24,7 @@ const CLUSTERS: Stage = {
   steps: steps('npm test -- --kind clusters', 'npm test -- --long --no-pure'),
 };
 
+/** `clients` must not follow `nemesis`, which uses the folder of npm's clients that the installs of `clients` change. */
 export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
   ci: [
     CHECK,
@@ -31,31 +32,13 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
     {
       name: 'searches',
       isBackground: true,
+      onlyComputes: true,
       steps: steps(
         'npm test -- --kind searches',
         'npm test -- --long test/world/ test/mutants/ test/placement/',
       ),
     },
     CLUSTERS,
-    { name: 'package', steps: steps('SYNOD_NODE_VERSIONS= npm run test:package') },
-    {
-      name: 'nemesis',
-      installs: [INSTALL_TOOLS],
-      steps: steps(
-        `${NEMESIS} --minutes 1 --faults swarm`,
-        `${NEMESIS} --minutes 0.5 --consensus raft --faults destroy,partition,kill --rate 100 --everything --secure`,
-      ),
-    },
-    {
-      name: 'drills',
-      installs: [INSTALL_TOOLS],
-      stepsAtOnce: 2,
-      steps: steps(
-        'npm run drill -- --short --consensus raft',
-        'npm run drill -- lose-site --consensus paxos',
-        'npm run drill -- managed-lose-all --consensus paxos',
-      ),
-    },
     {
       name: 'clients',
       installs: [INSTALL_TOOLS, `${INTEROP} --short --install`],
@@ -68,6 +51,26 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
         ...steps(`${INTEROP} --short sdk-on-etcd`),
       ],
     },
+    {
+      name: 'drills',
+      installs: [INSTALL_TOOLS],
+      stepsAtOnce: 2,
+      steps: steps(
+        'npm run drill -- --short --consensus raft',
+        'npm run drill -- lose-site --consensus paxos',
+        'npm run drill -- managed-lose-all --consensus paxos',
+      ),
+    },
+    // The package and the nemesis each leave the processors idle for almost half of their time.
+    { name: 'package', isBackground: true, steps: steps('SYNOD_NODE_VERSIONS= npm run test:package') },
+    {
+      name: 'nemesis',
+      installs: [INSTALL_TOOLS],
+      steps: steps(
+        `${NEMESIS} --minutes 1 --faults swarm`,
+        `${NEMESIS} --minutes 0.5 --consensus raft --faults destroy,partition,kill --rate 100 --everything --secure`,
+      ),
+    },
   ],
   all: [
     CHECK,
@@ -75,6 +78,7 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
     {
       name: 'searches',
       isBackground: true,
+      onlyComputes: true,
       stepsAtOnce: 2,
       steps: steps(
         'npm test -- --kind searches',
@@ -83,21 +87,6 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
       ),
     },
     CLUSTERS,
-    { name: 'package', steps: steps('SYNOD_NODE_VERSIONS=all npm run test:package') },
-    { name: 'fuzz', steps: steps('npm run fuzz') },
-    { name: 'crash-images', installs: [INSTALL_TOOLS], steps: steps('npm run crash-images') },
-    {
-      name: 'nemesis',
-      installs: [INSTALL_TOOLS],
-      steps: steps(
-        `${NEMESIS} --minutes 2 --faults swarm`,
-        `${NEMESIS} --minutes 1 --observers`,
-        ...PROTOCOLS.map(
-          (protocol) => `${NEMESIS} --minutes 1 --consensus ${protocol} --rate 100 --everything --secure`,
-        ),
-        `${NEMESIS} --autopilot`,
-      ),
-    },
     {
       name: 'clients',
       installs: [INSTALL_TOOLS, `${INTEROP} --install`],
@@ -123,6 +112,21 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
       name: 'drills',
       installs: [INSTALL_TOOLS],
       steps: steps(...Object.keys(DRILLS).map((name) => `npm run drill -- ${name}`)),
+    },
+    { name: 'package', steps: steps('SYNOD_NODE_VERSIONS=all npm run test:package') },
+    { name: 'fuzz', steps: steps('npm run fuzz') },
+    { name: 'crash-images', installs: [INSTALL_TOOLS], steps: steps('npm run crash-images') },
+    {
+      name: 'nemesis',
+      installs: [INSTALL_TOOLS],
+      steps: steps(
+        `${NEMESIS} --minutes 2 --faults swarm`,
+        `${NEMESIS} --minutes 1 --observers`,
+        ...PROTOCOLS.map(
+          (protocol) => `${NEMESIS} --minutes 1 --consensus ${protocol} --rate 100 --everything --secure`,
+        ),
+        `${NEMESIS} --autopilot`,
+      ),
     },
   ],
 };

@@ -1,4 +1,4 @@
-/** Runs the steps of a stage. Each step writes to a log of its own, so steps can run side by side. */
+/** Runs stages and their steps. Each step writes to a log of its own, so steps can run side by side. */
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,13 +8,15 @@ import type { PassedSteps, StepResult } from './passed-steps.ts';
 
 export interface Stage {
   readonly name: string;
-  /** Commands that install what the steps need, so that the stage can run alone on a new machine. */
+  /** Commands that install what the steps need, so that the stage can run alone on a new machine. They run during the stage before. */
   readonly installs?: readonly string[];
   readonly steps: readonly Step[];
   /** Default: 1. */
   readonly stepsAtOnce?: number;
-  /** Its steps only compute. They run beside the later stages at the lowest priority, while real clusters wait. */
+  /** The later stages do not wait for it. */
   readonly isBackground?: true;
+  /** No clock decides its results. So it runs at the lowest priority, and uses the time in which real clusters wait. */
+  readonly onlyComputes?: true;
 }
 
 export interface Step {
@@ -22,6 +24,13 @@ export interface Step {
   readonly command: string;
   /** It gets a network with only the loopback interface, where the system allows that. */
   readonly isOffline?: boolean;
+}
+
+export interface StageResult {
+  readonly stage: Stage;
+  readonly steps: readonly StepResult[];
+  /** Includes the time for which it waited for its installs. */
+  readonly seconds: number;
 }
 
 export interface StageSurroundings {
@@ -37,20 +46,40 @@ export interface StageSurroundings {
 const STEP_TIMEOUT_MS = 3 * 3_600_000;
 const FAILURE_LINES_SHOWN = 150;
 
-/** A failed step does not stop the others, since their results help to find the cause. A failed install does. */
-export async function runStage(stage: Stage, around: StageSurroundings): Promise<StepResult[]> {
+/** A failed step does not stop the others, since their results help to find the cause. A failed install stops its stage. */
+export async function runStages(stages: readonly Stage[], around: StageSurroundings): Promise<StageResult[]> {
+  const runs: Promise<StageResult>[] = [];
+  let installing = install(stages[0], around);
+  for (const [at, stage] of stages.entries()) {
+    const startSeconds = process.uptime();
+    const failure = await installing;
+    if (around.interruption.aborted) break;
+    installing = install(stages[at + 1], around);
+    const run = failure === undefined ? runSteps(stage, around) : Promise.resolve([failure]);
+    runs.push(run.then((steps) => ({ stage, steps, seconds: process.uptime() - startSeconds })));
+    if (!stage.isBackground) await run;
+  }
+  return Promise.all(runs);
+}
+
+/** @returns the result of the install that failed, if any */
+async function install(stage: Stage | undefined, around: StageSurroundings): Promise<StepResult | undefined> {
+  if (stage === undefined || stage.steps.every(({ command }) => around.passedSteps?.get(command))) return;
+  for (const command of stage.installs ?? []) {
+    const result = await runStep({ command }, { isLowPriority: true }, around);
+    if (result.failed > 0) return result;
+  }
+  return;
+}
+
+async function runSteps(stage: Stage, around: StageSurroundings): Promise<StepResult[]> {
   const { passedSteps, interruption, say } = around;
   const results = stage.steps.flatMap(({ command }) => passedSteps?.get(command) ?? []);
   const waiting = stage.steps.filter(({ command }) => passedSteps?.get(command) === undefined);
   say(`${stage.name}: ${waiting.length} of ${stage.steps.length} steps to run`);
-  if (waiting.length === 0) return results;
-  for (const command of stage.installs ?? []) {
-    const result = await runStep({ command }, stage, around);
-    if (result.failed > 0) return [...results, result];
-  }
   const runWaiting = async (): Promise<void> => {
     while (waiting.length > 0 && !interruption.aborted) {
-      const result = await runStep(waiting.shift()!, stage, around);
+      const result = await runStep(waiting.shift()!, { isLowPriority: stage.onlyComputes === true }, around);
       // An interrupted program may exit with 0.
       if (interruption.aborted) return;
       results.push(result);
@@ -68,12 +97,12 @@ export function clockTime(seconds: number): string {
 
 async function runStep(
   { command, isOffline }: Step,
-  { isBackground }: Stage,
+  { isLowPriority }: { readonly isLowPriority: boolean },
   { logDirectory, interruption, say }: StageSurroundings,
 ): Promise<StepResult> {
   const [program, ...words] = [
     ...(isOffline ? isolation() : []),
-    ...(isBackground ? ['nice', '-n', '19'] : []),
+    ...(isLowPriority ? ['nice', '-n', '19'] : []),
     'env',
     ...command.split(' '),
   ];

@@ -9,7 +9,7 @@ import { selectedFiles } from '../test-selection.ts';
 import { type FileKind, isLong, ROOT, testFiles } from '../test-tiers.ts';
 import { PassedSteps, sourceIn } from './passed-steps.ts';
 import { STAGES } from './stage-list.ts';
-import { runStage, type Stage, type StageSurroundings } from './stage-run.ts';
+import { runStages, type Stage, type StageSurroundings } from './stage-run.ts';
 
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 
@@ -66,12 +66,17 @@ function scratch(t: TestContext): string {
   return directory;
 }
 
-function run(t: TestContext, commands: string[], more: Partial<StageSurroundings & Stage> = {}) {
-  const around = { logDirectory: scratch(t), passedSteps: undefined, interruption: t.signal, say() {} };
-  return runStage(
-    { name: 'stage', steps: commands.map((command) => ({ command })), ...more },
-    { ...around, ...more },
-  );
+function surroundings(t: TestContext): StageSurroundings {
+  return { logDirectory: scratch(t), passedSteps: undefined, interruption: t.signal, say() {} };
+}
+
+function stageOf(commands: string[], more: Partial<Stage> = {}): Stage {
+  return { name: 'stage', steps: commands.map((command) => ({ command })), ...more };
+}
+
+async function run(t: TestContext, commands: string[], more: Partial<StageSurroundings & Stage> = {}) {
+  const [result] = await runStages([stageOf(commands, more)], { ...surroundings(t), ...more });
+  return result!.steps;
 }
 
 test('the exit code decides a step, its closing line counts its tests, and a failure stops no other step', async (t) => {
@@ -88,6 +93,28 @@ test('a failed install fails its stage', async (t) => {
   assert.deepEqual(
     results.map(({ command, failed }) => [command, failed]),
     [['false', 1]],
+  );
+});
+
+test('a background stage, the next stage and the installs of the stage after that run at once', async (t) => {
+  const directory = scratch(t);
+  const names = ['background', 'next', 'install'];
+  // Each program ends only when all three have begun.
+  writeFileSync(
+    join(directory, 'meet'),
+    `touch "$1"; until ls ${names.join(' ')}; do sleep 0.01; done; touch "$1-ended"`,
+  );
+  const former = process.cwd();
+  process.chdir(directory);
+  const stages = [
+    stageOf(['sh meet background'], { isBackground: true }),
+    stageOf(['sh meet next']),
+    stageOf(['ls next-ended install-ended'], { installs: ['sh meet install'] }),
+  ];
+  const results = await runStages(stages, surroundings(t)).finally(() => process.chdir(former));
+  assert.deepEqual(
+    results.map(({ steps }) => steps.map(({ passed }) => passed)),
+    [[1], [1], [1]],
   );
 });
 
