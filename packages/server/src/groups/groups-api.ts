@@ -176,6 +176,8 @@ export interface MemberStreams {
   open(member: MemberId, name: string): Promise<Socket>;
   /** The time that opening a stream, a question and its answer spend on the way. Add it to their timeout. */
   travelMs(member: MemberId): number;
+  /** Whether the member has answered no ping for an election timeout. Its streams end only some seconds later. */
+  isSilent(member: MemberId): boolean;
   /** What `ThreadStreams` needs to reach a member. */
   routeTo(member: MemberId): object | undefined | Promise<object | undefined>;
   /** They hear when a member becomes unreachable, so that other threads can destroy their streams to it. */

@@ -168,6 +168,7 @@ export class AssembledMember implements MemberLife {
         return peers.addresses();
       },
       ownUrls: config.advertisePeerUrls,
+      timing: { silentAfterMs: config.electionTimeoutMs },
       standing: (peer) => (this.observing ? 'member' : this.peers.standing(peer)),
       onIntroduced: (peer, urls) => {
         if (this.peers.introduce(peer, urls)) this.transport.setPeers(this.peers.addresses());

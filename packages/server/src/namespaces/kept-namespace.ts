@@ -144,6 +144,7 @@ export class KeptNamespace implements NamespaceKeeper {
 
   private async findHost(socket: Socket): Promise<void> {
     const { group } = this.namespace;
+    const { streams } = this.around.host;
     const beganMs = performance.now();
     for (
       let waitedMs = 0;
@@ -156,7 +157,7 @@ export class KeptNamespace implements NamespaceKeeper {
       }
       if (!this.placed.isHost || waitedMs > OWN_COPY_WAIT_MS)
         for (const member of this.placed.route)
-          if (await routeTo(this.around.host.streams, { member, group }, socket)) return;
+          if (!streams.isSilent(member) && (await routeTo(streams, { member, group }, socket))) return;
       await delay(Math.max(POLL_MS, waitedMs / 4));
     }
     socket.destroy();

@@ -45,6 +45,8 @@ export interface TransportTiming {
   /** Interval of pings, and the time without any bytes from the peer after which a link is closed. */
   readonly pingIntervalMs: number;
   readonly silenceMaxMs: number;
+  /** A peer counts as silent when the answer to a ping is this late. Members set their election timeout. */
+  readonly silentAfterMs: number;
   /** Interval between two log lines with the same source and reason. */
   readonly refusalLogIntervalMs: number;
   /** Time for sending queued frames when the member stops. */
@@ -57,6 +59,7 @@ export const TRANSPORT_TIMING: TransportTiming = {
   reconnectLastMs: 1_000,
   pingIntervalMs: 1_000,
   silenceMaxMs: 5_000,
+  silentAfterMs: 1_000,
   refusalLogIntervalMs: 10_000,
   closeTimeoutMs: 500,
 };

@@ -69,6 +69,16 @@ export class PeerLinks {
     return this.gauge.estimate;
   }
 
+  /** A frozen peer is silent some seconds before its links break. */
+  get isSilent(): boolean {
+    const { pingIntervalMs, silentAfterMs } = this.parts.timing;
+    const beat = this.own.get('beat');
+    const { silentIntervals } = beat?.connectedSinceMs === undefined ? this.prompt : beat;
+    const { smoothedMs = 0, variationMs = 0 } = this.roundTrip ?? {};
+    const travelIntervals = Math.round((2 * (smoothedMs + variationMs)) / pingIntervalMs);
+    return (silentIntervals - travelIntervals) * pingIntervalMs >= silentAfterMs;
+  }
+
   get traffic(): { bytesSent: number; bytesReceived: number; framesDropped: number } {
     const sum = { ...this.trafficOfClosed, framesDropped: this.framesDropped };
     for (const link of this.own.values()) addTraffic(sum, link);

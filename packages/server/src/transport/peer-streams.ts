@@ -46,6 +46,7 @@ export interface PeerStreamsParts {
   readonly routeTo: (peer: MemberId) => StreamRoute | undefined;
   readonly judge: (hello: Hello | ForeignHello) => Answer;
   readonly roundTrip: (peer: MemberId) => RoundTrip | undefined;
+  readonly isSilent: (peer: MemberId) => boolean;
   readonly dialer: SecureDialer | undefined;
   readonly handshakeTimeoutMs: number;
 }
@@ -180,6 +181,10 @@ export class PeerStreams extends OutgoingStreams {
 
   travelMs(peer: MemberId): number {
     return travelMsOf(this.parts.roundTrip(peer));
+  }
+
+  isSilent(peer: MemberId): boolean {
+    return this.parts.isSilent(peer);
   }
 
   routeTo(peer: MemberId): StreamRoute | undefined {

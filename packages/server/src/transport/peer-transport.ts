@@ -130,6 +130,7 @@ export class PeerTransport implements Transport {
       routeTo: (peer) => this.links.get(peer)?.route,
       judge: (hello) => this.judge(hello),
       roundTrip: (peer) => this.roundTrip(peer),
+      isSilent: (peer) => this.links.get(peer)?.isSilent === true,
       dialer: this.dialer,
       handshakeTimeoutMs: this.timing.handshakeTimeoutMs,
     });

@@ -92,6 +92,7 @@ export interface ParentFacts {
 
 export interface PeerFacts {
   readonly roundTrip: RoundTrip | undefined;
+  readonly isSilent: boolean;
   /** The links on which something waits. */
   readonly busy: Partial<Record<LinkKind, { readonly queuedBytes: number; readonly isBacklogged: boolean }>>;
 }

@@ -230,7 +230,7 @@ export class WorkerPool implements Protocol {
       };
       if (link.queuedBytes > 0 || link.isBacklogged) busy[kind] = link;
     }
-    return { roundTrip: transport.roundTrip(peer), busy };
+    return { roundTrip: transport.roundTrip(peer), isSilent: transport.streams.isSilent(peer), busy };
   }
 
   private async findings(): Promise<HealthFinding[]> {

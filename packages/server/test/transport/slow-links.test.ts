@@ -11,7 +11,7 @@ import { IncomingLink } from '../../src/transport/incoming-link.ts';
 import { A, answerHello, B, isConnected, LIFE, listeningMember, stubListener } from './transport-members.ts';
 
 const LIMIT = { timeout: 60_000 };
-const TIMING = { pingIntervalMs: 50, silenceMaxMs: 500 };
+const TIMING = { pingIntervalMs: 50, silenceMaxMs: 500, silentAfterMs: 100 };
 const LARGE = new Uint8Array(256 * 1024);
 const WRONG_LENGTH = 4 * 1024 * 1024;
 const text = (value: string): Uint8Array => Buffer.from(value);
@@ -113,6 +113,16 @@ test('W1 a link whose bytes stand still is closed, and is no longer backlogged',
   a.send(B, 'consensus', LARGE);
   await until(() => breaks() > 0);
   await until(() => !a.isBacklogged(B) && !b.isBacklogged(A));
+});
+
+test('a frozen peer is silent before its links break, and only until it answers', LIMIT, async (t) => {
+  const { a, throttled, breaks } = await relayedPair(t);
+  await until(() => !a.streams.isSilent(B));
+  throttled.set('beat', 0).set('prompt', 0);
+  await until(() => a.streams.isSilent(B));
+  assert.equal(breaks(), 0);
+  throttled.clear();
+  await until(() => !a.streams.isSilent(B) && a.reaches(B));
 });
 
 for (const kind of ['beat', 'prompt'] as const)

@@ -21,7 +21,7 @@ export const startSimulated: StartSimulated = (host) => {
     {
       ...host,
       groups: { list: () => [], faultOf: () => undefined, keepPlaced: alone, hostsOf: alone },
-      streams: { open: alone },
+      streams: { open: alone, isSilent: alone },
       reaches: alone,
       config: { accessKeyPassphrases: [] },
       metrics: new MetricFamilies(),

@@ -59,6 +59,10 @@ export class WorkerTransport implements Transport {
   reaches(peer: MemberId): boolean {
     return this.peers().has(peer);
   }
+
+  isSilent(peer: MemberId): boolean {
+    return this.peers().get(peer)?.isSilent === true;
+  }
 }
 
 export class WorkerStreams extends ThreadStreams implements MemberStreams {
@@ -108,6 +112,10 @@ export class WorkerStreams extends ThreadStreams implements MemberStreams {
 
   travelMs(member: MemberId): number {
     return travelMsOf(this.transport.roundTrip(member));
+  }
+
+  isSilent(member: MemberId): boolean {
+    return this.transport.isSilent(member);
   }
 
   routeTo(member: MemberId): Promise<object | undefined> {

@@ -4,9 +4,10 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
 import { until } from '@synod/network/test/until.ts';
-import { UNSENT_BYTES_MAX } from '../../../src/capabilities/queues/model/limits.ts';
+import { ANSWER_MS_MAX, UNSENT_BYTES_MAX } from '../../../src/capabilities/queues/model/limits.ts';
 import {
   answerQuestions,
   QuestionStreams,
@@ -36,7 +37,9 @@ async function echoingHost(context: TestContext) {
     await once(stream, 'connect');
     return stream.on('error', () => {});
   };
-  return { streams: new QuestionStreams({ open }, 'queues'), open, accepted, waiting, server };
+  const silent = new Set<string>();
+  const streams = new QuestionStreams({ open, isSilent: (host) => silent.has(host) }, 'queues');
+  return { streams, silent, open, accepted, waiting, server };
 }
 
 test('questions of all sizes share one stream, and their bytes come back unchanged', async (context) => {
@@ -60,8 +63,37 @@ test('H8 a broken stream hangs up its clients, and only a question that never le
   accepted[0]!.destroy();
   assert.deepEqual(await asked, { kind: 'lost' });
   await until(() => client.isGone, { withinMs: 10_000 });
-  const unreachable = new QuestionStreams({ open: () => Promise.reject(new Error('refused')) }, 'queues');
+  const unreachable = new QuestionStreams(
+    { open: () => Promise.reject(new Error('refused')), isSilent: () => false },
+    'queues',
+  );
   assert.deepEqual(await unreachable.ask(HOST, {}), { kind: 'notBegun' });
+});
+
+test('a silent host is given up with its open questions, and gets new ones when it answers again', async (context) => {
+  const { streams, silent, waiting } = await echoingHost(context);
+  const asked = streams.ask(HOST, { waits: true });
+  await until(() => waiting[0]);
+  silent.add(HOST);
+  assert.deepEqual(await streams.ask(HOST, {}), { kind: 'notBegun' });
+  assert.deepEqual(await Promise.race([asked, delay(ANSWER_MS_MAX / 2, 'waits', { ref: false })]), {
+    kind: 'lost',
+  });
+  silent.clear();
+  assert.equal((await streams.ask(HOST, {})).kind, 'answered');
+});
+
+test('a question does not wait for a stream to a host that falls silent', async (context) => {
+  const { open } = await echoingHost(context);
+  const opening = Promise.withResolvers<Socket>();
+  let isSilent = false;
+  const streams = new QuestionStreams({ open: () => opening.promise, isSilent: () => isSilent }, 'queues');
+  const asked = streams.ask(HOST, {});
+  isSilent = true;
+  assert.deepEqual(await asked, { kind: 'notBegun' });
+  const late = await open();
+  opening.resolve(late);
+  await once(late, 'close');
 });
 
 test('a member queues only so many bytes for a host', async (context) => {

@@ -20,6 +20,7 @@ import {
   SKIPPING_NAME,
 } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
+import type { HostStreams } from '../streams/question-streams.ts';
 import { type CopiesHost, GroupCopies } from './group-copies.ts';
 import { GroupRouter } from './group-router.ts';
 import { LetterRoutes } from './letter-routes.ts';
@@ -27,8 +28,7 @@ import type { OutcomeOf, QueueGroup } from './queue-group.ts';
 import { Receivers } from './receivers.ts';
 import { catchUp, submit } from './service-calls.ts';
 
-export type BrokerHost = CopiesHost &
-  Pick<Host, 'clusterVersion'> & { readonly streams: Pick<Host['streams'], 'open'> };
+export type BrokerHost = CopiesHost & Pick<Host, 'clusterVersion'> & { readonly streams: HostStreams };
 
 /** With the version of the queue from which it was computed. */
 export type QueueAddress = PartAddress & Pick<DefinedQueue, 'version'>;

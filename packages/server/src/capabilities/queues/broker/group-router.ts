@@ -1,11 +1,10 @@
 /** Brings a question to a copy of its group: to this member's own, or else to that of a host (docs/internals/spec/queues.md#routing). */
 import type { MemberId } from '@synod/consensus';
-import type { MemberStreams } from '../../../groups/groups-api.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
 import { GROUP_ZERO_STREAM, QUESTION_STREAM, UNAVAILABLE_AFTER_MS } from '../model/limits.ts';
 import type { QueueVersion } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
-import { type HostReply, NOT_BEGUN, QuestionStreams } from '../streams/question-streams.ts';
+import { type HostReply, type HostStreams, NOT_BEGUN, QuestionStreams } from '../streams/question-streams.ts';
 import type { QueueBroker } from './broker.ts';
 import {
   type AnswerTo,
@@ -47,7 +46,7 @@ export class GroupRouter {
   private readonly chosen = new Map<number, { readonly host: MemberId; readonly sinceMs: number }>();
   private isStopping = false;
 
-  constructor(broker: QueueBroker, streams: Pick<MemberStreams, 'open'>) {
+  constructor(broker: QueueBroker, streams: HostStreams) {
     this.broker = broker;
     this.streams = new QuestionStreams(streams, QUESTION_STREAM);
     this.toGroupZero = new QuestionStreams(streams, GROUP_ZERO_STREAM);

@@ -64,3 +64,5 @@ export const UNSENT_BYTES_MAX = 32 * 1024 * 1024;
 export const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 /** Far above the longest wait of a receive. An answer that is later ends the stream. */
 export const ANSWER_MS_MAX = 60_000;
+/** How often a member with a stream to a host looks whether that host has fallen silent. */
+export const SILENCE_CHECK_MS = 250;

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { MemberId } from '@synod/consensus';
 import type { MemberStreams } from '../../../groups/groups-api.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
-import { ANSWER_MS_MAX, OPEN_QUESTIONS_MAX, UNSENT_BYTES_MAX } from '../model/limits.ts';
+import { ANSWER_MS_MAX, OPEN_QUESTIONS_MAX, SILENCE_CHECK_MS, UNSENT_BYTES_MAX } from '../model/limits.ts';
 import type { SqsErrorName } from '../model/sqs-error.ts';
 import { receiveFrames, sendFrame } from './question-frames.ts';
 
@@ -15,6 +15,8 @@ export type HostReply =
   /** The stream has ended. The question may have had its effect. */
   | { readonly kind: 'lost' };
 
+export type HostStreams = Pick<MemberStreams, 'open' | 'isSilent'>;
+
 export const NOT_BEGUN: HostReply = { kind: 'notBegun' };
 
 const THROTTLED: HostReply = {
@@ -24,28 +26,42 @@ const THROTTLED: HostReply = {
 };
 
 export class QuestionStreams {
-  private readonly streams: Pick<MemberStreams, 'open'>;
+  private readonly streams: HostStreams;
   private readonly name: string;
   private readonly byHost = new Map<MemberId, Promise<AskingStream | undefined>>();
 
-  constructor(streams: Pick<MemberStreams, 'open'>, name: string) {
+  constructor(streams: HostStreams, name: string) {
     this.streams = streams;
     this.name = name;
   }
 
   /** If the client hangs up, the host hears that, and still replies. */
   async ask(host: MemberId, question: object, client?: WaitingClient): Promise<HostReply> {
+    if (this.streams.isSilent(host)) return NOT_BEGUN;
     const stream = await (this.byHost.get(host) ?? this.open(host));
     return (await stream?.ask(question, client)) ?? NOT_BEGUN;
   }
 
+  /** The stream ends when its host falls silent. The group elects another leader by then, so waiting longer would only delay the clients. */
   private open(host: MemberId): Promise<AskingStream | undefined> {
-    const forget = (): undefined => void this.byHost.delete(host);
-    const opening = this.streams
-      .open(host, this.name)
-      .then((stream) => (stream.destroyed ? forget() : new AskingStream(stream.on('close', forget))), forget);
-    this.byHost.set(host, opening);
-    return opening;
+    const { promise, resolve } = Promise.withResolvers<AskingStream | undefined>();
+    const opening = this.streams.open(host, this.name);
+    const end = (): void => {
+      clearInterval(watch);
+      if (this.byHost.get(host) === promise) this.byHost.delete(host);
+      resolve(undefined);
+      opening.then(
+        (stream) => stream.destroy(),
+        () => {},
+      );
+    };
+    const watch = setInterval(() => this.streams.isSilent(host) && end(), SILENCE_CHECK_MS).unref();
+    opening.then(
+      (stream) => (stream.destroyed ? end() : resolve(new AskingStream(stream.on('close', end)))),
+      end,
+    );
+    this.byHost.set(host, promise);
+    return promise;
   }
 }
 
