@@ -131,6 +131,11 @@ export class IncomingLink {
     return this.queue.bytesSent;
   }
 
+  /** Whole ping intervals in which no bytes have arrived. */
+  get silentIntervals(): number {
+    return Math.max(0, this.silentPulses - 1);
+  }
+
   get isBacklogged(): boolean {
     return this.pings?.isBacklogged === true && this.silentPulses <= STANDSTILL_PINGS;
   }

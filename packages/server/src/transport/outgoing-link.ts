@@ -120,9 +120,9 @@ export class OutgoingLink {
     return this.queue !== undefined && this.pingsUnanswered === 0;
   }
 
-  /** The age of the oldest ping after which no bytes have arrived, in whole intervals. 0 while there is no connection. */
+  /** The age of the oldest ping after which no bytes have arrived, in whole intervals. */
   get silentIntervals(): number {
-    return this.queue === undefined ? 0 : Math.max(0, this.pingsUnanswered - 1);
+    return Math.max(0, this.pingsUnanswered - 1);
   }
 
   get isBacklogged(): boolean {

@@ -72,8 +72,7 @@ export class PeerLinks {
   /** A frozen peer is silent some seconds before its links break. */
   get isSilent(): boolean {
     const { pingIntervalMs, silentAfterMs } = this.parts.timing;
-    const beat = this.own.get('beat');
-    const { silentIntervals } = beat?.connectedSinceMs === undefined ? this.prompt : beat;
+    const silentIntervals = (this.openLink('beat') ?? this.openLink('prompt'))?.silentIntervals ?? 0;
     const { smoothedMs = 0, variationMs = 0 } = this.roundTrip ?? {};
     const travelIntervals = Math.round((2 * (smoothedMs + variationMs)) / pingIntervalMs);
     return (silentIntervals - travelIntervals) * pingIntervalMs >= silentAfterMs;

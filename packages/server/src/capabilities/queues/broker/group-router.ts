@@ -136,7 +136,7 @@ export class GroupRouter {
       if (reply.kind === 'lost' && !isRepeatable(name))
         throw new SqsError(
           'ServiceUnavailable',
-          `The connection to a host of the group queues-${group} broke, so the request may have taken effect. Try again.`,
+          `The connection to a host of the group queues-${group} broke, so the request may have taken effect, or may do so later. Try again.`,
         );
     }
     return undefined;
