@@ -8,7 +8,7 @@ import { recordDurations, selectedFiles, testProcesses } from './test-selection.
 import { FILE_KINDS, type FileKind, isLong, isPure, ROOT } from './test-tiers.ts';
 
 /** Tests of clusters wait for disks and elections about half of their time. */
-const PROCESSES_AT_ONCE = Number(process.env['SYNOD_TEST_PROCESSES']) || 2 * availableParallelism();
+const PROCESSES_AT_ONCE = Number(process.env['SYNOD_TEST_PROCESSES'] || 2 * availableParallelism());
 /** Many times the duration of the slowest test, because other processes may keep the machine busy. */
 const SILENCE_MS_MAX = 300_000;
 /** CI runs searches at the lowest priority, where they may get no processor for minutes. */
@@ -37,10 +37,11 @@ const flags = command.opts<{ kind?: FileKind; pure?: boolean; verbose?: boolean;
 const words = command.args;
 const isQuickTier = words.length === 0 && flags.pure === undefined && flags.kind === undefined;
 const files = selectedFiles(isQuickTier ? { words, kind: 'quick' } : { words, ...flags });
-if (files.length === 0)
-  command.error(
-    `No test file matches ${process.argv.slice(2).join(' ')}. Give a capability or a part of a path. Long files need --long.`,
-  );
+for (const word of words)
+  if (selectedFiles({ words: [word], ...flags }).length === 0) console.error(whyUnmatched(word));
+if (files.length === 0) command.error('There is no test file to run.');
+if (!Number.isInteger(PROCESSES_AT_ONCE) || PROCESSES_AT_ONCE < 1)
+  command.error('SYNOD_TEST_PROCESSES must be a whole number above 0.');
 
 if (Number.parseInt(process.versions.node, 10) < 24)
   command.error(`The tests need Node 24 or later, and this is ${process.version}: https://nodejs.org`);
@@ -55,12 +56,14 @@ const interrupter = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM'])
   process.once(signal, () => {
     interrupter.abort();
+    say('Interrupted.');
     process.exit(130);
   });
 
 const waiting = testProcesses(files);
 const results: FileResult[] = [];
-console.log(`Running ${files.length} test files.`);
+const fileCount = `${files.length} test file${files.length === 1 ? '' : 's'}`;
+console.log(`Running ${fileCount}.`);
 const progress = setInterval(showProgress, PROGRESS_EVERY_MS);
 await Promise.all(Array.from({ length: PROCESSES_AT_ONCE }, runWaiting));
 clearInterval(progress);
@@ -68,6 +71,12 @@ if (flags.record) recordDurations(new Map(results.map(({ file, seconds }) => [fi
 printSummary();
 // A process that hung may have left children, which hold its pipes open.
 process.stdout.write('', () => process.exit(results.some(({ failures }) => failures.length > 0) ? 1 : 0));
+
+function whyUnmatched(word: string): string {
+  const kinds = FILE_KINDS.filter((kind) => selectedFiles({ words: [word], kind }).length > 0);
+  if (kinds.length === 0) return `No test file matches ${word}. Give a capability or a part of a path.`;
+  return `The options leave out all files that match ${word}. Try: npm test -- --kind ${kinds[0]} ${word}`;
+}
 
 /** Each commit tries new worlds of the simulator, and a second run on the same commit has the same result. */
 function seedOfCommit(): number {
@@ -111,7 +120,7 @@ function printSummary(): void {
   for (const { file, seconds } of results.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_SHOWN))
     say(`${seconds.toFixed(1).padStart(7)} s  ${file}`);
   if (isQuickTier) say(OTHER_TIERS);
-  say(`\n${files.length} files in ${process.uptime().toFixed(0)} s\n${counts()}`);
+  say(`\n${fileCount} in ${process.uptime().toFixed(0)} s\n${counts()}`);
 }
 
 function counts(): string {
