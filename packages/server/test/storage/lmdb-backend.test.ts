@@ -7,7 +7,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { TABLE } from '@synod/coordination';
+import { type ScanOptions, TABLE } from '@synod/coordination';
 import { type BackendUnderTest, backendContract } from '../../../coordination/test/backend/contract-suite.ts';
 import { LmdbBackend } from '../../src/storage/lmdb-backend.ts';
 import { prepareStoreFile } from '../../src/storage/store-file.ts';
@@ -81,6 +81,35 @@ test('a view that opens during a commit has the rows of that commit', async (t) 
   const values = [1, 2].map((number) => view.get(TABLE.revisions, Uint8Array.of(number))?.[0]);
   view.close();
   assert.deepEqual(values, [1, 2]);
+});
+
+test('a scan during a commit gives the newest of the file, that commit and the later writes', async (t) => {
+  const { backend, dispose } = subjectIn(mkdtempSync(join(tmpdir(), 'synod-lmdb-')));
+  t.after(dispose);
+  const newest = new Map<number, number>();
+  const commits: Promise<unknown>[] = [];
+  for (const layer of [0, 1, 2]) {
+    // The digits of a key in base 3 say whether each layer leaves, puts or removes its row.
+    for (let key = 0; key < 27; key++) {
+      const action = Math.floor(key / 3 ** layer) % 3;
+      if (action === 1) {
+        backend.put(TABLE.revisions, Uint8Array.of(key), Uint8Array.of(layer));
+        newest.set(key, layer);
+      } else if (action === 2) {
+        backend.remove(TABLE.revisions, Uint8Array.of(key));
+        newest.delete(key);
+      }
+    }
+    if (layer < 2) commits.push(new Promise((resolve) => backend.commit(resolve)));
+    if (layer === 0) await commits[0];
+  }
+  const scanned = (options: ScanOptions) =>
+    Array.from(backend.scan(TABLE.revisions, options), ({ key, value }) => [key[0], value[0]]);
+  const rows = [...newest].sort(([one], [other]) => one - other);
+  assert.deepEqual(scanned({}), rows);
+  assert.deepEqual(scanned({ reverse: true }), rows.toReversed());
+  assert.deepEqual(scanned({ limit: 5 }), rows.slice(0, 5));
+  await Promise.all(commits);
 });
 
 test('a running commit is counted once: as pending until it ends, then as used', async () => {

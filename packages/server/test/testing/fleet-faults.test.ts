@@ -158,3 +158,22 @@ test('close: a second call does not keep the first from releasing locks', async 
   await Promise.all([holder.close(), holder.close()]);
   await other.lock('deploy', { waitMs: 0 });
 });
+
+test('cache: a refresh drops and replaces what has changed unseen, and reports the differences', async () => {
+  await using cluster = await simulateCluster({ members: 1 });
+  const synod = await cluster.connect();
+  for (const key of ['c/kept', 'c/changed', 'c/deleted']) await synod.put(key, 'old');
+  const cache = await synod.cache({ prefix: 'c/' });
+  const told: string[] = [];
+  cache.onChange((changes) => told.push(...changes.map(({ kind, key }) => `${kind} ${key}`)));
+  // It stops watching, so it misses the changes, as after a compaction.
+  cache.close();
+  await synod.delete('c/deleted');
+  await synod.put('c/changed', 'new');
+  await cache.refresh();
+  assert.deepEqual([...cache].map(({ key, value }) => `${key} ${value}`).sort(), [
+    'c/changed new',
+    'c/kept old',
+  ]);
+  assert.deepEqual(told.sort(), ['delete c/deleted', 'put c/changed']);
+});
