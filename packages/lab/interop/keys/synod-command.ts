@@ -1,4 +1,5 @@
 /** Runs `synod` and `etcdctl` with the same arguments, and removes from their outputs the numbers that always differ. */
+import { until } from '@synod/network/test/until.ts';
 import { SYNOD } from '../../harness/paths.ts';
 import { type Endpoints, etcdctlAnyExit, type Finished } from './etcdctl/etcdctl.ts';
 
@@ -26,11 +27,16 @@ export async function outputsOfBoth(
       if (code !== 0) throw new Error(`etcdctl ${line.join(' ')}: ${stderr}`);
     }
   };
-  await prepare();
-  const theirs = await etcdctlAnyExit(endpoints, args, stdin);
-  await prepare();
-  const ours = await etcdctlAnyExit(endpoints, args, stdin, SYNOD);
-  return { etcdctl: normalized(theirs), synod: normalized(ours) };
+  const outputOf = async (program?: typeof SYNOD): Promise<Output> => {
+    await prepare();
+    return normalized(await etcdctlAnyExit(endpoints, args, stdin, program));
+  };
+  // The status shows the sizes of the store, which change when it commits. So the status must stand still during the comparison.
+  const isStatus = args[0] === 'endpoint' && args[1] === 'status';
+  return until('the status stands still', async () => {
+    const outputs = { etcdctl: await outputOf(), synod: await outputOf(SYNOD) };
+    return (!isStatus || (await outputOf()).stdout === outputs.etcdctl.stdout) && outputs;
+  });
 }
 
 /** Characters with which etcdctl draws tables since 3.6 → those that it used before and synod uses. */
