@@ -225,7 +225,9 @@ export async function statusOf({
   clientUrl,
   endpoint,
 }: MemberProcess): Promise<EndpointStatus & { readonly term: number }> {
-  const request = { method: 'POST', body: '{}', signal: AbortSignal.timeout(STATUS_TIMEOUT_MS) };
+  // A connection to a namespace stays at another host if this member's copy was not open yet.
+  const headers = { connection: 'close' };
+  const request = { method: 'POST', headers, body: '{}', signal: AbortSignal.timeout(STATUS_TIMEOUT_MS) };
   const response = await fetch(`${clientUrl}/v3/maintenance/status`, request);
   const {
     header,

@@ -55,7 +55,15 @@ test('a group whose journal fails or whose apply throws goes down alone, and ret
 
   const { Queues } = await import('@synod/coordination/queues/queues.ts');
   const opened = services.length;
-  const throwing = t.mock.method(Queues.prototype, 'apply', () => assert.fail('a bug'));
+  const { apply } = Queues.prototype;
+  // A tick must not take the group down before the message is in its log.
+  const throwing = t.mock.method(
+    Queues.prototype,
+    'apply',
+    function (this: unknown, ...[entry, command]: Parameters<typeof apply>) {
+      return command.kind === 'send' ? assert.fail('a bug') : apply.call(this, entry, command);
+    },
+  );
   await assert.rejects(queue.send('third'), { code: 'ServiceUnavailable' });
   throwing.mock.restore();
   assert.equal((await put(member, '2')).code, 0);

@@ -1,6 +1,7 @@
 /** etcdctl’s compaction, endpoint and member commands, and the HTTP endpoints. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { untilReading } from '@synod/network/test/until.ts';
 import type { EndpointStatus } from '../../../harness/cluster.ts';
 import { sharedCluster } from '../../../harness/shared-cluster.ts';
 import { etcdctl, etcdctlAnyExit } from './etcdctl.ts';
@@ -100,7 +101,11 @@ describe('endpoint', () => {
       );
     assert.deepEqual(heads, STATUS_COLUMNS);
     assert.equal(rows.filter((row) => row[heads!.indexOf('IS LEADER')] === 'true').length, 1);
-    const lines = (await output('endpoint', 'status')).trimEnd().split('\n');
+    // etcd raises the version of its storage some seconds after the start.
+    const lines = await untilReading(
+      async () => (await output('endpoint', 'status')).trimEnd().split('\n'),
+      (read) => read.every((line) => line.split(', ')[3] === '3.7.0'),
+    );
     assert.equal(lines.length, rows.length);
     for (const line of lines)
       assert.match(
