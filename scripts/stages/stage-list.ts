@@ -44,11 +44,12 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
       installs: [INSTALL_TOOLS, `${INTEROP} --short --install`],
       stepsAtOnce: 2,
       steps: [
+        // This long step goes first, so that it does not run alone at the end.
+        ...steps(`${INTEROP} --short sdk-on-etcd`),
         // The name chooses the protocol, so a new suite does not change the protocol of others.
         ...suites
           .filter(({ isSample }) => isSample)
           .map((suite) => suiteStep(suite, TARGETS[crc32(suite.name) % 2]!, '--short')),
-        ...steps(`${INTEROP} --short sdk-on-etcd`),
       ],
     },
     {
