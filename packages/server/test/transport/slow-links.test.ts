@@ -116,17 +116,21 @@ test('W1 a link whose bytes stand still is closed, and is no longer backlogged',
 });
 
 for (const bConnects of [true, false])
-  test(`a frozen peer is silent before the links ${bConnects ? 'to' : 'from'} it break`, LIMIT, async (t) => {
-    const { a, b, throttled, breaks } = await relayedPair(t, { bConnects });
-    const [asker, peer] = bConnects ? [a, B] : [b, A];
-    const answers = () => asker.reaches(peer) && !asker.streams.isSilent(peer);
-    await until(answers);
-    throttled.set('beat', 0).set('prompt', 0);
-    await until(() => asker.streams.isSilent(peer));
-    assert.equal(breaks(), 0);
-    throttled.clear();
-    await until(answers);
-  });
+  test(
+    `a frozen peer counts as silent on an ${bConnects ? 'outgoing' : 'incoming'} link`,
+    LIMIT,
+    async (t) => {
+      const { a, b, throttled, breaks } = await relayedPair(t, { bConnects });
+      const [asker, peer] = bConnects ? [a, B] : [b, A];
+      const answers = () => asker.reaches(peer) && !asker.streams.isSilent(peer);
+      await until(answers);
+      throttled.set('beat', 0).set('prompt', 0);
+      await until(() => asker.streams.isSilent(peer));
+      assert.equal(breaks(), 0);
+      throttled.clear();
+      await until(answers);
+    },
+  );
 
 for (const kind of ['beat', 'prompt'] as const)
   test(`W1 pings do not keep a ${kind} link open whose reader has a wrong length`, LIMIT, async (t) => {
