@@ -35,6 +35,7 @@ export const PATIENT = { ...TEST_TUNING, joinPaces: { ...TEST_TUNING.joinPaces, 
 
 /** A single member campaigns as soon as it starts, so a long timeout only keeps it the leader while its disk is slow. */
 const ALONE_ELECTION_MS = 10_000;
+const LOG_LINES_SHOWN = 8;
 
 // A busy machine stalls all members in this process together, and each leader would step down in the middle of a test. So these
 // members count only their ticks. Tests of stalls freeze members in processes of their own.
@@ -47,6 +48,7 @@ TickWatch.prototype.ticked = function (...facts) {
 /** Runs jobs when it ends, like the context of a test. */
 export interface Ending {
   after(job: () => unknown): void;
+  readonly passed?: boolean;
 }
 
 type MemberTls = Pick<MemberConfig, 'clientTls' | 'peerTls'>;
@@ -178,7 +180,10 @@ export class TestCluster {
       ),
       options,
     );
-    ending.after(() => cluster.remove());
+    ending.after(() => {
+      if (ending.passed === false) cluster.printLogs();
+      return cluster.remove();
+    });
     return cluster;
   }
 
@@ -340,6 +345,12 @@ export class TestCluster {
         return { leader: found, followers: this.members.filter((member) => member !== found) };
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
+  }
+
+  /** A test that runs into its timeout does not say what it waited for. */
+  private printLogs(): void {
+    for (const { config, lines } of [...this.members, ...this.former])
+      for (const line of lines.all.slice(-LOG_LINES_SHOWN)) console.error(`${config.name}: ${line}`);
   }
 
   private async remove(): Promise<void> {

@@ -1,8 +1,12 @@
 /** Runs a client command in this process, with given input, and records its output. */
 
+import assert from 'node:assert/strict';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import type { Terminal } from '../../../src/cli/process/terminal.ts';
 import { runClientCommand } from '../../../src/cli/run-client-command.ts';
+
+/** A command such as `health --wait` never gives up, and would outlive its test without a word. */
+const COMMAND_MS_MAX = 100_000;
 
 export interface Ran {
   readonly code: number;
@@ -83,6 +87,8 @@ export async function run(
   } = {},
 ): Promise<Ran> {
   const terminal = new RecordedTerminal(stdin, secrets);
-  const code = await runClientCommand(line, environment, terminal);
+  const limit = setTimeout(() => terminal.interrupt(), COMMAND_MS_MAX);
+  const code = await runClientCommand(line, environment, terminal).finally(() => clearTimeout(limit));
+  assert.ok(!terminal.interrupted.aborted, `synod ${line.join(' ')} did not end:\n${terminal.stderr}`);
   return { code, stdout: terminal.stdout, stderr: terminal.stderr };
 }
