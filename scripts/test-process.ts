@@ -51,6 +51,8 @@ export async function* runTestFiles(
   let hasEnded = false;
   let lastBegun = result.file;
   for await (const event of events) {
+    // What follows only reports that the process was ended.
+    if (hang.signal.aborted) continue;
     if (event.type === 'test:dequeue') lastBegun = event.data.name;
     if (event.type === 'test:complete') silence.refresh();
     if (!endsFile(event, result.file)) record(event, result);

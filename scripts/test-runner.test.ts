@@ -82,7 +82,10 @@ for (const [what, body] of Object.entries({
 
 test('a process that does not end is stopped, and fails', async () => {
   const [result] = await resultsOf([`${PASSING} setInterval(() => {}, 1000);`], 500);
-  assert.equal(result!.failures.at(-1)?.title, 'the process hangs');
+  assert.deepEqual(
+    result!.failures.map(({ title }) => title),
+    ['the process hangs'],
+  );
 });
 
 test('every file runs in exactly one process', () => {

@@ -50,17 +50,21 @@ async function runChosen(): Promise<number> {
   return results.some(({ steps }) => steps.some(({ failed }) => failed > 0)) ? 1 : 0;
 }
 
+/** Failures stand at the end, because a service of CI may show only the end of a long output. */
 function printSummary(results: readonly StageResult[]): void {
+  const steps = results.flatMap((result) => result.steps);
+  for (const { command, failure } of steps)
+    if (failure) console.log(`\nThe end of the output of ${command}:\n${failure.lastLines}`);
   console.log();
   for (const { stage, steps, seconds } of results)
     console.log(
       `${stage.name.padEnd(12)} ${clockTime(seconds)}  ${counts(steps)}${stage.isBackground ? ' (in the background)' : ''}`,
     );
   console.log(`${'total'.padEnd(12)} ${clockTime(process.uptime())}\n`);
-  const steps = results.flatMap((result) => result.steps);
   for (const [source, { length }] of Map.groupBy(steps, (step) => step.source))
     if (source !== undefined) console.log(`Steps that passed in an earlier run, on ${source}: ${length}`);
-  for (const step of steps) if (step.failed > 0) console.log(`Failed: ${step.command}`);
+  for (const { command, failure } of steps)
+    if (failure) console.log([`Failed: ${command}`, ...failure.tests].join('\n  '));
   console.log(counts(steps));
 }
 

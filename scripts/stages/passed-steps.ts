@@ -12,6 +12,13 @@ export interface StepResult {
   readonly skipped: number;
   /** Set if the result is from an earlier run: the source on which the step passed. */
   readonly source?: string;
+  readonly failure?: StepFailure;
+}
+
+export interface StepFailure {
+  readonly lastLines: string;
+  /** The lines that name a failed test or file. */
+  readonly tests: readonly string[];
 }
 
 export class PassedSteps {

@@ -4,7 +4,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { isolation } from '../../packages/lab/harness/namespaces.ts';
-import type { PassedSteps, StepResult } from './passed-steps.ts';
+import type { PassedSteps, StepFailure, StepResult } from './passed-steps.ts';
 
 export interface Stage {
   readonly name: string;
@@ -44,7 +44,8 @@ export interface StageSurroundings {
 
 /** Ends a step that hangs. */
 const STEP_TIMEOUT_MS = 3 * 3_600_000;
-const FAILURE_LINES_SHOWN = 150;
+const FAILURE_LINES_SHOWN = 100;
+const PROGRESS_LINE = /^ *\d+ s {2}\d+ of \d+ files: /;
 
 /** A failed step does not stop the others, since their results help to find the cause. A failed install stops its stage. */
 export async function runStages(stages: readonly Stage[], around: StageSurroundings): Promise<StageResult[]> {
@@ -123,9 +124,18 @@ async function runStep(
   const output = stripVTControlCharacters(readFileSync(log, 'utf8'));
   const verdict = interruption.aborted ? 'halted' : hasPassed ? 'ok' : 'FAILED';
   say(`  ${verdict.padEnd(6)} ${clockTime(seconds)}  ${command}`);
-  if (verdict === 'FAILED')
-    say(`${output.split('\n').slice(-FAILURE_LINES_SHOWN).join('\n')}\nThe whole output is in ${log}\n`);
-  return { command, seconds, ...countTests(output, hasPassed) };
+  const result = { command, seconds, ...countTests(output, hasPassed) };
+  if (verdict !== 'FAILED') return result;
+  say(`                 Its output is in ${log}`);
+  return { ...result, failure: failureIn(output) };
+}
+
+function failureIn(output: string): StepFailure {
+  const lines = output.split('\n').filter((line) => !PROGRESS_LINE.test(line));
+  return {
+    lastLines: lines.slice(-FAILURE_LINES_SHOWN).join('\n'),
+    tests: [...new Set(lines.filter((line) => line.startsWith('✖ ')))],
+  };
 }
 
 /** Adds up the closing lines of `npm test` and of Node's runner. A step without such lines counts as one test. */

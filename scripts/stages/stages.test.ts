@@ -88,6 +88,14 @@ test('the exit code decides a step, its closing line counts its tests, and a fai
   );
 });
 
+test('a failed step keeps the names of its failed tests, and its last lines without those of progress', async (t) => {
+  const script = join(scratch(t), 'fail');
+  const progress = 'for n in $(seq 200); do echo "  $n s  1 of 2 files: 3 passed, 1 failed, 0 skipped"; done';
+  writeFileSync(script, `echo "✖ a test"; echo "  its cause"; ${progress}; exit 1`);
+  const [result] = await run(t, [`sh ${script}`]);
+  assert.deepEqual(result!.failure, { tests: ['✖ a test'], lastLines: '✖ a test\n  its cause\n' });
+});
+
 test('a failed install fails its stage', async (t) => {
   const results = await run(t, ['true'], { installs: ['false'] });
   assert.deepEqual(
