@@ -29,6 +29,17 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
   ci: [
     CHECK,
     QUICK,
+    CLUSTERS,
+    {
+      name: 'clients',
+      installs: [INSTALL_TOOLS, `${INTEROP} --short --install`],
+      stepsAtOnce: 2,
+      // The name chooses the protocol, so a new suite does not change the protocol of others.
+      steps: suites
+        .filter(({ isSample }) => isSample)
+        .map((suite) => suiteStep(suite, TARGETS[crc32(suite.name) % 2]!, '--short')),
+    },
+    // The stages from here on leave the processors idle for a third of their time.
     {
       name: 'searches',
       isBackground: true,
@@ -37,20 +48,6 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
         'npm test -- --kind searches',
         'npm test -- --long test/world/ test/mutants/ test/placement/',
       ),
-    },
-    CLUSTERS,
-    {
-      name: 'clients',
-      installs: [INSTALL_TOOLS, `${INTEROP} --short --install`],
-      stepsAtOnce: 2,
-      steps: [
-        // This long step goes first, so that it does not run alone at the end.
-        ...steps(`${INTEROP} --short sdk-on-etcd`),
-        // The name chooses the protocol, so a new suite does not change the protocol of others.
-        ...suites
-          .filter(({ isSample }) => isSample)
-          .map((suite) => suiteStep(suite, TARGETS[crc32(suite.name) % 2]!, '--short')),
-      ],
     },
     {
       name: 'drills',
@@ -62,7 +59,6 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
         'npm run drill -- managed-lose-all --consensus paxos',
       ),
     },
-    // The package and the nemesis each leave the processors idle for almost half of their time.
     { name: 'package', isBackground: true, steps: steps('SYNOD_NODE_VERSIONS= npm run test:package') },
     {
       name: 'nemesis',

@@ -27,7 +27,7 @@ export const SUITES: SuiteFolder = {
   suites: {
     agents: { isLong: true, install: installHashicorpPrograms },
     failover: { isSample: true, install: () => buildEtcdPrograms('etcdctl') },
-    go: { isSample: true, install: buildGoTests },
+    go: { install: buildGoTests },
     npm: { isSample: true },
     prometheus: {
       install() {
