@@ -29,6 +29,8 @@ export interface ProcessOptions {
   /** Ends a process in which no test has ended for so long. */
   readonly silenceMsMax: number;
   readonly interruption?: AbortSignal;
+  /** Added to the environment. */
+  readonly variables?: NodeJS.ProcessEnv;
 }
 
 /** Yields a result for every file. If the process crashes or hangs, the file that it was running fails, and a new process runs the rest. */
@@ -36,12 +38,13 @@ export async function* runTestFiles(
   files: readonly string[],
   options: ProcessOptions,
 ): AsyncGenerator<FileResult> {
-  const { silenceMsMax, interruption } = options;
+  const { silenceMsMax, interruption, variables } = options;
   const hang = new AbortController();
   const silence = setTimeout(() => hang.abort(), silenceMsMax);
   const events: AsyncIterable<TestEvent> = run({
     files: [join(import.meta.dirname, 'test-imports.ts')],
     argv: files,
+    env: { ...process.env, ...variables },
     execArgv: files.every(isPure) ? PURE_FLAGS : [],
     signal: AbortSignal.any([hang.signal, ...(interruption ? [interruption] : [])]),
   });

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { FileResult } from './test-process.ts';
-import { selectedFiles, testProcesses } from './test-selection.ts';
+import { protocolOf, selectedFiles, testProcesses } from './test-selection.ts';
 import { kindOf, NAMED_FILES, ROOT, testFiles } from './test-tiers.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'synod-runner-'));
@@ -90,6 +90,13 @@ test('a process that does not end is stopped, and fails', async () => {
 
 test('every file runs in exactly one process', () => {
   assert.deepEqual(testProcesses(testFiles()).flat().sort(), testFiles());
+});
+
+test('on one protocol, a file shares its process only with files of its own protocol', () => {
+  const processes = testProcesses(testFiles(), { isOneProtocol: true });
+  assert.deepEqual(processes.flat().sort(), testFiles());
+  const protocols = processes.map((files) => [...new Set(files.map(protocolOf))].join());
+  assert.deepEqual([...new Set(protocols)].sort(), ['paxos', 'raft']);
 });
 
 test('the name of a capability selects whole names, and other words select parts', () => {

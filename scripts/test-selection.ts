@@ -1,6 +1,7 @@
 /** Chooses the files that `npm test` runs, their order, and which of them share a process. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { type FileKind, isLong, isPure, kindOf, ROOT, testFiles } from './test-tiers.ts';
 
 export interface Selection {
@@ -31,12 +32,17 @@ export function selectedFiles({ words, kind, pure }: Selection): string[] {
     .filter((file) => (kind === undefined ? !isLong(file) : kindOf(file) === kind));
 }
 
+/** For runs on one protocol. The name chooses it, so a new test does not change the protocol of others. */
+export function protocolOf(name: string): 'raft' | 'paxos' {
+  return crc32(name) % 2 === 0 ? 'raft' : 'paxos';
+}
+
 /** The files of each process, the slowest process first. Neighbours in a package share a process, since they load the same source. */
-export function testProcesses(files: readonly string[]): string[][] {
+export function testProcesses(files: readonly string[], { isOneProtocol = false } = {}): string[][] {
   const groups = Map.groupBy(files, (file) =>
     isLong(file) || NEEDS_OWN_PROCESS.test(file) || secondsOf([file]) > PROCESS_SECONDS
       ? file
-      : file.split('/')[1],
+      : `${file.split('/')[1]} ${isOneProtocol && protocolOf(file)}`,
   );
   const processes: string[][] = [];
   for (const group of groups.values())

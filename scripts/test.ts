@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { type FileResult, runTestFiles } from './test-process.ts';
-import { recordDurations, selectedFiles, testProcesses } from './test-selection.ts';
+import { protocolOf, recordDurations, selectedFiles, testProcesses } from './test-selection.ts';
 import { FILE_KINDS, type FileKind, isLong, isPure, ROOT } from './test-tiers.ts';
 
 /** Tests of clusters wait for disks and elections about half of their time. */
@@ -28,12 +28,19 @@ const command = new Command('npm test --')
   .addOption(new Option('--long', 'the same as --kind long').implies({ kind: 'long' }))
   .option('--pure', 'only the packages consensus, coordination and simulator')
   .option('--no-pure', 'only the other packages')
+  .option('--one-protocol', 'run each file of real clusters on the protocol that its name chooses')
   .option('--verbose', 'print every test')
   .option('--record', 'save the durations, by which later runs start the slowest files first')
   .addOption(new Option('--no-long').hideHelp())
   .addOption(new Option('--no-verbose').hideHelp())
   .parse();
-const flags = command.opts<{ kind?: FileKind; pure?: boolean; verbose?: boolean; record?: true }>();
+const flags = command.opts<{
+  kind?: FileKind;
+  pure?: boolean;
+  oneProtocol?: true;
+  verbose?: boolean;
+  record?: true;
+}>();
 const words = command.args;
 const isQuickTier = words.length === 0 && flags.pure === undefined && flags.kind === undefined;
 const files = selectedFiles(isQuickTier ? { words, kind: 'quick' } : { words, ...flags });
@@ -60,7 +67,7 @@ for (const signal of ['SIGINT', 'SIGTERM'])
     process.exit(130);
   });
 
-const waiting = testProcesses(files);
+const waiting = testProcesses(files, { isOneProtocol: flags.oneProtocol === true });
 const results: FileResult[] = [];
 const fileCount = `${files.length} test file${files.length === 1 ? '' : 's'}`;
 console.log(`Running ${fileCount}.`);
@@ -88,7 +95,9 @@ async function runWaiting(): Promise<void> {
   for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
     const isSearch = flags.kind === 'searches' || (!isQuickTier && next.every(isPure));
     const silenceMsMax = isSearch ? SEARCH_SILENCE_MS_MAX : SILENCE_MS_MAX;
-    for await (const result of runTestFiles(next, { silenceMsMax, interruption: interrupter.signal })) {
+    const variables = flags.oneProtocol ? { SYNOD_TEST_PROTOCOL: protocolOf(next[0]!) } : {};
+    const options = { silenceMsMax, variables, interruption: interrupter.signal };
+    for await (const result of runTestFiles(next, options)) {
       results.push(result);
       if (flags.verbose)
         say(`${result.file} (${result.seconds.toFixed(1)} s)\n${indented(result.lines.join('\n'))}`);

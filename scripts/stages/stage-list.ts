@@ -1,53 +1,49 @@
 /** The stages of `.ci/run` and of `npm run test:all`. See docs/internals/tests.md. */
 
-import { crc32 } from 'node:zlib';
 import { DRILLS } from '../../packages/lab/drill/drills/list.ts';
 import { ETCD_RELEASES } from '../../packages/lab/harness/etcd-releases.ts';
 import { allSuites, type Suite } from '../../packages/lab/interop/suite-list.ts';
-import { selectedFiles } from '../test-selection.ts';
+import { protocolOf, selectedFiles } from '../test-selection.ts';
 import type { Stage, Step } from './stage-run.ts';
 
 const INSTALL_TOOLS = 'node scripts/stages/install-tools.ts';
 const INTEROP = 'npm run test:interop --';
 const NEMESIS = 'npm run nemesis -- --seed 1';
 const PROTOCOLS = ['raft', 'paxos'];
-const TARGETS = ['synod', 'synod-paxos'];
+const TARGETS = { raft: 'synod', paxos: 'synod-paxos' };
 const suites = await allSuites();
 
 const steps = (...commands: string[]): Step[] => commands.map((command) => ({ command }));
 
 const CHECK: Stage = { name: 'check', steps: steps('npm run check') };
 const QUICK: Stage = { name: 'quick', steps: steps('npm test') };
-const CLUSTERS: Stage = {
+const clusters = (flags = ''): Stage => ({
   name: 'clusters',
   installs: [INSTALL_TOOLS],
-  steps: steps('npm test -- --kind clusters', 'npm test -- --long --no-pure'),
-};
+  steps: steps(`npm test -- --kind clusters${flags}`, `npm test -- --long --no-pure${flags}`),
+});
 
 /** `clients` must not follow `nemesis`, which uses the folder of npm's clients that the installs of `clients` change. */
 export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
   ci: [
     CHECK,
     QUICK,
-    CLUSTERS,
+    clusters(' --one-protocol'),
     {
       name: 'clients',
-      installs: [INSTALL_TOOLS, `${INTEROP} --short --install`],
+      // Go builds faster if it collects less garbage.
+      installs: [INSTALL_TOOLS, `GOGC=400 ${INTEROP} --short --install`],
       stepsAtOnce: 2,
-      // The name chooses the protocol, so a new suite does not change the protocol of others.
       steps: suites
         .filter(({ isSample }) => isSample)
-        .map((suite) => suiteStep(suite, TARGETS[crc32(suite.name) % 2]!, '--short')),
+        .map((suite) => suiteStep(suite, TARGETS[protocolOf(suite.name)], '--short')),
     },
     // The stages from here on leave the processors idle for a third of their time.
     {
       name: 'searches',
       isBackground: true,
       onlyComputes: true,
-      steps: steps(
-        'npm test -- --kind searches',
-        'npm test -- --long test/world/ test/mutants/ test/placement/',
-      ),
+      steps: steps('npm test -- --kind searches', 'npm test -- --long test/world/'),
     },
     {
       name: 'drills',
@@ -55,7 +51,6 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
       stepsAtOnce: 2,
       steps: steps(
         'npm run drill -- --short --consensus raft',
-        'npm run drill -- lose-site --consensus paxos',
         'npm run drill -- managed-lose-all --consensus paxos',
       ),
     },
@@ -83,13 +78,13 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
         ...PROTOCOLS.map((protocol) => `npm run sim -- --connectivity --protocol ${protocol}`),
       ),
     },
-    CLUSTERS,
+    clusters(),
     {
       name: 'clients',
       installs: [INSTALL_TOOLS, `${INTEROP} --install`],
       stepsAtOnce: 2,
       steps: [
-        ...TARGETS.flatMap((target) => suites.map((suite) => suiteStep(suite, target))),
+        ...Object.values(TARGETS).flatMap((target) => suites.map((suite) => suiteStep(suite, target))),
         ...suites
           .filter(({ isConfirmedOnEtcd }) => isConfirmedOnEtcd)
           .map((suite) => suiteStep(suite, 'etcd')),

@@ -25,7 +25,7 @@ function filesOf(command: string): string[] {
   if (command.includes('test:interop')) return [`packages/lab/${command.split(' ').at(-1)}`];
   if (command === 'npm test') return selectedFiles({ words: [], kind: 'quick' });
   const [isTest, kind = 'long', noPure, words = ''] =
-    /npm test -- --(?:kind (\w+)|long)( --no-pure)?(.*)/.exec(command) ?? [];
+    /npm test -- --(?:kind (\w+)|long)( --no-pure)?(?: --one-protocol)?(.*)/.exec(command) ?? [];
   if (!isTest) return [];
   return selectedFiles({
     words: words.match(/\S+/g) ?? [],

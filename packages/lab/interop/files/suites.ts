@@ -20,7 +20,7 @@ export const SUITES: SuiteFolder = {
   hasAwsClients: true,
   suites: {
     clients: { name: 'doors-clients', isSample: true, install: installClients },
-    events: { name: 'file-events', isSample: true },
+    events: { name: 'file-events' },
     faults: { name: 'file-faults', isSample: true },
     rclone: { name: 'doors-rclone', isLong: true, install: buildRcloneTests },
   },

@@ -43,7 +43,7 @@ export const SUITES: SuiteFolder = {
     'same-as-etcd/gateway': { isLong: true },
     'same-as-etcd/kv': { name: 'same-as-etcd', isSample: true, suitsNamespaces: true },
     'same-as-etcd/range-stream': { isLong: true },
-    'same-as-etcd/watch': { isSample: true, suitsNamespaces: true },
+    'same-as-etcd/watch': { suitsNamespaces: true },
     'connection-habits': { suitsNamespaces: true },
     'etcd3/failover': { suitsNamespaces: true },
     'etcdctl/auth': { suitsNamespaces: true },

@@ -9,15 +9,19 @@ import { connect } from '@synod/sdk';
 import { Cluster } from '../../harness/cluster.ts';
 import { EARLIER_RELEASES, earlierRelease } from '../../harness/earlier-release.ts';
 import { MemberProcess } from '../../harness/member-process.ts';
-import { target } from '../../harness/target.ts';
+import { isOnce, target } from '../../harness/target.ts';
 import { expectNothingLost } from '../keys/nothing-lost.ts';
 import { Writer } from '../keys/writer.ts';
 
 const IN_FLIGHT = 20;
 /** Between two upgrades: old and new members work together meanwhile. */
 const MIXED_MS = 1_500;
+/** A short run takes the oldest and the newest. */
+const RELEASES = Object.entries(EARLIER_RELEASES).filter(
+  (_, at, all) => !isOnce || at === 0 || at === all.length - 1,
+);
 
-for (const [version, commit] of Object.entries(EARLIER_RELEASES))
+for (const [version, commit] of RELEASES)
   test(`upgrades a cluster of version ${version} one member at a time, under load`, {
     skip: target.name === 'etcd' && 'it is about releases of Synod',
   }, async (context) => {

@@ -2,4 +2,4 @@
 import { installChromium } from '../../harness/chromium.ts';
 import type { SuiteFolder } from '../suite-list.ts';
 
-export const SUITES: SuiteFolder = { install: installChromium, suites: { playground: { isSample: true } } };
+export const SUITES: SuiteFolder = { install: installChromium };

@@ -12,6 +12,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { THRIFTY_INTERVAL_MS } from '@synod/consensus/replica/limits.ts';
 import { until } from '@synod/network/test/until.ts';
 import { connect } from '@synod/sdk';
+import { PROTOCOLS } from '@synod/server/test/member/protocols.ts';
 import { Cluster } from '../../harness/cluster.ts';
 import type { MemberProcess } from '../../harness/member-process.ts';
 import { targetNamed } from '../../harness/target.ts';
@@ -81,7 +82,7 @@ async function costOf(
   };
 }
 
-for (const target of ['synod', 'synod-paxos'].map(targetNamed))
+for (const target of PROTOCOLS.map((protocol) => targetNamed(protocol === 'raft' ? 'synod' : 'synod-paxos')))
   test(
     `${target.name}: a lone put makes no more system calls and garbage than it did`,
     NEEDS_STRACE,
