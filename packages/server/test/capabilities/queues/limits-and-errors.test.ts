@@ -262,7 +262,10 @@ const CAUSES: Record<string, [() => Promise<unknown>, RegExp]> = {
     () => queue.call('SendMessageBatch', entries(2, { MessageBody: x(600_000) })),
     /1048576.*1200000/,
   ],
-  PurgeQueueInProgress: [() => dead.call('PurgeQueue').then(() => dead.call('PurgeQueue')), /q3.*60 seconds/],
+  PurgeQueueInProgress: [
+    () => dead.call('PurgeQueue').then(() => dead.call('PurgeQueue')),
+    /queue q\d+ .*60 seconds/,
+  ],
   OverLimit: [() => policy(many(21, {})), /20/],
   ResourceNotFoundException: [() => startMove({ DestinationArn: `${queue.arn}-none` }), /DestinationArn/],
   UnsupportedOperation: [() => queue.set({ KmsMasterKeyId: 'alias/aws/sqs' }), /encrypt/],
