@@ -9,11 +9,11 @@ import {
   type Replica,
   type ReplicaApi,
   type ReplicaStatus,
-  successorOf,
 } from '@synod/consensus';
 import { type Placement, type PlacementCommand, placementsModule } from '../groups/placements-module.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import { MembershipSteps } from './membership-keeper.ts';
+import type { VoterReports } from './placement/voter-reports.ts';
 
 export interface GroupKeeperParts {
   readonly name: string;
@@ -26,7 +26,7 @@ export interface GroupKeeperParts {
     readonly machine: Pick<Machine, 'directory' | 'state'>;
     readonly replica: Pick<ReplicaApi, 'read'>;
     readonly service: { readonly hasLeader: boolean };
-    readonly voterReports: { successor(status: ReplicaStatus): MemberId | undefined };
+    readonly voterReports: Pick<VoterReports, 'successor' | 'rankOf'>;
   };
   /** Submits to group 0 on behalf of the member. `done` is called whatever the result. */
   readonly submit: (command: PlacementCommand, done: () => void) => void;
@@ -121,7 +121,9 @@ export class GroupKeeper {
     const { membership, leader } = status;
     // A leader that removes itself would cause an election.
     if (!hosts.includes(leader!)) {
-      const to = successorOf(status, (id) => hosts.includes(id));
+      const { voterReports } = this.parts.cluster;
+      // A witness would hand the lead back before it could take a step.
+      const to = voterReports.successor(status, (id) => hosts.includes(id) && voterReports.rankOf(id) !== 0);
       if (to !== undefined) return { kind: 'handOver', to };
     }
     // A recovery retires the lost members before the planner has replaced them.
