@@ -95,7 +95,7 @@ async function pinnedAuthority({ endpoints, pin, role }: JoinToken): Promise<str
         `${endpoints[at]}: ${name === 'AbortError' ? 'no answer' : (code ?? message)}`,
     );
     throw new JoinRefusal(
-      `no member that the token names answers (${reasons.join('; ')}). Start one, or open the firewall for its port.`,
+      `no member that the token names answers (${reasons.join('; ')}). Start one, or open the firewall for its port. If they are lost, run \`synod token create\` on a member that is left.`,
     );
   } finally {
     clearTimeout(timer);

@@ -163,7 +163,7 @@ export function memberObserver(
         log.warn(
           'a member runs an older release than this cluster needs; it gets no data until it is upgraded',
           {
-            member: known.nameOf(event.peer),
+            member: known.nameOf(event.peer) || event.peer,
             'cluster-version': event.clusterVersion,
           },
         );
@@ -171,7 +171,7 @@ export function memberObserver(
       case 'peerReleaseUnknown':
         log.warn(
           'a member does not say which release it runs, and gets no data until it does: it hangs, or has to be upgraded',
-          { member: known.nameOf(event.peer) },
+          { member: known.nameOf(event.peer) || event.peer },
         );
         return;
       case 'autoCompacted':
