@@ -13,7 +13,6 @@ import {
 import { type Placement, type PlacementCommand, placementsModule } from '../groups/placements-module.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import { MembershipSteps } from './membership-keeper.ts';
-import type { VoterReports } from './placement/voter-reports.ts';
 
 export interface GroupKeeperParts {
   readonly name: string;
@@ -26,7 +25,10 @@ export interface GroupKeeperParts {
     readonly machine: Pick<Machine, 'directory' | 'state'>;
     readonly replica: Pick<ReplicaApi, 'read'>;
     readonly service: { readonly hasLeader: boolean };
-    readonly voterReports: Pick<VoterReports, 'successor' | 'rankOf'>;
+    readonly voterReports: {
+      successor(status: ReplicaStatus, isFit?: (member: MemberId) => boolean): MemberId | undefined;
+      rankOf(member: MemberId): number | undefined;
+    };
   };
   /** Submits to group 0 on behalf of the member. `done` is called whatever the result. */
   readonly submit: (command: PlacementCommand, done: () => void) => void;
