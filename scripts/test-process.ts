@@ -54,7 +54,7 @@ export async function* runTestFiles(
   let hasEnded = false;
   let lastBegun = result.file;
   for await (const event of events) {
-    // What follows only reports that the process was ended.
+    // After a hang, Node only reports the abort. The failure below says more.
     if (hang.signal.aborted) continue;
     if (event.type === 'test:dequeue') lastBegun = event.data.name;
     if (event.type === 'test:complete') silence.refresh();

@@ -3,7 +3,7 @@
  * installs what the selected suites need, and fails if it cannot.
  *
  * Runs every suite on Raft and on Multi-Paxos, then the SDK's tests on each release of etcd. With `--once`, runs each suite on only
- * one of the two, alternating, and the SDK's tests on the oldest and the newest release, in half the time. `--short` is as
+ * one of the two, alternating, and the SDK's tests on the oldest and the newest release, in half the time. `--short` is like
  * `--once`, but only with CI's sample of the suites, and the newest release.
  * `--namespaces` runs the suites of etcd's clients against two namespaces of their cluster instead, one on each protocol.
  * `--install` only installs.

@@ -16,7 +16,7 @@ import { Writer } from '../keys/writer.ts';
 const IN_FLIGHT = 20;
 /** Between two upgrades: old and new members work together meanwhile. */
 const MIXED_MS = 1_500;
-/** A short run takes the oldest and the newest. */
+/** `--once` and `--short` upgrade only from the oldest and the newest release. */
 const RELEASES = Object.entries(EARLIER_RELEASES).filter(
   (_, at, all) => !isOnce || at === 0 || at === all.length - 1,
 );

@@ -5,7 +5,7 @@ import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import type { Terminal } from '../../../src/cli/process/terminal.ts';
 import { runClientCommand } from '../../../src/cli/run-client-command.ts';
 
-/** A command such as `health --wait` never gives up, and would outlive its test without a word. */
+/** Ends a command that waits for ever, such as `health --wait`, so that its test can show the output. */
 const COMMAND_MS_MAX = 100_000;
 
 export interface Ran {
