@@ -18,8 +18,9 @@ const VICTIMS = [
   { group: '0', fate: 'frozen' },
 ] as const;
 const DEAD_AFTER_MS = 15_000;
-/** The randomised timeout lasts up to 2 s. The rest is for the votes and a client's new connection. */
-const ELECTION_MS = 3_000;
+const ELECTION_TIMEOUT_MS_MAX = 2_000;
+/** The votes and a client's new connection take about as long as this many writes without a fault. */
+const WRITES_PER_ELECTION = 5;
 /** After its group's election, a standby of PostgreSQL must also be promoted. */
 const PROMOTION_MS = 3_000;
 const CALM_MS = 10_000;
@@ -35,6 +36,8 @@ const destroyed = { tried: 0, effective: 0, skipped: false };
 const problems: string[] = [];
 const figures: string[] = [];
 let judged = 0;
+/** The time for the votes and a client's new connection. It grows on a slow machine. */
+let electionWorkMs = 1_000;
 /** By a member's address for clients: rejected when the member is destroyed. */
 const losses = new Map<string, PromiseWithResolvers<never>>();
 
@@ -72,6 +75,9 @@ async function run(): Promise<void> {
   await load.progress(20);
   figures.push('Longest time between two acknowledged writes, in seconds:');
   await measure(load, 'calm', () => sleep(CALM_MS));
+  const pausesMs = load.writers.map(({ pauseMsMax }) => pauseMsMax).sort((a, b) => a - b);
+  const medianMs = pausesMs[Math.floor(pausesMs.length / 2)]!;
+  electionWorkMs = Math.max(electionWorkMs, WRITES_PER_ELECTION * medianMs);
   for (const victim of VICTIMS) await destroyLeader(load, victim);
   await load.stop();
   await checkData(load);
@@ -134,7 +140,7 @@ async function measure({ writers }: Load, phase: string, work: () => Promise<voi
     `    ${writers.map(({ store, pauseMsMax }) => `${store.name} ${seconds(pauseMsMax)}`).join(', ')}`,
   );
   for (const { store, pauseMsMax, lastError } of writers)
-    if (pauseMsMax > ELECTION_MS + (store.name === ROWS.name ? PROMOTION_MS : 0))
+    if (pauseMsMax > ELECTION_TIMEOUT_MS_MAX + electionWorkMs + (store.name === ROWS.name ? PROMOTION_MS : 0))
       problems.push(
         `${phase}: ${store.name} waited ${seconds(pauseMsMax)} s, longer than an election (${lastError ?? 'no write failed'})`,
       );
