@@ -86,7 +86,7 @@ test('refuses invalid clusters', () => {
 
 test('property: IDs have 16 hex digits and do not depend on order', () => {
   fc.assert(
-    fc.property(fc.uniqueArray(fc.webUrl(), { minLength: 1, maxLength: 5 }), fc.string(), (urls, token) => {
+    fc.property(fc.uniqueArray(fc.string(), { minLength: 1, maxLength: 5 }), fc.string(), (urls, token) => {
       const id = founderId(urls, token);
       assert.match(id, /^[0-9a-f]{16}$/);
       assert.equal(founderId([...urls].reverse(), token), id);
