@@ -29,7 +29,7 @@ export interface ProcessOptions {
   /** Ends a process in which no test has ended for so long. */
   readonly silenceMsMax: number;
   readonly interruption?: AbortSignal;
-  /** Added to the environment. */
+  /** Added to the environment, unless the user has set them. */
   readonly variables?: NodeJS.ProcessEnv;
 }
 
@@ -44,7 +44,7 @@ export async function* runTestFiles(
   const events: AsyncIterable<TestEvent> = run({
     files: [join(import.meta.dirname, 'test-imports.ts')],
     argv: files,
-    env: { ...process.env, ...variables },
+    env: { ...variables, ...process.env },
     execArgv: files.every(isPure) ? PURE_FLAGS : [],
     signal: AbortSignal.any([hang.signal, ...(interruption ? [interruption] : [])]),
   });

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
-import type { FileResult } from './test-process.ts';
+import type { FileResult, ProcessOptions } from './test-process.ts';
 import { protocolOf, selectedFiles, testProcesses } from './test-selection.ts';
 import { kindOf, NAMED_FILES, ROOT, testFiles } from './test-tiers.ts';
 
@@ -14,7 +14,10 @@ const directory = mkdtempSync(join(tmpdir(), 'synod-runner-'));
 after(() => rmSync(directory, { recursive: true }));
 
 /** Runs one process with a file for each of `bodies`. Node refuses to run test files from within a test. */
-async function resultsOf(bodies: readonly string[], silenceMsMax = 120_000): Promise<FileResult[]> {
+async function resultsOf(
+  bodies: readonly string[],
+  options: Partial<ProcessOptions> = {},
+): Promise<FileResult[]> {
   const folder = mkdtempSync(join(directory, 'case-'));
   const files = bodies.map((body, i) => {
     const file = join(folder, `${i}.mjs`);
@@ -25,7 +28,7 @@ async function resultsOf(bodies: readonly string[], silenceMsMax = 120_000): Pro
   writeFileSync(
     caller,
     `import { runTestFiles } from ${JSON.stringify(import.meta.resolve('./test-process.ts'))};
-    console.log(JSON.stringify(await Array.fromAsync(runTestFiles(...${JSON.stringify([files, { silenceMsMax }])}))));`,
+    console.log(JSON.stringify(await Array.fromAsync(runTestFiles(...${JSON.stringify([files, { silenceMsMax: 120_000, ...options }])}))));`,
   );
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
   return JSON.parse((await promisify(execFile)(process.execPath, [caller], { env })).stdout);
@@ -57,6 +60,13 @@ test('the hooks of a file apply only to its own tests, and have ended before the
   assert.deepEqual(outcomeOf(second!), [1, [], []]);
 });
 
+test("a file gets the runner's variables, unless the user has set them", async () => {
+  const [result] = await resultsOf([`console.log(process.env.ADDED, process.env.PATH);`], {
+    variables: { ADDED: 'added', PATH: 'replaced' },
+  });
+  assert.equal(result!.output, `added ${process.env['PATH']}\n`);
+});
+
 const PASSING = `test('a', () => {});`;
 for (const [what, body] of Object.entries({
   'cannot load': `import './missing.mjs';`,
@@ -81,7 +91,7 @@ for (const [what, body] of Object.entries({
   });
 
 test('a process that does not end is stopped, and fails', async () => {
-  const [result] = await resultsOf([`${PASSING} setInterval(() => {}, 1000);`], 500);
+  const [result] = await resultsOf([`${PASSING} setInterval(() => {}, 1000);`], { silenceMsMax: 500 });
   assert.deepEqual(
     result!.failures.map(({ title }) => title),
     ['the process hangs'],
@@ -90,6 +100,11 @@ test('a process that does not end is stopped, and fails', async () => {
 
 test('every file runs in exactly one process', () => {
   assert.deepEqual(testProcesses(testFiles()).flat().sort(), testFiles());
+});
+
+test('a machine with more processors gets more processes', () => {
+  const files = selectedFiles({ words: [], kind: 'quick' });
+  assert.ok(testProcesses(files, { atOnce: 32 }).length > 2 * testProcesses(files, { atOnce: 4 }).length);
 });
 
 test('on one protocol, a file shares its process only with files of its own protocol', () => {

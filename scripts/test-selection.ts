@@ -15,8 +15,8 @@ export interface Selection {
 const DURATIONS_FILE = join(import.meta.dirname, 'test-durations.json');
 const DURATIONS = JSON.parse(readFileSync(DURATIONS_FILE, 'utf8')) as Readonly<Record<string, number>>;
 const UNRECORDED_SECONDS = 0.2;
-/** Longer processes load and optimize the source less often, and shorter ones spread better over the processors. */
-const PROCESS_SECONDS = 25;
+/** Longer processes load and optimize the source less often, but the last one of a run leaves processors idle. */
+const PROCESS_SECONDS_MAX = 60;
 /** The example and the toy change what their process loads. The SDK's helper stops its shared member only once. */
 const NEEDS_OWN_PROCESS = /lab\/test\/examples\/|toy-capability\/|sdk\/test\//;
 /** Calls every capability with every kind of credential. */
@@ -38,16 +38,20 @@ export function protocolOf(name: string): 'raft' | 'paxos' {
 }
 
 /** The files of each process, the slowest process first. Neighbours in a package share a process, since they load the same source. */
-export function testProcesses(files: readonly string[], { isOneProtocol = false } = {}): string[][] {
+export function testProcesses(
+  files: readonly string[],
+  { isOneProtocol = false, atOnce = 1 } = {},
+): string[][] {
+  const secondsMax = Math.min(PROCESS_SECONDS_MAX, secondsOf(files) / atOnce);
   const groups = Map.groupBy(files, (file) =>
-    isLong(file) || NEEDS_OWN_PROCESS.test(file) || secondsOf([file]) > PROCESS_SECONDS
+    isLong(file) || NEEDS_OWN_PROCESS.test(file) || secondsOf([file]) > secondsMax
       ? file
       : `${file.split('/')[1]} ${isOneProtocol && protocolOf(file)}`,
   );
   const processes: string[][] = [];
   for (const group of groups.values())
     for (const [at, file] of group.entries()) {
-      if (at === 0 || secondsOf(processes.at(-1)!) >= PROCESS_SECONDS) processes.push([]);
+      if (at === 0 || secondsOf([...processes.at(-1)!, file]) > secondsMax) processes.push([]);
       processes.at(-1)!.push(file);
     }
   return processes.sort((a, b) => secondsOf(b) - secondsOf(a));

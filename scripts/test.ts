@@ -67,7 +67,10 @@ for (const signal of ['SIGINT', 'SIGTERM'])
     process.exit(130);
   });
 
-const waiting = testProcesses(files, { isOneProtocol: flags.oneProtocol === true });
+const waiting = testProcesses(files, {
+  isOneProtocol: flags.oneProtocol === true,
+  atOnce: PROCESSES_AT_ONCE,
+});
 const results: FileResult[] = [];
 const fileCount = `${files.length} test file${files.length === 1 ? '' : 's'}`;
 console.log(`Running ${fileCount}.`);
