@@ -15,8 +15,11 @@ const SIZES: Partial<Record<WorldName, WorldSize>> = {
 const first = Number(process.env['SYNOD_TEST_SEED'] ?? 0);
 assert.ok(Number.isSafeInteger(first) && first >= 0, 'SYNOD_TEST_SEED must be a whole number');
 
-for (const name of WORLD_NAMES)
-  for (const [at, protocol] of [raftUnderTest, paxosUnderTest].entries())
-    test(`the world ${name} keeps its rules on ${protocol.name}, with seed ${first + at}`, async () => {
-      await checkSeed(name, first + at, protocol, SIZES[name]);
-    });
+// A seed draws the length of a run. If the worlds shared their seeds, all of them would be slow on the same commit.
+const cases = WORLD_NAMES.flatMap((name) =>
+  [raftUnderTest, paxosUnderTest].map((protocol) => ({ name, protocol })),
+);
+for (const [at, { name, protocol }] of cases.entries())
+  test(`the world ${name} keeps its rules on ${protocol.name}, with seed ${first + at}`, async () => {
+    await checkSeed(name, first + at, protocol, SIZES[name]);
+  });
