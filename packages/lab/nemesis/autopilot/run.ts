@@ -20,7 +20,7 @@ const VICTIMS = [
 const DEAD_AFTER_MS = 15_000;
 const ELECTION_TIMEOUT_MS_MAX = 2_000;
 /** The votes and a client's new connection take about as long as this many writes without a fault. */
-const WRITES_PER_ELECTION = 5;
+const WRITES_PER_ELECTION = 3;
 /** After its group's election, a standby of PostgreSQL must also be promoted. */
 const PROMOTION_MS = 3_000;
 const CALM_MS = 10_000;
