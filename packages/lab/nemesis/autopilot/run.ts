@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
+import { quantile } from '@synod/simulator/compare/measurement-table.ts';
 import { shell } from '../../harness/namespaces.ts';
 import { removeData } from '../../harness/remove-data.ts';
 import { Load, STORES, STORES_OF_VERSION_5 } from '../../harness/stores/load.ts';
@@ -75,9 +76,8 @@ async function run(): Promise<void> {
   await load.progress(20);
   figures.push('Longest time between two acknowledged writes, in seconds:');
   await measure(load, 'calm', () => sleep(CALM_MS));
-  const pausesMs = load.writers.map(({ pauseMsMax }) => pauseMsMax).sort((a, b) => a - b);
-  const medianMs = pausesMs[Math.floor(pausesMs.length / 2)]!;
-  electionWorkMs = Math.max(electionWorkMs, WRITES_PER_ELECTION * medianMs);
+  const pausesMs = load.writers.map(({ pauseMsMax }) => pauseMsMax);
+  electionWorkMs = Math.max(electionWorkMs, WRITES_PER_ELECTION * quantile(pausesMs, 0.5));
   for (const victim of VICTIMS) await destroyLeader(load, victim);
   await load.stop();
   await checkData(load);
