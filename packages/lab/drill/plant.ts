@@ -39,7 +39,7 @@ export const DRILL_BUGS = {
   // MC5. A member restarts without asking the others.
   'restart-out-of-turn': {
     drill: 'settings',
-    file: 'managed/restart-turn.ts',
+    file: 'control/managed/restart-turn.ts',
     find: 'const self =',
     replacement: 'return true; $&',
   },

@@ -130,6 +130,10 @@ export function holdersOf({ hosts, founders }: GroupRecord): readonly string[] {
   return hosts.length === 0 ? founders : hosts.map(({ member }) => member);
 }
 
+export function hasOpened({ hosts }: GroupRecord, id: string): boolean {
+  return hosts.some(({ member }) => member === id);
+}
+
 function withHost(group: GroupRecord, host: GroupHost): GroupRecord {
   const known = group.hosts.find(({ member }) => member === host.member);
   if (known !== undefined && !continuesLife(host.life, known.life)) return group;

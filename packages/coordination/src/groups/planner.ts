@@ -1,5 +1,7 @@
 /** Decides the next step that evens out the copies and leaders of groups, and says why (docs/internals/spec/placement.md). */
+
 import { majoritySize } from '@synod/consensus';
+import { listText } from '../order/list-text.ts';
 import { HostChoice, isLive, isTaker, leastBy, mayGetCopy, misfit } from './host-choice.ts';
 import { nextHandOver } from './leader-balance.ts';
 import type { GroupMove, Placement } from './placements-module.ts';
@@ -276,6 +278,5 @@ function waiting({ name }: SeenGroup, what: string, remedy: string): GroupStep {
 }
 
 function namesOf(hosts: readonly SeenHost[]): string {
-  const names = hosts.map(({ name }) => name).sort();
-  return names.length < 2 ? names.join() : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+  return listText(hosts.map(({ name }) => name).sort());
 }

@@ -26,7 +26,7 @@ import type { Command, CommandResult } from '../machine/commands.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
 import type { ProposalOrigin } from '../machine/machine-api.ts';
 import { observersModule } from '../observers/observers-module.ts';
-import { AutoCompaction } from '../service/auto-compaction.ts';
+import { AutoCompaction, compactor } from '../service/auto-compaction.ts';
 import { CorruptionChecks, handOver } from '../service/corruption-checks/corruption-checks.ts';
 import { KeyspaceHashCalls } from '../service/corruption-checks/keyspace-hash-calls.ts';
 import { LeaderCalls } from '../service/leader-calls.ts';
@@ -181,6 +181,11 @@ export class CoordinationMember implements OutputReceivers {
   /** Leases that this member renewed and leases that expired while it led, for metrics. */
   get leaseTally(): { readonly renewedCount: number; readonly expiredCount: number } {
     return this.leaseKeeper;
+  }
+
+  /** How long the store's commit under way has taken. */
+  get committingMs(): number {
+    return this.upkeep.committingMs;
   }
 
   /** Starts to take part in consensus. */
@@ -516,14 +521,16 @@ export class CoordinationMember implements OutputReceivers {
   }
 
   private makeAutoCompaction(): AutoCompaction | undefined {
-    const { id, machine, autoCompaction: plan } = this.parts;
+    const { id, machine, autoCompaction: plan, observe } = this.parts;
     if (plan === undefined) return undefined;
     return new AutoCompaction({
       plan,
       nowMs: this.nowMs,
       leads: () => this.leader === id,
       revision: () => machine.revision,
-      compact: (upTo, done) => this.compact(upTo, done),
+      compact: compactor(this.submitAsMember, (upTo, failure) =>
+        observe({ kind: 'autoCompacted', upTo, failure }),
+      ),
     });
   }
 
@@ -573,18 +580,6 @@ export class CoordinationMember implements OutputReceivers {
 
   private get measurements(): MemberMeasurements {
     return this.parts.measurements ?? NOTHING_MEASURED;
-  }
-
-  private compact(upTo: Revision, done: (isCompacted: boolean) => void): void {
-    const complete = (result: CommandResult | ServiceFailure): void => {
-      const reason = result.kind === 'failure' ? result.reason.code : undefined;
-      // A client has compacted as far already.
-      const isCompacted = result.kind === 'compacted' || reason === 'revisionCompacted';
-      const why = result.kind === 'serviceFailure' ? result.code : (reason ?? result.kind);
-      this.parts.observe({ kind: 'autoCompacted', upTo, failure: isCompacted ? undefined : why });
-      done(isCompacted);
-    };
-    this.service.submit({ module: 'keyspace', kind: 'compact', revision: upTo }, { complete }, MEMBER_CALLER);
   }
 
   private receiveCall(from: MemberId, bytes: Uint8Array): void {

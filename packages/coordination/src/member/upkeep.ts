@@ -21,7 +21,8 @@ export interface UpkeepParts {
 
 export class Upkeep {
   private readonly parts: UpkeepParts;
-  private committing = false;
+  /** When the commit under way began. */
+  private committingSinceMs: number | undefined;
   private lastCommitMs: number;
   private sweeping = false;
   /** The current sweep waits for a commit. */
@@ -35,6 +36,15 @@ export class Upkeep {
   constructor(parts: UpkeepParts) {
     this.parts = parts;
     this.lastCommitMs = parts.clock.nowMs();
+  }
+
+  /** How long the commit under way has taken. */
+  get committingMs(): number {
+    return this.committingSinceMs === undefined ? 0 : this.parts.clock.nowMs() - this.committingSinceMs;
+  }
+
+  private get committing(): boolean {
+    return this.committingSinceMs !== undefined;
   }
 
   tick(): void {
@@ -104,9 +114,9 @@ export class Upkeep {
 
   private commit(done: () => void): void {
     const { machine, clock, failed } = this.parts;
-    this.committing = true;
+    this.committingSinceMs = clock.nowMs();
     machine.persist((error) => {
-      this.committing = false;
+      this.committingSinceMs = undefined;
       this.lastCommitMs = clock.nowMs();
       if (error === undefined) done();
       else failed(error);

@@ -2,7 +2,9 @@
  * Automatic compaction on etcd's schedule: by time, or by number of revisions. Only the leader compacts. Every member
  * records revisions, so that a new leader can continue at once.
  */
+import type { Command, CommandResult } from '../machine/commands.ts';
 import { type Revision, revision } from '../state/values.ts';
+import type { ServiceFailure } from './service-api.ts';
 
 export type AutoCompactionPlan =
   /** Keeps the history of the last `periodMs`. */
@@ -88,4 +90,20 @@ export class AutoCompaction {
     this.noted.push(this.parts.revision());
     if (this.noted.length > this.notedMax) this.noted.shift();
   }
+}
+
+/** Makes the port `compact`. `report` gets why a compaction failed, if it did. */
+export function compactor(
+  submit: (command: Command, done: (result: CommandResult | ServiceFailure) => void) => void,
+  report: (upTo: Revision, failure: string | undefined) => void,
+): (upTo: Revision, done: (isCompacted: boolean) => void) => void {
+  return (upTo, done) =>
+    submit({ module: 'keyspace', kind: 'compact', revision: upTo }, (result) => {
+      const reason = result.kind === 'failure' ? result.reason.code : undefined;
+      // A client has compacted as far already.
+      const isCompacted = result.kind === 'compacted' || reason === 'revisionCompacted';
+      const why = result.kind === 'serviceFailure' ? result.code : (reason ?? result.kind);
+      report(upTo, isCompacted ? undefined : why);
+      done(isCompacted);
+    });
 }

@@ -109,3 +109,8 @@ export function isSpare({ isLearner, isEnlisted }: MemberFacts): boolean {
 export function isPlainLearner(member: MemberFacts): boolean {
   return member.isLearner && !isSpare(member);
 }
+
+/** A witness publishes no address for clients. One that was added and has not started has no name either. */
+export function servesClients({ name, clientUrls }: MemberFacts): boolean {
+  return name === '' || clientUrls.length > 0;
+}

@@ -48,8 +48,6 @@ export interface GroupSurroundings {
   readonly stateChecks: StateCheckPlan | undefined;
   /** Whether a member runs, and has the group open or is opening it. */
   readonly hosts: (member: string, group: string) => Promise<boolean>;
-  /** Whether a member has the group open, and a quorum confirms a read there. */
-  readonly worksAt: (member: string, group: string) => Promise<boolean>;
   /** Whether this member has a link to another one. True for itself. */
   readonly reaches: (member: MemberId) => boolean;
   /** Rejects with a message for the operator. */

@@ -1,4 +1,5 @@
 /** Replicated logs beside group 0, and streams between members, as protocols use them (docs/internals/spec/groups.md). */
+
 import type { Socket } from 'node:net';
 import type {
   Entry,
@@ -10,6 +11,7 @@ import type {
   TrimmingOptions,
 } from '@synod/consensus';
 import type { CoordinationMember, CoordinationMemberParts, Machine, StateModule } from '@synod/coordination';
+import { question } from '@synod/coordination/control/questions.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 
 /**
@@ -134,7 +136,7 @@ export interface ServedCopy {
  * The question among members for what a drained member still has to hand over in a group that is on every member. The input is
  * its id. The answer is a list of phrases that follow its name. Any member that has the group open can give it.
  */
-export const remainsQuestion = (group: string): string => `remains-in-${group}`;
+export const remainsQuestion = (group: string) => question<string, string[]>(`remains-in-${group}`, 2_000);
 
 export const VACATE_MS = 5_000;
 
@@ -161,9 +163,6 @@ export interface GroupReport {
   /** Undefined: the group is not open at this member. */
   readonly status: ReplicaStatus | undefined;
 }
-
-/** The member took the connection, and does not know the stream's name. */
-export class StreamNotServed extends Error {}
 
 /**
  * Connections between members for bytes that need back-pressure, on the peers' addresses and with their TLS. A stream

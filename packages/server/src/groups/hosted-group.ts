@@ -60,8 +60,7 @@ export class HostedGroup {
   number: GroupNumber | undefined;
   replica: Replica | undefined;
   /** Defined if the group has a store, once that is open. */
-  service: CoordinationService | undefined;
-  placement: CoordinationMember['placement'] | undefined;
+  member: CoordinationMember | undefined;
   check: StateCheck | undefined;
   /** Defined while this member takes part. */
   driver: GroupDriver | undefined;

@@ -1,4 +1,5 @@
 /** The groups that one process of a member hosts beside group 0: opens them for protocols, and passes on ticks and messages. */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import {
   assert,
@@ -12,13 +13,14 @@ import {
 import {
   type GroupRecord,
   groupsModule,
+  hasOpened,
   type Placement,
   placementsModule,
   replacementIn,
 } from '@synod/coordination';
+import { type CopyFacts, factsOfState, tryWrite } from '@synod/coordination/control/copy-facts.ts';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { deleteState } from '../storage/replaced-state.ts';
-import { type CopyFacts, type CopyKeeper, storeReport } from './copy-facts.ts';
 import { groupDirectory, isGroupName } from './group-directory.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type {
@@ -33,8 +35,8 @@ import type {
   StoredState,
 } from './groups-api.ts';
 import { driverOf, HostedGroup } from './hosted-group.ts';
-import { hasOpened } from './member-groups.ts';
-import { PlacedCopy } from './placed-copy.ts';
+import { KeptGroup } from './kept-group.ts';
+import type { CopyKeeper } from './member-groups.ts';
 import { openStateGroup } from './state-group.ts';
 import { journalEntries, readStoredState } from './stored-group.ts';
 
@@ -69,7 +71,7 @@ export class HostedGroups implements Groups, CopyKeeper {
   private stored: Map<string, ReturnType<typeof readStoredState>> | undefined = new Map();
   private readonly begun = Promise.withResolvers<void>();
   private reportMissingAtMs = Number.POSITIVE_INFINITY;
-  private readonly placed = new Map<string, PlacedCopy>();
+  private readonly placed = new Map<string, KeptGroup>();
   /** Infinite until groups may be opened. */
   private reviewAtMs = Number.POSITIVE_INFINITY;
   private readonly opening = new Set<string>();
@@ -117,7 +119,7 @@ export class HostedGroups implements Groups, CopyKeeper {
   keepPlaced(options: PlacedGroupOptions): PlacedGroup {
     const { name } = options;
     assert(!this.placed.has(name), `the group ${name} is kept once`);
-    const copy = new PlacedCopy(options, this.around, {
+    const copy = new KeptGroup(options, this.around, {
       open: (calledOff) => this.open(name, (group) => openStateGroup(group, options, this.around), calledOff),
       catchUp: () => this.catchUp(name),
       hosts: () => this.hostsOf(name),
@@ -144,6 +146,11 @@ export class HostedGroups implements Groups, CopyKeeper {
   async catchUp(name: string): Promise<boolean> {
     const replica = this.groups.get(name)?.replica;
     return replica !== undefined && (await new Promise((done) => replica.read(done))) === undefined;
+  }
+
+  tryWrite(name: string): void {
+    const { member, replica } = this.groups.get(name) ?? {};
+    if (replica !== undefined && member !== undefined) tryWrite(member);
   }
 
   async untilFounded(name: string): Promise<boolean> {
@@ -222,7 +229,7 @@ export class HostedGroups implements Groups, CopyKeeper {
     const isOr = (id: string) => (member: string) =>
       member === id || replacementIn([{ id }], member) !== undefined;
     return this.names.map((name) => {
-      const { replica, service, placement, check, needsMember, haveLastCopy } = this.groups.get(name) ?? {};
+      const { replica, member, check, needsMember, haveLastCopy } = this.groups.get(name) ?? {};
       return {
         name,
         isPlaceable: this.placed.has(name) && !machine.state(groupsModule).isDropped(name),
@@ -230,9 +237,7 @@ export class HostedGroups implements Groups, CopyKeeper {
         isOpening: this.opening.has(name),
         status: replica?.status(),
         fault: this.faultOf(name),
-        store: replica && service && storeReport(service),
-        account: replica && placement?.account(),
-        successors: (replica && placement?.successors()) ?? [],
+        ...(replica && member ? factsOfState(member) : { successors: [] }),
         isDisputed: check?.isUndecided === true,
         needed: ids.filter((id) => needsMember?.(id)),
         lastCopiesAt: ids.filter((id) => haveLastCopy?.(isOr(id))),
@@ -259,8 +264,8 @@ export class HostedGroups implements Groups, CopyKeeper {
   }
 
   handOver(name: string, to: MemberId): void {
-    const { placement, replica } = this.groups.get(name) ?? {};
-    if (replica !== undefined && placement?.successors().includes(to)) replica.transferLeadership(to);
+    const { member, replica } = this.groups.get(name) ?? {};
+    if (replica !== undefined && member?.placement.successors().includes(to)) replica.transferLeadership(to);
   }
 
   get replicas(): Replica[] {

@@ -75,8 +75,7 @@ export async function openStateGroup(
     observe: around.reportMember(group.log, group.failed),
   });
   outputs.connect(member);
-  group.service = member.service;
-  group.placement = member.placement;
+  group.member = member;
   group.check = check;
   check?.begin(member);
   events.on('roleChanged', () => member.roleChanged());

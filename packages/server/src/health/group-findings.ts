@@ -1,31 +1,32 @@
 /** Whether each group is served, and would be without some members. */
 
 import { majoritySize } from '@synod/consensus';
+import {
+  type GroupFailure,
+  groupFailure,
+  type StoreFailure,
+  storeFailures,
+} from '@synod/coordination/control/departure-rules.ts';
+import { FIRST_GROUP } from '@synod/coordination/control/member-report.ts';
+import type { SurveyedGroup } from '@synod/coordination/control/survey.ts';
+import { among, idsOf, isOutOfUse, type Survey, spareOf } from '@synod/coordination/control/survey.ts';
+import { namespaceOfGroup } from '@synod/coordination/namespaces/group-name.ts';
 import { counted, listText, percentText } from '@synod/dashboard/text/quantities.ts';
 import { degraded, failure, type HealthFinding, warning } from '../host/health.ts';
-import { namespaceOfGroup } from '../namespaces/group-name.ts';
-import { FIRST_GROUP } from './member-report.ts';
-import {
-  among,
-  groupsText,
-  idsOf,
-  type Survey,
-  type SurveyedGroup,
-  type SurveyedMember,
-  spareOf,
-} from './survey.ts';
 
 const QUOTA_SHARE_MAX = 0.8;
+const SERVE_AGAIN = 'If you need it, start all members with the flags of its capability.';
 const RECOVER = 'If they are lost for good, run `synod recover`.';
 
 /** @param without ids */
 export function groupFindings(survey: Survey, without: readonly string[]): HealthFinding[] {
   const troubled = survey.groups.flatMap((group) => {
-    const finding = isOutOfUse(survey, group)
-      ? ofUnused(survey, group, without)
-      : group.isServed
-        ? (ofQuorum(survey, group, without) ?? ofCopies(survey, group))
-        : whyNotServed(survey, group);
+    const failing = groupFailure(survey, group, without);
+    const finding = failing
+      ? ofGroupFailure(failing, survey, without)
+      : isOutOfUse(survey, group)
+        ? warning('there is data that no member serves.', SERVE_AGAIN)
+        : ofCopies(survey, group);
     return finding === undefined ? [] : { name: group.name, finding };
   });
   // A member that is down has the same effect on most groups.
@@ -35,40 +36,33 @@ export function groupFindings(survey: Survey, without: readonly string[]): Healt
       const { finding } = groups[0]!;
       return { ...finding, problem: `In ${groupsText(groups)}, ${finding.problem}` };
     }),
-    ...survey.groups.flatMap((group) => [...storeFindings(survey, group)]),
+    ...survey.groups.flatMap((group) => [
+      ...storeFailures(survey, group).map((failing) => ofStoreFailure(failing, survey)),
+      ...storeWarnings(survey, group),
+    ]),
   ];
 }
 
-/** Its capability is off at every member. A witness keeps every group open, and serves none. */
-export function isOutOfUse({ members }: Survey, { name, hosts, placement }: SurveyedGroup): boolean {
-  const mayServe = ({ id, isLeaving, report }: SurveyedMember): boolean =>
-    report === undefined
-      ? !isLeaving && hosts.includes(id)
-      : !report.isWitness && (name in report.replicas || (!isLeaving && report.opening.includes(name)));
-  return placement === undefined && !members.some(mayServe);
+/** Such as `groups 0 and files`. */
+export function groupsText(groups: readonly { readonly name: string }[]): string {
+  return `${groups.length === 1 ? 'group' : 'groups'} ${listText(groups.map(({ name }) => name))}`;
 }
 
-function ofUnused(survey: Survey, { hosts }: SurveyedGroup, without: readonly string[]): HealthFinding {
-  const holders = survey.voters.filter((id) => hosts.includes(id));
-  const needed = majoritySize(survey.voters.length);
-  const left = holders.filter((id) => !without.includes(id));
-  const remedy = 'If you need it, start all members with the flags of its capability.';
-  return holders.length >= needed && left.length < needed
-    ? failure(
-        `no member serves the data, and too few would have it without ${survey.namesOf(without)}.`,
-        remedy,
-      )
-    : warning('there is data that no member serves.', remedy);
-}
-
-function ofQuorum(
+/** Its problem continues the words "In group NAME,". */
+export function ofGroupFailure(
+  failing: GroupFailure,
   survey: Survey,
-  group: SurveyedGroup,
   without: readonly string[],
-): HealthFinding | undefined {
+): HealthFinding {
+  const { group } = failing;
+  if (failing.kind === 'notServed') return whyNotServed(survey, group);
+  if (failing.kind === 'tooFewHolders')
+    return failure(
+      `no member serves the data, and too few would have it without ${survey.namesOf(without)}.`,
+      SERVE_AGAIN,
+    );
+  const { voters } = failing;
   const left = group.current.filter(({ id }) => !without.includes(id));
-  if (without.length === 0 || spareOf(left, group.voterSets) >= 0) return undefined;
-  const voters = [...new Set(group.voterSets.flat())];
   const awaited = (group.placement?.hosts ?? survey.voters).filter(
     (id) => !without.includes(id) && !(voters.includes(id) && idsOf(left).includes(id)),
   );
@@ -95,7 +89,15 @@ function ofCopies(
     : undefined;
 }
 
-function whyNotServed(survey: Survey, { name, voterSets, hosts }: SurveyedGroup): HealthFinding {
+function whyNotServed(
+  survey: Survey,
+  { name, voterSets, hosts, isStuck, newest }: SurveyedGroup,
+): HealthFinding {
+  if (isStuck)
+    return failure(
+      `writes fail: the leader ${survey.nameOf(newest!.leader!)} hears a majority, but gets no entry committed.`,
+      'Look for a network that drops large packets (compare the MTU along the way), and for disks that hang.',
+    );
   const open = survey.members.filter(({ id, state, report }) =>
     state === 'older'
       ? hosts.includes(id)
@@ -125,33 +127,29 @@ function whyNotServed(survey: Survey, { name, voterSets, hosts }: SurveyedGroup)
   );
 }
 
-function* storeFindings(survey: Survey, { name, newest }: SurveyedGroup): Generator<HealthFinding> {
-  const namespace = namespaceOfGroup(name);
-  const free =
-    namespace !== undefined
-      ? `Delete data through its port, or run \`synod namespace set ${namespace} --quota\`.`
-      : `${name === FIRST_GROUP ? 'Delete keys and run `synod compaction`' : 'Delete data'}, or raise \`--quota-backend-bytes\`.`;
-  if (survey.listed.some(({ report }) => report?.disputed.includes(name)))
-    yield failure(
+export function ofStoreFailure(failing: StoreFailure, survey: Survey): HealthFinding {
+  const { name } = failing.group;
+  if (failing.kind === 'storesDiffer')
+    return failure(
       `The stores of group ${name} differ, and no majority agrees on one.`,
       `Start the members that are down. Or choose a wrong member by the hashes in the log, stop it, and run \`synod rebuild --group ${name}\` there.`,
     );
+  const who = survey.nameOf(failing.alarm.member);
+  if (failing.alarm.kind === 'noSpace') return ofFullStore(name, who);
+  const namespace = namespaceOfGroup(name);
+  return failure(
+    `Alarm CORRUPT: the data of ${who} differs from that of the others, so writes fail.`,
+    namespace === undefined
+      ? `Stop ${who}, run \`synod rebuild\` on its data directory, start it, and run \`synod alarm disarm\`.`
+      : `Stop ${who}, run \`synod rebuild --group ${name}\` there, start it, and run \`synod alarm disarm\` at the port of the namespace ${namespace}.`,
+  );
+}
+
+function* storeWarnings(survey: Survey, { name, newest }: SurveyedGroup): Generator<HealthFinding> {
   const alarms = newest?.store?.alarms ?? [];
-  for (const { member, kind } of alarms) {
-    const who = survey.nameOf(member);
-    // A tenant must not hold up restarts and autopilot.
-    yield kind === 'noSpace'
-      ? (namespace === undefined ? failure : warning)(
-          `Alarm NOSPACE: the store of group ${name} is full at ${who}, so writes fail.`,
-          name === FIRST_GROUP ? `${free} If the alarm stays, run \`synod alarm disarm\`.` : free,
-        )
-      : failure(
-          `Alarm CORRUPT: the data of ${who} differs from that of the others, so writes fail.`,
-          namespace === undefined
-            ? `Stop ${who}, run \`synod rebuild\` on its data directory, start it, and run \`synod alarm disarm\`.`
-            : `Stop ${who}, run \`synod rebuild --group ${name}\` there, start it, and run \`synod alarm disarm\` at the port of the namespace ${namespace}.`,
-        );
-  }
+  for (const { member, kind } of alarms)
+    if (kind === 'noSpace' && namespaceOfGroup(name) !== undefined)
+      yield { ...ofFullStore(name, survey.nameOf(member)), severity: 'warning' };
   for (const { id, report } of survey.listed) {
     const { usedBytes = 0, quotaBytes = 0 } = report?.replicas[name]?.store ?? {};
     if (
@@ -161,7 +159,21 @@ function* storeFindings(survey: Survey, { name, newest }: SurveyedGroup): Genera
     )
       yield warning(
         `The store of group ${name} is at ${percentText(usedBytes / quotaBytes)} of its quota at ${survey.nameOf(id)}.`,
-        free,
+        howToFree(name),
       );
   }
+}
+
+function ofFullStore(group: string, member: string): HealthFinding {
+  return failure(
+    `Alarm NOSPACE: the store of group ${group} is full at ${member}, so writes fail.`,
+    howToFree(group) + (group === FIRST_GROUP ? ' If the alarm stays, run `synod alarm disarm`.' : ''),
+  );
+}
+
+function howToFree(group: string): string {
+  const namespace = namespaceOfGroup(group);
+  if (namespace !== undefined)
+    return `Delete data through its port, or run \`synod namespace set ${namespace} --quota\`.`;
+  return `${group === FIRST_GROUP ? 'Delete keys and run `synod compaction`' : 'Delete data'}, or raise \`--quota-backend-bytes\`.`;
 }

@@ -1,17 +1,17 @@
 /** Offers the verdict to commands, pages, Prometheus and other members. The code that finds it is loaded when one first asks. */
 
-import type { SeenMember } from '@synod/coordination/autopilot/planner.ts';
+import type { ControlPorts } from '@synod/coordination/control/ports.ts';
+import { CAPABILITY_FINDINGS } from '@synod/coordination/control/survey.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { JSON_TYPE, sendText, sendWhole } from '@synod/network/http1/text-answers.ts';
-import { CLUSTER_HEALTH_ROUTE, type ClusterHealth } from '../host/health.ts';
+import type { RunningCapability } from '../contract/capability.ts';
+import { CLUSTER_HEALTH_ROUTE, type ClusterHealth, type HealthQuestion } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import type { HttpRoute, RouteHandler } from '../host/http/http-routes.ts';
 import { OwnCallError } from '../host/own-calls.ts';
 import { OBSERVER_CALL_MS, Uplink } from '../host/uplink.ts';
-import type { HealthSources } from './member-report.ts';
 import { addPlacementMetrics } from './placement-metrics.ts';
-import { QUESTION } from './questions.ts';
 
 /** `recent` and the metrics start a new verdict when the last one is this old. */
 const REFRESH_MS = 1_000;
@@ -19,6 +19,12 @@ const REFRESH_MS = 1_000;
 const OUTDATED_MS = 10_000;
 /** The route needs no rights, and each verdict asks all members. */
 const ROUTE_REQUESTS_MAX = 8;
+
+export interface HealthSources {
+  readonly host: Host;
+  readonly ports: ControlPorts;
+  readonly capabilities: ReadonlyMap<string, RunningCapability>;
+}
 
 export class HealthDesk implements ClusterHealth {
   readonly route: HttpRoute = {
@@ -34,10 +40,11 @@ export class HealthDesk implements ClusterHealth {
   constructor(host: Pick<Host, 'calls' | 'members' | 'metrics'>, sources: () => HealthSources) {
     this.sources = sources;
     host.calls.auditAs('health', { reads: /^judge$/ });
-    host.calls.serve('health', async ({ input }) => this.judge(namesIn(input)));
-    host.members.serve(QUESTION.report, async () => (await import('./judge.ts')).reportOf(sources()));
-    host.members.serve<{ name: string; without: string[] }>(
-      QUESTION.capability,
+    host.calls.serve('health', async ({ input }) =>
+      this.judge({ without: namesIn(input), triesWrites: (input as HealthQuestion).triesWrites === true }),
+    );
+    host.members.serve(
+      CAPABILITY_FINDINGS,
       ({ name, without }) => sources().capabilities.get(name)?.health?.(without) ?? [],
     );
     this.uplink = new Uplink(host.members, host.calls, () => placeInTree(sources()));
@@ -46,7 +53,7 @@ export class HealthDesk implements ClusterHealth {
         ? this.uplink.call(call, OBSERVER_CALL_MS)
         : (await import('./observer-list.ts')).answerObserverCall(sources().host, call),
     );
-    addPlacementMetrics(host.metrics, sources);
+    addPlacementMetrics(host.metrics, () => sources().ports);
     // A scrape must not wait for other members. So it shows the verdict that the scrape before it started.
     host.metrics.gauges('synod_health_findings', 'Findings of `synod health`, by severity.', () => {
       // A thousand scraped observers must not each have the cluster judged.
@@ -66,27 +73,12 @@ export class HealthDesk implements ClusterHealth {
     return this.last !== undefined && this.ageMs < OUTDATED_MS ? this.last.verdict : await this.refresh();
   }
 
-  async seeMembers(): Promise<SeenMember[]> {
-    return await (await import('./judge.ts')).seeMembers(this.sources());
-  }
-
   diskTrouble(): string | undefined {
-    const slow = this.sources().cluster.voterReports.slowDisk;
+    const slow = this.sources().ports.cluster.voterReports.slowDisk;
     return (
       slow &&
       `a sync takes ${Math.round(slow.syncMs)} ms, and ${Math.round(slow.quorumSyncMs)} ms at a majority of the voters`
     );
-  }
-
-  /** `done` gets why the member with this id must not be removed now, if there is a reason. */
-  objectToRemoval(id: string, done: (objection: string | undefined) => void): void {
-    const sources = this.sources();
-    // Group 0 alone has etcd's rules, with etcd's messages. A member that is down need not wait for the others' reports.
-    if (sources.groups.records().length === 0 || !sources.host.reaches(id)) done(undefined);
-    else
-      import('./judge.ts')
-        .then(({ judgeRemoval }) => judgeRemoval(sources, id))
-        .then(done, ({ message }: Error) => done(`the groups could not be checked: ${message}`));
   }
 
   private get isObserver(): boolean {
@@ -105,16 +97,18 @@ export class HealthDesk implements ClusterHealth {
   }
 
   private refresh(): Promise<HealthVerdict> {
-    this.refreshing ??= this.judge([]).finally(() => {
+    this.refreshing ??= this.judge({ without: [] }).finally(() => {
       this.refreshing = undefined;
     });
     return this.refreshing;
   }
 
-  async judge(without: readonly string[]): Promise<HealthVerdict> {
+  async judge(question: HealthQuestion): Promise<HealthVerdict> {
+    const { host, ports } = this.sources();
+    const { without } = question;
     const verdict = this.isObserver
-      ? await (await import('./observer-verdict.ts')).verdictAtObserver(this.sources().host, without)
-      : await (await import('./judge.ts')).judge(this.sources(), without);
+      ? await (await import('./observer-verdict.ts')).verdictAtObserver(host, question)
+      : await (await import('./judge.ts')).judge(host, ports, question);
     if (without.length === 0) this.last = { verdict, atMs: performance.now() };
     return verdict;
   }
@@ -130,7 +124,7 @@ export class HealthDesk implements ClusterHealth {
     if (parameters.has('without-self')) without.push(this.sources().host.service.memberId);
     this.routeRequests++;
     try {
-      const verdict = await this.judge(without);
+      const verdict = await this.judge({ without });
       const { version, isOk } = verdict;
       // Findings name addresses and directories.
       const shown = this.sources().host.service.authEnabled ? { version, isOk } : verdict;
@@ -143,7 +137,7 @@ export class HealthDesk implements ClusterHealth {
   }
 }
 
-function placeInTree({ host, cluster }: HealthSources) {
+function placeInTree({ host, ports: { cluster } }: HealthSources) {
   const self = host.service.memberId;
   const { source } = cluster.replica.status();
   const next = source === undefined ? self : source.parent;

@@ -1,18 +1,12 @@
 /** Whether each member does its part, and has the same release and flags as the others. */
+
+import type { MemberReport } from '@synod/coordination/control/member-report.ts';
+import type { SurveyedGroup, SurveyedMember } from '@synod/coordination/control/survey.ts';
+import { among, idsOf, isOn, isOutOfUse, type Survey } from '@synod/coordination/control/survey.ts';
 import { countText, listText } from '@synod/dashboard/text/quantities.ts';
 import { degraded, type HealthFinding, warning } from '../host/health.ts';
-import { isOutOfUse } from './group-findings.ts';
-import type { MemberReport } from './member-report.ts';
+import { groupsText } from './group-findings.ts';
 import { isUnheard } from './network-verdict.ts';
-import {
-  among,
-  groupsText,
-  idsOf,
-  isOn,
-  type Survey,
-  type SurveyedGroup,
-  type SurveyedMember,
-} from './survey.ts';
 
 const WAIT = '`synod health --wait` waits for it. If it lasts, read its log, and check its disk and network.';
 const SAME_FLAGS = 'Start all members with the same flags.';

@@ -1,6 +1,6 @@
 /** The links between the members, from the reports of both ends. */
+import type { Survey, SurveyedMember } from '@synod/coordination/control/survey.ts';
 import type { MemberVerdict } from '@synod/dashboard/glance/verdict.ts';
-import type { Survey, SurveyedMember } from './survey.ts';
 
 /** Whether the messages of one member get lost on their way to another, although it has a link there. */
 export function isUnheard(from: SurveyedMember, at: SurveyedMember): boolean {

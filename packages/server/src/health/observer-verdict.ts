@@ -1,8 +1,9 @@
 /** The verdict at an observer: that of a member, and whether this observer is cut off. */
+
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { listText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { failure, membersOf } from '../host/health.ts';
+import { failure, type HealthQuestion, membersOf } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import type { OwnCallError } from '../host/own-calls.ts';
 
@@ -11,10 +12,11 @@ const TIMEOUT_MS = { usual: 25_000, leaderless: 6_000 };
 
 export async function verdictAtObserver(
   { health, service, config }: Host,
-  without: readonly string[],
+  question: HealthQuestion,
 ): Promise<HealthVerdict> {
+  const { without } = question;
   const hasLeader = (): boolean => service.status().leader !== undefined;
-  const call = { service: 'health', action: 'judge', input: { without }, caller: undefined };
+  const call = { service: 'health', action: 'judge', input: question, caller: undefined };
   const verdict = await health.uplink
     .call<HealthVerdict>(call, TIMEOUT_MS[hasLeader() ? 'usual' : 'leaderless'])
     .catch((error: OwnCallError) => {

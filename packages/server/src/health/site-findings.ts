@@ -1,9 +1,11 @@
 /** Whether the cluster would outlast the loss of a zone. Only members that run tell their zones. */
+
 import { majoritySize } from '@synod/consensus';
+import type { SurveyedMember } from '@synod/coordination/control/survey.ts';
+import { among, idsOf, type Survey } from '@synod/coordination/control/survey.ts';
 import type { MemberSite } from '@synod/dashboard/glance/verdict.ts';
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import { type HealthFinding, warning } from '../host/health.ts';
-import { among, idsOf, type Survey, type SurveyedMember } from './survey.ts';
 
 export function sitesIn({ listed }: Survey): MemberSite[] {
   return listed.flatMap(({ name, report }) =>

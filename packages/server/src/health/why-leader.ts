@@ -1,7 +1,8 @@
 /** Says why a group's leader is where it is, and whether it will move. */
+
 import type { Advantage, PlacementAccount } from '@synod/coordination';
+import type { Survey, SurveyedGroup } from '@synod/coordination/control/survey.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
-import type { Survey, SurveyedGroup } from './survey.ts';
 
 const ADVANTAGES: Readonly<Record<Advantage, string>> = {
   reach: 'links to more voters',

@@ -1,7 +1,6 @@
 /** The health of the cluster as capabilities see it: what they report, and the verdict that they can pass on. */
 
 import type { MemberFacts } from '@synod/coordination';
-import type { SeenMember } from '@synod/coordination/autopilot/planner.ts';
 import type {
   CoordinationService,
   MemberList,
@@ -26,13 +25,17 @@ export class HealthChecks {
 
 export const CLUSTER_HEALTH_ROUTE = { method: 'GET', path: '/health/cluster' } as const;
 
+export interface HealthQuestion {
+  /** Names or ids of members and observers. The verdict is as if they were down. */
+  readonly without: readonly string[];
+  /** Whether idle groups must prove that they commit. Only the command asks for that, so that monitoring writes nothing. */
+  readonly triesWrites?: boolean;
+}
+
 export interface ClusterHealth {
-  /** A new verdict, as if the members with these names or ids were down. */
-  judge(without: readonly string[]): Promise<HealthVerdict>;
+  judge(question: HealthQuestion): Promise<HealthVerdict>;
   /** For pages that ask often: the last verdict, if it is only some seconds old. */
   recent(): Promise<HealthVerdict>;
-  /** Asks all voters and spares, for autopilot. */
-  seeMembers(): Promise<SeenMember[]>;
   /** For what an observer cannot answer itself. */
   readonly uplink: Uplink;
   /** Why this member's disk counts as failing, if it does. */
@@ -47,11 +50,6 @@ export async function membersOf(service: CoordinationService): Promise<readonly 
     service.members(false, { complete }),
   );
   return isServiceFailure(list) ? [] : list.members;
-}
-
-/** A witness publishes no address for clients. One that was added and has not started has no name either. */
-export function servesClients({ name, clientUrls }: MemberFacts): boolean {
-  return name === '' || clientUrls.length > 0;
 }
 
 export const failure = finding('failure');

@@ -2,6 +2,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { CoordinationMember, RangeQuery } from '@synod/coordination';
+import type { MemberQuestions } from '@synod/coordination/control/questions.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { HostDisk } from '../disk/disk-api.ts';
 import type { Groups, MemberStreams } from '../groups/groups-api.ts';
@@ -14,7 +15,6 @@ import type { Tokens } from '../tokens/tokens.ts';
 import type { ClusterHealth, HealthChecks } from './health.ts';
 import type { HttpRoutes } from './http/http-routes.ts';
 import type { Listeners } from './listeners.ts';
-import type { MemberQuestions } from './member-calls.ts';
 import type { MemberConfig } from './member-config.ts';
 import type { OwnCalls } from './own-calls.ts';
 import type { Follow } from './service-calls.ts';

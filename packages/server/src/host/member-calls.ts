@@ -2,11 +2,14 @@
  * Questions from one member to another, outside every log, so they need no leader. Each has a stream of its own: a line of
  * JSON with the name and the input, and a line of JSON back.
  */
+
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { assert, memberId } from '@synod/consensus';
+import type { MemberQuestions, Question } from '@synod/coordination/control/questions.ts';
 import type { MemberStreams } from '../groups/groups-api.ts';
+import { crashOnBug } from '../runtime/runtime.ts';
 
 /** The number is the version of the format. Questions and their fields may be added without a new one. */
 const STREAM_NAME = 'calls-1';
@@ -15,9 +18,7 @@ const QUESTION_TIMEOUT_MS = 10_000;
 
 type Reply = { readonly output: unknown } | { readonly error: string };
 
-export type MemberQuestions = Pick<MemberCalls, 'serve' | 'ask'>;
-
-export class MemberCalls {
+export class MemberCalls implements MemberQuestions {
   private readonly self: string;
   private readonly streams: MemberStreams;
   private readonly answers = new Map<string, (input: never) => unknown>();
@@ -28,8 +29,7 @@ export class MemberCalls {
     streams.serve(STREAM_NAME, (stream) => void this.reply(stream).catch(() => stream.destroy()));
   }
 
-  /** Members trust each other. The one that asks has checked its client's rights. */
-  serve<Input>(name: string, answer: (input: Input) => unknown): void {
+  serve<Input, Output>({ name }: Question<Input, Output>, answer: (input: Input) => unknown): void {
     assert(!this.answers.has(name), `the question ${name} has one answer`);
     this.answers.set(name, answer);
   }
@@ -42,8 +42,11 @@ export class MemberCalls {
     this.answers.set(name, first === undefined ? answer : both);
   }
 
-  /** Also for this member itself. Rejects if the member is down or late, runs an older release, or fails to answer. */
-  async ask<Output>(member: string, name: string, input: unknown, timeoutMs: number): Promise<Output> {
+  async ask<Input, Output>(
+    member: string,
+    { name, timeoutMs }: Question<Input, Output>,
+    input: Input,
+  ): Promise<Output> {
     const late = AbortSignal.timeout(timeoutMs + this.streams.travelMs(memberId(member)));
     const reply = await Promise.race([
       member === this.self ? this.answer(name, input) : this.askPeer(member, [name, input], late),
@@ -73,6 +76,7 @@ export class MemberCalls {
     try {
       return { output: await answer(input as never) };
     } catch (error) {
+      crashOnBug(error);
       return { error: (error as Error).message };
     }
   }

@@ -2,6 +2,7 @@
  * What one part of a member offers to the clients of another: actions with JSON, which the SDK and the command line call
  * on the addresses for clients, and keys that are computed instead of stored.
  */
+
 import type {
   Caller,
   CommandResult,
@@ -10,8 +11,10 @@ import type {
   RangeResult,
   TransactionCommand,
 } from '@synod/coordination';
+import { ControlRefusal } from '@synod/coordination/control/ports.ts';
 import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
+import { crashOnBug } from '../runtime/runtime.ts';
 
 /** Root may call these also at a member without a leader. For that, the client calls with `isLocal: true`. */
 export const LOCAL_SERVICES: ReadonlySet<string> = new Set(['health', 'backup', 'recover']);
@@ -144,6 +147,11 @@ export class OwnCalls {
         STATUS.unimplemented,
         `this member serves only ${[...this.services.keys()].join(', ')}`,
       );
-    return await answer(call);
+    try {
+      return await answer(call);
+    } catch (error) {
+      crashOnBug(error);
+      throw error instanceof ControlRefusal ? new OwnCallError(STATUS[error.status], error.message) : error;
+    }
   }
 }

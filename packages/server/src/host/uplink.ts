@@ -1,13 +1,16 @@
 /** An observer has no link to most members. So it passes what needs them up the tree, to the member at the top of its branch. */
+
 import { HOPS_MAX } from '@synod/consensus';
+import type { MemberQuestions } from '@synod/coordination/control/questions.ts';
+import { type Question, question } from '@synod/coordination/control/questions.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
-import type { MemberQuestions } from './member-calls.ts';
 import { type OwnCall, OwnCallError, type OwnCalls, StaleCaller } from './own-calls.ts';
 
 export const OBSERVER_CALL_MS = 15_000;
 
-const RELAY = 'uplink-relay';
-const OWN_CALL = 'uplink-call';
+/** Both get the timeout of what they carry. */
+const RELAY = question<Relayed, unknown>('uplink-relay', 0);
+const OWN_CALL = question<OwnCall, Outcome>('uplink-call', 0);
 
 interface Relayed {
   readonly question: string;
@@ -31,8 +34,8 @@ export class Uplink {
   constructor(members: MemberQuestions, calls: OwnCalls, place: () => Place) {
     this.members = members;
     this.place = place;
-    members.serve<Relayed>(RELAY, (relayed) => this.relay(relayed));
-    members.serve<OwnCall>(
+    members.serve(RELAY, (relayed) => this.relay(relayed));
+    members.serve(
       OWN_CALL,
       (call): Promise<Outcome> =>
         calls.call(call).then(
@@ -43,13 +46,16 @@ export class Uplink {
   }
 
   /** As `MemberCalls.ask`. */
-  ask<Output>(question: string, input: unknown, timeoutMs: number): Promise<Output> {
-    return this.relay({ question, input, timeoutMs, hops: 0 });
+  async ask<Input, Output>(
+    { name, timeoutMs }: Question<Input, Output>,
+    input: NoInfer<Input>,
+  ): Promise<Output> {
+    return (await this.relay({ question: name, input, timeoutMs, hops: 0 })) as Output;
   }
 
   /** The member checks the caller's rights. Rejects with OwnCallError. */
   async call<Output extends object>({ client: _, ...call }: OwnCall, timeoutMs: number): Promise<Output> {
-    const outcome = await this.ask<Outcome>(OWN_CALL, call, timeoutMs).catch(({ message }: Error) => ({
+    const outcome = await this.ask({ ...OWN_CALL, timeoutMs }, call).catch(({ message }: Error) => ({
       status: STATUS.unavailable,
       message: `this observer got no answer from a member (${message}). Ask one of \`synod member list\` with --endpoints`,
     }));
@@ -59,11 +65,11 @@ export class Uplink {
       : new OwnCallError(outcome.status, outcome.message);
   }
 
-  private async relay<Output>(relayed: Relayed): Promise<Output> {
-    const { question, input, timeoutMs, hops } = relayed;
+  private async relay(relayed: Relayed): Promise<unknown> {
+    const { question: name, input, timeoutMs, hops } = relayed;
     const { self, next } = this.place();
-    if (next === self) return await this.members.ask(self, question, input, timeoutMs);
+    if (next === self) return await this.members.ask(self, { name, timeoutMs }, input);
     if (next === undefined || hops >= HOPS_MAX) throw new Error('its branch of the tree is cut off');
-    return await this.members.ask(next, RELAY, { ...relayed, hops: hops + 1 }, timeoutMs);
+    return await this.members.ask(next, { ...RELAY, timeoutMs }, { ...relayed, hops: hops + 1 });
   }
 }

@@ -2,6 +2,9 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { AUTOPILOT_VERSION } from '@synod/coordination/autopilot/autopilot-module.ts';
+import { trySettings } from '@synod/coordination/control/managed/rolling-settings.ts';
+import { standingsOf } from '@synod/coordination/control/managed/standings.ts';
+import type { ControlPorts } from '@synod/coordination/control/ports.ts';
 import {
   type ClusterSettings,
   type ClusterSetup,
@@ -21,29 +24,33 @@ import { answered, fieldIn, type OwnCall, OwnCallError, StaleCaller, textIn } fr
 import { read } from '../host/service-calls.ts';
 import { pinOf } from '../joining/join-token.ts';
 import { expiryOf, issue, newAuthority } from './authority.ts';
-import { AUTOPILOT_SETTINGS, checkSetting, needsRestart, switched } from './cluster-settings.ts';
+import { AUTOPILOT_SETTINGS, checkSetting, switched } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
-import { AUTHORITY_LIFETIME_MS, BRIDGES_MAX, OBSERVER_REPORT_MS, TRIAL_TIMEOUT_MS } from './limits.ts';
+import { AUTHORITY_LIFETIME_MS, BRIDGES_MAX, OBSERVER_REPORT_MS } from './limits.ts';
 import type { MemberHome } from './member-home.ts';
-import { MANAGED_QUESTION, standingsOf } from './standings.ts';
 import { changeSetup, createToken, listTokens, revokeToken } from './token-calls.ts';
 
 interface ClusterCall extends OwnCall {
   readonly host: Host;
+  readonly ports: ControlPorts;
   readonly home: MemberHome;
   readonly setup: ClusterSetup;
 }
 
 /** Each rejects with OwnCallError or ConfigFailure. */
 export const CLUSTER_ACTIONS = {
-  show: async ({ host, setup }) => ({
+  show: async ({ ports, setup }) => ({
     version: setup.version,
     settings: setup.settings,
     authorities: setup.clients.trusted.map((one) => ({
       pin: pinOf(one),
       expires: expiryOf(one).toISOString(),
     })),
-    members: await standingsOf(host),
+    // The command of an earlier release knows only `failure`.
+    members: (await standingsOf(ports)).map(({ standing, ...member }) => ({
+      ...member,
+      standing: standing && { ...standing, failure: standing.failure ?? standing.takesBack?.failure },
+    })),
   }),
   /** A name without a value gets its default. */
   set(call) {
@@ -73,7 +80,12 @@ export const CLUSTER_ACTIONS = {
   createCredentials,
 } satisfies Record<string, (call: ClusterCall) => Promise<object>>;
 
-export async function answerClusterCall(host: Host, home: MemberHome, call: OwnCall): Promise<object> {
+export async function answerClusterCall(
+  host: Host,
+  ports: ControlPorts,
+  home: MemberHome,
+  call: OwnCall,
+): Promise<object> {
   // First, so that the rights are checked against a current state.
   const setup = answered(await read(host.service, setupModule, true, (state) => state.setup!));
   const refusal = host.service.accessRefusal(call.caller, 'root');
@@ -88,24 +100,17 @@ export async function answerClusterCall(host: Host, home: MemberHome, call: OwnC
       STATUS.unimplemented,
       `the actions of a cluster are ${Object.keys(CLUSTER_ACTIONS).join(', ')}`,
     );
-  return await CLUSTER_ACTIONS[call.action as keyof typeof CLUSTER_ACTIONS]({ ...call, host, home, setup });
+  return await CLUSTER_ACTIONS[call.action as keyof typeof CLUSTER_ACTIONS]({
+    ...call,
+    host,
+    ports,
+    home,
+    setup,
+  });
 }
 
-/** Every member that runs must agree that it could start with them. */
 async function changeSettings(call: ClusterCall, settings: ClusterSettings): Promise<{ version: number }> {
-  const { host, setup } = call;
-  const asked = needsRestart(setup.settings, settings) ? await standingsOf(host) : [];
-  await Promise.all(
-    asked
-      .filter(({ standing }) => standing !== undefined)
-      .map(({ id, name }) =>
-        host.members
-          .ask(id, MANAGED_QUESTION.trial, settings, TRIAL_TIMEOUT_MS)
-          .catch(({ message }: Error) =>
-            refuse(`nothing was changed, because ${name || id} refuses: ${message}`),
-          ),
-      ),
-  );
+  await trySettings(call.ports, settings);
   return await replaceSetup(call, { settings });
 }
 
@@ -123,7 +128,7 @@ function rotateAuthority(call: ClusterCall): Promise<{ version: number }> {
 /** A member with a certificate of a retired authority could never connect again (MC4). */
 async function retireAuthority(call: ClusterCall): Promise<{ version: number }> {
   const { clients, members } = call.setup;
-  const late = (await standingsOf(call.host)).find(
+  const late = (await standingsOf(call.ports)).find(
     ({ standing }) => standing?.pin !== pinOf(clients.trusted[0]!),
   );
   if (late !== undefined)

@@ -2,7 +2,8 @@
 
 import { isIP } from 'node:net';
 import { isAbsolute } from 'node:path';
-import type { AutopilotGoal } from '@synod/coordination/autopilot/planner.ts';
+import type { AutopilotSettings } from '@synod/coordination/control/managed/autopilot.ts';
+import type { LiveSetting } from '@synod/coordination/control/managed/rolling-settings.ts';
 import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
 import { closestWord } from '../config/closest-word.ts';
@@ -41,8 +42,10 @@ export const AUTOPILOT_SETTINGS = {
   ),
 };
 
-/** These are no flags of `synod start`, and a change needs no restart. */
-export const LIVE_SETTINGS = { ...CERTIFICATE_SETTINGS, ...AUTOPILOT_SETTINGS };
+export const LIVE_SETTINGS = { ...CERTIFICATE_SETTINGS, ...AUTOPILOT_SETTINGS } satisfies Record<
+  LiveSetting,
+  unknown
+>;
 
 /** Flags that a managed member sets itself, or that would undo its security. */
 export const RESERVED_FLAGS =
@@ -104,7 +107,7 @@ function liveSetting(settings: ClusterSettings, name: keyof typeof LIVE_SETTINGS
 }
 
 /** @throws ConfigFailure */
-export function autopilotSettings(settings: ClusterSettings): AutopilotGoal & { readonly isOn: boolean } {
+export function autopilotSettings(settings: ClusterSettings): AutopilotSettings {
   const [count, silence] = [liveSetting(settings, 'voters'), liveSetting(settings, 'autopilot-dead-after')];
   const voters = count.text === '' ? undefined : wholeNumberOf(count);
   if (voters !== undefined && (voters < 1 || voters > VOTERS_MAX))
@@ -156,11 +159,4 @@ export function switched(
       `${kept.name} cannot be switched off, because its data would be missing from backups and new members`,
     );
   return { ...settings, with: after.map(({ name }) => name).join() };
-}
-
-/** Whether a member must start again to get from the one to the other. */
-export function needsRestart(one: ClusterSettings, other: ClusterSettings): boolean {
-  return Object.keys({ ...one, ...other }).some(
-    (name) => !(name in LIVE_SETTINGS) && one[name] !== other[name],
-  );
 }

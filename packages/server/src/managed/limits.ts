@@ -4,10 +4,6 @@ export const DAY_MS = 24 * 3_600_000;
 
 /** How often a member looks at its certificates and at the cluster's setup. */
 export const UPKEEP_MS = 500;
-/** For a question that another member answers from its memory. */
-export const QUESTION_TIMEOUT_MS = 3_000;
-/** A member may have to download programs before it agrees to new settings. */
-export const TRIAL_TIMEOUT_MS = 300_000;
 /** A new member says why it may still wait. */
 export const SLOW_JOIN_MS = 20_000;
 

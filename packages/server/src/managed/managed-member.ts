@@ -4,12 +4,16 @@
  */
 
 import type { Duplex } from 'node:stream';
-import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { AssertionFailure } from '@synod/consensus';
-import { MEMBER_CALLER } from '@synod/coordination';
+import { isSpare } from '@synod/coordination';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
-import { autopilotModule } from '@synod/coordination/autopilot/autopilot-module.ts';
+import { askForRole } from '@synod/coordination/control/managed/admission.ts';
+import { Autopilot, type AutopilotSettings } from '@synod/coordination/control/managed/autopilot.ts';
+import { isObserversTurn, isTurnToRestart } from '@synod/coordination/control/managed/restart-turn.ts';
+import { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
+import { MANAGED, TRIAL_MS } from '@synod/coordination/control/managed/standings.ts';
+import type { MemberControl } from '@synod/coordination/control/member-control.ts';
+import { Tasks } from '@synod/coordination/control/task.ts';
 import {
   type ClusterSettings,
   type ClusterSetup,
@@ -21,7 +25,7 @@ import { ConfigFailure } from '../flags/config-problem.ts';
 import { degraded, type HealthFinding, membersOf, warning } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import { answered, type OwnCall, OwnCallError } from '../host/own-calls.ts';
-import { read, submit } from '../host/service-calls.ts';
+import { read } from '../host/service-calls.ts';
 import { AUTHORITY_PATH, pinOf } from '../joining/join-token.ts';
 import type { Log } from '../log/log.ts';
 import type { MemberTuning, RunningMember } from '../member/running-member.ts';
@@ -29,19 +33,18 @@ import { StartFailure } from '../member/start-failure.ts';
 import { startMember } from '../member/start-member.ts';
 import { tryAddresses } from '../member/take-places.ts';
 import { takeDirectories } from '../member/taken-directories.ts';
+import { NODE_RUNTIME } from '../runtime/runtime.ts';
 import { expiryOf } from './authority.ts';
-import { Autopilot } from './autopilot.ts';
+import { AutopilotDesk } from './autopilot-desk.ts';
 import { answerClusterCall } from './cluster-calls.ts';
-import { autopilotSettings, needsRestart } from './cluster-settings.ts';
+import { autopilotSettings } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
 import { answerJoinCall } from './join-calls.ts';
-import { AUTHORITY_WARNING_MS, QUESTION_TIMEOUT_MS, TRIAL_TIMEOUT_MS, UPKEEP_MS } from './limits.ts';
+import { AUTHORITY_WARNING_MS, UPKEEP_MS } from './limits.ts';
 import { conflictsOf, equipMachine, type ManagedStart, managedConfig } from './managed-config.ts';
 import { type MemberHome, writeIfChanged } from './member-home.ts';
 import { OwnCertificates } from './own-certificates.ts';
-import { isObserversTurn, isTurnToRestart } from './restart-turn.ts';
 import { adminKey, secureCluster } from './root-account.ts';
-import { MANAGED_QUESTION, type ManagedStanding, standingsOf } from './standings.ts';
 
 export interface ManagedMemberParts {
   readonly home: MemberHome;
@@ -65,21 +68,35 @@ export class ManagedMember {
   /** Of the latest start. Defined once the member is ready. */
   host!: Host;
   private member!: RunningMember;
+  private control!: MemberControl;
   private autopilot!: Autopilot;
+  private readonly settings: RollingSettings;
+  private readonly tasks: Tasks;
   private isServing = false;
-  private wantsTurn = false;
-  private isStopped = false;
-  private restarting: Promise<void> | undefined;
-  /** The newest setup that this member has seen in its state. */
-  private seen: ClusterSetup | undefined;
-  /** The setup with whose settings it could not start. */
-  private unusable: { readonly version: number; readonly reason: string } | undefined;
-  /** By task: why its last run failed. */
-  private readonly troubles = new Map<string, string>();
+  private restarting: Promise<unknown> | undefined;
 
   constructor(parts: ManagedMemberParts) {
+    const { home, log } = parts;
     this.parts = parts;
-    this.certificates = new OwnCertificates(parts.home);
+    this.certificates = new OwnCertificates(home);
+    this.tasks = new Tasks(NODE_RUNTIME, log);
+    this.settings = new RollingSettings({
+      log,
+      recorded: () => home.record.setup,
+      record: (setup) => this.adopt(setup),
+      tryOut: (settings) => this.tryOut(settings),
+      restart: (settings) => {
+        const restarting = this.restart(settings);
+        this.restarting = restarting.catch(({ message }: Error) => this.failure.resolve(message));
+        return restarting;
+      },
+      isServing: () => this.isServing,
+      describe: () => ({
+        version: this.certificates.setup!.version,
+        pin: pinOf(this.certificates.setup!.clients.trusted[0]!),
+        conflicts: this.conflicts().map(({ problem, remedy }) => `${problem} ${remedy}`),
+      }),
+    });
   }
 
   /** @throws StartFailure (as a rejection) */
@@ -95,11 +112,12 @@ export class ManagedMember {
       lock.release();
     }
     await this.startWith(home.record.setup.settings);
-    void this.repeat('renew its certificates', () => {
+    this.tasks.repeat('renew its certificates', UPKEEP_MS, () => {
       if (this.certificates.renewIfDue()) log.info('renewed its certificates');
     });
-    void this.repeat('follow the setup of the cluster', () => this.isServing && this.follow());
-    if (!this.isObserver) void this.repeat('run autopilot', () => this.isServing && this.autopilot.steer());
+    this.tasks.repeat('follow the setup of the cluster', UPKEEP_MS, () => this.isServing && this.follow());
+    if (!this.isObserver)
+      this.tasks.repeat('run autopilot', UPKEEP_MS, () => this.isServing && this.autopilot.steer());
   }
 
   /** As `RunningMember.connect`. */
@@ -112,7 +130,7 @@ export class ManagedMember {
   }
 
   async stop(): Promise<void> {
-    this.isStopped = true;
+    this.tasks.isStopped = true;
     await this.restarting;
     await this.member.stop();
   }
@@ -124,7 +142,7 @@ export class ManagedMember {
     const isTryingSettings = settings !== home.record.setup.settings;
     this.member = await startMember({ ...config, forceNewCluster, isTryingSettings, isManaged: true }, log, {
       ...tuning,
-      onHost: (host) => this.attach(host),
+      onHost: (host, control) => this.attach(host, control),
       beforeServing: () => secureCluster(this.host, home.record.setup),
     });
     void this.member.removed.then(() =>
@@ -140,10 +158,15 @@ export class ManagedMember {
   }
 
   /** For each start, also that after a repair. */
-  private attach(host: Host): void {
+  private attach(host: Host, control: MemberControl): void {
     const { home } = this.parts;
     this.host = host;
-    this.autopilot = new Autopilot(host, () => (this.seen ?? home.record.setup).settings);
+    this.control = control;
+    const settings = (): AutopilotSettings => autopilotSettings(this.newestSettings);
+    const spareCount = (): number => control.ports.cluster.machine.directory.list().filter(isSpare).length;
+    const { observe } = new AutopilotDesk(host, settings, spareCount);
+    this.autopilot = new Autopilot({ ...control, settings, observe });
+    this.settings.attach(control.ports);
     this.isServing = false;
     void host.serving.then(() => {
       this.isServing = true;
@@ -155,39 +178,18 @@ export class ManagedMember {
     });
     host.calls.auditAs('cluster', { fields: /^(names|user|role|grants|id)$/, outputFields: /^(id|keyId)$/ });
     host.calls.auditAs('join', { reads: /^$/, fields: /^(name|peerUrls|tokenId)$/ });
-    const passUp = (call: OwnCall) => host.health.uplink.call(call, TRIAL_TIMEOUT_MS);
+    const passUp = (call: OwnCall) => host.health.uplink.call(call, TRIAL_MS);
     host.calls.serve(
       'cluster',
-      this.isObserver ? passUp : (call) => answerClusterCall(host, home, call).catch(refuseCall),
+      this.isObserver
+        ? passUp
+        : (call) => answerClusterCall(host, control.ports, home, call).catch(refuseCall),
     );
     host.calls.serve(
       'join',
-      this.isObserver ? passUp : (call) => answerJoinCall(host, call).catch(refuseCall),
-    );
-    host.members.serve(MANAGED_QUESTION.standings, () => standingsOf(host));
-    host.members.serve(MANAGED_QUESTION.standing, () => this.standing());
-    host.members.serve<ClusterSettings>(MANAGED_QUESTION.trial, (settings) => this.trial(settings));
-    host.members.serve<string>(MANAGED_QUESTION.callBack, (id) =>
-      host.members.ask(id, MANAGED_QUESTION.standing, {}, QUESTION_TIMEOUT_MS),
+      this.isObserver ? passUp : (call) => answerJoinCall(host, control, call).catch(refuseCall),
     );
     host.checks.ofMember.push(() => [...this.findings()]);
-  }
-
-  private async repeat(task: string, work: () => unknown): Promise<void> {
-    while (!this.isStopped) {
-      try {
-        await work();
-        this.troubles.delete(task);
-      } catch (error) {
-        if (error instanceof AssertionFailure) throw error;
-        const { message } = error as Error;
-        if (!this.isStopped && this.troubles.get(task) !== message)
-          this.parts.log.warn(`could not ${task}: ${message}`);
-        this.troubles.set(task, message);
-      }
-      // The random part separates two members that want the same turn.
-      await delay(UPKEEP_MS * (1 + Math.random()), undefined, { ref: false });
-    }
   }
 
   private async follow(): Promise<void> {
@@ -195,17 +197,23 @@ export class ManagedMember {
     // It has been cut off since its start. Its state may have an older setup than a token has brought.
     if (this.isObserver && !observers.isEnrolled) return this.readiness.resolve();
     const setup = answered(await read(service, setupModule, false, (state) => state.setup!));
-    const { settings } = this.parts.home.record.setup;
     const { embed } = this.parts.given;
     // An application's reads must not pause, so its observer takes new settings at its next start.
-    const isBehind = !embed && needsRestart(settings, setup.settings);
-    if (setup !== this.seen) this.adopt(isBehind ? { ...setup, settings } : setup);
-    this.seen = setup;
+    if (embed && setup !== this.settings.seen) this.adopt(setup);
+    this.settings.see(setup);
     if (this.isObserver) await this.notePeerUrls();
-    if (service.isLearner) await askForRole(this.host, autopilotSettings(setup.settings).voters);
+    if (service.isLearner) await askForRole(this.control.ports, autopilotSettings(setup.settings).voters);
     if (service.isLearner) return;
     if (embed || (await this.writeAdminFile(setup))) this.readiness.resolve();
-    if (isBehind && this.unusable?.version !== setup.version) await this.restartInTurn(setup);
+    await this.settings.follow(this.control, (version) => this.isTurn(version));
+  }
+
+  private async isTurn(version: number): Promise<boolean> {
+    const askForStandings = () => this.host.health.uplink.ask(MANAGED.standings, {});
+    const isTurn = this.isObserver
+      ? isObserversTurn(this.control.ports, version, askForStandings)
+      : isTurnToRestart(this.control);
+    return (await isTurn) && !this.tasks.isStopped;
   }
 
   /** A repair begins with these, and the members of the first start may all be gone by then. */
@@ -240,91 +248,61 @@ export class ManagedMember {
     return true;
   }
 
-  private async restartInTurn(setup: ClusterSetup): Promise<void> {
-    this.wantsTurn = true;
-    try {
-      const isTurn = this.isObserver ? isObserversTurn(this.host, setup.version) : isTurnToRestart(this.host);
-      if (!(await isTurn) || this.isStopped) return;
-      this.restarting = this.restart(setup).catch(({ message }: Error) => this.failure.resolve(message));
-      await this.restarting;
-    } finally {
-      this.wantsTurn = false;
-    }
-  }
-
-  /** Goes back to its former settings if it cannot start with the new ones (MC7). */
-  private async restart(setup: ClusterSetup): Promise<void> {
-    const { home, log } = this.parts;
-    log.info('restarting with the new settings of the cluster');
+  /** See `SettingsPorts`. */
+  private async restart(settings: ClusterSettings): Promise<string | undefined> {
+    const { home, log, given } = this.parts;
     this.isServing = false;
     await this.member.stop();
     try {
-      await equipMachine(managedConfig(home, setup.settings, this.parts.given));
-      await this.startWith(setup.settings);
+      await equipMachine(managedConfig(home, settings, given));
+      await this.startWith(settings);
+      return undefined;
     } catch (error) {
       if (!(error instanceof StartFailure || error instanceof ConfigFailure)) throw error;
-      this.unusable = { version: setup.version, reason: error.message };
       log.error(`keeps its former settings, because it cannot start with the new ones: ${error.message}`);
-      return await this.startWith(home.record.setup.settings);
+      await this.startWith(home.record.setup.settings);
+      return error.message;
     }
-    this.unusable = undefined;
-    this.adopt(setup);
   }
 
-  /** Rejects if this member can tell, while it runs, that it could not start with these settings. */
-  private async trial(settings: ClusterSettings): Promise<object> {
+  private async tryOut(settings: ClusterSettings): Promise<void> {
     const config = managedConfig(this.parts.home, settings, this.parts.given);
     const open = this.host.config.listenExtraUrls ?? [];
     await tryAddresses([], config.listenExtraUrls?.filter((url) => !open.includes(url)) ?? []);
     await equipMachine(config);
-    return {};
   }
 
-  private get isBehind(): boolean {
-    return this.seen !== undefined && needsRestart(this.parts.home.record.setup.settings, this.seen.settings);
-  }
-
-  private get failureOfSettings(): string | undefined {
-    return this.unusable?.version === this.seen?.version ? this.unusable?.reason : undefined;
-  }
-
-  private async standing(): Promise<ManagedStanding> {
-    const { host } = this;
-    const members = await membersOf(host.service);
-    const { version, clients } = this.certificates.setup!;
-    return {
-      version,
-      isBehind: this.isBehind,
-      pin: pinOf(clients.trusted[0]!),
-      isRestarting: this.wantsTurn || !this.isServing,
-      failure: this.failureOfSettings,
-      conflicts: this.conflicts().map(({ problem, remedy }) => `${problem} ${remedy}`),
-      reaches: members.map(({ id }) => id).filter((id) => host.reaches(id)),
-    };
+  private get newestSettings(): ClusterSettings {
+    return (this.settings.seen ?? this.parts.home.record.setup).settings;
   }
 
   private conflicts(): HealthFinding[] {
-    const { given, home } = this.parts;
-    return conflictsOf(given.flags, (this.seen ?? home.record.setup).settings);
+    return conflictsOf(this.parts.given.flags, this.newestSettings);
   }
 
   private *findings(): Generator<HealthFinding> {
+    const { failure, takesBack, isBehind } = this.settings;
     yield* this.conflicts();
     if (this.isServing && !this.host.service.authEnabled)
       yield warning(
         'Authentication is off, so anyone who reaches it can read all data and join.',
         'Run `synod auth enable`.',
       );
-    for (const [task, reason] of this.troubles)
+    for (const [task, reason] of this.tasks.troubles)
       yield degraded(`It cannot ${task}: ${reason}.`, 'Remove the cause. It tries again by itself.');
     if (this.host.service.isLearner)
       yield degraded('It has joined, and does not vote yet.', '`synod health --wait` waits for it.');
-    if (this.failureOfSettings !== undefined)
+    if (failure !== undefined)
       yield degraded(
-        `It cannot start with the cluster’s settings: ${this.failureOfSettings}`,
+        `It cannot start with the cluster’s settings: ${failure}`,
         'Correct them with `synod config set`, or mend the machine and restart the member.',
       );
-    else if (this.isBehind)
+    else if (takesBack !== undefined)
+      yield warning(
+        `It has taken the last change of settings back, because it could not start with it: ${takesBack.failure}`,
+        'Choose another value, or mend the machine. Then run `synod config set` again.',
+      );
+    else if (isBehind)
       yield degraded(
         'It has not taken the new settings yet.',
         this.isObserver
@@ -338,32 +316,6 @@ export class ManagedMember {
         'Run `synod authority rotate`, and give the applications new credentials.',
       );
   }
-}
-
-/** A learner votes only when it has caught up. The log also arrives behind a firewall, but files and other streams do not. */
-async function askForRole(
-  { service, members, config }: Host,
-  votersWanted: number | undefined,
-): Promise<void> {
-  const { leader } = service.status();
-  if (leader === undefined) return;
-  await members
-    .ask(leader, MANAGED_QUESTION.callBack, service.memberId, 2 * QUESTION_TIMEOUT_MS)
-    .catch(() => {
-      throw new Error(
-        `the leader cannot connect to ${config.advertisePeerUrls}, so this member gets no vote. Open its firewall, or correct --address`,
-      );
-    });
-  const id = service.memberId;
-  if (votersWanted === undefined)
-    await new Promise((complete) => service.promoteMember(id, { complete }, MEMBER_CALLER));
-  else
-    await submit(
-      service,
-      autopilotModule,
-      { module: 'autopilot', kind: 'enlist', id, votersWanted },
-      MEMBER_CALLER,
-    );
 }
 
 function refuseCall(error: unknown): never {

@@ -1,4 +1,5 @@
 /** Assembles a member from its parts and runs it. What one part needs of another is passed in here, as a port or a callback. */
+
 import type { Duplex } from 'node:stream';
 import {
   assert,
@@ -16,13 +17,15 @@ import {
   createMachine,
   observersModule,
 } from '@synod/coordination';
+import { grantRepair } from '@synod/coordination/control/grant-repair.ts';
+import { updateOwnUrls } from '@synod/coordination/control/recovery/list-changes.ts';
+import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
 import { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { Log } from '../log/log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
-import type { MemberRecovery } from '../recovery/member-recovery.ts';
 import { forgetAwaitedState, isStateAwaited } from '../storage/replaced-state.ts';
 import type { WebTokenKeys } from '../tokens/web-token-kind.ts';
 import type { ClusterFacts } from '../transport/cluster-question.ts';
@@ -30,7 +33,6 @@ import { PeerTransport } from '../transport/peer-transport.ts';
 import { AwaitingState, livesInLog } from './awaiting-state.ts';
 import { Damage, markOutdated, Superseded } from './damage.ts';
 import { replicaObserver, reportSnapshot, transportObserver } from './events.ts';
-import { grantRepair } from './grant-repair.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import type { LoadedProtocols } from './load-protocols.ts';
 import { DISK_GROUP } from './member-disk.ts';
@@ -134,7 +136,7 @@ export class AssembledMember implements MemberLife {
       self: this.id,
       directory,
       acquaintances: identity.acquaintances,
-      isLost: (id) => this.recovery.file.isLost(id),
+      isLost: (id) => this.recovery.record.isLost(id),
       moved: config.updatesPeerUrls ? config.founders : [],
       observerName: (id) => machine.state(observersModule).observer(id)?.name,
     });
@@ -174,12 +176,8 @@ export class AssembledMember implements MemberLife {
         if (this.peers.introduce(peer, urls)) this.transport.setPeers(this.peers.addresses());
       },
       clusterFacts: () => this.clusterFacts(),
-      grantRepair: (request) => {
-        if (this.serving === undefined || this.observing) return undefined;
-        const { member, groups } = this.serving;
-        const isConnected = (peer: string) => this.transport.connectedPeers.includes(toMemberId(peer));
-        return grantRepair(request, { member, groups, isConnected, log });
-      },
+      grantRepair: (request) =>
+        this.serving === undefined || this.observing ? undefined : grantRepair(this.serving.control, request),
       onReceive: (from, lane, bytes, group) => this.receive(from, lane, bytes, group),
       // A peer may open a group before this member knows of it.
       hostsGroup: () => true,
@@ -441,16 +439,16 @@ export class AssembledMember implements MemberLife {
       'listen-client-urls': config.listenClientUrls,
       'listen-peer-urls': config.listenPeerUrls,
     });
+    const { ports } = serving.control;
     const ready = (): void => {
+      if (config.updatesPeerUrls) ports.inBackground(updateOwnUrls(ports, config.advertisePeerUrls));
       log.info('ready to serve client requests');
       serving.openGroups();
       this.repairProgress.isServing = true;
       this.announceReady();
     };
     serving.publish(() =>
-      this.inBackground(
-        this.recovery.beforeServing(serving.member).then(() => this.stopping ?? ready(), failStart),
-      ),
+      this.inBackground(this.recovery.beforeServing(ports).then(() => this.stopping ?? ready(), failStart)),
     );
   }
 

@@ -3,12 +3,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { JOURNAL_DIRECTORY, memberId, type ReplicaStatus, type Transport } from '@synod/consensus';
+import type { MemberQuestions } from '@synod/coordination/control/questions.ts';
+import { question, StreamNotServed } from '@synod/coordination/control/questions.ts';
 import { HASH_ANSWER_MAX_MS } from '@synod/coordination/limits.ts';
 import { groupDirectory } from '../groups/group-directory.ts';
 import type { GroupSurroundings } from '../groups/group-surroundings.ts';
-import { StreamNotServed } from '../groups/groups-api.ts';
 import type { MemberGroups } from '../groups/member-groups.ts';
-import type { MemberQuestions } from '../host/member-calls.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import { STATE_FILE } from '../storage/lmdb-backend.ts';
 import type { PeerTransport } from '../transport/peer-transport.ts';
@@ -18,9 +18,12 @@ import { openGroupReplica, type ReplicaOwner } from './open-member-replica.ts';
 import type { PeerBook } from './peer-book.ts';
 import { openBackend } from './storage.ts';
 
-const HOSTS_QUESTION = 'hosts-group';
-const WORKS_QUESTION = 'group-works';
-const HASH_QUESTION = 'hash-of-group';
+/** Its timeout is the election timeout. */
+const HOSTS_GROUP = question<string, boolean>('hosts-group', 0);
+const HASH_OF_GROUP = question<{ readonly group: string; readonly index: number }, number | undefined>(
+  'hash-of-group',
+  HASH_ANSWER_MAX_MS,
+);
 
 export interface GroupHostParts
   extends ReplicaOwner,
@@ -52,12 +55,8 @@ export function groupSurroundings(parts: GroupHostParts): GroupSurroundings {
     // An older release cannot be asked, and founds groups without asking.
     hosts: (member, group) =>
       parts.members
-        .ask<boolean>(member, HOSTS_QUESTION, group, config.electionTimeoutMs)
+        .ask(member, { ...HOSTS_GROUP, timeoutMs: config.electionTimeoutMs }, group)
         .catch((error) => error instanceof StreamNotServed && isLinked(member)),
-    worksAt: (member, group) =>
-      parts.members
-        .ask<boolean>(member, WORKS_QUESTION, group, 3 * config.electionTimeoutMs)
-        .catch(() => false),
     reaches: (member) => member === settings.id || isLinked(member),
     openReplica: (request) => openGroupReplica(parts, request),
     openBackend: (directory) =>
@@ -92,9 +91,7 @@ export function groupSurroundings(parts: GroupHostParts): GroupSurroundings {
             // A store that is not repaired must not serve each time that the group is opened again.
             atStart: atStart || !config.autoRepair,
             ask: (member, group, index) =>
-              parts.members
-                .ask<number | undefined>(member, HASH_QUESTION, { group, index }, HASH_ANSWER_MAX_MS)
-                .catch(() => undefined),
+              parts.members.ask(member, HASH_OF_GROUP, { group, index }).catch(() => undefined),
             differs: (group, reason) =>
               repair(new Damage('state', `the group ${group} is damaged: ${reason}`, group)),
           },
@@ -103,14 +100,11 @@ export function groupSurroundings(parts: GroupHostParts): GroupSurroundings {
 
 /** Tells other members and Prometheus about the groups of all processes. */
 export function showGroups(groups: MemberGroups, members: MemberQuestions, metrics: MemberMetrics): void {
-  members.serve<string>(WORKS_QUESTION, (group) => groups.catchUp(group));
-  members.serve<string>(HOSTS_QUESTION, async (group) => {
+  members.serve(HOSTS_GROUP, async (group) => {
     await groups.refresh();
     return groups.copyOf(group)?.isHosted === true;
   });
-  members.serve<{ group: string; index: number }>(HASH_QUESTION, ({ group, index }) =>
-    groups.sumAt(group, index),
-  );
+  members.serve(HASH_OF_GROUP, ({ group, index }) => groups.sumAt(group, index));
   addMetrics(metrics, groups);
 }
 

@@ -1,10 +1,18 @@
 /** Connects recovery to a starting member's journals, and turns its errors into failures of the start. */
+
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { AssertionFailure, type Disk, groupNumber, JOURNAL_DIRECTORY } from '@synod/consensus';
-import type { CoordinationMachine } from '@synod/coordination';
+import { beginEmptyAt, type CoordinationMachine } from '@synod/coordination';
+import { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
+import type { GroupIdentity } from '@synod/coordination/control/recovery/recovery-record.ts';
+import { makeDirectory } from '@synod/network/files/durable-files.ts';
+import { recoveryFile } from '../control/recovery-file.ts';
+import { groupDirectory } from '../groups/group-directory.ts';
 import type { Log } from '../log/log.ts';
-import { MemberRecovery } from '../recovery/member-recovery.ts';
 import { EndRecordingDisk } from '../storage/journal-end.ts';
+import { LmdbBackend } from '../storage/lmdb-backend.ts';
+import { forgetAwaitedState, isStateAwaited } from '../storage/replaced-state.ts';
 import { journalOptions, type ReplicaOwner } from './open-member-replica.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 
@@ -14,15 +22,27 @@ export function openRecovery(owner: ReplicaOwner, machine: CoordinationMachine, 
   const journals = {
     [JOURNAL_DIRECTORY]: config.journalDirectory ?? join(config.dataDirectory, JOURNAL_DIRECTORY),
   };
+  const directoryOf = ({ number, name }: GroupIdentity): string =>
+    number === 0 ? config.dataDirectory : groupDirectory(config.dataDirectory, name);
   try {
     return new MemberRecovery({
       self: identity.memberId,
-      config,
+      name: config.name,
+      protocol: config.protocol,
       machine,
       founders: identity.founders.map(({ id }) => id),
+      store: recoveryFile(config.dataDirectory),
       log,
-      journalOf({ number, founders }, directory, knownLife) {
-        const disk = new EndRecordingDisk(directory, journals);
+      payloadText: {
+        encode: (bytes) => Buffer.from(bytes).toString('base64'),
+        decode: (text) => Buffer.from(text, 'base64'),
+      },
+      awaitsState: (group) => isStateAwaited(directoryOf(group)),
+      makeDirectory: (group) => makeDirectory(directoryOf(group)),
+      beginEmpty: (group, index) => beginEmpty(directoryOf(group), index),
+      journalOf(group, knownLife) {
+        const { number, founders } = group;
+        const disk = new EndRecordingDisk(directoryOf(group), journals);
         // The state of another group is compared with its journal when that group opens.
         const state = number === 0 ? machine : { appliedIndex: 0 };
         return {
@@ -36,6 +56,13 @@ export function openRecovery(owner: ReplicaOwner, machine: CoordinationMachine, 
   }
 }
 
+async function beginEmpty(directory: string, index: number): Promise<void> {
+  const backend = new LmdbBackend({ directory });
+  beginEmptyAt(backend, index);
+  await promisify(backend.commit.bind(backend))().finally(() => backend.close());
+  forgetAwaitedState(directory);
+}
+
 export interface RecoveringMember extends Pick<ReplicaOwner, 'config' | 'identity'> {
   readonly machine: CoordinationMachine;
   readonly disk: Disk;
@@ -47,7 +74,7 @@ export async function recoverAtStart(recovery: MemberRecovery, member: Recoverin
   try {
     // A member without data founds a cluster as its flags say.
     if (member.config.forceNewCluster && member.disk.list(JOURNAL_DIRECTORY).length > 0) {
-      const obstacle = obstacleOf(member) ?? recovery.forceAlone();
+      const obstacle = obstacleOf(member) ?? recovery.forceAlone(member.config.givenUpGroups ?? []);
       if (obstacle !== undefined)
         throw new ConfigurationFault(`--force-new-cluster cannot make a cluster of this member: ${obstacle}`);
     }

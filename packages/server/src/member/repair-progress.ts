@@ -1,6 +1,7 @@
 /** Shows repairs in the metrics, and logs when the cluster can afford its next failure again. */
+
 import { isJoint, type Replica, type ReplicaStatus, memberId as toMemberId } from '@synod/consensus';
-import type { CopyFacts } from '../groups/copy-facts.ts';
+import type { CopyFacts } from '@synod/coordination/control/copy-facts.ts';
 import type { Log } from '../log/log.ts';
 import type { MemberMetrics } from '../metrics/member-metrics.ts';
 import type { Damage } from './damage.ts';

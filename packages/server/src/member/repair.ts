@@ -1,8 +1,10 @@
 /** A damaged member's part in a repair: it asks the others, and sets files aside only after a quorum has agreed. */
+
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describeDiskError } from '@synod/consensus';
 import { replacementIn } from '@synod/coordination';
+import type { RepairRequest } from '@synod/coordination/control/grant-repair.ts';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import { groupDirectory } from '../groups/group-directory.ts';
@@ -12,7 +14,7 @@ import { toDiskError } from '../storage/disk-error.ts';
 import { DAMAGED_DIRECTORY } from '../storage/other-disks.ts';
 import { setStateAside } from '../storage/replaced-state.ts';
 import { askCluster } from '../transport/ask-cluster.ts';
-import type { ClusterFacts, ListedMember, RepairRequest } from '../transport/cluster-question.ts';
+import type { ClusterFacts, ListedMember } from '../transport/cluster-question.ts';
 import { TRANSPORT_TIMING } from '../transport/limits.ts';
 import type { Damage } from './damage.ts';
 import { type MemberIdentity, readIdentityFile } from './identity-file.ts';

@@ -11,6 +11,7 @@ import {
   StateModules,
   UNCHANGED_REVISION,
 } from '@synod/coordination';
+import { namespaceOfGroup } from '@synod/coordination/namespaces/group-name.ts';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { BackupProblem } from '../backup/backup-problem.ts';
 import type { BackupManifest, StoredPart } from '../backup/repository/manifest.ts';
@@ -18,7 +19,6 @@ import type { BackupRepository } from '../backup/repository/repository.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
 import type { RestoredPart, RestoreSite, RowRewrite, RowSink } from '../contract/backup.ts';
 import { groupDirectory, isGroupName } from '../groups/group-directory.ts';
-import { namespaceOfGroup } from '../namespaces/group-name.ts';
 import { NAMESPACES, restoreNamespaces } from '../namespaces/namespace-backup.ts';
 import { createDataDirectory, fillStore, type RestoredMember } from './restore-backup.ts';
 import { beginGroupJournal, fillGroupStore } from './restore-group.ts';

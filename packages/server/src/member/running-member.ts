@@ -1,6 +1,7 @@
 /** A running member as the code that started it sees it. */
 
 import type { Duplex } from 'node:stream';
+import type { MemberControl } from '@synod/coordination/control/member-control.ts';
 import type { RunningCapability } from '../contract/capability.ts';
 import type { VolumeSpace } from '../disk/volume-space.ts';
 import type { Host } from '../host/host.ts';
@@ -50,7 +51,7 @@ export interface MemberTuning {
   /** Called whenever a peer refuses this member. */
   readonly onRefused?: (peer: string, refusal: ConnectionRefusal) => void;
   /** Gets the host before any capability does. */
-  readonly onHost?: (host: Host) => void;
+  readonly onHost?: (host: Host, control: MemberControl) => void;
   /** Called when the member has caught up. Clients wait until it resolves, and a rejection ends the member. */
   readonly beforeServing?: () => Promise<void>;
 }

@@ -18,14 +18,20 @@ import {
   type CoordinationMemberParts,
   MEMBER_CALLER,
 } from '@synod/coordination';
+import { type MemberControl, openControl } from '@synod/coordination/control/member-control.ts';
+import type { ControlPorts } from '@synod/coordination/control/ports.ts';
+import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
 import { MemberBackups } from '../backup/taking/member-backups.ts';
 import type { RunningCapability } from '../contract/capability.ts';
+import { controlPorts } from '../control/control-ports.ts';
+import { serveRecovery } from '../control/recovery-calls.ts';
 import type { DiskFloor } from '../disk/disk-floor.ts';
 import { StoreShrinker } from '../disk/store-shrinker.ts';
 import type { GroupSurroundings, SharedSettings } from '../groups/group-surroundings.ts';
 import { HostedGroups } from '../groups/hosted-groups.ts';
 import { MemberGroups } from '../groups/member-groups.ts';
 import { HealthDesk } from '../health/health-desk.ts';
+import { OBSTACLE_WORDS } from '../health/obstacle-words.ts';
 import { HealthChecks } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import { HttpRoutes } from '../host/http/http-routes.ts';
@@ -44,9 +50,6 @@ import { NamespaceDesk } from '../namespaces/namespace-desk.ts';
 import type { ManagingSurroundings } from '../namespaces/namespace-surroundings.ts';
 import { Namespaces } from '../namespaces/namespaces.ts';
 import type { PasswordHasher } from '../passwords/password-hasher.ts';
-import { GroupPlacer } from '../placement/group-placer.ts';
-import { isRecovering } from '../recovery/list-changes.ts';
-import type { MemberRecovery } from '../recovery/member-recovery.ts';
 import { tokensOf } from '../tokens/group-tokens.ts';
 import type { WebTokenKeys } from '../tokens/web-token-kind.ts';
 import type { PeerTransport } from '../transport/peer-transport.ts';
@@ -100,13 +103,13 @@ export interface ServingMemberParts {
 export class ServingMember {
   readonly member: CoordinationMember;
   readonly groups: MemberGroups;
+  readonly control: MemberControl;
   readonly disk: DiskFloor;
   readonly listeners: Listeners;
   readonly capabilities: ReadonlyMap<string, RunningCapability>;
   private readonly parts: ServingMemberParts;
   private readonly id: MemberId;
   private readonly ownGroups: HostedGroups;
-  private readonly placer: GroupPlacer;
   private readonly workers: WorkerPool | undefined;
   private readonly host: Host;
   private isServing = false;
@@ -131,24 +134,17 @@ export class ServingMember {
       zone: config.zone,
       observing,
       isLinkedInTree: (peer) => transport.reaches(peer as MemberId),
-      mayFeed: () => this.isServing && !isRecovering(this.member, parts.recovery.file),
+      mayFeed: () => this.isServing && !parts.recovery.isUnderWay,
       otherGroups: {
-        need: (id) => this.groups.needs(id),
-        dependOn: (id) => this.groups.dependOn(id),
-        objectToRemoval: (id, done) => this.health.objectToRemoval(id, done),
+        need: (id) => this.control.departures.need(id),
+        dependOn: (id) => this.control.departures.dependOn(id),
+        objectToRemoval: (id, done) => this.control.departures.objectToRemoval(id, done),
       },
     });
     const around = this.surroundings(settings);
     this.ownGroups = new HostedGroups(around);
     this.groups = new MemberGroups(around, () => [this.ownGroups, ...(this.workers?.workers ?? [])]);
     showGroups(this.groups, parts.members, parts.metrics);
-    this.placer = new GroupPlacer(
-      around,
-      this.groups,
-      parts.members,
-      config,
-      () => this.member.knownLeader === this.id,
-    );
     this.passwords = passwordHasher(config, parts.machine);
     this.listeners = new Listeners({
       log: parts.log,
@@ -159,24 +155,32 @@ export class ServingMember {
     const calls = new OwnCalls();
     this.health = new HealthDesk({ calls, members: parts.members, metrics: parts.metrics.families }, () => ({
       host,
-      cluster: this.member,
-      transport,
-      groups: this.groups,
+      ports,
       capabilities: this.capabilities,
     }));
     const host: Host = this.makeHost(calls);
     this.host = host;
+    const ports: ControlPorts = controlPorts({
+      host,
+      cluster: this.member,
+      copies: this.groups,
+      transport,
+      disk: this.disk,
+      capabilityNames: () => [...this.capabilities.keys()],
+    });
+    this.control = openControl(ports, OBSTACLE_WORDS);
     host.checks.ofMember.push(() => diskFindings(this.disk.ownFigures));
     if (observing !== undefined) calls.elsewhere = () => askAMember(parts.machine.directory.list());
     else
-      parts.recovery.serve(host.calls, {
-        cluster: this.member,
-        members: host.members,
-        groups: this.groups,
-        connectedPeers: () => transport.connectedPeers,
-        restart: parts.restart,
-      });
-    parts.tuning.onHost?.(host);
+      serveRecovery(
+        host,
+        parts.recovery.serve({
+          ports,
+          connectedPeers: () => transport.connectedPeers,
+          restart: parts.restart,
+        }),
+      );
+    parts.tuning.onHost?.(host, this.control);
     const { capabilities, inWorkers, dashboard } = parts.protocols;
     const own = capabilities.map(([name, open]) => [name, open(host)] as const);
     const workers = this.makeWorkers();
@@ -266,9 +270,9 @@ export class ServingMember {
     });
     calls.serve('groups', async (call) => {
       if (config.observe) return await this.health.uplink.call(call, OBSERVER_CALL_MS);
-      return await (await import('../placement/group-calls.ts')).answerGroupCall(
+      return await (await import('../control/group-calls.ts')).answerGroupCall(
         this.host,
-        this.placer,
+        this.control.placer,
         call,
       );
     });
@@ -357,7 +361,7 @@ export class ServingMember {
       this.ownGroups.tick();
       this.workers?.tick();
       if (this.isServing) this.groups.sweep();
-      this.placer.tick();
+      this.control.placer.tick();
       this.parts.observing?.tick(this.host);
       this.parts.ticked();
     };

@@ -1,34 +1,17 @@
 /** The namespaces of one process: follows their list in group 0, and answers the other members about them. */
+
 import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import { degraded, type HealthFinding } from '../host/health.ts';
 import { KeptNamespace } from './kept-namespace.ts';
-import { ANSWER_MS, NAMESPACE_QUESTION, POLL_MS, REVIEW_MS } from './limits.ts';
+import { POLL_MS, REVIEW_MS } from './limits.ts';
 import { addNamespaceMetrics } from './namespace-metrics.ts';
 import { namespaceUrls } from './namespace-port.ts';
+import { ABOUT_KEPT, type NamespaceQuestion, type NamespaceReport } from './namespace-questions.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 import { takeRouted } from './routing.ts';
-
-export type NamespaceQuestion =
-  | /** Gives a NamespaceReport for each. */ { readonly kind: 'report' }
-  /** The member stops, and has passed on connections. */
-  | { readonly kind: 'dismiss'; readonly member: string };
-
-export interface NamespaceReport {
-  readonly group: string;
-  /** The member serves all that group 0 asks of it. */
-  readonly isReady: boolean;
-  readonly port: number;
-  readonly rootEdition: number;
-  readonly urls: readonly string[];
-  readonly portProblem: string | undefined;
-  /** Undefined: it has no open copy. */
-  readonly copy:
-    | { readonly isAuthEnabled: boolean; readonly revision: number; readonly usedBytes: number }
-    | undefined;
-}
 
 export class KeptNamespaces {
   private readonly around: NamespaceSurroundings;
@@ -98,7 +81,7 @@ export class KeptNamespaces {
     const question: NamespaceQuestion = { kind: 'dismiss', member: service.memberId };
     await Promise.allSettled([
       ...all.map(({ served }) => served?.vacate()),
-      ...[...hosts].map((id) => members.ask(id, NAMESPACE_QUESTION, question, ANSWER_MS)),
+      ...[...hosts].map((id) => members.ask(id, ABOUT_KEPT, question)),
     ]);
     while (all.some(({ passed }) => passed.size > 0)) await delay(POLL_MS);
   }

@@ -2,8 +2,6 @@
 
 /** The number is the version of the format. */
 export const ROUTE_STREAM = 'namespace-1';
-export const NAMESPACE_QUESTION = 'namespaces';
-export const FOUNDING_QUESTION = 'new-namespaces';
 
 /** As a label of DNS, with room for the group's prefix and id. */
 export const NAME_RULE = /^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$/;

@@ -1,7 +1,9 @@
 /** The calls behind `synod namespace`. All need the root role, and reject with OwnCallError. */
+
 import { randomBytes } from 'node:crypto';
 import { PLACEMENT_VERSION } from '@synod/coordination';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
+import { groupOfNamespace } from '@synod/coordination/namespaces/group-name.ts';
 import {
   GROUP_NUMBER_MAX,
   GROUPS_A_MEMBER_MAX,
@@ -16,13 +18,12 @@ import { sealSecret } from '../access-keys/secret-seal.ts';
 import type { Host } from '../host/host.ts';
 import { answered, fieldIn, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
 import { read, submit } from '../host/service-calls.ts';
-import { newGroupName } from './group-name.ts';
-import { FOUNDING_QUESTION, PIECE_WAIT_MS } from './limits.ts';
+import { PIECE_WAIT_MS } from './limits.ts';
 import { countIn, invalid, nameIn, passwordIn, protocolIn, settingsIn } from './namespace-input.ts';
 import { askMembers, listNamespaces } from './namespace-list.ts';
 import type { PortPlace } from './namespace-port.ts';
+import { ABOUT_NEW, type FoundingQuestion } from './namespace-questions.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
-import type { FoundingQuestion } from './new-namespaces.ts';
 import { PROTOCOLS } from './protocols.ts';
 
 /** The output of `create`, `restore` and `set`. */
@@ -95,7 +96,7 @@ async function create(
   const needsRoot = host.service.authEnabled && !isOpen && edition === 0;
   const { root, password } = await rootOf(host, call, { protocol, edition, needsRoot });
   await tryPort(around, { protocol, port });
-  const group = newGroupName(name);
+  const group = groupOfNamespace(name, randomBytes(4).toString('hex'));
   const namespace = { name, group, protocol, port, quotaBytes, requestsPerSecondMax, root, stage };
   await change(host, { module: 'namespaces', kind: 'create', namespace, copies }, call);
   return { group, password, ...(stage === 'filling' && { member: host.service.memberId }) };
@@ -123,7 +124,7 @@ async function fill({ host }: NamespaceSurroundings, call: OwnCall): Promise<obj
     change: { bump, marksCompacted: fieldIn(call, 'marksCompacted') === true },
   };
   await host.members
-    .ask(textIn(call, 'member'), FOUNDING_QUESTION, question, PIECE_WAIT_MS)
+    .ask(textIn(call, 'member'), { ...ABOUT_NEW, timeoutMs: PIECE_WAIT_MS }, question)
     .catch(({ message }: Error) => {
       throw new OwnCallError(STATUS.failedPrecondition, `the backup was not taken in: ${message}`);
     });
@@ -185,8 +186,8 @@ async function tryPort(around: NamespaceSurroundings, place: PortPlace): Promise
       .some((other) => other.port === port)
   )
     throw refused('portTaken');
-  const answers = await askMembers<string | null>(around, { kind: 'holdPort', ...place });
-  await askMembers(around, { kind: 'releasePort', port });
+  const answers = await askMembers(around, ABOUT_NEW, { kind: 'holdPort', ...place });
+  await askMembers(around, ABOUT_NEW, { kind: 'releasePort', port });
   const problems = answers.flatMap(({ name, answer }) => (answer ? `${name} ${answer}` : []));
   if (problems.length > 0)
     throw new OwnCallError(

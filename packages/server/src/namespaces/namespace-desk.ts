@@ -1,12 +1,13 @@
 /** What a member does for all namespaces, whichever process keeps them: their calls, health and backups. */
+
 import { type NamespaceRecords, namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import type { BackupShare, BackupUnderWay } from '../contract/backup.ts';
 import type { RunningCapability } from '../contract/capability.ts';
 import { type HealthFinding, warning } from '../host/health.ts';
-import { FOUNDING_QUESTION } from './limits.ts';
 import { NAMESPACES, NamespaceShare } from './namespace-backup.ts';
+import { ABOUT_NEW } from './namespace-questions.ts';
 import type { ManagingSurroundings } from './namespace-surroundings.ts';
-import type { FoundingQuestion, NewNamespaces } from './new-namespaces.ts';
+import type { NewNamespaces } from './new-namespaces.ts';
 
 export class NamespaceDesk implements RunningCapability {
   private readonly around: ManagingSurroundings;
@@ -25,7 +26,7 @@ export class NamespaceDesk implements RunningCapability {
     host.calls.serve(NAMESPACES, async (call) =>
       (await import('./namespace-calls.ts')).answerNamespaceCall(around, call),
     );
-    host.members.serve<FoundingQuestion>(FOUNDING_QUESTION, async (question) => {
+    host.members.serve(ABOUT_NEW, async (question) => {
       const { NewNamespaces } = await import('./new-namespaces.ts');
       if (!this.isServing) throw new Error('the member starts or stops');
       this.founding ??= new NewNamespaces(around);

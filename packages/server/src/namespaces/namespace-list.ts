@@ -1,11 +1,11 @@
 /** Asks all members about their namespaces, for `synod namespace list` and the dashboard. */
+
 import { placementsModule } from '@synod/coordination';
+import { askAll, type Question } from '@synod/coordination/control/questions.ts';
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import type { ListedNamespace } from '@synod/dashboard/glance/namespace-list.ts';
-import type { NamespaceQuestion, NamespaceReport } from './kept-namespaces.ts';
-import { ANSWER_MS, FOUNDING_QUESTION, NAMESPACE_QUESTION } from './limits.ts';
+import { ABOUT_KEPT } from './namespace-questions.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
-import type { FoundingQuestion } from './new-namespaces.ts';
 
 const { compare } = new Intl.Collator('en', { numeric: true });
 
@@ -13,7 +13,7 @@ export async function listNamespaces(around: NamespaceSurroundings): Promise<Lis
   const { host, cluster } = around;
   const namespaces = cluster.state(namespacesModule).list();
   if (namespaces.length === 0) return [];
-  const answers = await askMembers<NamespaceReport[]>(around, { kind: 'report' });
+  const answers = await askMembers(around, ABOUT_KEPT, { kind: 'report' });
   const founded = host.groups.list().map(({ name }) => name);
   return namespaces.map(({ root, stage, quotaBytes, ...namespace }) => {
     const { group, port } = namespace;
@@ -43,17 +43,14 @@ export async function listNamespaces(around: NamespaceSurroundings): Promise<Lis
 }
 
 /** The answers of the members that run, by their names. Undefined: a member is late, or starts. */
-export async function askMembers<Answer>(
+export async function askMembers<Input, Answer>(
   { host, cluster }: NamespaceSurroundings,
-  question: NamespaceQuestion | FoundingQuestion,
+  question: Question<Input, Answer>,
+  input: NoInfer<Input>,
 ): Promise<{ readonly name: string; readonly answer: Answer | undefined }[]> {
-  const topic = question.kind === 'report' ? NAMESPACE_QUESTION : FOUNDING_QUESTION;
   const reached = cluster.directory.list().filter(({ id }) => host.reaches(id));
-  const answers = await Promise.all(
-    reached.map(async ({ id, name }) => ({
-      name,
-      answer: await host.members.ask<Answer>(id, topic, question, ANSWER_MS).catch(() => undefined),
-    })),
-  );
-  return answers.sort((a, b) => compare(a.name, b.name));
+  const answers = await askAll(host, reached, question, input);
+  return reached
+    .map(({ id, name }) => ({ name, answer: answers.get(id) }))
+    .sort((a, b) => compare(a.name, b.name));
 }

@@ -1,8 +1,10 @@
 /** The namespaces in one process of a member. Their code loads with the first one. */
+
 import { type NamespaceRecords, namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import type { Protocol } from '../host/host.ts';
-import type { KeptNamespaces, NamespaceQuestion } from './kept-namespaces.ts';
-import { NAMESPACE_QUESTION, ROUTE_STREAM } from './limits.ts';
+import type { KeptNamespaces } from './kept-namespaces.ts';
+import { ROUTE_STREAM } from './limits.ts';
+import { ABOUT_KEPT } from './namespace-questions.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 
 export class Namespaces implements Protocol {
@@ -16,7 +18,7 @@ export class Namespaces implements Protocol {
     const { host, cluster } = around;
     this.around = around;
     this.records = cluster.state(namespacesModule);
-    host.members.serve<NamespaceQuestion>(NAMESPACE_QUESTION, async (question) =>
+    host.members.serve(ABOUT_KEPT, async (question) =>
       this.keepsNone ? [] : (await this.load()).answer(question),
     );
     host.streams.serve(ROUTE_STREAM, (stream, from) => {

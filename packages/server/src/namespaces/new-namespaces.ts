@@ -1,16 +1,12 @@
 /** What a member does for namespaces before they serve: tries their ports, and takes in those that are restored. */
+
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import type { Listener } from '../host/listeners.ts';
 import { PORT_HOLD_MS } from './limits.ts';
-import { type FillPiece, NamespaceFilling } from './namespace-filling.ts';
+import { NamespaceFilling } from './namespace-filling.ts';
 import { openNamespacePort, type PortPlace } from './namespace-port.ts';
+import type { FoundingQuestion } from './namespace-questions.ts';
 import type { ManagingSurroundings } from './namespace-surroundings.ts';
-
-export type FoundingQuestion =
-  /** Opens a port for a moment. Gives why it cannot, or null. */
-  | ({ readonly kind: 'holdPort' } & PortPlace)
-  | { readonly kind: 'releasePort'; readonly port: number }
-  | ({ readonly kind: 'fill' } & FillPiece);
 
 export class NewNamespaces {
   private readonly around: ManagingSurroundings;

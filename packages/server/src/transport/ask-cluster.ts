@@ -1,6 +1,8 @@
 /** Asks a member's peer address which cluster it belongs to. */
+
 import type { Socket } from 'node:net';
 import { MalformedBytes } from '@synod/consensus';
+import type { RepairRequest } from '@synod/coordination/control/grant-repair.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import {
@@ -8,7 +10,6 @@ import {
   type ClusterFacts,
   decodeClusterFacts,
   encodeRepairRequest,
-  type RepairRequest,
 } from './cluster-question.ts';
 import { dialPeer } from './dial-peer.ts';
 import { TRANSPORT_TIMING } from './limits.ts';

@@ -8,8 +8,10 @@
  *
  * The request is that of a damaged member for its repair. Earlier releases take it for the question.
  */
+
 import type { ProtocolName } from '@synod/consensus';
 import { MalformedBytes } from '@synod/consensus/bytes/malformed.ts';
+import type { RepairRequest, RepairVerdict } from '@synod/coordination/control/grant-repair.ts';
 
 export interface ListedMember {
   /** 16 hex digits. */
@@ -35,18 +37,6 @@ export interface ClusterFacts {
   /** Only in the answer to a request. */
   readonly repair?: RepairVerdict;
 }
-
-export interface RepairRequest {
-  readonly clusterId: string;
-  readonly memberId: string;
-  readonly needsNewId: boolean;
-}
-
-export type RepairVerdict =
-  /** `memberId` is the id to go on with. */
-  | { readonly kind: 'granted'; readonly memberId: string }
-  | { readonly kind: 'later'; readonly reason: string }
-  | { readonly kind: 'never'; readonly reason: string };
 
 const MAGIC = 'SYNODASK\n';
 const VERSION = 1;

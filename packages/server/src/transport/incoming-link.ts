@@ -2,8 +2,10 @@
  * A connection made by a peer: checks the peer's hello, answers it, then receives frames. If the peer allows it, frames
  * are also sent on the link. That is how to reach a peer that accepts no connections.
  */
+
 import type { Socket } from 'node:net';
 import { assert, type GroupNumber, type Lane, lengthOfAll } from '@synod/consensus';
+import type { RepairRequest, RepairVerdict } from '@synod/coordination/control/grant-repair.ts';
 import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
 import type { ConnectionRefusal } from '../log/refusal-log.ts';
@@ -12,8 +14,6 @@ import {
   decodeClusterQuestion,
   encodeClusterFacts,
   mayBeClusterQuestion,
-  type RepairRequest,
-  type RepairVerdict,
 } from './cluster-question.ts';
 import { FrameQueue } from './frame-queue.ts';
 import {

@@ -9,10 +9,10 @@
 
 import type { Socket } from 'node:net';
 import { assert, type MemberId, type RoundTrip } from '@synod/consensus';
+import { StreamNotServed } from '@synod/coordination/control/questions.ts';
 import { firstSuccess } from '@synod/network/sockets/first-success.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
-import { StreamNotServed } from '../groups/groups-api.ts';
 import { dialPeer } from './dial-peer.ts';
 import { decodedOr } from './frames.ts';
 import {

@@ -3,6 +3,7 @@
  * connect to a peer, it sends on the connections that the peer made. So two members reach each other as long as one of
  * them can connect.
  */
+
 import type { Socket } from 'node:net';
 import {
   assert,
@@ -15,6 +16,7 @@ import {
   type RoundTrip,
   type Transport,
 } from '@synod/consensus';
+import type { RepairRequest, RepairVerdict } from '@synod/coordination/control/grant-repair.ts';
 import type { Dns } from '@synod/network/dns/dns.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import { ListeningPorts } from '@synod/network/tls/listening-ports.ts';
@@ -22,7 +24,7 @@ import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { type ConnectionRefusal, RefusalLog } from '../log/refusal-log.ts';
-import type { ClusterFacts, RepairRequest, RepairVerdict } from './cluster-question.ts';
+import type { ClusterFacts } from './cluster-question.ts';
 import type { ReplicaFrame } from './frames.ts';
 import {
   type Answer,

@@ -1,4 +1,5 @@
 /** What a member and its worker offer each other (docs/internals/spec/workers.md). Both run the same release, so nothing has a version. */
+
 import type {
   GroupNumber,
   Lane,
@@ -17,6 +18,8 @@ import {
   type StateModule,
 } from '@synod/coordination';
 import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
+import type { CopyFacts } from '@synod/coordination/control/copy-facts.ts';
+import { StreamNotServed } from '@synod/coordination/control/questions.ts';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import { leasesModule } from '@synod/coordination/leases/leases-module.ts';
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
@@ -27,8 +30,7 @@ import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory
 import { BackupProblem } from '../backup/backup-problem.ts';
 import { IMAGE_STREAM } from '../backup/taking/limits.ts';
 import type { PartHead } from '../contract/backup.ts';
-import type { CopyFacts, CopyKeeper } from '../groups/copy-facts.ts';
-import { StreamNotServed } from '../groups/groups-api.ts';
+import type { CopyKeeper } from '../groups/member-groups.ts';
 import type { HealthFinding } from '../host/health.ts';
 import type { TextAnswer, TextRoute } from '../host/http/http-routes.ts';
 import type { MemberConfig } from '../host/member-config.ts';
@@ -104,7 +106,15 @@ export type HandedSocket =
   /** Before its handshake of TLS. */
   | { readonly isSecure: true; readonly head: Uint8Array };
 
-export type WorkerPhase = 'prepare' | 'listen' | 'serve' | 'begin' | 'handOver' | 'shutDown' | 'stop';
+export type WorkerPhase =
+  | 'prepare'
+  | 'listen'
+  | 'serve'
+  | 'begin'
+  | 'handOver'
+  | 'tryWrite'
+  | 'shutDown'
+  | 'stop';
 
 /** What a backup has found missing during a call: see `BackupUnderWay.lacks`. */
 export interface BackupReply<Output> {

@@ -1,13 +1,15 @@
 /** One worker as its member sees it: passes on what the worker sends, and stands in for what it serves. */
+
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { GroupNumber, MemberId } from '@synod/consensus';
 import type { Command, CoordinationMember } from '@synod/coordination';
+import type { CopyFacts } from '@synod/coordination/control/copy-facts.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { joinSockets, socketPair } from '@synod/network/sockets/socket-pair.ts';
 import type { RunningCapability } from '../contract/capability.ts';
 import type { DiskFloor } from '../disk/disk-floor.ts';
-import type { CopyFacts, CopyKeeper } from '../groups/copy-facts.ts';
+import type { CopyKeeper } from '../groups/member-groups.ts';
 import type { Host } from '../host/host.ts';
 import type { MemberCalls } from '../host/member-calls.ts';
 import { type OwnCall, OwnCallError } from '../host/own-calls.ts';
@@ -99,6 +101,10 @@ export class WorkerLink implements CopyKeeper {
     return this.remote.catchUp(name).catch(() => false);
   }
 
+  tryWrite(name: string): void {
+    this.process.channel?.tell.tryWrite(name);
+  }
+
   sumAt(name: string, index: number): Promise<number | undefined> {
     return this.remote.sumAt(name, index).catch(() => undefined);
   }
@@ -154,7 +160,7 @@ export class WorkerLink implements CopyKeeper {
       routeTo: (member) => host.streams.routeTo(member),
       dialOwn: async (id, name) =>
         this.process.handOver({ id }, await host.streams.open(cluster.service.memberId as MemberId, name)),
-      ask: (member, name, input, timeoutMs) => host.members.ask(member, name, input, timeoutMs),
+      ask: (member, name, input, timeoutMs) => host.members.ask(member, { name, timeoutMs }, input),
       ownCall: (call) => host.calls.call(call),
       listens(ports) {
         for (const [name, numbers] of Object.entries(ports)) host.listeners.note(name, numbers);

@@ -1,4 +1,5 @@
 /** The workers of a member (docs/internals/spec/workers.md): gives each its capabilities, and keeps it informed of group 0 and the links. */
+
 import type { Socket } from 'node:net';
 import {
   DATA_LINK_KINDS,
@@ -8,9 +9,9 @@ import {
   type Lane,
   type MemberId,
 } from '@synod/consensus';
+import type { CopyFacts } from '@synod/coordination/control/copy-facts.ts';
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import type { RunningCapability } from '../contract/capability.ts';
-import type { CopyFacts } from '../groups/copy-facts.ts';
 import { degraded, type HealthFinding } from '../host/health.ts';
 import type { Protocol } from '../host/host.ts';
 import { frameOf, readFrame } from '../host/stream-frames.ts';

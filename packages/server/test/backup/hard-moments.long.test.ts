@@ -19,7 +19,7 @@ import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import { persistently, until } from '@synod/network/test/until.ts';
 import type { BegunBackup } from '../../src/backup/repository/backup-feed.ts';
 import { BackupRepository } from '../../src/backup/repository/repository.ts';
-import { BackupHolds } from '../../src/backup/taking/backup-holds.ts';
+import { HostHolds } from '../../src/backup/taking/backup-holds.ts';
 import { DirectoryTarget } from '../../src/backup/targets/directory-target.ts';
 import { QueueBackup } from '../../src/capabilities/queues/queue-backup.ts';
 import type { HostedGroups } from '../../src/groups/hosted-groups.ts';
@@ -160,7 +160,7 @@ test('members that lack something', async (t) => {
     const call = (action: string, input: object) =>
       hosts.get('m1')!.calls.call({ service: 'backup', action, input, caller: undefined });
     const { session } = (await call('begin', {})) as BegunBackup;
-    const asked = t.mock.getter(BackupHolds.prototype, 'isHeld');
+    const asked = t.mock.getter(HostHolds.prototype, 'isHeld');
     await s3At(first).ok('DELETE /gone/a');
     assert.equal((await synod(first, 'files empty-trash gone')).code, 0);
     const blobCount = () => cluster.members.flatMap(blobsAt).length;

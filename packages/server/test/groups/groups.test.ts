@@ -67,7 +67,7 @@ for (const protocol of PROTOCOLS)
         const before = hostOf(a).service.status().commitIndex;
         for (let sum = 1; sum <= 15; sum++) assert.equal(await add(sum % 2 ? atA : atB, 1), sum);
         assert.ok(hostOf(a).service.status().commitIndex < before + 15);
-        const { findings } = await hostOf(a).health.judge([]);
+        const { findings } = await hostOf(a).health.judge({ without: [] });
         assert.match(findings[0]!.problem, new RegExp(`^${c.config.name} does not host group counter`));
         await Promise.all(cluster.members.map((member) => cluster.stop(member)));
         await cluster.startAll();
@@ -184,7 +184,11 @@ test('a member stops while it waits for a group', LIMIT, async (t) => {
   const member = cluster.members[0]!;
   const opening = open(member);
   await until(() =>
-    hostOf(cluster.members[1]!).members.ask(member.config.memberId, 'hosts-group', 'counter', 5_000),
+    hostOf(cluster.members[1]!).members.ask(
+      member.config.memberId,
+      { name: 'hosts-group', timeoutMs: 5_000 },
+      'counter',
+    ),
   );
   await cluster.stop(member);
   assert.equal(await opening, undefined);

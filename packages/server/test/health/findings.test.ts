@@ -1,13 +1,15 @@
 /** Each state of a cluster gets its finding, and each dangerous removal its objection. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { obstacleToRemoval } from '@synod/coordination/control/departure-rules.ts';
+import type { MemberReport, ReplicaReport } from '@synod/coordination/control/member-report.ts';
+import { Survey, type SurveyedMember } from '@synod/coordination/control/survey.ts';
 import { groupFindings } from '../../src/health/group-findings.ts';
 import { memberFindings } from '../../src/health/member-findings.ts';
-import type { MemberReport, ReplicaReport } from '../../src/health/member-report.ts';
 import { memberVerdicts } from '../../src/health/network-verdict.ts';
-import { objectionToRemoval } from '../../src/health/removal.ts';
+import { OBSTACLE_WORDS } from '../../src/health/obstacle-words.ts';
 import { siteFindings } from '../../src/health/site-findings.ts';
-import { Survey, type SurveyedMember } from '../../src/health/survey.ts';
 import { whyLeader } from '../../src/health/why-leader.ts';
 
 interface Sketch extends Partial<Pick<SurveyedMember, 'state' | 'isLearner' | 'isLeaving' | 'name'>> {
@@ -246,7 +248,11 @@ const REMOVALS: readonly (readonly [Survey, member: string, objection?: RegExp])
 
 for (const [at, [survey, member, expected]] of REMOVALS.entries())
   test(`removal ${at}: ${expected?.source ?? 'is allowed'}`, () => {
-    assert.match(objectionToRemoval(survey, member) ?? 'none', expected ?? /^none$/);
+    const obstacle = obstacleToRemoval(survey, member);
+    assert.match(
+      obstacle ? OBSTACLE_WORDS.ofRemoval(obstacle, survey, member) : 'none',
+      expected ?? /^none$/,
+    );
   });
 
 test('the leader of a group without a store follows the primary', () => {

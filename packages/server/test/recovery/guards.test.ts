@@ -1,12 +1,9 @@
 /** Whose orders a survivor takes, and whom it ignores afterwards. */
+
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { OwnCalls } from '../../src/host/own-calls.ts';
-import { MemberRecovery } from '../../src/recovery/member-recovery.ts';
-import { askSurvivor } from '../../src/recovery/survivor.ts';
+import { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
+import { SURVIVOR } from '@synod/coordination/control/recovery/survivor.ts';
 import { countingCluster, LIMIT } from './counting-cluster.ts';
 
 test(
@@ -18,11 +15,11 @@ test(
       members,
       service: { memberId },
     } = hostOf(cluster.members[0]!);
-    const fence = (run: number) => askSurvivor(members, memberId, 'recover-fence', { run, lost: [] });
+    const fence = (run: number) => members.ask(memberId, SURVIVOR.fence, { run, lost: [] });
     const force = async (run: number) => {
       const orders = [{ group: { name: '', number: 0, founders: [] }, epoch: 0, after: 0, contributors: [] }];
-      await askSurvivor(members, memberId, 'recover-prepare', { run, survivors: [memberId], orders });
-      await askSurvivor(members, memberId, 'recover-force', { run });
+      await members.ask(memberId, SURVIVOR.prepare, { run, survivors: [memberId], orders });
+      await members.ask(memberId, SURVIVOR.force, { run });
     };
     await fence(1);
     await assert.rejects(fence(1), /another recovery has begun/);
@@ -32,16 +29,18 @@ test(
   },
 );
 
-test('RC4 a survivor with a leader ignores members that are not in its list', (t) => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-recovery-'));
-  t.after(() => rmSync(dataDirectory, { recursive: true }));
+test('RC4 a survivor with a leader ignores members that are not in its list', () => {
   const machine = { directory: { standing: (id: string) => (id === 'listed' ? 'member' : undefined) } };
-  const recovery = new MemberRecovery({ config: { dataDirectory, protocol: 'raft' }, machine } as never);
+  const recovery = new MemberRecovery({
+    store: { read() {}, write() {} },
+    protocol: 'raft',
+    machine,
+  } as never);
   const cluster = { knownLeader: 'leader' as string | undefined };
-  recovery.serve(new OwnCalls(), { cluster, members: { serve() {} } } as never);
+  recovery.serve({ ports: { cluster, members: { serve() {} } } } as never);
   const ignored = () => ['lost', 'unknown', 'listed', 'leader'].filter((peer) => recovery.ignores(peer, 0));
   assert.deepEqual(ignored(), []);
-  recovery.file.update({ lost: ['lost'] });
+  recovery.record.update({ lost: ['lost'] });
   assert.deepEqual(ignored(), ['lost', 'unknown']);
   // It may have been down while members were added.
   cluster.knownLeader = undefined;

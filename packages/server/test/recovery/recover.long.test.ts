@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { describe, test } from 'node:test';
 import { allMembers } from '@synod/consensus';
+import { SURVIVOR } from '@synod/coordination/control/recovery/survivor.ts';
 import { persistently, until } from '@synod/network/test/until.ts';
-import { askSurvivor } from '../../src/recovery/survivor.ts';
 import { DoorClient } from '../capabilities/files/door-client.ts';
 import { SETTINGS, untilOutcome } from '../capabilities/files/served-doors.ts';
 import { PROTOCOLS } from '../member/protocols.ts';
@@ -138,12 +138,7 @@ for (const protocol of PROTOCOLS)
             assert.ok(!(await namesAt(m1)).includes(config.name));
           });
         await until(async () => {
-          const { groups } = await askSurvivor(
-            hostOf(m1).members,
-            m1.config.memberId,
-            'recover-report',
-            null,
-          );
+          const { groups } = await hostOf(m1).members.ask(m1.config.memberId, SURVIVOR.report, null);
           return groups[0]!.copy.position!.memberships.flatMap(allMembers).length === 1;
         });
         await stop(m2);

@@ -1,6 +1,11 @@
 /** Bugs planted in autopilot. */
 import { type AutopilotStep, autopilotModule } from '@synod/coordination/autopilot/autopilot-module.ts';
-import type { AutopilotMutant } from './simulated-pilot.ts';
+import type { AutopilotPlanner } from '@synod/coordination/autopilot/planner.ts';
+import type { Mutant } from '../members/mutant.ts';
+
+export interface AutopilotMutant extends Mutant {
+  readonly planner?: (planner: AutopilotPlanner) => void;
+}
 
 export const AUTOPILOT_MUTANTS: readonly AutopilotMutant[] = [
   {

@@ -1,4 +1,5 @@
 /** Faults as data, so that a schedule of them can be printed, shortened and replayed. */
+import type { LinkKind } from '@synod/consensus';
 import type { NetworkConditions } from '../world/network.ts';
 
 /** The member at a place, or the leader at the moment of the fault. */
@@ -55,6 +56,10 @@ export type FaultAction =
       readonly lagMs: number;
       readonly forMs: number;
     }
+  /** The target's machine drops the large packets that it sends, as with a wrong MTU. */
+  | { readonly kind: 'largePackets'; readonly target: Target; readonly forMs: number }
+  /** One kind of connection from the target carries nothing, while the others work. */
+  | { readonly kind: 'connection'; readonly target: Target; readonly link: LinkKind; readonly forMs: number }
   /** All links lose segments, which TCP sends again. */
   | { readonly kind: 'lossyTcp'; readonly probability: number; readonly forMs: number }
   /** A sync takes the longer the more was written. */
@@ -86,6 +91,10 @@ export type FaultKind = FaultAction['kind'];
 /** Faults that only make things slow. */
 export const SLOWING_KINDS: readonly FaultKind[] = ['thinLinks', 'longLinks', 'lossyTcp', 'thinDisk'];
 
+/** Faults that let heartbeats pass. They strike only in worlds that name them. */
+export const PARTIAL_LINK_KINDS: readonly FaultKind[] = ['largePackets', 'connection'];
+
+/** The default. */
 export const FAULT_KINDS: readonly FaultKind[] = [
   'crash',
   'crashAll',

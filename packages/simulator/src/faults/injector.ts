@@ -142,6 +142,10 @@ export class Injector {
       case 'lossyTcp':
         this.impose({ ...CALM_NETWORK, segmentLossProbability: action.probability }, action.forMs);
         return;
+      case 'largePackets':
+      case 'connection':
+        this.obstruct(members[this.placeOf(action.target)]!, action);
+        return;
       case 'thinLinks':
       case 'longLinks':
       case 'thinDisk':
@@ -165,15 +169,9 @@ export class Injector {
         member.disk.failOn('sync', 'failed');
         return;
       }
-      case 'fullDisk': {
-        const member = members[this.placeOf(action.target)]!;
-        member.mayStop = true;
-        member.disk.capacityBytes = member.disk.usedBytes;
-        this.afterwards(action.forMs, () => {
-          member.disk.capacityBytes = Number.POSITIVE_INFINITY;
-        });
+      case 'fullDisk':
+        this.fillDisk(members[this.placeOf(action.target)]!, action.forMs);
         return;
-      }
       case 'rot':
       case 'misdirect':
       case 'wipe':
@@ -199,6 +197,22 @@ export class Injector {
     }
     this.afterwards(forMs, () => {
       for (const [from, to] of links) network.mend(from, to);
+    });
+  }
+
+  private obstruct(
+    { place }: SimulatedMember,
+    action: Extract<FaultAction, { kind: 'largePackets' | 'connection' }>,
+  ): void {
+    const what = action.kind === 'connection' ? action.link : action.kind;
+    this.afterwards(action.forMs, this.parts.network.obstruct(place, what));
+  }
+
+  private fillDisk(member: SimulatedMember, forMs: number): void {
+    member.mayStop = true;
+    member.disk.capacityBytes = member.disk.usedBytes;
+    this.afterwards(forMs, () => {
+      member.disk.capacityBytes = Number.POSITIVE_INFINITY;
     });
   }
 

@@ -11,6 +11,7 @@ import {
   type Fault,
   type FaultAction,
   type FaultKind,
+  PARTIAL_LINK_KINDS,
   SLOWING_KINDS,
   type Target,
 } from './fault.ts';
@@ -49,6 +50,7 @@ const SCHEDULES = [
     gapMaxMs: 6_000,
   },
   { kinds: SLOWING_KINDS, chance: 0.2, gapMinMs: 5_000, gapMaxMs: 30_000 },
+  { kinds: PARTIAL_LINK_KINDS, chance: 0.3, gapMinMs: 8_000, gapMaxMs: 30_000 },
 ];
 
 /** The clock drift that leases must tolerate. */
@@ -59,9 +61,7 @@ export function drawFaults(
   shape: WorldShape,
   allowed: readonly FaultKind[],
 ): readonly Fault[] {
-  const possible = FAULT_KINDS.filter(
-    (kind) => allowed.includes(kind) && (shape.timing !== 'synchronous' || SYNCHRONOUS_KINDS.has(kind)),
-  );
+  const possible = allowed.filter((kind) => shape.timing !== 'synchronous' || SYNCHRONOUS_KINDS.has(kind));
   const drawn: Fault[] = [];
   for (const { kinds, chance, gapMinMs, gapMaxMs } of SCHEDULES) {
     // Drawn for every kind, so that allowing or forbidding one kind does not change the others.
@@ -117,6 +117,15 @@ function drawAction(random: SeededRandom, shape: WorldShape, kind: FaultKind): F
       return { kind, target: targetOrAll(), bytesPerSecond: random.skewed(2_000, 200_000), forMs: 4 * forMs };
     case 'longLinks':
       return { kind, target: targetOrAll(), lagMs: random.skewed(20, electionMs), forMs: 4 * forMs };
+    case 'largePackets':
+      return { kind, target, forMs: 4 * forMs };
+    case 'connection':
+      return {
+        kind,
+        target,
+        link: random.pick(['beat', 'prompt', 'bulk', 'data1', 'data2']),
+        forMs: 4 * forMs,
+      };
     case 'lossyTcp':
       return { kind, probability: random.skewed(0.01, 0.3), forMs: 4 * forMs };
     case 'thinDisk':

@@ -1,6 +1,6 @@
 /**
  * A world whose members run the file store. To the usual faults it adds those of the disks of blobs, and members that come
- * and go. The keeper uses promises, so their reactions run after each event. The seed still determines everything.
+ * and go.
  */
 
 import { blobPath } from '@synod/coordination/files/blobs/blob-shelf.ts';
@@ -12,6 +12,7 @@ import type { SimulatedMember } from '../members/simulated-member.ts';
 import { require } from '../model/rule-broken.ts';
 import type { SimulatedModule } from '../model/simulated-module.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
+import { AsyncRun } from '../run/async-run.ts';
 import { World, type WorldOptions } from '../run/world.ts';
 import type { Settle } from '../run/world-kind.ts';
 import { FileChecker } from './file-checker.ts';
@@ -36,16 +37,14 @@ export class FileWorld implements KeeperSurroundings {
   readonly listed = new Set<string>();
   readonly struck = { crashes: 0, harmedBlobs: 0, wipedDisks: 0, fullDisks: 0, added: 0, removed: 0 };
   isCalm = false;
-  private readonly settle: Settle;
+  private readonly time: AsyncRun;
   private readonly spares: SimulatedKeeper[];
   /** The first so many members lie in one zone, and the rest in another. 0: there are no zones. */
   private readonly easternCount: number;
-  private failure: unknown;
 
   constructor(options: WorldOptions, settle: Settle) {
     this.random = new SeededRandom(options.seed, 'files');
     this.mutant = options.mutant;
-    this.settle = settle;
     this.easternCount = options.seed % 3 === 0 ? 1 + (options.seed % 2) : 0;
     const members = options.members ?? this.random.pick([3, 4, 4, 5]);
     this.world = new World({
@@ -55,17 +54,14 @@ export class FileWorld implements KeeperSurroundings {
       errands: false,
       modules: [this.simulatedModule()],
     });
+    this.time = new AsyncRun(this.world, settle);
     this.keepers = this.world.members.map((member) => new SimulatedKeeper(member, this));
     this.spares = [...this.keepers];
     for (let count = this.random.whole(3, members); count > 0; count--) this.addMember();
     this.mutant?.state?.(this.checker.head);
   }
 
-  readonly watch = (work: Promise<unknown>): void => {
-    work.catch((error) => {
-      this.failure ??= error;
-    });
-  };
+  readonly watch = (work: Promise<unknown>): void => this.time.watch(work);
 
   zoneOf({ place }: SimulatedMember): string | undefined {
     if (this.easternCount === 0) return undefined;
@@ -114,15 +110,12 @@ export class FileWorld implements KeeperSurroundings {
   }
 
   private async advance(milliseconds: number): Promise<void> {
-    const { queue } = this.world;
-    for (const untilMs = queue.nowMs + milliseconds; queue.runNext(untilMs); ) {
+    await this.time.advance(milliseconds, () => {
       for (const keeper of this.keepers) {
         keeper.follow();
         keeper.glanceAmidEntry();
       }
-      await this.settle();
-      if (this.failure !== undefined) throw this.failure;
-    }
+    });
     assertFileInvariants(this.checker.head.store.tables);
     this.releaseRemoved();
     // Here a member without a keeper still votes, but it cannot do the leader's upkeep.

@@ -164,9 +164,14 @@ export class SimulatedMember {
     };
   }
 
+  /** What it publishes. */
+  protected get facts(): Pick<MemberFacts, 'name' | 'peerUrls' | 'clientUrls'> {
+    return { name: `m${this.place}`, peerUrls: [this.id], clientUrls: [] };
+  }
+
   start(): void {
     if (this.state !== 'down') return;
-    const { around, clock } = this;
+    const { around } = this;
     this.lifeNumber++;
     this.starts++;
     this.state = 'opening';
@@ -181,48 +186,7 @@ export class SimulatedMember {
       modules: this.modules,
     });
     around.mutant?.machine?.(machine);
-    const transport = around.network.transportOf(this.place);
-    const ports: LifePorts = {
-      clock: { nowMs: () => clock.nowMs(), defer: this.deferOfThisLife(machine) },
-      transport,
-      agreedTransport: new AgreedTransport(transport),
-    };
-    const { lifeNumber } = this;
-    openReplica(
-      {
-        ...this.journalOptions,
-        clock: ports.clock,
-        transport: ports.agreedTransport,
-        machine: new HashedMachine(machine, around.stateHashes, this.place),
-        observer: { observe: (event) => this.observe(event) },
-        electionTimeoutTicks: shape.electionTimeoutTicks,
-        tickMs: shape.tickMs,
-        trimming: shape.trimming,
-        thriftyTimer: (job) => this.later(shape.batchMs ?? THRIFTY_INTERVAL_MS, job),
-        makeCore: (found, incarnation) => {
-          const { mutant } = around;
-          const random = new SeededRandom(this.seed, `core of ${this.place} in life ${incarnation}`);
-          const recovered = mutant?.recovered?.(found) ?? found;
-          const options: SimulatedCoreOptions = {
-            id: this.id,
-            recovered,
-            incarnation,
-            electionTimeoutTicks: shape.electionTimeoutTicks,
-            hasTightLimits: shape.hasTightLimits,
-            random: () => random.next(),
-          };
-          const core = this.createCore(options);
-          mutant?.core?.(core);
-          this.core = core;
-          around.onlooker?.began(this.place, core);
-          return this.watched(core, found);
-        },
-      },
-      (result) => {
-        // The member may have stopped by itself while opening.
-        if (lifeNumber === this.lifeNumber) this.opened(result, machine, outputs, ports);
-      },
-    );
+    this.open(machine, outputs);
   }
 
   /** Ends the process. With `power`, cuts the power too; each unsynced sector survives with that probability. */
@@ -288,6 +252,53 @@ export class SimulatedMember {
   run(job: () => void): void {
     if (this.isPaused) this.backlog.push(job);
     else job();
+  }
+
+  protected open(machine: CoordinationMachine, outputs: ConnectedOutputs): void {
+    const { around, clock } = this;
+    const { shape } = around;
+    const transport = around.network.transportOf(this.place);
+    const ports: LifePorts = {
+      clock: { nowMs: () => clock.nowMs(), defer: this.deferOfThisLife(machine) },
+      transport,
+      agreedTransport: new AgreedTransport(transport),
+    };
+    const { lifeNumber } = this;
+    openReplica(
+      {
+        ...this.journalOptions,
+        clock: ports.clock,
+        transport: ports.agreedTransport,
+        machine: new HashedMachine(machine, around.stateHashes, this.place),
+        observer: { observe: (event) => this.observe(event) },
+        electionTimeoutTicks: shape.electionTimeoutTicks,
+        tickMs: shape.tickMs,
+        trimming: shape.trimming,
+        thriftyTimer: (job) => this.later(shape.batchMs ?? THRIFTY_INTERVAL_MS, job),
+        makeCore: (found, incarnation) => {
+          const { mutant } = around;
+          const random = new SeededRandom(this.seed, `core of ${this.place} in life ${incarnation}`);
+          const recovered = mutant?.recovered?.(found) ?? found;
+          const options: SimulatedCoreOptions = {
+            id: this.id,
+            recovered,
+            incarnation,
+            electionTimeoutTicks: shape.electionTimeoutTicks,
+            hasTightLimits: shape.hasTightLimits,
+            random: () => random.next(),
+          };
+          const core = this.createCore(options);
+          mutant?.core?.(core);
+          this.core = core;
+          around.onlooker?.began(this.place, core);
+          return this.watched(core, found);
+        },
+      },
+      (result) => {
+        // The member may have stopped by itself while opening.
+        if (lifeNumber === this.lifeNumber) this.opened(result, machine, outputs, ports);
+      },
+    );
   }
 
   protected createCore(options: SimulatedCoreOptions): ConsensusCore {
@@ -362,8 +373,7 @@ export class SimulatedMember {
     outputs.connect(life);
     life.begin();
     // Only worlds that change the membership by the list use the list.
-    if (around.listedFounders.length > 0 || this.isObserver)
-      life.publish({ name: `m${this.place}`, peerUrls: [this.id], clientUrls: [] }, () => this.published());
+    if (around.listedFounders.length > 0 || this.isObserver) life.publish(this.facts, () => this.published());
     this.planTick(shape.tickMs * new SeededRandom(this.seed, `tick of ${this.place}.${this.starts}`).next());
   }
 
@@ -408,7 +418,8 @@ export class SimulatedMember {
       });
   }
 
-  protected later(delayMs: number, job: () => void): void {
+  /** Runs the job after a delay, unless the present life has ended by then. */
+  later(delayMs: number, job: () => void): void {
     const { lifeNumber } = this;
     this.around.queue.after(delayMs, () => {
       if (lifeNumber === this.lifeNumber) this.run(job);

@@ -24,7 +24,7 @@ export class CommandLog {
 
   has(entry: Entry): boolean {
     const known = this.at(entry.index);
-    return known !== undefined && isSame(known, entry);
+    return known !== undefined && isSameEntry(known, entry);
   }
 
   /** A member is about to apply these. */
@@ -33,7 +33,7 @@ export class CommandLog {
       const known = this.entries[entry.index - 1];
       if (known !== undefined) {
         if (known !== entry)
-          require(isSame(known, entry), 'R7', () => `m${place} applies another entry at ${entry.index}`);
+          require(isSameEntry(known, entry), 'R7', () => `m${place} applies another entry at ${entry.index}`);
         continue;
       }
       require(entry.index === this.entries.length + 1, 'R7', () =>
@@ -44,7 +44,7 @@ export class CommandLog {
   }
 }
 
-function isSame(left: Entry, right: Entry): boolean {
+export function isSameEntry(left: Entry, right: Entry): boolean {
   if (left.kind !== right.kind || left.payload.length !== right.payload.length) return false;
   for (let i = 0; i < left.payload.length; i++) if (left.payload[i] !== right.payload[i]) return false;
   return true;

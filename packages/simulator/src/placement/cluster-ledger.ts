@@ -20,8 +20,6 @@ export class ClusterLedger {
     replaced: 0,
     released: 0,
     dropped: 0,
-    returns: 0,
-    takenDown: 0,
   };
   /** By name, also the dropped ones. */
   readonly groups = new Map<string, GroupLedger>();

@@ -1,4 +1,5 @@
 /** What has been committed in one group other than 0, and the checks that its membership follows its placements (H2, H4). */
+
 import {
   allMembers,
   decodeMembership,
@@ -13,6 +14,7 @@ import type { ProtocolChecker } from '../checkers/protocol-under-test.ts';
 import { StateHashCheck } from '../checkers/state-hash-check.ts';
 import { CommandLog } from '../model/command-log.ts';
 import { require } from '../model/rule-broken.ts';
+import type { GroupWatch } from './running-group.ts';
 
 export interface GroupLedgerParts {
   readonly record: GroupRecord;
@@ -23,7 +25,7 @@ export interface GroupLedgerParts {
   readonly directory: () => CoordinationMachine['directory'];
 }
 
-export class GroupLedger {
+export class GroupLedger implements GroupWatch {
   readonly name: string;
   readonly checker: ProtocolChecker;
   readonly log = new CommandLog((entry) => this.committed(entry));
@@ -32,7 +34,6 @@ export class GroupLedger {
   membership: Membership;
   changes = 0;
   isDropped = false;
-  /** By the id of each member with a store: the highest index that this store has held. */
   readonly stores = new Map<string, number>();
   private readonly directory: GroupLedgerParts['directory'];
   /** The newest placement, and the earlier ones that the membership has not left behind yet. */
@@ -64,7 +65,6 @@ export class GroupLedger {
           `the old hosts of ${this.name} leave before ${id} has its state`);
   }
 
-  /** A member deletes its store. */
   givenUp(member: string): void {
     this.stores.delete(member);
     if (this.isDropped) return;

@@ -1,22 +1,39 @@
-/** A member that keeps copies of other groups beside group 0, on the same disk and links. It stands for the server's `HostedGroups`. */
-import { GROUP_ZERO, type GroupNumber, type Lane, type MemberId } from '@synod/consensus';
+/** A member that runs the production code that operates the cluster, and keeps copies of other groups on the same disk and links. */
+import { GROUP_ZERO, type GroupNumber, type Lane, type MemberId, memberId } from '@synod/consensus';
 import {
   type CoordinationMember,
   type CoordinationMemberParts,
-  DEFAULT_LEADER_RANK,
+  groupsModule,
   placementsModule,
 } from '@synod/coordination';
-import type { GroupsReport } from '@synod/coordination/service/groups-view.ts';
+import { type MemberCopies, tryWrite } from '@synod/coordination/control/copy-facts.ts';
+import type { ObstacleWords } from '@synod/coordination/control/departures.ts';
+import { type MemberControl, openControl } from '@synod/coordination/control/member-control.ts';
+import type { ControlLog, ControlPorts, ControlRuntime } from '@synod/coordination/control/ports.ts';
 import { SimulatedMember } from '../members/simulated-member.ts';
-import type { ClusterLedger } from './cluster-ledger.ts';
+import { SimulatedQuestions } from '../members/simulated-questions.ts';
+import { SeededRandom } from '../random/seeded-random.ts';
+import type { AsyncRun } from '../run/async-run.ts';
+import type { GroupWatch } from './running-group.ts';
 import { SimulatedCopy, type StoredCopy } from './simulated-copy.ts';
 
 /** What the hosts of a world share. */
 export interface HostedWorld {
+  readonly hosts: readonly HostingMember[];
+  readonly time: AsyncRun;
   /** Of all groups that the members were ever told to keep. It grows. */
   readonly names: readonly string[];
-  readonly ledger: ClusterLedger;
+  /** One of them that stays on every member, as that of files does. */
+  readonly everywhere?: string;
+  /** Undefined: the group is not founded. */
+  watchOf(name: string): GroupWatch | undefined;
+  /** Sees each line that the code that operates the cluster logs. */
+  logged(host: HostingMember, message: string): void;
 }
+
+const WORDS: ObstacleWords = { ofFailure: ({ kind }) => kind, ofRemoval: ({ kind }) => kind };
+/** The wall clocks begin here. */
+const YEAR_2026_MS = 1_767_225_600_000;
 
 export class HostingMember extends SimulatedMember {
   /** By name. They outlast a life. */
@@ -25,26 +42,38 @@ export class HostingMember extends SimulatedMember {
   readonly copies = new Map<string, SimulatedCopy>();
   /** By group: its connections bring nothing until then, while those of other groups work. */
   readonly deafUntilMs = new Map<number, number>();
-  private readonly hosted: () => HostedWorld;
-  /** Undefined until this life may open groups. */
-  private cluster: CoordinationMember | undefined;
+  /** From the next start on. */
+  isWitness = false;
+  wallClockAheadMs = 0;
+  /** Of the running life. */
+  control: MemberControl | undefined;
+  /** This life has caught up, and may open groups. */
+  isServing = false;
+  readonly log: ControlLog;
+  protected readonly hosted: () => HostedWorld;
+  private questions: SimulatedQuestions | undefined;
   private lifeParts: CoordinationMemberParts | undefined;
+  private readonly random: SeededRandom;
 
   constructor(hosted: () => HostedWorld, ...parts: ConstructorParameters<typeof SimulatedMember>) {
     super(...parts);
     this.hosted = hosted;
+    this.random = new SeededRandom(this.seed, `control of ${this.place}`);
+    const write: ControlLog['info'] = (message, facts) => {
+      this.around.trace.note(`m${this.place} ${message} ${facts === undefined ? '' : JSON.stringify(facts)}`);
+      hosted().logged(this, message);
+    };
+    this.log = { info: write, warn: write, error: write };
   }
 
-  report(): GroupsReport {
-    const copies = [...this.copies];
-    return {
-      zone: this.zone || undefined,
-      isWitness: false,
-      isFull: Number.isFinite(this.disk.capacityBytes),
-      rank: DEFAULT_LEADER_RANK,
-      leads: Object.fromEntries(copies.flatMap(([name, { lead }]) => (lead ? [[name, lead]] : []))),
-      down: copies.flatMap(([name, { isDown }]) => (isDown ? name : [])),
-    };
+  /** Its production member in a group. Undefined stands for group 0. */
+  memberOf(name: string | undefined): CoordinationMember | undefined {
+    return name === undefined ? this.life : this.copies.get(name)?.member;
+  }
+
+  /** Whether the transport has a link. */
+  isLinkedTo(other: HostingMember): boolean {
+    return other.state === 'up' && this.around.network.isLinked(this.place, other.place);
   }
 
   override receive(from: MemberId, lane: Lane, bytes: Uint8Array, group: GroupNumber = GROUP_ZERO): void {
@@ -65,21 +94,55 @@ export class HostingMember extends SimulatedMember {
 
   override wipe(): void {
     super.wipe();
+    for (const name of this.stores.keys()) this.hosted().watchOf(name)?.stores.delete(this.id);
     this.stores.clear();
-    for (const { stores } of this.hosted().ledger.groups.values()) stores.delete(this.id);
+  }
+
+  protected override get facts(): SimulatedMember['facts'] {
+    return { ...super.facts, clientUrls: this.isWitness ? [] : [this.id] };
+  }
+
+  /** `later` decides for how long it lasts. */
+  protected runtime(later: SimulatedMember['later']): ControlRuntime {
+    return {
+      nowMs: () => this.clock.nowMs(),
+      wallClockMs: () => YEAR_2026_MS + this.around.queue.nowMs + this.wallClockAheadMs,
+      sleep: (milliseconds) => new Promise((resolve) => later(milliseconds, resolve)),
+      random: () => this.random.next(),
+      inBackground: this.hosted().time.watch,
+    };
   }
 
   protected override createLife(parts: CoordinationMemberParts): CoordinationMember {
-    this.lifeParts = parts;
-    const need = (member: string): boolean => this.needs(parts, member);
-    return super.createLife({
+    const { hosts, time } = this.hosted();
+    const departures = () => control.departures;
+    this.lifeParts = {
       ...parts,
-      otherGroups: { need, dependOn: need, objectToRemoval: (_member, done) => done(undefined) },
+      peers: () =>
+        hosts
+          .filter((other) => other !== this)
+          .map((other) => ({ peer: other.id, connectedSinceMs: this.isLinkedTo(other) ? 0 : undefined })),
+    };
+    const life = super.createLife({
+      ...this.lifeParts,
+      otherGroups: {
+        need: (id) => departures().need(id),
+        dependOn: (id) => departures().dependOn(id),
+        objectToRemoval: (id, done) => departures().objectToRemoval(id, done),
+      },
     });
+    this.questions = new SimulatedQuestions({
+      member: this,
+      questionsAt: (id) => this.reached(id)?.questions,
+      watch: time.watch,
+    });
+    const control: MemberControl = openControl(this.portsOf(life, this.questions, parts), WORDS);
+    this.control = control;
+    return life;
   }
 
   protected override published(): void {
-    this.cluster = this.life;
+    this.isServing = true;
     const defer = this.deferOfThisLife();
     this.life!.machine.state(placementsModule).listeners.add(() => defer(() => this.review()));
   }
@@ -88,43 +151,84 @@ export class HostingMember extends SimulatedMember {
     super.tick();
     this.review();
     for (const copy of this.copies.values()) copy.tick();
+    this.control?.placer.tick();
   }
 
   protected override endLife(): void {
     super.endLife();
-    this.cluster = undefined;
+    this.isServing = false;
+    this.control = undefined;
+    this.questions?.end();
+    this.questions = undefined;
     for (const copy of this.copies.values()) copy.abandon();
     this.copies.clear();
   }
 
+  private reached(id: string): HostingMember | undefined {
+    return this.hosted().hosts.find((host) => host.id === id && (host === this || this.isLinkedTo(host)));
+  }
+
+  private portsOf(
+    cluster: CoordinationMember,
+    members: SimulatedQuestions,
+    parts: CoordinationMemberParts,
+  ): ControlPorts {
+    const { tickMs, electionTimeoutTicks, transport } = parts;
+    return {
+      ...this.runtime((delayMs, job) => this.life === cluster && this.later(delayMs, job)),
+      cluster,
+      copies: this.memberCopies(cluster),
+      members,
+      log: this.log,
+      zone: this.zone || undefined,
+      isWitness: this.isWitness,
+      tickMs,
+      electionTimeoutMs: electionTimeoutTicks * tickMs,
+      reaches: (id) => this.reached(id) !== undefined,
+      roundTripMs: (id) => transport.roundTrip?.(memberId(id))?.smoothedMs,
+      isDiskNearFloor: () => Number.isFinite(this.disk.capacityBytes),
+      describe: async () => ({ release: '', capabilities: [], flags: {}, findings: [] }),
+    };
+  }
+
+  private memberCopies({ machine }: CoordinationMember): MemberCopies {
+    const { names, everywhere } = this.hosted();
+    return {
+      copies: () => [...this.copies.values()].map((copy) => copy.facts()),
+      placeable: () =>
+        names.filter((name) => name !== everywhere && !machine.state(groupsModule).isDropped(name)),
+      refresh: async () => {},
+      catchUp: async (name) => (await this.copies.get(name)?.catchUp()) ?? false,
+      tryWrite: (name) => {
+        const member = this.memberOf(name);
+        if (member !== undefined) tryWrite(member);
+      },
+      handOver: (name, to) => {
+        const member = this.memberOf(name);
+        if (member?.placement.successors().includes(to)) member.replica.transferLeadership(to);
+      },
+    };
+  }
+
   private review(): void {
-    const { cluster } = this;
-    if (cluster === undefined) return;
-    const { names, ledger } = this.hosted();
+    if (!this.isServing) return;
+    const { names, everywhere } = this.hosted();
     for (const name of names) {
       if (!this.copies.has(name))
         this.copies.set(
           name,
           new SimulatedCopy({
             name,
+            isPlaceable: name !== everywhere,
             host: this,
-            cluster,
-            ledger,
+            ports: this.control!.ports,
+            watch: () => this.hosted().watchOf(name),
             seed: this.seed,
             settings: this.lifeParts!,
-            later: (delayMs, job) => this.later(delayMs, job),
             newBackend: () => this.newBackend(),
           }),
         );
       this.copies.get(name)!.review();
     }
-  }
-
-  /** H4. For a group on every member the ledger answers, since the server's answer rests on checks of health that do not run here. */
-  private needs({ machine }: CoordinationMemberParts, member: string): boolean {
-    return this.hosted().ledger.living.some(
-      (group) =>
-        machine.state(placementsModule).of(group.name)?.holders.includes(member) ?? group.takesPart(member),
-    );
   }
 }

@@ -1,4 +1,5 @@
 /** One opening of a group at one member: the production replica, member and keeper, wired as the server's `openStateGroup` wires them. */
+
 import {
   type ConsensusCore,
   type GroupNumber,
@@ -29,34 +30,48 @@ import {
   type MemoryBackend,
   StateModules,
 } from '@synod/coordination';
-import { HashedMachine } from '../checkers/state-hash-check.ts';
+import type { ControlLog, ControlPorts } from '@synod/coordination/control/ports.ts';
+import type { ProtocolChecker } from '../checkers/protocol-under-test.ts';
+import { HashedMachine, type StateHashCheck } from '../checkers/state-hash-check.ts';
 import { WatchedCore } from '../checkers/watched-core.ts';
 import { handleMemberEvent } from '../members/member-events.ts';
 import type { SimulatedMember } from '../members/simulated-member.ts';
+import type { CommandLog } from '../model/command-log.ts';
 import { RuleBroken, require } from '../model/rule-broken.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
-import type { ClusterLedger } from './cluster-ledger.ts';
-import type { GroupLedger } from './group-ledger.ts';
 import type { MoveMutant } from './move-mutants.ts';
+
+/** What checks one group over all members and lives. */
+export interface GroupWatch {
+  readonly checker: Pick<ProtocolChecker, 'beginLife'>;
+  readonly log: Pick<CommandLog, 'applies'>;
+  readonly stateHashes: StateHashCheck;
+  /** By the id of each member with a store: the highest index that this store has held. */
+  readonly stores: Map<string, number>;
+  /** A member deletes its store. */
+  givenUp(member: string): void;
+}
 
 export interface RunningGroupParts {
   readonly name: string;
-  readonly host: SimulatedMember;
-  /** Group 0 at this member. */
-  readonly cluster: CoordinationMember;
+  readonly host: SimulatedMember & { readonly log: ControlLog };
+  readonly ports: ControlPorts;
   readonly settings: CoordinationMemberParts;
-  readonly ledger: ClusterLedger;
+  /** Undefined until the group is founded. */
+  readonly watch: () => GroupWatch | undefined;
   readonly seed: number;
   readonly store: { readonly backend: MemoryBackend | undefined; isStateAwaited: boolean };
-  /** Runs the job after a delay, unless the member's life has ended by then. */
-  readonly later: (delayMs: number, job: () => void) => void;
   /** The member has the group's state, and may serve. */
   readonly opened: () => void;
   /** Its disk has failed. */
   readonly failed: () => void;
 }
 
-const GROUP_MODULES = new StateModules(BASE_MODULES);
+/** Lines of the log, by which worlds count cases. */
+export const RETURNS = 'is a host again, and awaits the state';
+export const TAKEN_DOWN = 'takes a group down';
+
+export const GROUP_MODULES = new StateModules(BASE_MODULES);
 
 export class RunningGroup {
   /** Undefined until the group is founded. */
@@ -82,7 +97,7 @@ export class RunningGroup {
   private isClosed = false;
 
   constructor(parts: RunningGroupParts) {
-    const { name, host, store, cluster } = parts;
+    const { name, host, store } = parts;
     this.parts = parts;
     this.title = `m${host.place} in ${name}`;
     this.backend = store.backend!;
@@ -102,7 +117,7 @@ export class RunningGroup {
     this.hearWithoutState = callsWithoutState(GROUP_MODULES.version, (to, bytes) =>
       this.transport.send(to, 'call', bytes),
     );
-    this.insist(cluster, { module: 'groups', kind: 'found', name }, (result) => {
+    this.insist(parts.ports.cluster, { module: 'groups', kind: 'found', name }, (result) => {
       if (result.kind === 'groupKnown' && result.group.founders.length > 0) this.openJournal(result.group);
     });
   }
@@ -125,7 +140,7 @@ export class RunningGroup {
   /** Tells the ledger how far this member's store has come. */
   noteState(): void {
     if (this.member === undefined) return;
-    const { stores } = this.ledger;
+    const { stores } = this.watch;
     const { id } = this.parts.host;
     stores.set(id, Math.max(stores.get(id) ?? 0, this.machine.appliedIndex));
   }
@@ -143,12 +158,17 @@ export class RunningGroup {
     });
   }
 
-  private get ledger(): GroupLedger {
-    return this.parts.ledger.groups.get(this.parts.name)!;
+  private get watch(): GroupWatch {
+    return this.parts.watch()!;
   }
 
   private openJournal({ number, founders, hosts }: GroupRecord): void {
-    const { name, host, cluster, settings } = this.parts;
+    const {
+      name,
+      host,
+      ports: { cluster },
+      settings,
+    } = this.parts;
     const { journalOptions, around } = host;
     const mutant: MoveMutant | undefined = around.mutant;
     const foundingMembership = simpleMembership({ voters: founders as MemberId[], learners: [] });
@@ -167,7 +187,7 @@ export class RunningGroup {
         awaitsState: this.awaitsState,
         clock: settings.clock,
         transport: this.agreedTransport,
-        machine: new HashedMachine(this.machine, this.ledger.stateHashes, host.place),
+        machine: new HashedMachine(this.machine, this.watch.stateHashes, host.place),
         observer: { observe: (event) => this.observe(event) },
         electionTimeoutTicks: settings.electionTimeoutTicks,
         tickMs: settings.tickMs,
@@ -202,7 +222,7 @@ export class RunningGroup {
       random: () => random.next(),
     });
     mutant?.core?.(core);
-    const { checker, log } = this.ledger;
+    const { checker, log } = this.watch;
     try {
       const watcher = checker.beginLife(host.place, core, recovered);
       return new WatchedCore(core, watcher, (entries) => log.applies(host.place, entries));
@@ -213,7 +233,12 @@ export class RunningGroup {
   }
 
   private takePart(replica: Replica): void {
-    const { name, host, cluster, settings, ledger } = this.parts;
+    const {
+      name,
+      host,
+      ports: { cluster },
+      settings,
+    } = this.parts;
     this.replica = replica;
     this.keeper = new GroupKeeper({
       name,
@@ -226,19 +251,24 @@ export class RunningGroup {
     mutant?.keeper?.(this.keeper);
     this.endMeasuring = cluster.voterReports.measure(replica);
     if (this.awaitsState) {
-      ledger.tally.returns++;
+      host.log.info(RETURNS, { group: name });
       this.endHindrance = cluster.voterReports.hinder('awaitsState');
     } else this.serve(replica);
   }
 
   private serve(replica: Replica): void {
-    const { host, cluster, settings, store, opened } = this.parts;
+    const {
+      host,
+      ports: { cluster },
+      settings,
+      store,
+      opened,
+    } = this.parts;
     const { machine, backend, transport, agreedTransport } = this;
-    const { otherGroups: _, ...shared } = settings;
     const note = (text: string): void => host.around.trace.note(text);
     store.isStateAwaited = false;
     const member = new CoordinationMember({
-      ...shared,
+      ...settings,
       replica,
       machine,
       backend,
@@ -259,29 +289,29 @@ export class RunningGroup {
 
   /** Submits a command until it succeeds or the group closes. */
   private insist(at: CoordinationMember, command: Command, done: (result: CommandResult) => void): void {
-    const { later, settings } = this.parts;
+    const { host, settings } = this.parts;
     if (this.isClosed) return;
     at.service.submit(
       command,
       {
         complete: (result) =>
           result.kind === 'failure' || result.kind === 'serviceFailure'
-            ? later(settings.tickMs, () => this.insist(at, command, done))
-            : later(0, () => this.isClosed || done(result)),
+            ? host.later(settings.tickMs, () => this.insist(at, command, done))
+            : host.later(0, () => this.isClosed || done(result)),
       },
       MEMBER_CALLER,
     );
   }
 
   private observe(event: ReplicaEvent): void {
-    const { host, later } = this.parts;
+    const { host } = this.parts;
     const { trace } = host.around;
     if (this.isClosed) return;
     if (event.kind === 'roleChanged') {
       trace.note(`${this.title} ${event.role} ${event.epoch} ${event.leader ?? '-'}`);
       this.member?.roleChanged();
     } else if (event.kind === 'stateRegained')
-      later(0, () => {
+      host.later(0, () => {
         if (this.isClosed) return;
         this.endHindrance?.();
         this.serve(this.replica!);
@@ -296,7 +326,7 @@ export class RunningGroup {
   private fail(reason: string): void {
     const { host, failed } = this.parts;
     require(host.mayStop, 'S10', () => `${this.title} stops by itself: ${reason}`);
-    host.around.trace.note(`${this.title} is down: ${reason}`);
+    host.log.error(TAKEN_DOWN, { group: this.parts.name, reason });
     failed();
   }
 }

@@ -1,4 +1,4 @@
-/** Carries out the steps of one member's copy of one group during one life, as the server's `PlacedCopy` does. */
+/** One member's copy of one group during one life: the ports of the production `PlacedCopy`, on the simulated disk. */
 import {
   type GroupNumber,
   groupNumber,
@@ -8,15 +8,11 @@ import {
   type MemberId,
 } from '@synod/consensus';
 import { SNAPSHOT_DIRECTORY } from '@synod/consensus/replica/snapshot-files.ts';
-import {
-  type CoordinationMember,
-  groupsModule,
-  MEMBER_CALLER,
-  type MemoryBackend,
-  nextCopyStep,
-  type OwnCopy,
-} from '@synod/coordination';
-import type { GroupsReport } from '@synod/coordination/service/groups-view.ts';
+import { type CoordinationMember, groupsModule, type MemoryBackend, type OwnCopy } from '@synod/coordination';
+import { type CopyFacts, factsOfState } from '@synod/coordination/control/copy-facts.ts';
+import { type CopyPorts, PlacedCopy } from '@synod/coordination/control/placed-copy.ts';
+import { catchUp } from '@synod/coordination/control/ports.ts';
+import type { SimulatedMember } from '../members/simulated-member.ts';
 import type { MoveMutant } from './move-mutants.ts';
 import { RunningGroup, type RunningGroupParts } from './running-group.ts';
 
@@ -29,6 +25,8 @@ export interface StoredCopy {
 }
 
 export interface CopyParts extends Omit<RunningGroupParts, 'store' | 'opened' | 'failed'> {
+  /** False: it is open at every member. */
+  readonly isPlaceable: boolean;
   readonly host: RunningGroupParts['host'] & { readonly stores: Map<string, StoredCopy> };
   readonly newBackend: () => MemoryBackend;
 }
@@ -38,43 +36,61 @@ const REOPEN_MS = 500;
 const VACATE_MS = 150;
 
 export class SimulatedCopy {
-  phase: OwnCopy['phase'] = 'closed';
-  /** From a fault until it is open again. */
-  isDown = false;
   private readonly parts: CopyParts;
+  private readonly placed: PlacedCopy | undefined;
   private running: RunningGroup | undefined;
-  private mayHaveStore = true;
-  /** How many steps and closings are under way. */
-  private works = 0;
+  /** Of the latest opening. */
+  private closing: Promise<unknown> = Promise.resolve();
+  /** Rises when an opening is called off. */
+  private openings = 0;
+  private isOpen = false;
+  /** From a fault until it is open again. */
+  private isDown = false;
 
   constructor(parts: CopyParts) {
+    const { name, ports, isPlaceable } = parts;
     this.parts = parts;
+    const keepOpen = (): void => this.open({ opened() {}, closed: keepOpen });
+    if (!isPlaceable) keepOpen();
+    else
+      this.placed = new PlacedCopy({
+        ...ports,
+        name,
+        open: (events) => this.open(events),
+        serve() {},
+        vacate: () => ports.sleep(VACATE_MS),
+        catchUp: () => this.catchUp(),
+        giveUp: () => this.giveUp(),
+      });
+  }
+
+  get phase(): OwnCopy['phase'] {
+    return this.placed?.phase ?? (this.isOpen ? 'serving' : 'opening');
   }
 
   get member(): CoordinationMember | undefined {
     return this.running?.member;
   }
 
-  get lead(): GroupsReport['leads'][string] | undefined {
-    const status = this.running?.replica?.status();
-    if (status?.role !== 'leader') return undefined;
-    const successors = this.member?.placement.successors() ?? [];
-    return { epoch: status.epoch, voters: status.membership.voters, successors };
+  facts(): CopyFacts {
+    const { name, isPlaceable } = this.parts;
+    const { member, running, isDown } = this;
+    return {
+      name,
+      isPlaceable,
+      isHosted: running !== undefined || isDown,
+      isOpening: this.phase === 'opening',
+      status: running?.replica?.status(),
+      fault: isDown ? 'its disk has failed' : undefined,
+      ...(member ? factsOfState(member) : { successors: [] }),
+      isDisputed: false,
+      needed: [],
+      lastCopiesAt: [],
+    };
   }
 
   review(): void {
-    const { name, host, cluster } = this.parts;
-    while (this.works === 0) {
-      const { phase, mayHaveStore } = this;
-      const step = nextCopyStep(cluster.machine, { name, member: host.id, phase, mayHaveStore });
-      if (step === undefined) return;
-      host.around.trace.note(`m${host.place} ${name}: ${step.kind}`);
-      if (step.kind === 'open') this.open();
-      else if (step.kind === 'serve') this.phase = 'serving';
-      else if (step.kind === 'confirm') this.confirm(step.edition, step.mustCatchUp, this.work());
-      else if (step.kind === 'vacate') this.vacate(this.work());
-      else this.giveUp(this.work());
-    }
+    this.placed?.review();
   }
 
   tick(): void {
@@ -89,100 +105,82 @@ export class SimulatedCopy {
     this.running?.peerUnreachable(peer);
   }
 
+  async catchUp(): Promise<boolean> {
+    const replica = this.running?.replica;
+    const isCurrent = replica !== undefined && (await catchUp({ replica }));
+    this.running?.noteState();
+    return isCurrent;
+  }
+
   /** The process has ended. */
   abandon(): void {
-    this.works++;
+    if (this.placed !== undefined) this.placed.isEnded = true;
+    this.openings++;
     this.running = undefined;
     this.parts.host.stores.get(this.parts.name)?.backend?.crash();
   }
 
-  /** @returns the function that ends it. The next step follows at the next review. */
-  private work(): () => void {
-    this.works++;
-    return () => void this.works--;
+  private open({ opened, closed }: Parameters<CopyPorts['open']>[0]): void {
+    const { name, host, ports, newBackend } = this.parts;
+    const { openings } = this;
+    const begin = (): void => {
+      if (openings !== this.openings) return;
+      const store = host.stores.get(name) ?? { backend: undefined, isStateAwaited: false };
+      store.backend ??= newBackend();
+      host.stores.set(name, store);
+      this.running = new RunningGroup({
+        ...this.parts,
+        store,
+        opened: () => {
+          [this.isOpen, this.isDown] = [true, false];
+          opened();
+        },
+        failed: () => {
+          this.isDown = true;
+          this.closing = this.close().then(() => ports.sleep(REOPEN_MS));
+          closed();
+        },
+      });
+    };
+    ports.inBackground(this.closing.then(begin));
   }
 
-  private open(): void {
-    const { name, host, ledger, later, newBackend } = this.parts;
-    const store = host.stores.get(name) ?? { backend: undefined, isStateAwaited: false };
-    store.backend ??= newBackend();
-    host.stores.set(name, store);
-    this.mayHaveStore = true;
-    this.phase = 'opening';
-    this.running = new RunningGroup({
-      ...this.parts,
-      store,
-      opened: () => {
-        this.phase = 'open';
-        this.isDown = false;
-        this.review();
-      },
-      failed: () => {
-        ledger.tally.takenDown++;
-        this.isDown = true;
-        const done = this.work();
-        this.close(() => later(REOPEN_MS, done));
-      },
-    });
-  }
-
-  private close(done: () => void): void {
+  private close(): Promise<unknown> {
     const { running } = this;
     this.running = undefined;
-    this.phase = 'closed';
-    if (running === undefined) done();
-    else running.close(done);
-  }
-
-  private vacate(done: () => void): void {
-    this.phase = 'open';
-    this.parts.later(VACATE_MS, done);
-  }
-
-  private confirm(edition: number, mustCatchUp: boolean, done: () => void): void {
-    const { name, host, cluster } = this.parts;
-    const command = { module: 'placements', kind: 'confirm', name, edition, member: host.id } as const;
-    const submit = (): void => cluster.service.submit(command, { complete: done }, MEMBER_CALLER);
-    if (!mustCatchUp) submit();
-    else
-      this.running!.replica!.read((failure) => {
-        if (failure !== undefined) return done();
-        this.running?.noteState();
-        submit();
-      });
+    this.isOpen = false;
+    return running === undefined ? this.closing : new Promise<void>((done) => running.close(done));
   }
 
   /** The mark comes first and the store goes last, as in the server, so that a crash may fall between them. */
-  private giveUp(done: () => void): void {
-    const { name, host, cluster, ledger } = this.parts;
-    const records = cluster.machine.state(groupsModule);
+  private async giveUp(): Promise<void> {
+    const { name, host, ports, watch } = this.parts;
+    const records = ports.cluster.machine.state(groupsModule);
     const mutant: MoveMutant | undefined = host.around.mutant;
     const losesJournal = records.isDropped(name) || mutant?.deletesJournal === true;
-    const prefix = groupPrefix(groupNumber(records.named(name)!.number));
-    const deleteState = (): void => {
-      const store = host.stores.get(name);
-      if (store !== undefined) {
-        store.isStateAwaited = true;
-        ledger.groups.get(name)?.givenUp(host.id);
-      }
-      const paths = [SNAPSHOT_DIRECTORY, ...(losesJournal ? [JOURNAL_DIRECTORY] : [])].flatMap((directory) =>
-        host.disk.list(directory).flatMap((file) => (file.startsWith(prefix) ? `${directory}/${file}` : [])),
-      );
-      this.remove(paths, () => {
-        if (store !== undefined) store.backend = undefined;
-        if (losesJournal) host.stores.delete(name);
-        this.mayHaveStore = false;
-        this.isDown = false;
-        done();
-      });
-    };
+    const number = groupNumber(records.named(name)!.number);
     const replica = this.running?.replica;
-    if (replica === undefined) this.close(deleteState);
-    else replica.trimAll(() => this.close(deleteState));
+    this.openings++;
+    if (replica !== undefined) await new Promise<void>((done) => replica.trimAll(done));
+    await this.close();
+    const store = host.stores.get(name);
+    if (store !== undefined) {
+      store.isStateAwaited = true;
+      watch()?.givenUp(host.id);
+    }
+    await removeFiles(host, number, [SNAPSHOT_DIRECTORY, ...(losesJournal ? [JOURNAL_DIRECTORY] : [])]);
+    if (store !== undefined) store.backend = undefined;
+    if (losesJournal) host.stores.delete(name);
+    this.isDown = false;
   }
+}
 
-  private remove([path, ...rest]: readonly string[], done: () => void): void {
-    if (path === undefined) done();
-    else this.parts.host.disk.remove(path, () => this.remove(rest, done));
-  }
+export async function removeFiles(
+  { disk }: SimulatedMember,
+  group: GroupNumber,
+  directories: readonly string[],
+): Promise<void> {
+  for (const directory of directories)
+    for (const file of disk.list(directory).filter((name) => name.startsWith(groupPrefix(group))))
+      await new Promise((done) => disk.remove(`${directory}/${file}`, done));
 }

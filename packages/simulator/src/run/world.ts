@@ -46,6 +46,8 @@ export interface WorldOptions {
   readonly seed: number;
   readonly protocol: ProtocolUnderTest;
   readonly members?: number | undefined;
+  /** How many members the world may ever have. Default: as many as the administrator adds. */
+  readonly membersMax?: number;
   /** Default: none. */
   readonly observers?: number | undefined;
   /** The most children of a parent. Default: as in production. */
@@ -163,7 +165,7 @@ export class World {
     this.checker = protocol.createChecker(this.shape);
     this.surroundings = this.makeSurroundings(listedFounders, stateModules);
     for (let place = 0; place < this.shape.members; place++) this.addMember();
-    this.addObservers(drawn.length > 0 ? MEMBERS_MAX : this.shape.members);
+    this.addObservers(options.membersMax ?? (drawn.length > 0 ? MEMBERS_MAX : this.shape.members));
     this.administrator = this.makeAdministrator(listedFounders.length > 0);
     this.injector = this.makeInjector();
     const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1);
@@ -312,10 +314,11 @@ export class World {
     return new ModuleClient({ subject, queue, random, members, operations });
   }
 
-  private addMember(): SimulatedMember {
+  /** Adds a machine with an empty disk, and does not start it. */
+  addMember(id = idOf(this.members.length)): SimulatedMember {
     const place = this.members.length;
     const { seed, createMember = (...parts) => new SimulatedMember(...parts) } = this.options;
-    const member = createMember(place, idOf(place), seed, this.surroundings);
+    const member = createMember(place, id, seed, this.surroundings);
     this.members.push(member);
     this.addServer(member, place % MEMBER_ZONES);
     return member;

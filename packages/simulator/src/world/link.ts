@@ -24,6 +24,8 @@ export class Connection {
   leftBytes = 0;
   /** Arrival time of the last message sent in order. */
   lastArrivalMs = 0;
+  /** Until then it carries nothing, because TCP waits for a segment that never arrives. */
+  stuckUntilMs = 0;
   /** During this span, messages that were held up are travelling. */
   private lateFromMs = 0;
   private lateUntilMs = 0;

@@ -6,6 +6,7 @@ import {
   GROUP_ZERO,
   type GroupNumber,
   type Lane,
+  type LinkKind,
   linkKindOf,
   type MemberId,
   type Transport,
@@ -13,7 +14,7 @@ import {
 } from '@synod/consensus';
 import { SeededRandom } from '../random/seeded-random.ts';
 import type { EventQueue } from './event-queue.ts';
-import { Link, type Packet } from './link.ts';
+import { type Connection, Link, type Packet } from './link.ts';
 import type { Trace } from './trace.ts';
 
 /** Applies to every message on every link. Probabilities are in [0, 1]. */
@@ -75,6 +76,9 @@ const REDIAL_MS = 250;
 const SEGMENT_BYTES = 1448;
 const RETRANSMISSION_MIN_MS = 200;
 
+/** What passes a path with a wrong MTU. */
+const SMALL_PACKET_BYTES = 1_200;
+
 const LANE_NUMBER: Readonly<Record<Lane, number>> = {
   consensus: 1,
   forward: 2,
@@ -104,6 +108,12 @@ export class Network {
   private readonly links: Map<number, Link>[] = [];
   /** By place, the peers to which an observer wants a link. */
   private readonly dialled: (readonly MemberId[])[] = [];
+
+  /** What the machines at some places fail to send. */
+  private readonly obstructions = new Set<{
+    readonly place: number;
+    readonly what: LinkKind | 'largePackets';
+  }>();
 
   constructor(queue: EventQueue, seed: number, trace: Trace) {
     this.queue = queue;
@@ -185,6 +195,33 @@ export class Network {
     return this.link(from, to).cuts > 0;
   }
 
+  /** False once a link has been silent for so long that both ends have closed it. */
+  isLinked(one: number, other: number): boolean {
+    const isSilent = ({ cuts, cutSinceMs }: Link) =>
+      cuts > 0 && this.queue.nowMs - cutSinceMs >= SILENT_LINK_MS;
+    return !isSilent(this.link(one, other)) && !isSilent(this.link(other, one));
+  }
+
+  /** Drops a part of what a machine sends. @returns a function that mends that */
+  obstruct(place: number, what: LinkKind | 'largePackets'): () => void {
+    const obstruction = { place, what };
+    this.obstructions.add(obstruction);
+    return () => this.obstructions.delete(obstruction);
+  }
+
+  /** Carries bytes on a connection of their own, as a question or its answer. They arrive late rather than get lost. */
+  carryStream(from: number, to: number, bytes: number, arrive: () => void): void {
+    const { pingRandom: random, queue } = this;
+    const link = this.link(from, to);
+    if (link.cuts > 0 || this.isObstructed(from, undefined, bytes)) return;
+    queue.after(
+      this.arrivalMs(link, random) + this.retransmissionsMs(link, bytes, random) - queue.nowMs,
+      () => {
+        if (link.cuts === 0) arrive();
+      },
+    );
+  }
+
   /** Breaks the connections between two members. Both are told, and connect again if they can. */
   reset(one: number, other: number): void {
     this.disconnect(one, other);
@@ -231,6 +268,7 @@ export class Network {
 
   heal(): void {
     this.conditions = CALM_NETWORK;
+    this.obstructions.clear();
     for (const link of this.links.flatMap((row) => [...row.values()])) {
       link.cuts = 0;
       link.lagMs = 0;
@@ -275,13 +313,16 @@ export class Network {
     this.messages++;
     this.bytes += bytes.length;
     const link = this.link(from, place);
-    const connection = link.connection(linkKindOf(lane, group, isUrgent));
+    const kind = linkKindOf(lane, group, isUrgent);
+    const connection = link.connection(kind);
+    if (this.isObstructed(from, kind, bytes.length)) this.jam(from, place, connection);
     this.trace.count(from * 16 + place, LANE_NUMBER[lane], bytes.length);
     if (this.trace.hasListener)
       this.trace.say(
         `m${from} → m${place} ${lane} ${bytes.length} bytes${group === GROUP_ZERO ? '' : ` in group ${group}`}`,
       );
-    if (this.loses(link, random) || connection.queuedBytes > QUEUED_BYTES_MAX) {
+    const isStuck = this.queue.nowMs < connection.stuckUntilMs;
+    if (isStuck || this.loses(link, random) || connection.queuedBytes > QUEUED_BYTES_MAX) {
       this.lost++;
       this.tap?.({ from, to: place, lane, bytes, arrivalMs: undefined });
       return;
@@ -296,6 +337,20 @@ export class Network {
       if (link.memory.length < MEMORY_PACKETS) link.memory.push(packet);
       else link.memory[random.below(MEMORY_PACKETS)] = packet;
     }
+  }
+
+  private isObstructed(from: number, kind: LinkKind | undefined, bytes: number): boolean {
+    for (const { place, what } of this.obstructions)
+      if (place === from && (what === 'largePackets' ? bytes > SMALL_PACKET_BYTES : what === kind))
+        return true;
+    return false;
+  }
+
+  /** The sender closes the connection when it has been silent for long enough, and opens a new one. */
+  private jam(from: number, to: number, connection: Connection): void {
+    if (this.queue.nowMs < connection.stuckUntilMs) return;
+    connection.stuckUntilMs = this.queue.nowMs + SILENT_LINK_MS;
+    this.queue.after(SILENT_LINK_MS, () => this.ends[from]!.peerUnreachable(this.ends[to]!.id));
   }
 
   private link(from: number, to: number): Link {

@@ -1,13 +1,15 @@
 /** Autopilot under faults, while members are destroyed for good and new machines join as spares (O10). */
 import { type Command, isPlainLearner, MEMBER_CALLER, type StateModule } from '@synod/coordination';
 import { autopilotModule } from '@synod/coordination/autopilot/autopilot-module.ts';
-import { lookIntervalMs } from '@synod/coordination/autopilot/planner.ts';
+import { type AutopilotGoal, lookIntervalMs } from '@synod/coordination/autopilot/planner.ts';
 import { AUTOPILOT_MUTANTS } from '../autopilot/autopilot-mutants.ts';
+import { PilotingMember } from '../autopilot/piloting-member.ts';
 import { ReferenceRoles } from '../autopilot/reference-roles.ts';
-import { type PilotParts, SimulatedPilot } from '../autopilot/simulated-pilot.ts';
 import { require } from '../model/rule-broken.ts';
 import type { SimulatedModule } from '../model/simulated-module.ts';
+import type { HostedWorld } from '../placement/hosting-member.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
+import { AsyncRun } from '../run/async-run.ts';
 import { World } from '../run/world.ts';
 import { PASSING_FAULTS, type WorldKind } from '../run/world-kind.ts';
 
@@ -22,7 +24,7 @@ export const autopilotWorld: WorldKind = {
   mutants: AUTOPILOT_MUTANTS,
   faults: [...PASSING_FAULTS, 'crashAll', 'slow', 'slowDisk'],
   membersMin: 3,
-  open(options) {
+  open(options, settle) {
     const random = new SeededRandom(options.seed, 'autopilot');
     const members = options.members ?? random.pick([3, 3, 5]);
     const subject: SimulatedModule = {
@@ -31,6 +33,9 @@ export const autopilotWorld: WorldKind = {
         apply: (command) => ({ kind: 'rolesAssigned', isDone: roles.apply(command) }),
       }),
     };
+    // Short, so that passing faults look like deaths too.
+    const goal = { voters: members + random.pick([0, 0, 0, 2]), deadAfterMs: random.pick([2_000, 4_000]) };
+    const hosts: PilotingMember[] = [];
     const world = new World({
       ...options,
       members,
@@ -38,40 +43,44 @@ export const autopilotWorld: WorldKind = {
       errands: false,
       modules: [subject],
       isListed: true,
+      createMember: (...parts) => {
+        const host = Object.assign(new PilotingMember(() => hosted, ...parts), {
+          goal,
+          zone: random.pick(ZONES),
+        });
+        hosts.push(host);
+        return host;
+      },
     });
     const roles = new ReferenceRoles(world);
-    const zones = Array.from({ length: MACHINES_MAX }, () => random.pick(ZONES));
-    const parts: PilotParts = {
-      world,
-      random,
-      mutant: options.mutant,
-      // Short, so that passing faults look like deaths too.
-      goal: { voters: members + random.pick([0, 0, 0, 2]), deadAfterMs: random.pick([2_000, 4_000]) },
-      zoneOf: (id) => zones[world.members.findIndex((one) => one.id === id)]!,
-    };
+    const time = new AsyncRun(world, settle);
+    const hosted: HostedWorld = { hosts, time, names: [], watchOf: () => undefined, logged() {} };
+    const parts = { world, time, goal, random };
     return { world, run: () => run(parts, roles), tally: () => roles.tally };
   },
 };
 
+interface PilotParts {
+  readonly world: World;
+  readonly time: AsyncRun;
+  readonly goal: AutopilotGoal;
+  readonly random: SeededRandom;
+}
+
 /** The world converges only if autopilot has removed every destroyed member. */
-function run(parts: PilotParts, roles: ReferenceRoles): void {
-  const { world, goal, random } = parts;
-  const pilots: SimulatedPilot[] = [];
+async function run(parts: PilotParts, roles: ReferenceRoles): Promise<void> {
+  const { world, time, goal, random } = parts;
   const intervalMs = lookIntervalMs(goal);
   const round = (): void => {
     roles.check();
     supplySpares(world, roles);
     if (world.queue.nowMs < world.shape.faultsMs && random.chance(intervalMs / DESTROY_EVERY_MS))
       destroyOne(parts, roles);
-    for (const member of world.members) {
-      pilots[member.place] ??= new SimulatedPilot(member, parts);
-      pilots[member.place]!.look();
-    }
     world.queue.after(intervalMs, round);
   };
   world.queue.after(intervalMs, round);
-  world.run();
-  world.advance(REST_MS);
+  await time.course();
+  await time.advance(REST_MS);
   const { length } = world.settledLeader().replica.status().membership.voters;
   require(length === goal.voters, 'O10', () => `the cluster ends with ${length} of ${goal.voters} voters`);
 }

@@ -13,12 +13,20 @@ import { ClusterLedger } from '../placement/cluster-ledger.ts';
 import { GroupClient } from '../placement/group-client.ts';
 import type { GroupLedger } from '../placement/group-ledger.ts';
 import { GroupOperator } from '../placement/group-operator.ts';
-import { HostingMember } from '../placement/hosting-member.ts';
+import { type HostedWorld, HostingMember } from '../placement/hosting-member.ts';
 import { MOVE_MUTANTS } from '../placement/move-mutants.ts';
-import { SimulatedPlacer } from '../placement/simulated-placer.ts';
+import { RETURNS, TAKEN_DOWN } from '../placement/running-group.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
+import { AsyncRun } from '../run/async-run.ts';
 import { REGISTER_STATES_MAX, World, type WorldOptions } from '../run/world.ts';
-import { PASSING_FAULTS, type Scenario, sumOf, type Tally, type WorldKind } from '../run/world-kind.ts';
+import {
+  PASSING_FAULTS,
+  type Scenario,
+  type Settle,
+  sumOf,
+  type Tally,
+  type WorldKind,
+} from '../run/world-kind.ts';
 
 const CLIENTS_A_GROUP = 2;
 const FOUNDING_MS = 5_000;
@@ -28,22 +36,23 @@ const LOOK_MS = 500;
 export const placementWorld: WorldKind = {
   mutants: MOVE_MUTANTS,
   faults: [...PASSING_FAULTS, 'crashAll', 'slow', 'slowDisk', 'failSync', 'fullDisk', 'membership'],
-  open: (options) => new PlacementScenario(options),
+  open: (options, settle) => new PlacementScenario(options, settle),
 };
 
-class PlacementScenario implements Scenario {
+class PlacementScenario implements Scenario, HostedWorld {
   readonly world: World;
   readonly ledger: ClusterLedger;
   readonly names: string[] = [];
+  readonly hosts: HostingMember[] = [];
+  readonly time: AsyncRun;
   private readonly seed: number;
   private readonly random: SeededRandom;
-  private readonly hosts: HostingMember[] = [];
-  private readonly placer: SimulatedPlacer;
+  private readonly counted = { returns: 0, takenDown: 0, handOver: 0 };
   private readonly operator: GroupOperator;
   /** By group. */
   private readonly clients = new Map<string, GroupClient[]>();
 
-  constructor(options: WorldOptions) {
+  constructor(options: WorldOptions, settle: Settle) {
     const { hosts } = this;
     const random = new SeededRandom(options.seed, 'placement');
     this.seed = options.seed;
@@ -63,7 +72,7 @@ class PlacementScenario implements Scenario {
     });
     this.world = world;
     this.ledger = new ClusterLedger(world);
-    this.placer = new SimulatedPlacer(world, hosts, this.names, new SeededRandom(this.seed, 'placer'));
+    this.time = new AsyncRun(world, settle);
     this.operator = new GroupOperator({
       world,
       hosts,
@@ -73,25 +82,36 @@ class PlacementScenario implements Scenario {
     });
   }
 
-  run(): void {
+  watchOf(name: string): GroupLedger | undefined {
+    return this.ledger.groups.get(name);
+  }
+
+  logged(_host: HostingMember, message: string): void {
+    if (message === RETURNS) this.counted.returns++;
+    else if (message === TAKEN_DOWN) this.counted.takenDown++;
+    else if (message === 'moves the leader of a group') this.counted.handOver++;
+  }
+
+  async run(): Promise<void> {
     const { world } = this;
     // Those that come before the cluster version has risen are founded on every member.
     for (let left = this.random.whole(2, 4); left > 0; left--)
       world.queue.after(this.random.skewed(0, FOUNDING_MS), () => this.addGroup());
-    this.placer.start();
     this.operator.start();
-    world.run();
-    this.demand(() => this.whatMoves());
+    await this.time.course();
+    await this.demand(() => this.whatMoves());
     // The last reads would miss a write that a move has lost.
     const clients = this.ledger.living.flatMap(({ name }) => this.clients.get(name)!);
     const answers = clients.map((client) => client.answers);
-    this.demand(() =>
+    await this.demand(() =>
       clients.some((client, at) => client.answers < answers[at]! + 5) ? 'a client gets no answer' : undefined,
     );
     const all = [...this.clients.values()].flat();
     for (const client of all) client.isStopped = true;
-    this.demand(() =>
-      all.some(({ isWaiting }) => isWaiting) ? 'a client waits' : (this.whatMoves() ?? this.whoLags()),
+    await this.demand(
+      async () =>
+        (await this.whatMoves()) ??
+        (all.some(({ isWaiting }) => isWaiting) ? 'a client waits' : this.whoLags()),
     );
     for (const group of this.ledger.groups.values()) this.checkAtRest(group);
   }
@@ -99,7 +119,7 @@ class PlacementScenario implements Scenario {
   tally(): Tally {
     const operations = sumOf([...this.clients.values()].flat(), ({ answers }) => answers);
     const changes = sumOf([...this.ledger.groups.values()], (group) => group.changes);
-    return { ...this.ledger.tally, ...this.placer.tally, ...this.operator.tally, changes, operations };
+    return { ...this.ledger.tally, ...this.counted, ...this.operator.tally, changes, operations };
   }
 
   /** Shows the ledger each command of a module when it is committed. No client judges their results. */
@@ -128,17 +148,22 @@ class PlacementScenario implements Scenario {
   }
 
   /** Lets time pass until nothing is missing. */
-  private demand(missing: () => string | undefined): void {
-    const { world } = this;
-    const untilMs = world.queue.nowMs + SETTLING_MS;
-    while (missing() !== undefined && world.queue.nowMs < untilMs) world.advance(LOOK_MS);
-    require(missing() === undefined, 'R21', () => `after everything healed: ${missing()}`);
+  private async demand(missing: () => string | undefined | Promise<string | undefined>): Promise<void> {
+    const { world, time } = this;
+    for (const untilMs = world.queue.nowMs + SETTLING_MS; ; await time.advance(LOOK_MS)) {
+      const what = await missing();
+      if (what === undefined) return;
+      require(world.queue.nowMs < untilMs, 'R21', () => `after everything healed: ${what}`);
+    }
   }
 
-  private whatMoves(): string | undefined {
+  private async whatMoves(): Promise<string | undefined> {
     const leader = this.hosts.find((host) => host === this.world.leader());
     if (leader === undefined) return 'group 0 has no leader';
-    const { step, hosts, groups } = this.placer.look(leader);
+    const { placer } = leader.control!;
+    const view = await this.time.until(Promise.race([placer.look(), this.time.sleep(SETTLING_MS)]));
+    if (!view) return 'the leader has stopped';
+    const { step, hosts, groups } = view;
     if (step !== undefined) return `the planner says ${JSON.stringify(step)}`;
     const removed = hosts.find(({ role }) => role === 'removed');
     if (removed !== undefined) return `${removed.name} is not gone`;

@@ -2,13 +2,15 @@
  * The latest backups and failures. Each member keeps them in a file, and members merge their lists. They are in no log, so
  * a survivor without a quorum can note a backup, and an older release can still read the state.
  */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { askAll, question } from '@synod/coordination/control/questions.ts';
 import { replaceFile } from '@synod/network/files/durable-files.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import type { BackupProgress } from '../repository/create-backup.ts';
-import { HISTORY_ENTRIES_MAX, HISTORY_QUESTION, HISTORY_QUESTION_MS } from './limits.ts';
+import { HISTORY_ENTRIES_MAX } from './limits.ts';
 
 export interface BackupEvent {
   /** Of the backup, or random. */
@@ -30,12 +32,14 @@ export interface KnownBackups {
   readonly running?: (BackupProgress & { readonly member: string }) | undefined;
 }
 
+/** Each of the two members learns of the other's backups. */
+const HISTORY = question<readonly BackupEvent[], KnownBackups>('backup-history', 3_000);
 const FILE = 'backups.json';
 const VERSION = 1;
 
 /** When the newest whole backup of the cluster was begun, by the wall clock. Undefined: there was none. Needs no leader. */
 export async function lastBackupMs({ members, service }: Host): Promise<number | undefined> {
-  const known = await members.ask<KnownBackups>(service.memberId, HISTORY_QUESTION, [], HISTORY_QUESTION_MS);
+  const known = await members.ask(service.memberId, HISTORY, []);
   return lastWhole(known.events)?.atMs;
 }
 
@@ -61,7 +65,7 @@ export class BackupHistory implements KnownBackups {
     } catch {
       // The other members have the list too.
     }
-    host.members.serve(HISTORY_QUESTION, async (theirs: BackupEvent[]): Promise<KnownBackups> => {
+    host.members.serve(HISTORY, async (theirs) => {
       await this.merge(theirs);
       return { events: this.events, running: this.running };
     });
@@ -74,15 +78,9 @@ export class BackupHistory implements KnownBackups {
 
   /** With all members that answer. Never rejects. */
   async exchange(): Promise<KnownBackups> {
-    const { members, service, reaches } = this.host;
-    const others = (await membersOf(service)).filter(({ id }) => id !== service.memberId && reaches(id));
-    const answers = await Promise.all(
-      others.map(({ id }) =>
-        members
-          .ask<KnownBackups>(id, HISTORY_QUESTION, this.events, HISTORY_QUESTION_MS)
-          .catch(() => undefined),
-      ),
-    );
+    const { service } = this.host;
+    const others = (await membersOf(service)).filter(({ id }) => id !== service.memberId);
+    const answers = [...(await askAll(this.host, others, HISTORY, this.events)).values()];
     await this.merge(answers.flatMap((known) => known?.events ?? []));
     return { events: this.events, running: [this, ...answers].find((known) => known?.running)?.running };
   }

@@ -1,4 +1,5 @@
 /** The backups that a member is giving. A session's name says which member has it, and the others pass its calls on. */
+
 import { randomUUID } from 'node:crypto';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,11 +10,8 @@ import { BackupProblem } from '../backup-problem.ts';
 import { type BegunBackup, SESSION_LEASE_MS } from '../repository/backup-feed.ts';
 import type { KeptFree } from '../targets/directory-target.ts';
 import { type CaptureTerms, ClusterCapture, FALLBACKS, LackingData } from './cluster-capture.ts';
-import { BEGIN_MS_MAX, SESSION_QUESTION, STEP_MS_MAX } from './limits.ts';
-
-export type SessionCall =
-  | ({ readonly action: 'begin' } & CaptureTerms)
-  | { readonly action: 'next' | 'renew' | 'end'; readonly session: string; readonly skips?: boolean };
+import { BEGIN_MS_MAX } from './limits.ts';
+import { SESSION, type SessionCall } from './session-question.ts';
 
 interface OpenSession {
   readonly capture: ClusterCapture;
@@ -39,7 +37,7 @@ export class BackupSessions {
     const [member = ''] = String(call.session).split('/');
     if (member === this.host.service.memberId) return await this.answer(call);
     if (!/^[\da-f]{16}$/.test(member)) throw new BackupProblem('the call needs the session that begin gave');
-    return await this.host.members.ask(member, SESSION_QUESTION, call, STEP_MS_MAX);
+    return await this.host.members.ask(member, SESSION, call);
   }
 
   /** For this member's own sessions. */
@@ -71,7 +69,7 @@ export class BackupSessions {
       }
       for (const { id } of others) {
         const begun = await members
-          .ask<object>(id, SESSION_QUESTION, call, BEGIN_MS_MAX)
+          .ask(id, { ...SESSION, timeoutMs: BEGIN_MS_MAX }, call)
           .catch(() => undefined);
         if (begun !== undefined) return begun;
       }

@@ -1,9 +1,5 @@
 /** Limits and times of backups at a member. */
 
-/** The names of the questions between members. */
-export const SESSION_QUESTION = 'backup-session';
-export const HISTORY_QUESTION = 'backup-history';
-
 /** The longest that a call waits for the capabilities' work before a backup. */
 export const PREPARE_POLL_MS = 1_000;
 /** A backup waits this long for groups that are being opened, and then for a moment that suits all groups. */
@@ -22,7 +18,6 @@ export const STORE_CHUNK_BYTES = 8 * 1024;
 export const HISTORY_ENTRIES_MAX = 20;
 /** Members compare their histories this often, and whenever one changes. */
 export const HISTORY_EXCHANGE_MS = 60_000;
-export const HISTORY_QUESTION_MS = 3_000;
 
 export const SCHEDULE_POLL_MS = 1_000;
 /** The pause after a scheduled backup has failed doubles from the first to the last value. */

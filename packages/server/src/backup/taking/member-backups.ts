@@ -1,4 +1,5 @@
 /** Backups in a running member: its calls, history, health, metrics and schedule. The rest loads at the first backup. */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
@@ -8,8 +9,9 @@ import type { BackupSummary } from '../repository/manifest.ts';
 import { backupFindings } from './backup-findings.ts';
 import { BackupHistory, lastWhole } from './backup-history.ts';
 import { BackupSchedule } from './backup-schedule.ts';
-import type { BackupSessions, SessionCall } from './backup-sessions.ts';
-import { HISTORY_EXCHANGE_MS, IMAGE_STREAM, PREPARE_POLL_MS, SESSION_QUESTION } from './limits.ts';
+import type { BackupSessions } from './backup-sessions.ts';
+import { HISTORY_EXCHANGE_MS, IMAGE_STREAM, PREPARE_POLL_MS } from './limits.ts';
+import { SESSION, type SessionCall } from './session-question.ts';
 
 const TEXT_LENGTH_MAX = 2_000;
 
@@ -41,7 +43,7 @@ export class MemberBackups implements Protocol {
       new BackupSchedule(host, backups.schedule, history, (action, input) => this.act(action, input));
     host.calls.auditAs('backup', { reads: /^(prepare|history|groups|next|renew|end)$/ });
     host.calls.serve('backup', (call) => this.answer(call));
-    host.members.serve(SESSION_QUESTION, async (call: SessionCall) => (await this.load()).answer(call));
+    host.members.serve(SESSION, async (call) => (await this.load()).answer(call));
     serveImages(host);
     host.checks.ofCluster.push(() =>
       backupFindings(history.events, backups, Date.now(), host.config.isManaged),

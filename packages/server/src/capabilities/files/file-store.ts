@@ -11,7 +11,7 @@ import { present } from '@synod/coordination/state/present.ts';
 import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { BackupHolds } from '../../backup/taking/backup-holds.ts';
+import { HostHolds } from '../../backup/taking/backup-holds.ts';
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import { type GroupState, remainsQuestion } from '../../groups/groups-api.ts';
@@ -37,7 +37,7 @@ export class FileStoreServer implements RunningCapability {
   private readonly served: { readonly member: MemberThreadCalls; readonly doors: DoorCalls };
   /** For backups. */
   private readonly streams: BlobStreams;
-  private readonly holds: BackupHolds;
+  private readonly holds: HostHolds;
   private readonly events: EventDelivery;
   /** From `listen` on. One that has failed is replaced. */
   private thread: FileThread | undefined;
@@ -60,7 +60,7 @@ export class FileStoreServer implements RunningCapability {
       passphrases: accessKeyPassphrases,
     };
     this.threadSettings = { config, floorBytes: host.config.diskFloorBytes, peerTls: host.config.peerTls };
-    this.holds = new BackupHolds(host, 'hold-blobs');
+    this.holds = new HostHolds(host, 'hold-blobs');
     this.streams = new BlobStreams(host.streams);
     host.streams.lossListeners.add((lost) => void this.thread?.calls.remote.memberLost(lost).catch(() => {}));
     serveBlobs(host.streams, async (request) => this.calls.remote.serve(this.calls.move(request)));
@@ -77,7 +77,7 @@ export class FileStoreServer implements RunningCapability {
       fields: /^(bucket|key|prefix|name|from|to)$/,
     });
     host.calls.serve('files', (call) => this.administer(call));
-    host.members.serve<string>(remainsQuestion(GROUP), (member) => this.remainsAt(member));
+    host.members.serve(remainsQuestion(GROUP), (member) => this.remainsAt(member));
     addStoreMetrics(host.metrics, host.service.memberId, () => this.report);
   }
 

@@ -68,7 +68,7 @@ export class Postgres implements RunningCapability {
         serve: (client, opening) => this.serveClient(client, opening, isForReads),
       });
     this.listeners = [portsFor(settings.listenUrls, false), portsFor(settings.listenReadUrls, true)];
-    host.members.serve<string>(remainsQuestion(GROUP_NAME), (member) => this.remainsAt(member));
+    host.members.serve(remainsQuestion(GROUP_NAME), (member) => this.remainsAt(member));
     for (const role of ['primary', 'standby'])
       host.routes.addText({
         path: `/postgres/${role}`,

@@ -17,7 +17,7 @@ import { Counts, Distributions, doubling } from '../../metrics/distribution.ts';
 import type { ActionCall, QueueMember } from './actions/action-call.ts';
 import { ACTIONS } from './actions/action-list.ts';
 import { type BrokerHost, QueueBroker } from './broker/broker.ts';
-import type { Question } from './broker/group-router.ts';
+import type { GroupQuestion } from './broker/group-router.ts';
 import { catchUp, inTime, unavailable } from './broker/service-calls.ts';
 import { type LetterHolds, QueueUpkeep } from './broker/upkeep.ts';
 import { type ServedQueues, SqsFront, type SqsFrontParts } from './http/front.ts';
@@ -154,7 +154,7 @@ export class QueueServer implements SqsFrontParts {
 
   /** Answers the questions of a member that lacks a copy. */
   accept(stream: Socket): void {
-    answerQuestions<Question>(stream, (question, client) => this.reply(question, client));
+    answerQuestions<GroupQuestion>(stream, (question, client) => this.reply(question, client));
   }
 
   /** Takes no new requests, and answers the receives that wait. */
@@ -171,7 +171,7 @@ export class QueueServer implements SqsFrontParts {
   }
 
   /** Before this member serves, the other one must ask another host. */
-  private async reply(question: Question, client: WaitingClient): Promise<HostReply> {
+  private async reply(question: GroupQuestion, client: WaitingClient): Promise<HostReply> {
     try {
       return (await this.broker?.router.reply(question, client)) ?? NOT_BEGUN;
     } catch (error) {

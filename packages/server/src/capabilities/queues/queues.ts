@@ -6,7 +6,7 @@
 
 import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
 import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
-import { BackupHolds } from '../../backup/taking/backup-holds.ts';
+import { HostHolds } from '../../backup/taking/backup-holds.ts';
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import type { Host } from '../../host/host.ts';
@@ -20,7 +20,7 @@ import { foundedGroups, SpreadBackup } from './spread-backup.ts';
 export class QueuesOnDemand implements RunningCapability {
   private readonly host: Host;
   private readonly settings: SqsSettings;
-  private readonly letters: BackupHolds;
+  private readonly letters: HostHolds;
   private loading: Promise<QueueServer> | undefined;
   private server: QueueServer | undefined;
   private isStopping = false;
@@ -28,7 +28,7 @@ export class QueuesOnDemand implements RunningCapability {
   constructor(host: Host, settings: SqsSettings) {
     this.host = host;
     this.settings = settings;
-    this.letters = new BackupHolds(host, 'hold-letters');
+    this.letters = new HostHolds(host, 'hold-letters');
     const name = host.process === 'member' ? GROUP_ZERO_STREAM : QUESTION_STREAM;
     host.streams.serve(name, (stream) => void this.load().then((server) => server.accept(stream)));
     if (host.process !== 'worker') host.calls.auditAs('queues', QUEUE_AUDIT_RULES);

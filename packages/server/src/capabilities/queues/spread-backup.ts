@@ -5,7 +5,7 @@
 import { present } from '@synod/coordination/state/present.ts';
 import { QUEUE_GROUP_MODULES } from '@synod/coordination/topics/topics-module.ts';
 import { BackupProblem } from '../../backup/backup-problem.ts';
-import type { BackupHolds } from '../../backup/taking/backup-holds.ts';
+import type { HostHolds } from '../../backup/taking/backup-holds.ts';
 import { catchUpWith } from '../../backup/taking/store-part.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart } from '../../contract/backup.ts';
 import type { Host } from '../../host/host.ts';
@@ -14,7 +14,7 @@ import { groupNumberIn } from './model/queue-names.ts';
 
 export interface SpreadBackupParts {
   readonly host: Host;
-  readonly letters: BackupHolds;
+  readonly letters: HostHolds;
   /** Undefined: the member does not serve, as after a start without a quorum. */
   broker(): QueueBroker | undefined;
 }

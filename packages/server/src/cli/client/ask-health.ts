@@ -1,4 +1,5 @@
 /** Gets the verdict on the cluster for the commands that show it. */
+
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { parseEndpoint } from '@synod/client/endpoint.ts';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
@@ -6,6 +7,7 @@ import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import type { HealthQuestion } from '../../host/health.ts';
 
 /** The member waits for the others, and for the capabilities. */
 const JUDGING_MS = 30_000;
@@ -19,11 +21,11 @@ export const SLOW_NETWORK_GRACE_MS = 45_000;
  */
 export async function askHealth(
   client: EtcdClient,
-  without: readonly string[] = [],
+  question: HealthQuestion = { without: [] },
   signal?: AbortSignal,
 ): Promise<HealthVerdict | undefined> {
   const ask = async (asked: EtcdClient): Promise<HealthVerdict> => {
-    const request = { service: 'health', action: 'judge', input: JSON.stringify({ without }) };
+    const request = { service: 'health', action: 'judge', input: JSON.stringify(question) };
     const options = { isLocal: true, waitMs: JUDGING_MS, signal };
     return JSON.parse((await asked.call({ ...OWN_CALL, isRepeatable: true }, request, options)).output);
   };

@@ -1,10 +1,11 @@
 /** Calls of a managed cluster, and the wait until its members have taken a change. */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { STANDING_MS, TRIAL_MS } from '@synod/coordination/control/managed/standings.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { CLUSTER_ACTIONS } from '../../managed/cluster-calls.ts';
-import { QUESTION_TIMEOUT_MS, TRIAL_TIMEOUT_MS } from '../../managed/limits.ts';
 import type { CommandContext } from '../client/client-command.ts';
 import { CommandFailure } from '../client/command-failure.ts';
 import { checkFormat, type OwnContext, report } from '../client/own-commands.ts';
@@ -26,7 +27,7 @@ export async function callCluster<Action extends keyof Actions>(
   const isRepeatable = action === 'show' || action === 'listTokens';
   const request = { service: 'cluster', action, input: JSON.stringify(input) };
   try {
-    const waitMs = isRepeatable ? QUESTION_TIMEOUT_MS : TRIAL_TIMEOUT_MS;
+    const waitMs = isRepeatable ? STANDING_MS : TRIAL_MS;
     return JSON.parse((await context.client.call({ ...OWN_CALL, isRepeatable }, request, { waitMs })).output);
   } catch (error) {
     if (!(error instanceof CallFailure && error.status.code === STATUS.unimplemented)) throw error;
@@ -61,12 +62,14 @@ export async function changeCluster(
       );
     await delay(POLL_MS);
     // The only endpoint may be the member that restarts.
-    const { members } = await callCluster(context, 'show').catch(() => ({ members: [] }));
-    for (const { id, name, standing } of members) {
+    const shown = await callCluster(context, 'show').catch(() => ({ members: [], version }));
+    for (const { id, name, standing } of shown.members) {
       if (standing === undefined || standing.version < version || standing.isRestarting) continue;
       if (standing.failure !== undefined) {
         const { names = [] } = input;
-        if (action === 'set')
+        if (standing.takesBack !== undefined && shown.version === version) break;
+        // A member of an earlier release leaves that to this command.
+        if (standing.takesBack === undefined && action === 'set')
           await callCluster(context, 'set', { names, values: names.map((one) => settings[one] ?? '') });
         const state =
           action === 'set'

@@ -4,6 +4,7 @@ import {
   type FaultKind,
   MEASUREMENTS,
   type Mutant,
+  PARTIAL_LINK_KINDS,
   type ProtocolUnderTest,
   paxosUnderTest,
   raftUnderTest,
@@ -81,6 +82,9 @@ const WORLD_CHOICES: ReadonlyMap<string, readonly WorldName[]> = new Map([
   ...WORLD_NAMES.map((name): [string, readonly WorldName[]] => [name, [name]]),
   ['all', WORLD_NAMES],
 ]);
+/** Each named world takes those of them that it can judge. */
+const ALL_FAULT_KINDS = [...FAULT_KINDS, ...PARTIAL_LINK_KINDS];
+
 /** Every planted bug by its name, with the world that hunts it. */
 export const PLANTED: ReadonlyMap<string, { readonly mutant: Mutant; readonly world: WorldName }> = new Map(
   WORLD_NAMES.flatMap((world) => WORLDS[world].mutants.map((mutant) => [mutant.name, { mutant, world }])),
@@ -101,7 +105,7 @@ export function simOptionValues(flag: string): readonly string[] | undefined {
     case 'timing':
       return [...TIMINGS.keys()];
     case 'faults':
-      return ['swarm', 'none', ...FAULT_KINDS];
+      return ['swarm', 'none', ...ALL_FAULT_KINDS];
     case 'mutant':
       return [...PLANTED.keys()];
     case 'compare':
@@ -128,7 +132,7 @@ export function readSimOptions(options: SimOptions): SimPlan {
     firstSeed,
     lastSeed,
     minutes: options.minutes === undefined ? undefined : minutesOf(options.minutes),
-    faults: faultsOf(options.faults),
+    faults: faultsOf(options.faults, worldsOf(options) === undefined ? FAULT_KINDS : ALL_FAULT_KINDS),
     keep: options.keep === undefined ? undefined : keepOf(options.keep),
     timing: options.timing === undefined ? undefined : oneOf('--timing', options.timing, TIMINGS),
     mutant: options.mutant === undefined ? undefined : mutantOf(options.mutant, protocols),
@@ -227,10 +231,10 @@ function seedsOf({ seed, seeds, minutes, mutants }: SimOptions): { firstSeed: nu
   return { firstSeed, lastSeed };
 }
 
-function faultsOf(text: string): readonly FaultKind[] {
-  if (text === 'swarm') return FAULT_KINDS;
+function faultsOf(text: string, kinds: readonly FaultKind[]): readonly FaultKind[] {
+  if (text === 'swarm') return kinds;
   if (text === 'none') return [];
-  const known = new Map(FAULT_KINDS.map((kind) => [kind as string, kind]));
+  const known = new Map(kinds.map((kind) => [kind as string, kind]));
   return text.split(',').map((word) => oneOf('--faults', word.trim(), known, ['swarm', 'none']));
 }
 

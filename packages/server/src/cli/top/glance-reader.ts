@@ -64,7 +64,8 @@ export class GlanceReader {
     const { id: asked } =
       observer ?? answers.find(({ id, vitals }) => vitals.leader === id) ?? answers[0] ?? {};
     const judge = [...this.sources.values()].find(({ id }) => asked !== undefined && id === asked);
-    const health = judge && (await askHealth(judge.client, [], interrupted).catch(ignoreFailedCall));
+    const health =
+      judge && (await askHealth(judge.client, { without: [] }, interrupted).catch(ignoreFailedCall));
     const members = this.members.map(({ ID: id, name, isLearner, peerURLs }) => {
       const vitals = answers.find((answer) => answer.id === id)?.vitals;
       return {

@@ -8,6 +8,7 @@ import { statfs } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { memberId } from '@synod/consensus';
+import { question } from '@synod/coordination/control/questions.ts';
 import type { MemberList } from '@synod/coordination/service/service-api.ts';
 import { HISTORY_MS, type LoadSample, type OverviewFacts } from '@synod/dashboard/api/calls.ts';
 import { byName, type MemberVitals } from '@synod/dashboard/glance/glance.ts';
@@ -24,7 +25,7 @@ import { type LoadHistory, metricRows } from '../history/load-history.ts';
 const STREAM_NAME = 'dashboard-1';
 const QUESTION_BYTES = 4;
 /** An observer asks this of the member above it. */
-const MEMBER_REPORTS = 'dashboard-reports';
+const MEMBER_REPORTS = question<Wanted, Report[] | undefined>('dashboard-reports', 2 * REPORT_TIMEOUT_MS);
 
 interface Wanted {
   readonly ids: readonly string[];
@@ -47,7 +48,7 @@ export class MemberReports {
     this.host = host;
     this.capabilities = capabilities;
     this.history = history;
-    host.members.serve<Wanted>(MEMBER_REPORTS, (wanted) => this.gather(wanted));
+    host.members.serve(MEMBER_REPORTS, (wanted) => this.gather(wanted));
     host.streams.serve(
       STREAM_NAME,
       (stream, from) => void this.answer(stream, from).catch(() => stream.destroy()),
@@ -86,10 +87,7 @@ export class MemberReports {
   private gather(wanted: Wanted): Promise<Report[] | undefined> {
     const { service, config, health } = this.host;
     const { ids, historyMs } = wanted;
-    if (config.observe !== undefined)
-      return health.uplink
-        .ask<Report[]>(MEMBER_REPORTS, wanted, 2 * REPORT_TIMEOUT_MS)
-        .catch(() => undefined);
+    if (config.observe !== undefined) return health.uplink.ask(MEMBER_REPORTS, wanted).catch(() => undefined);
     return Promise.all(
       ids.map((id) => (id === service.memberId ? this.own(historyMs) : this.ofPeer(id, historyMs))),
     );

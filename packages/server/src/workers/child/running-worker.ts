@@ -139,6 +139,7 @@ export class RunningWorker {
       copies: () => groups.copies(),
       catchUp: (name) => groups.catchUp(name),
       sumAt: (name, index) => groups.sumAt(name, index),
+      tryWrite: (name) => groups.tryWrite(name),
       handOver: (name, to) => groups.handOver(name, to),
       question: (name, input) => this.members.answer(name, input),
       ownCall: (id, call) => this.calls.answer(id, call),

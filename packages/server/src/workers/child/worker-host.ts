@@ -1,7 +1,7 @@
 /** The parts of a `Host` that register at the member what a worker's capabilities serve, and pass on what they ask. */
 
+import type { MemberQuestions, Question } from '@synod/coordination/control/questions.ts';
 import { HttpRoutes, type TextAnswer, type TextRoute } from '../../host/http/http-routes.ts';
-import type { MemberQuestions } from '../../host/member-calls.ts';
 import { type AuditRules, type OwnCall, OwnCalls, WaitingClient } from '../../host/own-calls.ts';
 import type { CallChannel } from '../../threads/call-channel.ts';
 import type { ParentCalls } from '../worker-calls.ts';
@@ -16,12 +16,16 @@ export class WorkerQuestions implements MemberQuestions {
     this.parent = parent;
   }
 
-  serve<Input>(name: string, answer: (input: Input) => unknown): void {
+  serve<Input, Output>({ name }: Question<Input, Output>, answer: (input: Input) => unknown): void {
     this.answers.set(name, answer);
     this.parent.tell.serveQuestion(name);
   }
 
-  async ask<Output>(member: string, name: string, input: unknown, timeoutMs: number): Promise<Output> {
+  async ask<Input, Output>(
+    member: string,
+    { name, timeoutMs }: Question<Input, Output>,
+    input: Input,
+  ): Promise<Output> {
     return (await this.parent.remote.ask(member, name, input, timeoutMs)) as Output;
   }
 

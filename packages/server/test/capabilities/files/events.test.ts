@@ -112,7 +112,11 @@ test('F18 no batch is taken while a backup holds the events', async (context) =>
   const [s3, queue] = [doorAt(cluster.members[0]!), await clientAt(cluster.members[0]!).queue()];
   await watch(s3, ruleFor(queue.name));
   const hold = (forMs: number) =>
-    host.members.ask(host.service.memberId, 'hold-events', { id: 'test', forMs }, 60_000);
+    host.members.ask(
+      host.service.memberId,
+      { name: 'hold-events', timeoutMs: 60_000 },
+      { id: 'test', forMs },
+    );
   await hold(600_000);
   await s3.ok('PUT /team/held');
   assert.deepEqual(await queue.receive({ WaitTimeSeconds: 1 }), []);

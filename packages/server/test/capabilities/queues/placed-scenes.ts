@@ -1,9 +1,10 @@
 /** Queues and topics whose groups live on different members, asked through members that lack them. */
+
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
+import { BackupHolds } from '@synod/coordination/control/backup-holds.ts';
 import { until } from '@synod/network/test/until.ts';
-import { BackupHolds } from '../../../src/backup/taking/backup-holds.ts';
 import { Receivers } from '../../../src/capabilities/queues/broker/receivers.ts';
 import { SqsError } from '../../../src/capabilities/queues/model/sqs-error.ts';
 import { QuestionStreams } from '../../../src/capabilities/queues/streams/question-streams.ts';
@@ -253,7 +254,13 @@ export const UPKEEP: Record<string, Scene> = {
       const bug = context.mock.getter(BackupHolds.prototype, 'isHeld', () => false);
       const begin = { action: 'begin', allowsGaps: false, fallback: 'nothing' };
       const ask = (call: object) =>
-        spread.hostAt(outsider).members.ask<object>(outsider.config.memberId, 'backup-session', call, 60_000);
+        spread
+          .hostAt(outsider)
+          .members.ask<object, object>(
+            outsider.config.memberId,
+            { name: 'backup-session', timeoutMs: 60_000 },
+            call,
+          );
       await assert.rejects(
         until(() =>
           ask(begin)
@@ -300,7 +307,8 @@ export const LOSS: Record<string, Scene> = {
     await until('the process leads', async () => {
       const host = spread.hostAt(spread.hostsOf(2).find((member) => member !== victim)!);
       const leader = host.groups.list().find(({ name }) => name === handOver.name)?.status?.leader;
-      if (leader !== undefined) await host.members.ask(leader, 'groups-hand-over', handOver, 5_000);
+      if (leader !== undefined)
+        await host.members.ask(leader, { name: 'groups-hand-over', timeoutMs: 5_000 }, handOver);
       return leader === handOver.to;
     });
     const sent: string[] = [];

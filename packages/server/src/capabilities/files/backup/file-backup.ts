@@ -8,7 +8,7 @@ import type { SizedBlob } from '@synod/coordination/files/blobs/keeper-ports.ts'
 import { blobInRow } from '@synod/coordination/files/state/file-tables.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { ImageReader } from '@synod/coordination/machine/image.ts';
-import type { BackupHolds } from '../../../backup/taking/backup-holds.ts';
+import type { HostHolds } from '../../../backup/taking/backup-holds.ts';
 import { catchUpWith, isStopped, storeObstacle, storePart } from '../../../backup/taking/store-part.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart, PartRun } from '../../../contract/backup.ts';
 import type { GroupState, StoredState } from '../../../groups/groups-api.ts';
@@ -20,8 +20,8 @@ import { BLOB_FORMAT, BLOBS, encodeBlobHead, GROUP } from './blob-record.ts';
 export interface FileBackupParts {
   readonly host: Host;
   readonly group: () => GroupState | undefined;
-  readonly holds: BackupHolds;
-  readonly eventHolds: BackupHolds;
+  readonly holds: HostHolds;
+  readonly eventHolds: HostHolds;
   readonly streams: BlobStreams;
 }
 

@@ -8,7 +8,7 @@ import type { BucketEvent, EventBacklog, EventBatch } from '@synod/coordination/
 import { ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { WAITING_EVENTS_MAX } from '@synod/coordination/files/model/limits.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { BackupHolds } from '../../../backup/taking/backup-holds.ts';
+import { HostHolds } from '../../../backup/taking/backup-holds.ts';
 import { failure, type HealthFinding, warning } from '../../../host/health.ts';
 import type { Host } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';
@@ -28,7 +28,7 @@ interface DeliveryParts {
 }
 
 export class EventDelivery {
-  readonly holds: BackupHolds;
+  readonly holds: HostHolds;
   private readonly parts: DeliveryParts;
   private readonly courier: EventCourier;
   private readonly totals = { delivered: 0, dropped: 0 };
@@ -39,7 +39,7 @@ export class EventDelivery {
   constructor(parts: DeliveryParts) {
     const { host, state, isLeader } = parts;
     this.parts = parts;
-    this.holds = new BackupHolds(host, 'hold-events');
+    this.holds = new HostHolds(host, 'hold-events');
     const change: FileStatePort['change'] = async (kind, input) => {
       while (this.holds.isHeld) await delay(HELD_POLL_MS, undefined, { ref: false });
       return await this.holds.counted(() => state.change(kind, input));

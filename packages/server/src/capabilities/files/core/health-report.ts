@@ -1,6 +1,7 @@
 /** Answers "how safe are the files?" and "may I switch these machines off?" from the state and from fresh probes. */
 
 import type { MemberFacts } from '@synod/coordination';
+import { servesClients } from '@synod/coordination';
 import { blobName } from '@synod/coordination/files/blobs/blob-format.ts';
 import type { DiskView, StoreView } from '@synod/coordination/files/blobs/disk-watch.ts';
 import type { KeeperLife } from '@synod/coordination/files/blobs/keeper-life.ts';
@@ -14,7 +15,7 @@ import type { QuestionOutput } from '@synod/coordination/files/model/blob-upkeep
 import { FileRefusal, ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { BATCH_MAX, BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
 import { counted, listText } from '@synod/dashboard/text/quantities.ts';
-import { caveat, degraded, failure, type HealthFinding, servesClients } from '../../../host/health.ts';
+import { caveat, degraded, failure, type HealthFinding } from '../../../host/health.ts';
 
 const ARRIVAL_ROUNDS = 4;
 const NAMED_FILES_MAX = 20;
@@ -39,7 +40,7 @@ export interface FilesHealth {
   readonly unreadable: readonly string[];
 }
 
-export interface HealthQuestion {
+export interface BlobHealthQuestion {
   readonly life: KeeperLife;
   readonly members: readonly MemberFacts[];
   /** Names or ids of members. */
@@ -48,7 +49,7 @@ export interface HealthQuestion {
 
 /** For `synod files health`. */
 export async function reportHealth(
-  question: HealthQuestion,
+  question: BlobHealthQuestion,
   isFull: boolean,
   reaches: (member: string) => Promise<boolean>,
 ): Promise<FilesHealth> {
@@ -75,7 +76,7 @@ export async function reportHealth(
 }
 
 /** For `synod health`, which judges the quorum and the quota of the group itself. It names no file, because every user may ask. */
-export async function blobFindings(question: HealthQuestion): Promise<HealthFinding[]> {
+export async function blobFindings(question: BlobHealthQuestion): Promise<HealthFinding[]> {
   const { absent, witnesses, view, running, lost, thin } = await assess(question);
   const wait = '`synod files health` shows the copies, and `synod health --wait` waits for them.';
   const obstacle = obstacleToWrites(view, running);
@@ -110,7 +111,7 @@ export async function blobFindings(question: HealthQuestion): Promise<HealthFind
   ].filter((finding) => finding !== false);
 }
 
-async function assess({ life, members, without }: HealthQuestion) {
+async function assess({ life, members, without }: BlobHealthQuestion) {
   const view = await life.watch.probeAll();
   const ids = [...new Set([...members.map(({ id }) => id), ...view.disks.map(({ member }) => member)])];
   const nameOf = (id: string) => members.find((member) => member.id === id)?.name || id;

@@ -30,7 +30,7 @@ export interface AskOptions {
   readonly patienceMs?: number;
 }
 
-export interface Question {
+export interface GroupQuestion {
   readonly group: number;
   readonly name: QuestionName;
   /** Only the id and the version of `queue` travel. The host has the definition in its own directory. */
@@ -59,7 +59,7 @@ export class GroupRouter {
     input: GroupQuestionInput<Name>,
     options: AskOptions = {},
   ): Promise<AnswerTo<Name>> {
-    const question: Question = { group, name, input: input as object, isCurrent: options.isCurrent };
+    const question: GroupQuestion = { group, name, input: input as object, isCurrent: options.isCurrent };
     return this.route(question, options) as Promise<AnswerTo<Name>>;
   }
 
@@ -85,7 +85,7 @@ export class GroupRouter {
   }
 
   /** Answers another member, which has checked the rights of its client. */
-  async reply(question: Question, client: WaitingClient): Promise<HostReply> {
+  async reply(question: GroupQuestion, client: WaitingClient): Promise<HostReply> {
     const { broker } = this;
     const asked = question.input.queue;
     const queue = asked && (await broker.atLeast(asked));
@@ -102,7 +102,7 @@ export class GroupRouter {
     this.isStopping = true;
   }
 
-  private async route(question: Question, options: AskOptions): Promise<unknown> {
+  private async route(question: GroupQuestion, options: AskOptions): Promise<unknown> {
     const { clock, groups } = this.broker;
     const { client, patienceMs = UNAVAILABLE_AFTER_MS } = options;
     const endMs = clock.nowMs() + patienceMs;
@@ -121,7 +121,7 @@ export class GroupRouter {
   }
 
   /** @returns undefined if no host has answered, and the question may be asked again */
-  private async askHosts(question: Question, client: WaitingClient | undefined) {
+  private async askHosts(question: GroupQuestion, client: WaitingClient | undefined) {
     const { group, name, input } = question;
     const queue = input.queue && { id: input.queue.id, version: input.queue.version };
     const travelling = queue === undefined ? question : { ...question, input: { ...input, queue } };
@@ -159,7 +159,7 @@ export class GroupRouter {
     this.chosen.set(group, { host, sinceMs });
   }
 
-  private async answer(group: QueueGroup, { name, input, isCurrent }: Question, client: WaitingClient) {
+  private async answer(group: QueueGroup, { name, input, isCurrent }: GroupQuestion, client: WaitingClient) {
     const answer = GROUP_QUESTIONS[name] as (copy: AskedCopy, input: object) => unknown;
     group.users++;
     try {

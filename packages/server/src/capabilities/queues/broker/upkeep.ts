@@ -5,7 +5,7 @@
 
 import { present } from '@synod/coordination/state/present.ts';
 import type { Timer } from '@synod/network/timers/timer-clock.ts';
-import type { BackupHolds } from '../../../backup/taking/backup-holds.ts';
+import type { HostHolds } from '../../../backup/taking/backup-holds.ts';
 import type { Log } from '../../../log/log.ts';
 import { activeTask, type DefinedQueue, inletsOf } from '../model/queue-definition.ts';
 import { SqsError } from '../model/sqs-error.ts';
@@ -23,7 +23,7 @@ const PASSED_ON_MAX = 50;
 
 const HELD_POLL_MS = 10;
 
-export type LetterHolds = Pick<BackupHolds, 'isHeld' | 'counted'>;
+export type LetterHolds = Pick<HostHolds, 'isHeld' | 'counted'>;
 
 export class QueueUpkeep {
   private readonly broker: QueueBroker;

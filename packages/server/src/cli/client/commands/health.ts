@@ -57,7 +57,7 @@ async function asked(
     reject(new CommandFailure(EXIT_FAILED, 'interrupted')),
   );
   const verdict = await Promise.race([
-    askHealth(client, without, terminal.interrupted),
+    askHealth(client, { without, triesWrites: true }, terminal.interrupted),
     interruption,
   ]).finally(() => listener[Symbol.dispose]());
   if (verdict !== undefined) return verdict;

@@ -1,17 +1,11 @@
 /** `synod recover`: goes on without members that are lost for good (docs/operate/recovery.md). */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
-import { STATUS } from '@synod/network/grpc/status.ts';
-import {
-  RECOVER_SERVICE,
-  type RecoverActions,
-  type RecoveryProgress,
-  SURVIVOR_ANSWER_MS,
-  summaryOf,
-} from '../../../recovery/recovery-calls.ts';
+import type { RecoveryProgress } from '@synod/coordination/control/recovery/coordinator.ts';
 import {
   type GroupCopy,
   type GroupPlan,
@@ -19,7 +13,11 @@ import {
   isForced,
   type NamedMember,
   type RecoveryPlan,
-} from '../../../recovery/recovery-plan.ts';
+  summaryOf,
+} from '@synod/coordination/control/recovery/recovery-plan.ts';
+import { SURVIVOR_ANSWER_MS } from '@synod/coordination/control/recovery/survivor.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { RECOVER_SERVICE, type RecoverActions } from '../../../control/recovery-calls.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
 import { type CommandContext, clientCommand } from '../client-command.ts';
 import { badArguments, CommandFailure } from '../command-failure.ts';

@@ -1,0 +1,170 @@
+/** What this member has of each group, and how it makes itself a group's only member. Works on the journals, so a group need not be open. */
+import {
+  allMembers,
+  assert,
+  type CoreStatus,
+  describeJournalError,
+  type Entry,
+  type ForceResult,
+  forceAlone,
+  type JournalOptions,
+  PAXOS_SURVIVORS,
+  type ProtocolName,
+  RAFT_SURVIVORS,
+  type RecoveredLog,
+  readJournal,
+  type SurvivorRules,
+} from '@synod/consensus';
+import { type GroupRecord, groupsModule } from '../../groups/groups-module.ts';
+import { placementsModule } from '../../groups/placements-module.ts';
+import type { CoordinationMachine } from '../../machine/machine.ts';
+import type { ControlLog } from '../ports.ts';
+import type { GroupCopy, ReportedGroup, SurvivorReport } from './recovery-plan.ts';
+import type {
+  ForceOrder,
+  GroupIdentity,
+  RecoveryRecord,
+  RecoveryStore,
+  TextEntry,
+} from './recovery-record.ts';
+
+const RULES: Readonly<Record<ProtocolName, SurvivorRules>> = { raft: RAFT_SURVIVORS, paxos: PAXOS_SURVIVORS };
+
+/** What recovery needs of a member before its replicas open. Each method may throw an error with a message for the operator. */
+export interface RecoveryPorts {
+  readonly self: string;
+  readonly name: string;
+  readonly protocol: ProtocolName;
+  readonly machine: CoordinationMachine;
+  /** Of group 0. */
+  readonly founders: readonly string[];
+  readonly store: RecoveryStore;
+  readonly log: ControlLog;
+  readonly payloadText: { encode(bytes: Uint8Array): string; decode(text: string): Uint8Array };
+  /** With the checks of a start, and a disk of its own that the caller closes. */
+  journalOf(
+    group: GroupIdentity,
+    knownLife: number | undefined,
+  ): JournalOptions & { readonly disk: { close(): void } };
+  /** Whether the group's store was set aside or deleted. */
+  awaitsState(group: GroupIdentity): boolean;
+  /** Makes room for the group's files, if the member has none. */
+  makeDirectory(group: GroupIdentity): void;
+  /** Gives the group an empty store that has applied the log up to `index`. */
+  beginEmpty(group: GroupIdentity, index: number): Promise<void>;
+}
+
+export class OwnCopies {
+  readonly rules: SurvivorRules;
+  private readonly ports: RecoveryPorts;
+  private readonly record: RecoveryRecord;
+
+  constructor(ports: RecoveryPorts, record: RecoveryRecord) {
+    this.ports = ports;
+    this.record = record;
+    this.rules = RULES[ports.protocol];
+  }
+
+  /** Group 0 first. */
+  get groups(): ReportedGroup[] {
+    const { founders, machine } = this.ports;
+    const placements = machine.state(placementsModule);
+    const others = machine
+      .state(groupsModule)
+      .list()
+      .map((group) => ({ ...group, holders: placements.of(group.name)?.holders }));
+    return [{ name: '', number: 0, founders, hosts: [] }, ...others];
+  }
+
+  report(copyOf = (group: GroupRecord): GroupCopy => this.copyOf(group, undefined)): SurvivorReport {
+    const { self, name, machine } = this.ports;
+    const { directory, appliedIndex } = machine;
+    return {
+      id: self,
+      name,
+      appliedIndex,
+      members: [...directory.list(), ...directory.leaving()].map(({ id, name }) => ({ id, name })),
+      groups: this.groups.map((group) => ({ ...group, copy: copyOf(group) })),
+    };
+  }
+
+  /** Reads the whole journal. */
+  copyOf(group: GroupIdentity, status: CoreStatus | undefined): GroupCopy {
+    const log = this.read(group);
+    if (typeof log === 'string') return { problem: log };
+    const awaitsState = this.ports.awaitsState(group);
+    return { position: log && this.rules.position(log, status?.commitIndex), awaitsState };
+  }
+
+  /** The groups that a recovery has begun empty at this member, and that are still placed on lost members. */
+  begunHere(): string[] {
+    const { self, awaitsState } = this.ports;
+    return this.groups.flatMap((group) => {
+      if (!group.holders?.every((id) => this.record.isLost(id))) return [];
+      const membership = this.copyOf(group, undefined).position?.memberships.at(-1);
+      const isAlone = membership !== undefined && allMembers(membership).join() === self;
+      return isAlone && !awaitsState(group) ? group.name : [];
+    });
+  }
+
+  contribution(group: GroupIdentity, after: number): TextEntry[] {
+    const log = this.logOf(group);
+    return (log === undefined ? [] : this.rules.contribution(log, after)).map((entry) => ({
+      ...entry,
+      payload: this.ports.payloadText.encode(entry.payload),
+    }));
+  }
+
+  /** None of these groups may be open. Forcing a journal twice only adds an entry. Rejects with a message for the operator. */
+  async carryOutOrders(): Promise<void> {
+    const { record } = this;
+    if (record.facts.orders.length === 0) return;
+    for (const order of record.facts.orders) await this.force(order);
+    record.update({ orders: [] });
+  }
+
+  private async force({ group, epoch, entries: texts }: ForceOrder): Promise<void> {
+    const { log, self, payloadText, makeDirectory, awaitsState, beginEmpty } = this.ports;
+    makeDirectory(group);
+    // A former host of a group that is given up. The log goes on, so that it agrees with the journals of other former hosts.
+    if (group.number > 0 && awaitsState(group))
+      await beginEmpty(group, this.logOf(group)?.snapshot.index ?? 0);
+    assert(!awaitsState(group), 'a group goes on from a copy that has its state');
+    const journal = this.journalOf(group);
+    const entries = texts.map((entry): Entry => ({ ...entry, payload: payloadText.decode(entry.payload) }));
+    const result = await new Promise<ForceResult>((done) =>
+      forceAlone(journal, (recovered, id) => this.rules.forced(recovered, id, { epoch, entries }), done),
+    ).finally(() => journal.disk.close());
+    if (!result.ok) throw new Error(describeJournalError(result.error));
+    const facts = { 'member-id': self, entries: result.entries };
+    if (group.number === 0)
+      log.warn('forced a new cluster of this member alone: what only the lost members had is lost', facts);
+    else
+      log.warn('forced a group to go on from this member: what only the lost members had is lost', {
+        group: group.name,
+        ...facts,
+      });
+  }
+
+  private logOf(group: GroupIdentity): RecoveredLog | undefined {
+    const log = this.read(group);
+    if (typeof log === 'string') throw new Error(log);
+    return log;
+  }
+
+  /** @returns undefined if there is no journal, or why it cannot be used */
+  private read(group: GroupIdentity): RecoveredLog | string | undefined {
+    const journal = this.journalOf(group);
+    const found = readJournal(journal);
+    journal.disk.close();
+    if (!found.ok) return describeJournalError(found.error);
+    const { state } = found.journal;
+    return state.identity && state.log(state.identity);
+  }
+
+  private journalOf(group: GroupIdentity): ReturnType<RecoveryPorts['journalOf']> {
+    const { hosts = [] } = this.groups.find(({ number }) => number === group.number) ?? {};
+    const knownLife = hosts.find(({ member }) => member === this.ports.self)?.life;
+    return this.ports.journalOf(group, knownLife);
+  }
+}

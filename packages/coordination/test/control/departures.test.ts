@@ -1,0 +1,107 @@
+/** The last checks before autopilot or a joining machine takes the place of a member. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Departures } from '../../src/control/departures.ts';
+import { removeDead } from '../../src/control/managed/admission.ts';
+import { Autopilot } from '../../src/control/managed/autopilot.ts';
+
+const MEMBERS = ['m1', 'm2', 'm3', 'm4'].map((id) => ({
+  ...{ id, name: id, peerUrls: [], clientUrls: [id] },
+  ...{ isLearner: id === 'm4', isEnlisted: id === 'm4' },
+}));
+const RUNNING = ['m1', 'm2', 'm4'];
+const NO_COPY = [{ severity: 'failure', problem: 'A file has no copy.' }];
+const NO_DISK = [{ severity: 'failure', isLackOfDisks: true }];
+
+/** m1 leads, m3 is down, and m4 is a spare. `findings` are those of a capability without m3. */
+function cluster({ findings = [] as object[], reaches = RUNNING, returnsAtLast = false }) {
+  const seen = { nowMs: 0, deeds: 0, isBack: false };
+  const membership = { voters: ['m1', 'm2', 'm3'], outgoingVoters: [], learners: ['m4'] };
+  const replicas = { 0: { leader: 'm1', isCurrent: true, membership } };
+  const act = (_: unknown, { complete }: { complete(result: object): void }) => {
+    seen.deeds++;
+    complete({ kind: 'rolesAssigned', isDone: true });
+  };
+  const ports = {
+    cluster: {
+      knownLeader: 'm1',
+      service: { memberId: 'm1', term: 1, submit: act, removeMember: act },
+      machine: {
+        directory: { list: () => MEMBERS, leaving: () => [] },
+        state: () => ({ takers: () => [], list: () => [] }),
+      },
+      replica: { status: () => ({ membership }) },
+      voterReports: { current: [] },
+    },
+    members: {
+      serve() {},
+      async ask(id: string, _: object, { without }: { without?: string[] }) {
+        if (id === 'm3') throw new Error('no answer');
+        if (without === undefined)
+          return { reaches, replicas, opening: [], disputed: [], findings: [], capabilities: ['files'] };
+        seen.isBack = returnsAtLast;
+        return without.includes('m3') ? findings : [];
+      },
+    },
+    reaches: (id: string) => id !== 'm3' || seen.isBack,
+    roundTripMs: () => 1,
+    nowMs: () => seen.nowMs,
+    wallClockMs: () => 0,
+    log: { warn() {} },
+  } as never;
+  const words = { ofFailure: ({ finding }: { finding: { problem: string } }) => finding.problem } as never;
+  return {
+    seen,
+    control: { ports, departures: new Departures(ports, words) } as never as Parameters<typeof removeDead>[0],
+  };
+}
+
+/** Autopilot watches for ten minutes. */
+async function watch(world: Parameters<typeof cluster>[0], isOn = true) {
+  const { seen, control } = cluster(world);
+  const events: object[] = [];
+  const settings = () => ({ voters: 3, deadAfterMs: 300_000, isOn });
+  const pilot = new Autopilot({ ...control, settings, observe: (event) => events.push(event) });
+  for (; seen.nowMs < 600_000 && seen.deeds === 0 && !seen.isBack; seen.nowMs += 1_000) await pilot.steer();
+  return { ...seen, last: events.at(-1) };
+}
+
+test('O10: a dead voter is replaced after five minutes, also if uploads lack its disk', async () => {
+  const step = { action: 'replace', spare: 'm4', voter: 'm3', voters: ['m1', 'm2', 'm3'] };
+  assert.partialDeepStrictEqual(await watch({ findings: NO_DISK }), {
+    nowMs: 301_000,
+    last: { kind: 'taken', step },
+  });
+});
+
+test('O10: a dead voter stays while it has the last copy of some data', async () => {
+  assert.partialDeepStrictEqual(await watch({ findings: NO_COPY }), {
+    deeds: 0,
+    last: { objection: 'A file has no copy.' },
+  });
+});
+
+test('O10: a voter stays that returns at the last moment', async () => {
+  assert.partialDeepStrictEqual(await watch({ returnsAtLast: true }), { deeds: 0, isBack: true });
+});
+
+test('autopilot does nothing while it is off (consul#3730)', async () => {
+  assert.equal((await watch({}, false)).deeds, 0);
+});
+
+test('MC6: a member stays while another one reaches it, or while it alone has some data', async () => {
+  for (const [world, expected] of [
+    [{ reaches: [...RUNNING, 'm3'] }, /m3 still runs/],
+    [{ findings: NO_COPY }, /data of m3. A file has no copy/],
+  ] satisfies [object, RegExp][]) {
+    const { seen, control } = cluster(world);
+    await assert.rejects(removeDead(control, MEMBERS[2]!), expected);
+    assert.equal(seen.deeds, 0);
+  }
+});
+
+test('MC6: a lack of disks for uploads keeps no dead member, because its replacement is the cure', async () => {
+  const { seen, control } = cluster({ findings: NO_DISK });
+  await removeDead(control, MEMBERS[2]!);
+  assert.equal(seen.deeds, 1);
+});

@@ -1,0 +1,28 @@
+/** What becomes of a group of which no survivor has an entry (RC6). */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RAFT_SURVIVORS } from '@synod/consensus';
+import { type GroupCopy, planRecovery } from '../../src/control/recovery/recovery-plan.ts';
+
+/** Members are letters. The survivor is y. */
+function outcome(founders: string, hosts: string, copy: GroupCopy = {}, givenUp: string[] = []) {
+  const group = {
+    name: 'g',
+    number: 1,
+    founders: [...founders],
+    hosts: [...hosts].map((member) => ({ member, life: 1 })),
+    copy,
+  };
+  const report = { id: 'y', name: 'y', appliedIndex: 1, members: [], groups: [group] };
+  return planRecovery([report], { rules: RAFT_SURVIVORS, givenUp }).groups[0]?.outcome;
+}
+
+test('RC6 a group begins empty only if no lost founder has hosted it, or if it is given up', () => {
+  assert.equal(outcome('y', 'y'), 'kept');
+  assert.equal(outcome('xy', 'y'), 'founded');
+  assert.equal(outcome('x', 'yz'), 'founded');
+  assert.equal(outcome('xy', 'xy'), 'refused');
+  assert.equal(outcome('xy', ''), 'refused', 'a restore gives the founders data');
+  assert.equal(outcome('xy', 'xy', {}, ['g']), 'givenUp');
+  assert.equal(outcome('y', 'y', { problem: 'the journal is missing' }, ['g']), 'refused');
+});

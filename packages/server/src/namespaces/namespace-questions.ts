@@ -1,0 +1,33 @@
+/** What members ask each other about namespaces. */
+import { question } from '@synod/coordination/control/questions.ts';
+import { ANSWER_MS } from './limits.ts';
+import type { FillPiece } from './namespace-filling.ts';
+import type { PortPlace } from './namespace-port.ts';
+
+export const ABOUT_KEPT = question<NamespaceQuestion, NamespaceReport[]>('namespaces', ANSWER_MS);
+export const ABOUT_NEW = question<FoundingQuestion, unknown>('new-namespaces', ANSWER_MS);
+
+export type FoundingQuestion =
+  /** Opens a port for a moment. Gives why it cannot, or null. */
+  | ({ readonly kind: 'holdPort' } & PortPlace)
+  | { readonly kind: 'releasePort'; readonly port: number }
+  | ({ readonly kind: 'fill' } & FillPiece);
+
+export type NamespaceQuestion =
+  | /** Gives a NamespaceReport for each. */ { readonly kind: 'report' }
+  /** The member stops, and has passed on connections. */
+  | { readonly kind: 'dismiss'; readonly member: string };
+
+export interface NamespaceReport {
+  readonly group: string;
+  /** The member serves all that group 0 asks of it. */
+  readonly isReady: boolean;
+  readonly port: number;
+  readonly rootEdition: number;
+  readonly urls: readonly string[];
+  readonly portProblem: string | undefined;
+  /** Undefined: it has no open copy. */
+  readonly copy:
+    | { readonly isAuthEnabled: boolean; readonly revision: number; readonly usedBytes: number }
+    | undefined;
+}
