@@ -289,9 +289,10 @@ test('a capability has one name: for its folder, state, world, view, tests and p
   );
   const names = CAPABILITY_NAMES.toSorted();
   assert.deepEqual(folders.sort(), names, 'capabilities/list.ts');
-  // The worlds of locks, autopilot, observers, placement, leaders and networks use keys. PostgreSQL needs the real server.
+  // The worlds of locks, autopilot, observers, placement, operations, leaders and networks use keys. PostgreSQL needs the real server.
   const worlds = Object.keys(WORLDS).filter(
-    (name) => !['locks', 'leaders', 'autopilot', 'observers', 'placement', 'networks'].includes(name),
+    (name) =>
+      !['locks', 'leaders', 'autopilot', 'observers', 'placement', 'operations', 'networks'].includes(name),
   );
   assert.deepEqual([...worlds, 'postgres'].sort(), names, 'WORLDS');
   const missing = names

@@ -1,4 +1,5 @@
 /** What the SDK and members agree on, so that services in keys and those in Consul's catalogue are one registry. */
+import { ownService } from './own-calls.ts';
 
 /** An instance has the key `services/NAME/ADDRESS`. */
 export const SERVICE_KEYS = 'services/';
@@ -45,3 +46,8 @@ export function addressOfInstance(host: string, port: number): string {
   if (port === 0) return host;
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
+
+export const SERVICE_CALLS = ownService<{ healthy(question: HealthyQuestion): HealthyAnswer }>({
+  name: 'services',
+  actions: { healthy: { access: 'user', needs: { name: 'text' }, audit: 'none' } },
+});

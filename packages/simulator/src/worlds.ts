@@ -9,6 +9,7 @@ import { leadersWorld } from './worlds/leaders.ts';
 import { locksWorld } from './worlds/locks.ts';
 import { networksWorld } from './worlds/networks.ts';
 import { observersWorld } from './worlds/observers.ts';
+import { operationsWorld } from './worlds/operations.ts';
 import { placementWorld } from './worlds/placement.ts';
 import { queuesWorld } from './worlds/queues.ts';
 import { zookeeperWorld } from './worlds/zookeeper.ts';
@@ -25,6 +26,7 @@ export const WORLDS = {
   observers: observersWorld,
   autopilot: autopilotWorld,
   placement: placementWorld,
+  operations: operationsWorld,
 } as const satisfies Record<string, WorldKind>;
 
 export type WorldName = keyof typeof WORLDS;

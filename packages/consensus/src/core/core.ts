@@ -50,6 +50,8 @@ export interface CoreStatus {
   readonly membership: Membership;
   /** Whether leadership is being transferred. */
   readonly transferring: boolean;
+  /** It has just stepped down, because a quorum heard it and yet committed nothing (W8). */
+  readonly hasGivenWay?: true;
   /** True at a leader while the membership changes. Keep the members that the change removes running until it is false. */
   readonly changingMembership: boolean;
   /** The leader's view of the other members; empty at other replicas. */

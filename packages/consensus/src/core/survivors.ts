@@ -3,7 +3,7 @@ import type { Entry } from '../vocabulary/entry.ts';
 import type { Membership } from '../vocabulary/membership.ts';
 import type { MemberId } from '../vocabulary/numbers.ts';
 import type { RecoveredLog } from './core.ts';
-import type { LogRecord } from './effects.ts';
+import type { LogRecord, SnapshotMeta } from './effects.ts';
 
 export interface SurvivorRules {
   /** @param commitIndex of the running replica, if there is one @throws MalformedBytes */
@@ -13,6 +13,8 @@ export interface SurvivorRules {
   /** What the best copy, which is committed up to `after`, must know of this one. */
   contribution(log: RecoveredLog, after: number): Entry[];
   readonly forced: ForcedMembership;
+  /** The hard state for a log that begins anew after a committed position. It keeps this member's votes and promises. */
+  hardStateAt(log: RecoveredLog, start: SnapshotMeta): Uint8Array;
 }
 
 /** Plain data, which survivors send to each other. */

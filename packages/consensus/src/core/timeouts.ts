@@ -23,6 +23,9 @@ export function ticksNow(ticks: Ticks): number {
 /** A request is repeated after this many heartbeat intervals and round trips. */
 const RETRY_INTERVALS = 2;
 
+/** A leader that has given way does not campaign for this many election timeouts. It has the longest log, and would win. */
+const ABSTENTION_TIMEOUTS = 3;
+
 export class Timeouts {
   private readonly configured: CoreTiming;
   private patience: Patience | undefined;
@@ -32,6 +35,12 @@ export class Timeouts {
   private diskSilenceTicks = 0;
   /** Those of them in which a quorum had already written what this leader's disk has not. */
   private diskBehindTicks = 0;
+  /** At a leader: how far a quorum has come, and for how many ticks that has not changed although entries wait. */
+  private quorumProgress: number | undefined;
+  private stuckTicks = 0;
+  /** Doubles each time that this replica gives way, because its followers may only be slow. A quick commit resets it. */
+  private stuckFactor = 1;
+  private abstentionTicks = 0;
 
   constructor(configured: CoreTiming) {
     this.configured = configured;
@@ -63,6 +72,31 @@ export class Timeouts {
     return this.diskBehindTicks >= this.diskTicks || this.diskSilenceTicks >= silenceMax;
   }
 
+  /** This replica has lately given way as a leader, so it must not campaign. */
+  get isAbstaining(): boolean {
+    return this.abstentionTicks > 0;
+  }
+
+  /**
+   * W8. Heartbeats have a link of their own, so they may pass where entries do not. Call it at each tick of a leader.
+   * @param progress changes whenever a quorum comes closer to a commit
+   * @param isWaiting entries wait for nothing but the other voters, and these could go on without this leader
+   * @returns whether the leader must give way
+   */
+  tickCommit(progress: number, isWaiting: boolean): boolean {
+    const usualTicks = this.electionTicks + this.diskTicks;
+    const hasMoved = progress !== (this.quorumProgress ?? progress);
+    if (hasMoved && this.stuckTicks < usualTicks) this.stuckFactor = 1;
+    this.quorumProgress = progress;
+    this.stuckTicks = isWaiting && !hasMoved ? this.stuckTicks + 1 : 0;
+    if (this.stuckTicks < this.stuckFactor * usualTicks) return false;
+    this.quorumProgress = undefined;
+    this.stuckTicks = 0;
+    this.stuckFactor = Math.min(2 * this.stuckFactor, PATIENCE_FACTOR_MAX);
+    this.abstentionTicks = ABSTENTION_TIMEOUTS * this.electionTicks;
+    return true;
+  }
+
   isBacklogged(member: MemberId | undefined): boolean {
     return member !== undefined && this.patience?.backlogged.includes(member) === true;
   }
@@ -73,7 +107,9 @@ export class Timeouts {
     this.electionTicks = Math.max(this.configured.electionTimeoutTicks, patience?.electionTimeoutTicks ?? 0);
   }
 
-  tickDisk(isWriting: boolean, isBehindQuorum: boolean): void {
+  /** Call it at each tick. */
+  tick(isWriting: boolean, isBehindQuorum: boolean): void {
+    if (this.abstentionTicks > 0) this.abstentionTicks--;
     if (!isWriting) return;
     this.diskSilenceTicks++;
     if (isBehindQuorum) this.diskBehindTicks++;

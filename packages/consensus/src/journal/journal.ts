@@ -51,7 +51,7 @@ export class Journal {
   private nextSequence: number;
   /** The last durable hard state. Every preamble repeats it. */
   private hardState: Uint8Array | undefined;
-  /** The last durable snapshot or trim record. Every preamble repeats it. Its index never falls. */
+  /** The last durable snapshot or trim record. Every preamble repeats it. Its index falls only by `beginAnew`. */
   private base: SnapshotMeta | undefined;
   /** Frames not yet passed to the disk, oldest first. The last one may still take records. */
   private readonly waiting: FrameBuffer[] = [];
@@ -110,6 +110,16 @@ export class Journal {
     if (this.closing || meta.index <= (this.base?.index ?? 0)) return;
     this.filling().add({ kind: 'trim', meta });
     this.flush();
+  }
+
+  /**
+   * Replaces the whole log by an empty one that begins after `base`, which may lie before the present beginning. Only for a journal
+   * that has just been opened, and is closed afterwards. After a crash, do it again before the journal is used.
+   */
+  beginAnew(base: SnapshotMeta, hardState: Uint8Array, done: () => void): void {
+    this.base = base;
+    this.hardState = hardState;
+    this.rotate(0, () => this.files.removeAllButLast(done));
   }
 
   /** Starts to write the queued frames. If a write is running, the next one follows by itself. */

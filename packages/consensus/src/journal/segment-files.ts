@@ -40,6 +40,8 @@ export class SegmentFiles {
   private whenPrepared: (() => void) | undefined;
   /** Segments without entries above this index may be removed. Monotonic. */
   private trimmedIndex = 0;
+  /** Called when only the last segment is left. */
+  private whenAlone: (() => void) | undefined;
   private removing = false;
   private closed = false;
   private whenIdle: (() => void) | undefined;
@@ -119,6 +121,11 @@ export class SegmentFiles {
     this.removeTrimmed();
   }
 
+  removeAllButLast(done: () => void): void {
+    this.whenAlone = done;
+    this.trim(Number.POSITIVE_INFINITY);
+  }
+
   /** Starts no more background work. Calls back when the current work is finished. */
   close(done: () => void): void {
     this.closed = true;
@@ -178,6 +185,7 @@ export class SegmentFiles {
   /** Removes segments one at a time, oldest first, so that a crash leaves no gap. */
   private removeTrimmed(): void {
     const oldest = this.segments[0];
+    if (this.segments.length === 1) this.whenAlone?.();
     if (this.removing || this.closed || this.segments.length < 2) return;
     if (oldest === undefined || oldest.highestIndex > this.trimmedIndex) return;
     this.removing = true;

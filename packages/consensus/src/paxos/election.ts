@@ -28,7 +28,11 @@ export function ownerUnreachable(state: PaxosState): void {
 }
 
 export function tickElection(state: PaxosState): void {
-  if (!takesPart(state)) return;
+  if (!takesPart(state)) {
+    // A learner polls nobody, so only silence tells it that its leader is gone.
+    if (state.leaderSilentTicks > 2 * state.timeouts.electionTicks) setLeader(state, undefined);
+    return;
+  }
   const { poll } = state;
   const pollEvery = Math.max(1, Math.floor(shortestRoundTicks(state) / POLLS_A_ROUND));
   if (poll.elapsedTicks % pollEvery === 0) askVoters(state);
@@ -114,7 +118,7 @@ function endRound(state: PaxosState): void {
         if (!hearsLeader(state)) setLeader(state, undefined);
         const someoneIs = [...poll.replies.values()].some(({ content }) => content);
         const ownerIsLate = hearsLeader(state) && !poll.replies.has(state.leader!);
-        if (able && !someoneIs && !ownerIsLate && state.isVoter) campaign(state);
+        if (able && !someoneIs && !ownerIsLate && state.isVoter && !timeouts.isAbstaining) campaign(state);
       }
       break;
     default:

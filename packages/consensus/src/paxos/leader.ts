@@ -5,7 +5,7 @@
 
 import type { MembershipChangeFailure, RejectReason } from '../core/effects.ts';
 import { encodeMembership } from '../core/membership-codec.ts';
-import { quorumIsSafe, quorumOf } from '../quorum/flexible.ts';
+import { isPhase1Quorum, isPhase2Quorum, quorumIsSafe, quorumOf } from '../quorum/flexible.ts';
 import { assert } from '../vocabulary/assert.ts';
 import { ENTRY_OVERHEAD_BYTES } from '../vocabulary/entry.ts';
 import {
@@ -170,7 +170,7 @@ export function receiveHeartbeatReply(
 
 export function tickLeader(state: PaxosState, leader: PaxosLeader): void {
   // With a hanging disk this leader would apply nothing, and keep others from campaigning (pitfall 31).
-  if (state.timeouts.diskIsUnfitToLead) {
+  if (state.timeouts.diskIsUnfitToLead || isStuck(state, leader)) {
     stepDownForSuccessor(state, leader);
     return;
   }
@@ -181,4 +181,20 @@ export function tickLeader(state: PaxosState, leader: PaxosLeader): void {
   leader.heartbeatElapsedTicks = 0;
   sendHeartbeats(state, leader);
   tickRetirement(state, leader);
+}
+
+/** W8. */
+function isStuck(state: PaxosState, leader: PaxosLeader): boolean {
+  const { membership } = state.memberships.latest;
+  const { timeouts, commitIndex } = state;
+  const couldFollowAnother = (id: MemberId): boolean =>
+    id !== state.id &&
+    (leader.peers.get(id)?.silentTicks ?? Number.POSITIVE_INFINITY) < timeouts.electionTicks &&
+    !timeouts.isBacklogged(id);
+  const isWaiting =
+    commitIndex < leader.nextSlot - 1 &&
+    !state.outbox.awaitsDisk &&
+    isPhase1Quorum(membership, couldFollowAnother) &&
+    isPhase2Quorum(membership, couldFollowAnother);
+  return timeouts.tickCommit(commitIndex, isWaiting);
 }

@@ -169,7 +169,7 @@ function tick(state: PaxosState, patience: Patience | undefined): void {
   const before = timeouts.electionTicks;
   timeouts.adapt(patience);
   poll.deadlineTicks = (poll.deadlineTicks * timeouts.electionTicks) / before;
-  timeouts.tickDisk(state.outbox.awaitsDisk, state.commitIndex > state.durableCommit);
+  timeouts.tick(state.outbox.awaitsDisk, state.commitIndex > state.durableCommit);
   state.leaderSilentTicks++;
   if (state.role.kind === 'leader') tickLeader(state, state.role);
   else if (state.role.kind === 'candidate') tickCandidate(state, state.role);
@@ -254,6 +254,7 @@ export class PaxosCore implements ConsensusCore {
       trimmedIndex: state.slots.trimmedIndex,
       membership: state.memberships.latest.membership,
       transferring: leader?.transfer !== undefined,
+      ...(state.timeouts.isAbstaining && { hasGivenWay: true }),
       changingMembership: leader !== undefined && isChanging(leader),
       progress,
     };

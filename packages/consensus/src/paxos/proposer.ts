@@ -217,7 +217,7 @@ export function tickRetirement(state: PaxosState, leader: PaxosLeader): void {
   else recoverSlots(state, leader);
 }
 
-/** A leader that is removed, or whose disk hangs, names the best informed voter. That saves an election timeout. */
+/** A leader that is removed, stuck or has a hanging disk names the best informed voter. That saves an election timeout. */
 export function stepDownForSuccessor(state: PaxosState, leader: PaxosLeader): void {
   let successor: MemberId | undefined;
   for (const id of state.memberships.latest.membership.voters)

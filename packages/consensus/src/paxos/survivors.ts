@@ -1,6 +1,8 @@
 /** The best copy of Multi-Paxos has the longest chosen prefix. Each later slot gets the survivors' value of the highest ballot (RC2). */
+
 import type { SurvivorRules } from '../core/survivors.ts';
 import { forcedMembership, recover } from './recovery.ts';
+import { decodeHardState, encodeHardState } from './state.ts';
 
 export const PAXOS_SURVIVORS: SurvivorRules = {
   position(log, commitIndex) {
@@ -23,4 +25,9 @@ export const PAXOS_SURVIVORS: SurvivorRules = {
     return slots.read(after + 1, slots.lastIndex, Number.POSITIVE_INFINITY);
   },
   forced: forcedMembership,
+  hardStateAt({ hardState }, { index, epoch }) {
+    const own = hardState && decodeHardState(hardState);
+    const promise = own !== undefined && own.promised >= epoch ? own : { promised: epoch, owner: undefined };
+    return encodeHardState({ ...promise, chosenUpTo: index });
+  },
 };

@@ -128,9 +128,9 @@ export function tickCampaign(state: RaftState, role: CampaignRole): void {
   if (++state.electionElapsedTicks >= state.electionDeadlineTicks) campaign(state);
 }
 
-/** The election timer ran out. A replica that may not stand, or whose disk hangs, waits. */
+/** The election timer ran out. A replica waits if it may not stand, if its disk hangs, or if it has just given way. */
 export function campaign(state: RaftState): void {
-  if (!mayStand(state) || state.timeouts.diskHangs) {
+  if (!mayStand(state) || state.timeouts.diskHangs || state.timeouts.isAbstaining) {
     becomeFollower(state, state.term, undefined);
     return;
   }

@@ -4,7 +4,7 @@
  */
 
 import type { RejectReason } from '../core/effects.ts';
-import { isQuorum } from '../quorum/majority.ts';
+import { isQuorum, valueHeldByQuorum } from '../quorum/majority.ts';
 import { assert } from '../vocabulary/assert.ts';
 import { ENTRY_OVERHEAD_BYTES } from '../vocabulary/entry.ts';
 import { isVoter } from '../vocabulary/membership.ts';
@@ -192,6 +192,10 @@ export function tickLeader(state: RaftState, leader: RaftLeader): void {
     stepDown(state);
     return;
   }
+  if (isStuck(state, leader)) {
+    giveWay(state, leader);
+    return;
+  }
   if (++leader.heartbeatElapsedTicks < state.settings.heartbeatTicks) return;
   leader.heartbeatElapsedTicks = 0;
   for (const progress of leader.progress.values()) progress.silent = true;
@@ -208,6 +212,28 @@ function quorumIsActive(state: RaftState, leader: RaftLeader): boolean {
     state.memberships.latest.membership,
     (member) => member === state.id || leader.progress.get(member)?.recentlyActive === true,
   );
+}
+
+/** W8. A follower that is catching up, with entries or a snapshot, brings the commit closer too. */
+function isStuck(state: RaftState, leader: RaftLeader): boolean {
+  const { membership } = state.memberships.latest;
+  const { timeouts, commitIndex } = state;
+  if (commitIndex === state.log.lastIndex) return timeouts.tickCommit(commitIndex, false);
+  const couldFollowAnother = (id: MemberId): boolean => {
+    const progress = id === state.id ? undefined : leader.progress.get(id);
+    return progress?.recentlyActive === true && progress.state !== 'snapshot' && !timeouts.isBacklogged(id);
+  };
+  const isWaiting = !state.outbox.awaitsDisk && isQuorum(membership, couldFollowAnother);
+  return timeouts.tickCommit(valueHeldByQuorum(membership, leader.matchOf), isWaiting);
+}
+
+/** No voter may have the whole log, so the one with the most of it is told to campaign. */
+function giveWay(state: RaftState, leader: RaftLeader): void {
+  const [successor] = state.memberships.latest.membership.voters
+    .filter((id) => id !== state.id && leader.progress.get(id)!.recentlyActive)
+    .sort((a, b) => leader.matchOf(b) - leader.matchOf(a));
+  state.outbox.send(successor!, { kind: 'timeoutNow', term: state.term });
+  stepDown(state);
 }
 
 export function stepDown(state: RaftState): void {

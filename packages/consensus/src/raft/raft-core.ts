@@ -113,7 +113,7 @@ function tick(state: RaftState, patience: Patience | undefined): void {
   const before = timeouts.electionTicks;
   timeouts.adapt(patience);
   if (timeouts.electionTicks !== before) state.setElectionDeadline();
-  timeouts.tickDisk(state.outbox.awaitsDisk, state.commitIndex > state.writes.durableIndex);
+  timeouts.tick(state.outbox.awaitsDisk, state.commitIndex > state.writes.durableIndex);
   if (role.kind === 'leader') tickLeader(state, role);
   else if (role.kind === 'follower') tickFollower(state);
   else tickCampaign(state, role);
@@ -197,6 +197,7 @@ export class RaftCore implements ConsensusCore {
       trimmedIndex: state.log.trimmedIndex,
       membership,
       transferring: leader?.transfer !== undefined,
+      ...(state.timeouts.isAbstaining && { hasGivenWay: true }),
       changingMembership: leader !== undefined && (index > state.commitIndex || isJoint(membership)),
       progress,
     };

@@ -1,13 +1,19 @@
 /** Raft's best copy is the one that would win an election: the highest last term, then the longest log (RC2). */
+
 import type { RecoveredLog } from '../core/core.ts';
 import type { SurvivorPosition, SurvivorRules } from '../core/survivors.ts';
 import { forcedMembership, recover } from './recovery.ts';
+import { decodeHardState, encodeHardState } from './state.ts';
 
 export const RAFT_SURVIVORS: SurvivorRules = {
   position,
   best,
   contribution: () => [],
   forced: forcedMembership,
+  hardStateAt({ hardState }, { epoch }) {
+    const own = hardState && decodeHardState(hardState);
+    return encodeHardState(own !== undefined && own.term >= epoch ? own : { term: epoch, vote: undefined });
+  },
 };
 
 function position(recovered: RecoveredLog, commitIndex: number | undefined): SurvivorPosition {

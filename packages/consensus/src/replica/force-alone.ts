@@ -3,7 +3,8 @@
  * the other members are lost. Everything that only those members held is lost too. If one of them runs again, it forms
  * a second cluster with the same name.
  */
-import type { ForcedMembership } from '../core/survivors.ts';
+import type { SnapshotMeta } from '../core/effects.ts';
+import type { ForcedMembership, SurvivorRules } from '../core/survivors.ts';
 import type { JournalError } from '../journal/journal-error.ts';
 import { type JournalOptions, openJournal } from '../journal/open.ts';
 import { NO_TICKET, ticket } from '../vocabulary/numbers.ts';
@@ -44,5 +45,24 @@ export function forceAlone(
           : { ok: false, error: failure },
       ),
     );
+  });
+}
+
+/**
+ * Makes a journal begin after a committed position of its group, as if a snapshot had arrived there. For a member without a state
+ * and without a vote, whose log may have entries that the group has given up. `done` gets the error, if there is one.
+ */
+export function beginLogAt(
+  options: JournalOptions,
+  start: SnapshotMeta,
+  rules: Pick<SurvivorRules, 'hardStateAt'>,
+  done: (error: JournalError | undefined) => void,
+): void {
+  // An attempt that was interrupted has left gaps.
+  openJournal({ ...options, check: () => undefined }, (opened) => {
+    if (!opened.ok) return done(opened.error);
+    const { journal, recovered } = opened;
+    journal.attach({ durable() {}, synced() {}, failed: (error) => done({ kind: 'disk', error }) });
+    journal.beginAnew(start, rules.hardStateAt(recovered, start), () => journal.close(() => done(undefined)));
   });
 }

@@ -141,9 +141,15 @@ export function groupFailure(
     return isHarmed ? { kind: 'tooFewHolders', group } : undefined;
   }
   if (!group.isServed) return { kind: 'notServed', group };
+  if (without.length === 0) return undefined;
   const left = group.current.filter(({ id }) => stays(id));
-  if (without.length === 0 || spareOf(left, group.voterSets) >= 0) return undefined;
-  return { kind: 'noMajority', group, voters: [...new Set(group.voterSets.flat())] };
+  const voters = [...new Set(group.voterSets.flat())];
+  if (spareOf(left, group.voterSets) < 0) return { kind: 'noMajority', group, voters };
+  // A move or a change of members may end at any moment. A member gets its vote only while it keeps up.
+  const second = survey.secondVoters.filter((id) => !stays(id)).slice(0, 1);
+  const next = group.placement?.target ?? [...survey.voters, ...second];
+  const able = next.filter((id) => (voters.includes(id) ? idsOf(left).includes(id) : stays(id)));
+  return able.length < majoritySize(next.length) ? { kind: 'noMajority', group, voters: next } : undefined;
 }
 
 export function storeFailures(survey: Survey, group: SurveyedGroup): StoreFailure[] {

@@ -111,11 +111,11 @@ export class Departures implements OtherGroups {
         );
       }
       // A majority of the hosts replaces the copy. In the last stages of a move, the hosts may not be the voters yet.
-      const { stage, hosts, holders } = placement;
+      const { stage, hosts, target, holders } = placement;
+      const hasMajority = (ids: readonly string[]): boolean =>
+        ids.filter(stays).length >= majoritySize(ids.length);
       const areVoters = stage === 'settled' || stage === 'copying';
-      return (
-        holders.includes(member) && !(areVoters && hosts.filter(stays).length >= majoritySize(hosts.length))
-      );
+      return holders.includes(member) && !(areVoters && hasMajority(hosts) && hasMajority(target));
     };
     return this.hasLastCopy(member) || this.records.some(dependsOnVote);
   }

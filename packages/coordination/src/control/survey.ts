@@ -3,7 +3,8 @@ import { majoritySize } from '@synod/consensus';
 import { groupsModule, holdersOf } from '../groups/groups-module.ts';
 import { type Placement, placementsModule } from '../groups/placements-module.ts';
 import { listText } from '../order/list-text.ts';
-import type { MemberFacts } from '../state/values.ts';
+import { setupModule } from '../setup/setup-module.ts';
+import { isSpare, type MemberFacts } from '../state/values.ts';
 import {
   FIRST_GROUP,
   keepsUpMs,
@@ -36,6 +37,8 @@ export interface SurveyFacts {
   readonly members: readonly SurveyedMember[];
   /** The groups beside group 0, with the ids of the members that may have their data. */
   readonly records: readonly Pick<SurveyedGroup, 'name' | 'hosts' | 'placement' | 'copies'>[];
+  /** The setting `voters`, while autopilot is on. */
+  readonly votersWanted?: number | undefined;
 }
 
 export interface SurveyedGroup {
@@ -97,7 +100,12 @@ export async function takeSurvey(ports: ControlPorts, triesWrites = false): Prom
       const copies = placement && Math.min(placements.copiesOf(name), takerCount);
       return { name, hosts: placement?.holders ?? holdersOf(record), placement, copies };
     });
-  return new Survey({ members, records });
+  const { voters, autopilot } = machine.state(setupModule).setup?.settings ?? {};
+  return new Survey({
+    members,
+    records,
+    votersWanted: /^[0f]/i.test(autopilot ?? '') ? undefined : Number(voters ?? 0),
+  });
 }
 
 /** Each capability is asked at one member: this one, unless it has the capability off or another keeps up with more groups. */
@@ -129,8 +137,13 @@ export class Survey {
   /** Group 0 comes first. */
   readonly groups: readonly SurveyedGroup[];
 
-  constructor({ members, records }: SurveyFacts) {
+  /** The ids of the spares of which autopilot may make one the second voter at any moment. From then on the cluster needs it. */
+  readonly secondVoters: readonly string[];
+
+  constructor({ members, records, votersWanted = 0 }: SurveyFacts) {
     this.members = members;
+    const spares = this.listed.filter((member) => isSpare(member) && member.state !== 'down');
+    this.secondVoters = this.voters.length === 1 && votersWanted > 1 ? idsOf(spares) : [];
     const first = { name: FIRST_GROUP, hosts: members.map(({ id }) => id) };
     const awaited = new Set(members.flatMap(({ report }) => report?.opening ?? []));
     for (const { name } of records) awaited.delete(name);

@@ -1,6 +1,6 @@
 /** What works now, but would not bear a fault that the layout seems to bear. */
 import { majoritySize } from '@synod/consensus';
-import { among, idsOf, isOutOfUse, type Survey, type SurveyedGroup, type SurveyedMember } from './survey.ts';
+import { among, isOutOfUse, type Survey, type SurveyedGroup, type SurveyedMember } from './survey.ts';
 
 /** Clocks of synchronised machines differ by milliseconds. */
 const CLOCK_ERROR_MS_MAX = 5_000;
@@ -18,9 +18,9 @@ export function groupsNeedingZones(survey: Survey): Map<string, SurveyedGroup[]>
 
 /** A group with a single voter is left out, because nothing suggests that it bears a fault. */
 export function groupsNeeding(survey: Survey, members: readonly SurveyedMember[]): SurveyedGroup[] {
-  return survey.groups.slice(0, 1).filter((group) => {
+  return survey.groups.filter((group) => {
     const voters = group.placement?.target ?? survey.voters;
-    const left = voters.length - idsOf(among(members, voters)).length;
+    const left = voters.length - among(members, voters).length;
     return !isOutOfUse(survey, group) && voters.length > 1 && left < majoritySize(voters.length);
   });
 }

@@ -1,4 +1,4 @@
-/** Chooses members for the copies of a group: few witnesses, many zones, and then the members with the fewest copies. */
+/** Chooses members for the copies of a group: few witnesses, few spares, many zones, and then the members with the fewest copies. */
 import { COPIES } from './placements-module.ts';
 import type { SeenGroup, SeenHost } from './planner.ts';
 
@@ -21,7 +21,9 @@ export class HostChoice {
       .sort((a, b) => (a.id < b.id ? -1 : 1));
     this.takers = this.all.filter(isTaker);
     this.kinds = [
-      ...new Map(this.takers.map((host) => [`${host.isWitness}${host.zone ?? ''}`, host])).values(),
+      ...new Map(
+        this.takers.map((host) => [`${host.isWitness}${host.isSpare}${host.zone ?? ''}`, host]),
+      ).values(),
     ];
     this.byId = new Map(this.all.map((host) => [host.id, host]));
     for (const { placement } of groups)
@@ -102,7 +104,7 @@ export function mayGetCopy(group: SeenGroup, host: SeenHost): boolean {
 }
 
 /** Each outweighs all that can add up below it. */
-const MISFIT = { otherWitness: 100, sameZone: 2, witness: 1 } as const;
+const MISFIT = { otherWitness: 100, otherSpare: 10, sameZone: 2, witness: 1 } as const;
 
 /**
  * How badly a member suits the other hosts of a group; 0 is best. Each term belongs to one member or one pair. So an exchange for a
@@ -112,6 +114,8 @@ export function misfit(host: SeenHost, others: readonly SeenHost[]): number {
   let sum = host.isWitness ? MISFIT.witness : 0;
   for (const other of others) {
     if (host.isWitness && other.isWitness) sum += MISFIT.otherWitness;
+    // H10: the voters keep the majority.
+    if (host.isSpare && other.isSpare) sum += MISFIT.otherSpare;
     if (host.zone !== undefined && host.zone === other.zone) sum += MISFIT.sameZone;
   }
   return sum;

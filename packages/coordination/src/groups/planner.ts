@@ -17,6 +17,7 @@ export interface SeenHost {
   /** Undefined: it is a zone of its own. */
   readonly zone: string | undefined;
   readonly isWitness: boolean;
+  readonly isSpare: boolean;
   /** Its disk is near the floor, so it gets no further copy. */
   readonly isFull: boolean;
 }
@@ -194,12 +195,16 @@ function spreading(choice: HostChoice, { group, hosts }: SoundGroup): GroupStep 
   ]);
   if (best === undefined) return undefined;
   const { from, to, others } = best;
+  return move(group, [...others, to], whyExchanged(from, to, others));
+}
+
+function whyExchanged(from: SeenHost, to: SeenHost, others: readonly SeenHost[]): string {
+  const spare = others.find(({ isSpare }) => isSpare);
+  if (from.isSpare && !to.isSpare && spare !== undefined) return `${namesOf([from, spare])} are both spares`;
   const neighbour = others.find(({ zone }) => zone !== undefined && zone === from.zone);
-  const reason =
-    from.isWitness || neighbour === undefined
-      ? `${from.name} is a witness, and ${to.name} can take its place`
-      : `${namesOf([from, neighbour])} are both in the zone ${from.zone}`;
-  return move(group, [...others, to], reason);
+  return from.isWitness || neighbour === undefined
+    ? `${from.name} is a witness, and ${to.name} can take its place`
+    : `${namesOf([from, neighbour])} are both in the zone ${from.zone}`;
 }
 
 /** Moves a copy from the fullest member that can give one to the emptiest that can take it. */

@@ -98,6 +98,8 @@ export type MemberEvent =
   /** An automatic compaction ended. `failure`: why it failed, if it did. */
   | { readonly kind: 'autoCompacted'; readonly upTo: Revision; readonly failure: string | undefined }
   | { readonly kind: 'corruption'; readonly event: CorruptionEvent }
+  /** This member has stepped down, because a quorum heard it and yet committed nothing (W8). */
+  | { readonly kind: 'gaveWay' }
   | ({ readonly kind: 'movingLeader' } & PlacementMove)
   | ({ readonly kind: 'leaderless' } & LeaderlessFacts)
   /** The state cannot be committed, so the member must stop. */

@@ -258,7 +258,11 @@ export class CoordinationMember implements OutputReceivers {
   }
 
   roleChanged(): void {
-    const { role, epoch, leader } = this.replica.status();
+    const { role, epoch, leader, hasGivenWay } = this.replica.status();
+    if (hasGivenWay && this.leader === this.parts.id) {
+      this.voterReports.gaveWay();
+      this.parts.observe({ kind: 'gaveWay' });
+    }
     const before = this.wayUp;
     this.leader = leader;
     this.wayUp = this.replica.wayUp;

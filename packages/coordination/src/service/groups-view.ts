@@ -4,7 +4,7 @@ import { groupsModule } from '../groups/groups-module.ts';
 import { placementsModule } from '../groups/placements-module.ts';
 import { type GroupStep, planGroups, type SeenGroup, type SeenHost } from '../groups/planner.ts';
 import type { Machine } from '../machine/machine-api.ts';
-import { isPlainLearner, type MemberFacts } from '../state/values.ts';
+import { isPlainLearner, isSpare, type MemberFacts } from '../state/values.ts';
 import { dueGroups } from './copy-steps.ts';
 
 type ClusterState = Pick<Machine, 'state' | 'directory' | 'clusterVersion'>;
@@ -46,7 +46,16 @@ export function viewGroups(
   const hosts = [...directory.list(), ...directory.leaving()].map((member): SeenHost => {
     const { id, name } = member;
     const { zone, isWitness = false, isFull = false } = reports.get(id) ?? {};
-    return { id, name: name || id, role: roleOf(member), isUp: reports.has(id), zone, isWitness, isFull };
+    return {
+      id,
+      name: name || id,
+      role: roleOf(member),
+      isUp: reports.has(id),
+      zone,
+      isWitness,
+      isSpare: isSpare(member),
+      isFull,
+    };
   });
   const names = new Set([...records.list().map(({ name }) => name), ...placeable]);
   const groups = [...names].map((name) => ({

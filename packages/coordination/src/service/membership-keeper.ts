@@ -143,7 +143,7 @@ export class MembershipSteps {
 
   /** The membership to ask for: voters that keep up may vote, all others are learners. */
   private wanted(
-    { membership, progress }: ReplicaStatus,
+    { membership, progress, leader, commitIndex }: ReplicaStatus,
     members: readonly WantedMember[],
     votersMin: number,
   ): { voters: MemberId[]; learners: MemberId[] } {
@@ -158,8 +158,14 @@ export class MembershipSteps {
       members.filter(which).map(({ id }) => toMemberId(id));
     const voters = ids(mayVote);
     const learners = ids((member) => !mayVote(member));
-    // As long as too few of the wanted voters keep up for a quorum, all current voters stay.
-    const isEnough = voters.length >= majoritySize(ids(({ isLearner }) => !isLearner).length);
+    // A new leader takes everybody for active, but knows the log only of those that have answered.
+    const answers = (id: MemberId): boolean =>
+      id === leader ||
+      progress.some(
+        (one) => one.id === id && one.recentlyActive && one.matchIndex >= Math.min(1, commitIndex),
+      );
+    // As long as too few of the wanted voters answer for a quorum, all current voters stay.
+    const isEnough = voters.filter(answers).length >= majoritySize(ids(({ isLearner }) => !isLearner).length);
     // A replaced voter stays until its replacement may vote. Otherwise quorums would shrink meanwhile: of two voters,
     // Multi-Paxos needs only one to accept a write.
     const awaitsReplacement = (id: MemberId): boolean => {

@@ -389,9 +389,9 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
       ['services', 'No services'],
       ['queues', 'No queues'],
       [SHOWN_VIEWS.queues, 'AccessDenied'],
-      [SHOWN_VIEWS.files, 'needs a user with the role root'],
+      [SHOWN_VIEWS.files, 'needs the root role'],
       ['locks', 'No locks'],
-      [SHOWN_VIEWS.folder, 'needs a user with the role root'],
+      [SHOWN_VIEWS.folder, 'needs the root role'],
       ['backups', 'needs the role root'],
     ] as const) {
       await open(address);

@@ -1,4 +1,4 @@
-/** The calls behind `synod access-key add`, `list` and `delete`. All need the root role. */
+/** The actions behind `synod access-key add`, `list` and `delete`. */
 
 import { randomBytes } from 'node:crypto';
 import type { Caller } from '@synod/coordination';
@@ -9,7 +9,7 @@ import {
 } from '@synod/coordination/access-keys/access-keys-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { answered, type OwnCall, OwnCallError, textIn } from '../host/own-calls.ts';
+import { answered, type OwnCall, OwnCallError } from '../host/own-calls.ts';
 import { read, submit } from '../host/service-calls.ts';
 import { loginKeyId } from './login-keys.ts';
 import { sealSecret } from './secret-seal.ts';
@@ -25,28 +25,14 @@ const REFUSALS: Readonly<Record<Exclude<AccessKeyResult['outcome'], 'done'>, str
   keyExists: 'the new id is in use: try again',
 };
 
-export async function answerAccessKeyCall(
-  service: CoordinationService,
-  passphrases: readonly string[],
-  call: OwnCall,
-): Promise<object> {
-  if (service.accessRefusal(call.caller, 'root') !== undefined)
-    throw new OwnCallError(STATUS.permissionDenied, 'permission denied: access keys need the root role');
-  switch (call.action) {
-    case 'add':
-      return await addAccessKey(service, passphrases, { user: textIn(call, 'user') }, call.caller);
-    case 'list':
-      return await list(service);
-    case 'delete':
-      await change(
-        service,
-        { module: 'accessKeys', kind: 'deleteAccessKey', id: textIn(call, 'id') },
-        call.caller,
-      );
-      return {};
-    default:
-      throw new OwnCallError(STATUS.unimplemented, 'the actions for access keys are add, list and delete');
-  }
+export function accessKeyActions(service: CoordinationService, passphrases: readonly string[]) {
+  return {
+    add: ({ user }: { readonly user: string }, { caller }: OwnCall) =>
+      addAccessKey(service, passphrases, { user }, caller),
+    list: (_: object) => list(service),
+    delete: ({ id }: { readonly id: string }, { caller }: OwnCall) =>
+      change(service, { module: 'accessKeys', kind: 'deleteAccessKey', id }, caller).then(() => ({})),
+  };
 }
 
 export async function addAccessKey(
@@ -68,7 +54,9 @@ export async function addAccessKey(
   return { ...owner, secret };
 }
 
-async function list(service: CoordinationService): Promise<object> {
+async function list(
+  service: CoordinationService,
+): Promise<{ keys: Record<'id' | 'user' | 'created', string>[] }> {
   const keys = answered(await read(service, accessKeysModule, true, ({ byId }) => [...byId.values()]));
   keys.sort((one, other) => one.createdMs - other.createdMs);
   return {

@@ -10,14 +10,24 @@ import type { ListedCommands } from '../cli/client/client-command.ts';
 import type { PageCall } from '../dashboard/calls/page-call.ts';
 import type { FlagReader, FlagTable } from '../flags/flag-table.ts';
 import type { HealthFinding } from '../host/health.ts';
-import type { Host, Protocol } from '../host/host.ts';
+import type { BasicHost, Host, Protocol } from '../host/host.ts';
 import type { BackupShare, BackupUnderWay, RestoredPart, RestoreSite } from './backup.ts';
 import type { ManagedSupport } from './managed.ts';
 import type { NamespaceSupport } from './namespace.ts';
 import type { StartSimulated } from './simulation.ts';
 
 /** Every member and many commands load this object, so its file imports little. The rest loads on demand. */
-export interface Capability<Settings = unknown> {
+export type Capability<Settings = unknown> =
+  | (CapabilityOn<Host, Settings> & { readonly inWorker?: undefined })
+  | (CapabilityOn<BasicHost, Settings> & {
+      /**
+       * With `--workers` it runs in one of them, whose host has only `MIRRORED_MODULES` of group 0. `too`: it also runs in the member's
+       * own process, which answers for its health and backups. See `Host.process`.
+       */
+      readonly inWorker: 'only' | 'too';
+    });
+
+interface CapabilityOn<OwnHost, Settings> {
   /** Also the name of its folder, its tests, its world in the simulator, its view in the dashboard, and its page. */
   readonly name: string;
   /** Flags of `synod start`. Each is also a variable, and a key of the configuration file. */
@@ -54,16 +64,11 @@ export interface Capability<Settings = unknown> {
    * Loads the code. The member calls the result before it applies its journal, so nothing is awaited in between. It must not
    * listen yet.
    */
-  load(settings: Settings): Promise<(host: Host) => RunningCapability>;
-  /**
-   * With `--workers` it runs in one of them. Of group 0 its host there has only `MIRRORED_MODULES`, and it lacks what only the clients
-   * of group 0 need. `too`: it also runs in the member's own process, which answers for its health and backups. See `Host.process`.
-   */
-  readonly inWorker?: 'only' | 'too';
+  load(settings: Settings): Promise<(host: OwnHost) => RunningCapability>;
   /** All its data is in group 0. */
   readonly isServedByObservers?: true;
   /** In the place of `load`, for a capability that is off at a witness and has a group in which the witness must vote. */
-  loadForWitness?(): Promise<(host: Host) => RunningCapability>;
+  loadForWitness?(): Promise<(host: OwnHost) => RunningCapability>;
 }
 
 export interface ConfigureContext {

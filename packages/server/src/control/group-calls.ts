@@ -9,29 +9,35 @@ import { listText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { remainsQuestion } from '../groups/groups-api.ts';
 import type { Host } from '../host/host.ts';
-import { answered, fieldIn, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
-import { read, submit } from '../host/service-calls.ts';
+import { answered, type OwnCall, OwnCallError } from '../host/own-calls.ts';
+import { submit } from '../host/service-calls.ts';
 
-/** Rejects with OwnCallError. */
-export async function answerGroupCall(host: Host, placer: Placer, call: OwnCall): Promise<GroupList> {
-  const { service } = host;
-  const isList = call.action === 'list';
-  if (!isList && call.action !== 'set' && call.action !== 'drain')
-    throw new OwnCallError(STATUS.unimplemented, 'the actions of groups are list, set, drain');
-  // A list is most needed when there is no leader.
-  const isCurrent = !isList || service.hasLeader;
-  const refusal = answered(
-    await read(service, placementsModule, isCurrent, () =>
-      isList ? undefined : service.accessRefusal(call.caller, 'root'),
-    ),
-  );
-  if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
-  if (refusal !== undefined)
-    throw new OwnCallError(
-      STATUS.permissionDenied,
-      'permission denied: sign in as a user with the root role',
-    );
-  if (!isList) await change(host, await placer.look(), call);
+interface CopiesWanted {
+  readonly name: string;
+  readonly copies: number;
+}
+
+interface DrainWanted {
+  readonly member: string;
+  readonly undo?: boolean;
+}
+
+export function groupActions(host: Host, placer: Placer) {
+  const changing =
+    <Input>(commandOf: (view: GroupsView, input: Input) => PlacementCommand) =>
+    async (input: Input, { caller }: OwnCall) => {
+      const view = await placer.look();
+      await change(host, () => commandOf(view, input), caller);
+      return await listGroups(host, placer);
+    };
+  return {
+    list: (_: object) => listGroups(host, placer),
+    set: changing(settingOf),
+    drain: changing(drainOf),
+  };
+}
+
+async function listGroups(host: Host, placer: Placer): Promise<GroupList> {
   const view = await placer.look();
   const list = listOf(host, view);
   const members = await Promise.all(
@@ -60,14 +66,18 @@ async function remainsAt(
   return (await Promise.all(answers)).flat();
 }
 
-async function change(host: Host, view: GroupsView, call: OwnCall): Promise<void> {
+async function change(
+  host: Host,
+  commandOf: () => PlacementCommand,
+  caller: OwnCall['caller'],
+): Promise<void> {
   if (host.clusterVersion() < PLACEMENT_VERSION)
     throw new OwnCallError(
       STATUS.failedPrecondition,
       'groups can move when every member has run this release. Start or upgrade the others',
     );
-  const command = call.action === 'set' ? settingOf(view, call) : drainOf(view, call);
-  if (!answered(await submit(host.service, placementsModule, command, call.caller)).isDone)
+  const command = commandOf();
+  if (!answered(await submit(host.service, placementsModule, command, caller)).isDone)
     throw new OwnCallError(
       STATUS.failedPrecondition,
       command.kind === 'drain'
@@ -76,10 +86,8 @@ async function change(host: Host, view: GroupsView, call: OwnCall): Promise<void
     );
 }
 
-function settingOf({ groups }: GroupsView, call: OwnCall): PlacementCommand {
-  const name = textIn(call, 'name');
-  const copies = [0, ...COPIES].find((allowed) => allowed === fieldIn(call, 'copies'));
-  if (copies === undefined)
+function settingOf({ groups }: GroupsView, { name, copies }: CopiesWanted): PlacementCommand {
+  if (![0, ...COPIES].includes(copies))
     throw new OwnCallError(
       STATUS.invalidArgument,
       `a group has ${COPIES.join(' or ')} copies; 0 means the default`,
@@ -94,8 +102,7 @@ function settingOf({ groups }: GroupsView, call: OwnCall): PlacementCommand {
       );
 }
 
-function drainOf({ hosts }: GroupsView, call: OwnCall): PlacementCommand {
-  const given = textIn(call, 'member');
+function drainOf({ hosts }: GroupsView, { member: given, undo }: DrainWanted): PlacementCommand {
   const members = hosts.filter(({ role }) => role !== 'removed');
   const [found, ...more] = members.filter(({ id, name }) => name === given || id === given.padStart(16, '0'));
   if (found === undefined || more.length > 0)
@@ -105,7 +112,7 @@ function drainOf({ hosts }: GroupsView, call: OwnCall): PlacementCommand {
         ? `there is no member ${JSON.stringify(given)}. The members are ${listText(members.map(({ name }) => name).sort())}`
         : `several members are named ${given}. Give the ID that \`synod member list\` shows`,
     );
-  return { module: 'placements', kind: 'drain', member: found.id, isDrained: fieldIn(call, 'undo') !== true };
+  return { module: 'placements', kind: 'drain', member: found.id, isDrained: undo !== true };
 }
 
 function listOf({ service }: Host, { hosts, groups, step }: GroupsView): GroupList {

@@ -2,8 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { sendText } from '@synod/network/http1/text-answers.ts';
-import { CAPABILITIES } from '../capabilities/list.ts';
-import type { DashboardPart } from '../contract/capability.ts';
+import type { Capability, DashboardPart } from '../contract/capability.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import type { DashboardSettings } from '../host/member-config.ts';
 import type { DashboardFront } from './dashboard-front.ts';
@@ -13,8 +12,11 @@ import { MemberReports } from './views/member-reports.ts';
 
 const TICK_MS = 1_000;
 
-export function dashboard(settings: DashboardSettings): (host: Host) => Protocol {
-  return (host) => new Dashboard(host, settings);
+export function dashboard(
+  settings: DashboardSettings,
+  capabilities: readonly Capability[],
+): (host: Host) => Protocol {
+  return (host) => new Dashboard(host, settings, capabilities);
 }
 
 class Dashboard implements Protocol {
@@ -22,13 +24,15 @@ class Dashboard implements Protocol {
   private readonly settings: DashboardSettings;
   private readonly clock = new RevisionClock();
   private readonly history: LoadHistory;
+  private readonly capabilities: readonly Capability[];
   private readonly reports: MemberReports;
   private front: Promise<DashboardFront> | undefined;
   private parts: Promise<DashboardPart[]> | undefined;
   /** Defined once the member serves. */
   private timer: NodeJS.Timeout | undefined;
 
-  constructor(host: Host, settings: DashboardSettings) {
+  constructor(host: Host, settings: DashboardSettings, capabilities: readonly Capability[]) {
+    this.capabilities = capabilities;
     this.host = host;
     this.settings = settings;
     this.history = new LoadHistory(host.metrics);
@@ -55,7 +59,7 @@ class Dashboard implements Protocol {
   private capabilityParts(): Promise<DashboardPart[]> {
     const { host } = this;
     this.parts ??= Promise.all(
-      CAPABILITIES.map(({ name, dashboard }) => dashboard?.(host, host.config.capabilities[name]) ?? {}),
+      this.capabilities.map(({ name, dashboard }) => dashboard?.(host, host.config.capabilities[name]) ?? {}),
     );
     return this.parts;
   }

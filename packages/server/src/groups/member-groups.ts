@@ -1,7 +1,9 @@
 /** The groups of a whole member, in its own process and in its workers. */
+
 import type { MemberId } from '@synod/consensus';
 import { type GroupRecord, groupsModule } from '@synod/coordination';
 import type { CopyFacts, MemberCopies } from '@synod/coordination/control/copy-facts.ts';
+import { DroppedGroups } from '@synod/coordination/control/dropped-groups.ts';
 import { deleteGroup } from './group-files.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 
@@ -20,11 +22,13 @@ export class MemberGroups implements MemberCopies {
   private readonly keepers: () => readonly CopyKeeper[];
   /** The dropped groups of which this member has no files. */
   private readonly deleted = new Set<string>();
+  private readonly dropped: DroppedGroups;
   private sweepAtMs = 0;
 
   constructor(around: GroupSurroundings, keepers: () => readonly CopyKeeper[]) {
     this.around = around;
     this.keepers = keepers;
+    this.dropped = new DroppedGroups(around.cluster.machine);
   }
 
   copies(): CopyFacts[] {
@@ -67,8 +71,8 @@ export class MemberGroups implements MemberCopies {
   sweep(): void {
     if (performance.now() < this.sweepAtMs) return;
     this.sweepAtMs = performance.now() + SWEEP_MS;
-    const { cluster, log } = this.around;
-    for (const record of cluster.machine.state(groupsModule).dropped()) {
+    const { log } = this.around;
+    for (const record of this.dropped.deletable()) {
       const group = record.name;
       if (this.deleted.has(group) || this.keeperOf(group) !== undefined) continue;
       this.deleted.add(group);

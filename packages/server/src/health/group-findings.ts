@@ -63,7 +63,7 @@ export function ofGroupFailure(
     );
   const { voters } = failing;
   const left = group.current.filter(({ id }) => !without.includes(id));
-  const awaited = (group.placement?.hosts ?? survey.voters).filter(
+  const awaited = (group.placement?.target ?? survey.voters).filter(
     (id) => !without.includes(id) && !(voters.includes(id) && idsOf(left).includes(id)),
   );
   return failure(

@@ -3,14 +3,14 @@
 import type { ControlPorts } from '@synod/coordination/control/ports.ts';
 import { CAPABILITY_FINDINGS } from '@synod/coordination/control/survey.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
-import { STATUS } from '@synod/network/grpc/status.ts';
 import { JSON_TYPE, sendText, sendWhole } from '@synod/network/http1/text-answers.ts';
 import type { RunningCapability } from '../contract/capability.ts';
 import { CLUSTER_HEALTH_ROUTE, type ClusterHealth, type HealthQuestion } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import type { HttpRoute, RouteHandler } from '../host/http/http-routes.ts';
-import { OwnCallError } from '../host/own-calls.ts';
-import { OBSERVER_CALL_MS, Uplink } from '../host/uplink.ts';
+import { OwnCallError, textsIn } from '../host/own-calls.ts';
+import { Uplink } from '../host/uplink.ts';
+import { HEALTH_CALLS } from './declared-calls.ts';
 import { addPlacementMetrics } from './placement-metrics.ts';
 
 /** `recent` and the metrics start a new verdict when the last one is this old. */
@@ -39,20 +39,18 @@ export class HealthDesk implements ClusterHealth {
 
   constructor(host: Pick<Host, 'calls' | 'members' | 'metrics'>, sources: () => HealthSources) {
     this.sources = sources;
-    host.calls.auditAs('health', { reads: /^judge$/ });
-    host.calls.serve('health', async ({ input }) =>
-      this.judge({ without: namesIn(input), triesWrites: (input as HealthQuestion).triesWrites === true }),
-    );
+    host.calls.serve(HEALTH_CALLS, () => ({
+      judge: ({ without, triesWrites }, call) =>
+        this.judge({
+          without: without === undefined ? [] : textsIn(call, 'without'),
+          triesWrites: triesWrites === true,
+        }),
+    }));
     host.members.serve(
       CAPABILITY_FINDINGS,
       ({ name, without }) => sources().capabilities.get(name)?.health?.(without) ?? [],
     );
     this.uplink = new Uplink(host.members, host.calls, () => placeInTree(sources()));
-    host.calls.serve('observers', async (call) =>
-      this.isObserver
-        ? this.uplink.call(call, OBSERVER_CALL_MS)
-        : (await import('./observer-list.ts')).answerObserverCall(sources().host, call),
-    );
     addPlacementMetrics(host.metrics, () => sources().ports);
     // A scrape must not wait for other members. So it shows the verdict that the scrape before it started.
     host.metrics.gauges('synod_health_findings', 'Findings of `synod health`, by severity.', () => {
@@ -142,10 +140,4 @@ function placeInTree({ host, ports: { cluster } }: HealthSources) {
   const { source } = cluster.replica.status();
   const next = source === undefined ? self : source.parent;
   return { self, next: next !== undefined && host.reaches(next) ? next : undefined };
-}
-
-function namesIn(input: unknown): string[] {
-  const { without = [] } = (input ?? {}) as { without?: unknown };
-  if (Array.isArray(without) && without.every((name) => typeof name === 'string')) return without;
-  throw new OwnCallError(STATUS.invalidArgument, '`without` is a list of names of members');
 }

@@ -25,7 +25,7 @@ import { memberVerdicts } from './network-verdict.ts';
 import { lackOfParents, observerFindings } from './observer-findings.ts';
 import { findObserver, listObservers } from './observer-list.ts';
 import { findingsOf } from './own-findings.ts';
-import { siteFindings, sitesIn } from './site-findings.ts';
+import { clockFindings, siteFindings, sitesIn, spareFindings } from './site-findings.ts';
 import { whyLeader } from './why-leader.ts';
 
 const WORST_FIRST = ['failure', 'degraded', 'warning'];
@@ -52,6 +52,8 @@ export async function judge(
     ...groupFindings(survey, without),
     ...memberFindings(survey),
     ...siteFindings(survey),
+    ...spareFindings(survey),
+    ...clockFindings(survey),
     ...ofCapabilities.filter(({ isCaveat }) => !isCaveat),
     ...ofCluster,
     ...lackOfParents(host.observers.roster.list(), members.length),

@@ -9,8 +9,8 @@ import { STATUS } from '@synod/network/grpc/status.ts';
 import { membersOf } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
 import { parseJsonInput } from '../host/json-input.ts';
-import { answered, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
-import { read, submit } from '../host/service-calls.ts';
+import { answered, type OwnCall, OwnCallError } from '../host/own-calls.ts';
+import { submit } from '../host/service-calls.ts';
 
 /** Under full load, a sound observer is some hundred entries behind. */
 const LAG_MAX = 5_000;
@@ -76,28 +76,25 @@ export function findObserver({ observers: { roster } }: Host, nameOrId: string):
   return roster.named(nameOrId) ?? roster.observer(nameOrId.padStart(16, '0'));
 }
 
-/** Rejects with OwnCallError. */
-export async function answerObserverCall(host: Host, call: OwnCall): Promise<object> {
-  if (call.action === 'list') return { observers: await listObservers(host) };
-  if (call.action !== 'remove')
-    throw new OwnCallError(STATUS.unimplemented, 'the actions of observers are list, remove');
-  const refusal = answered(
-    await read(host.service, observersModule, true, () => host.service.accessRefusal(call.caller, 'root')),
-  );
-  if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
-  if (refusal !== undefined)
-    throw new OwnCallError(
-      STATUS.permissionDenied,
-      'permission denied: sign in as a user with the root role',
-    );
-  const given = textIn(call, 'name');
+export function observerActions(host: Host) {
+  return {
+    list: async (_: object) => ({ observers: await listObservers(host) }),
+    remove: ({ name }: { readonly name: string }, { caller }: OwnCall) => removeObserver(host, name, caller),
+  };
+}
+
+async function removeObserver(
+  host: Host,
+  given: string,
+  caller: OwnCall['caller'],
+): Promise<Pick<ObserverFacts, 'id' | 'name'>> {
   const found = findObserver(host, given);
   if (found === undefined)
     throw new OwnCallError(
       STATUS.notFound,
       `there is no observer ${JSON.stringify(given)}: see \`synod observer list\``,
     );
-  if (await forgetIfAbsent(host, found, call.caller)) return { id: found.id, name: found.name };
+  if (await forgetIfAbsent(host, found, caller)) return { id: found.id, name: found.name };
   throw new OwnCallError(
     STATUS.failedPrecondition,
     `the observer ${JSON.stringify(found.name)} may still run, and would enrol again. Stop it, and wait until \`synod observer list\` calls it absent`,

@@ -7,6 +7,7 @@ const HINDRANCES: Readonly<Record<Hindrance, string>> = {
   corrupt: 'has damaged data',
   awaitsState: 'waits for a state',
   diskFull: 'has a full disk',
+  gaveWay: 'has lately got no entry committed as a leader',
   cutOff: 'does not hear the leader of group 0',
 };
 

@@ -20,7 +20,8 @@ import type { OwnCalls } from './own-calls.ts';
 import type { Follow } from './service-calls.ts';
 import type { SharedRate } from './shared-rate.ts';
 
-export interface Host {
+/** What a capability has in each process of a member. */
+export interface BasicHost {
   readonly config: MemberConfig;
   /** Defined if the capability serves a namespace. Then all that has to do with state, users and ports is that namespace's. */
   readonly namespace?: { readonly name: string; readonly rate: SharedRate };
@@ -39,31 +40,36 @@ export interface Host {
   reaches(member: string): boolean;
   /** What the voters' reports say about this member's links. */
   readonly links: Pick<CoordinationMember['voterReports'], 'isCutOff' | 'betterLinked' | 'successor'>;
-  /** The roster, and the leader's account of who is present. */
-  readonly observers: Pick<NonNullable<CoordinationMember['observers']>, 'roster' | 'survey' | 'isEnrolled'>;
   /** For a capability that needs a replicated log of its own. */
   readonly groups: Groups;
   readonly streams: MemberStreams;
   readonly members: MemberQuestions;
   readonly checks: HealthChecks;
   readonly disk: HostDisk;
-  readonly health: ClusterHealth;
+  readonly health: Pick<ClusterHealth, 'diskTrouble'>;
   readonly log: Log;
   /** Takes each change that a client has asked for, and each failed sign-in. Undefined: there is no audit log. */
   readonly audit: Audit | undefined;
   /** For the capability's own metrics, which appear on the member's metrics page. */
   readonly metrics: MetricFamilies;
-  readonly metricsPage: MetricsPage;
   /** The HTTP/1.1 routes on the addresses for clients. Every capability may add some while it is created. */
   readonly routes: HttpRoutes;
   /** What capabilities offer to the SDK, the command line and each other. */
   readonly calls: OwnCalls;
   readonly passwords: PasswordHasher;
-  readonly tokens: Tokens;
   /** Ends the member, which cannot go on for this reason. */
   readonly failed: (reason: string) => void;
   /** Reports how long a client waited for a range, for the metrics and the log of slow requests. */
   readonly rangeAnswered: (query: RangeQuery, milliseconds: number, succeeded: boolean) => void;
+}
+
+/** With what the clients of group 0 need. A worker lacks that. */
+export interface Host extends BasicHost {
+  /** The roster, and the leader's account of who is present. */
+  readonly observers: Pick<NonNullable<CoordinationMember['observers']>, 'roster' | 'survey' | 'isEnrolled'>;
+  readonly health: ClusterHealth;
+  readonly metricsPage: MetricsPage;
+  readonly tokens: Tokens;
 }
 
 /** What serves clients in a running member. Its methods are called in the order in which they stand here. */

@@ -3,6 +3,8 @@
  * on the addresses for clients, and keys that are computed instead of stored.
  */
 
+import type { ActionRules, InputOf, OutputOf, OwnService } from '@synod/client/own-calls.ts';
+import { assert } from '@synod/consensus';
 import type {
   Caller,
   CommandResult,
@@ -12,12 +14,12 @@ import type {
   TransactionCommand,
 } from '@synod/coordination';
 import { ControlRefusal } from '@synod/coordination/control/ports.ts';
-import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
+import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
+import { ConfigFailure } from '../flags/config-problem.ts';
 import { crashOnBug } from '../runtime/runtime.ts';
-
-/** Root may call these also at a member without a leader. For that, the client calls with `isLocal: true`. */
-export const LOCAL_SERVICES: ReadonlySet<string> = new Set(['health', 'backup', 'recover']);
+import { read } from './service-calls.ts';
 
 /** These need no user. Each of their actions checks a token instead, with `admitByToken`. */
 export function takesTokens(service: string): boolean {
@@ -28,7 +30,6 @@ export interface OwnCall {
   readonly service: string;
   readonly action: string;
   readonly input: unknown;
-  /** The service checks the caller's rights. */
   readonly caller: Caller | undefined;
   /** Equal in all attempts of one call. */
   readonly invocation?: string | undefined;
@@ -74,6 +75,13 @@ export function textIn(call: OwnCall, name: string): string {
   throw new OwnCallError(STATUS.invalidArgument, `the call needs a text as \`${name}\``);
 }
 
+/** @throws OwnCallError */
+export function textsIn(call: OwnCall, name: string): string[] {
+  const list = fieldIn(call, name);
+  if (Array.isArray(list) && list.every((item) => typeof item === 'string')) return list;
+  throw new OwnCallError(STATUS.invalidArgument, `the call needs a list of texts as \`${name}\``);
+}
+
 /** The result of a read or a command. @throws OwnCallError if it failed */
 export function answered<Result>(result: Result): Exclude<Result, Failure | ServiceFailure> {
   const failed = result as Failure | ServiceFailure | undefined;
@@ -101,57 +109,149 @@ export interface ComputedKeys {
   ): Promise<CommandResult | ServiceFailure> | undefined;
 }
 
-/** What the audit log says about the calls of a service. */
+/** What the audit log says about a call. */
 export interface AuditRules {
-  /** The actions that get no line. */
-  readonly reads: RegExp;
-  /** The fields of an input that name its target, and the fields that contain those. None may hold a value or a secret. */
   readonly fields: RegExp;
-  /** The same for an output, where the call makes the name. */
-  readonly outputFields?: RegExp;
+  readonly outputFields?: RegExp | undefined;
   /** For an action that may find nothing to change. */
   readonly wasIdle?: (action: string, output: () => object | undefined) => boolean;
 }
 
-const DEFAULT_AUDIT_RULES: AuditRules = {
-  reads: /^(list|show|get)/,
-  fields: /^(names?|user|role|member|peerUrls)$/,
+/** For a service whose actions are those of another protocol, with rights of their own. */
+export interface ForeignService {
+  readonly name: string;
+  /** `reads` get no line. */
+  readonly audit: AuditRules & { readonly reads: RegExp };
+}
+
+export type Handlers<Actions> = {
+  readonly [Name in keyof Actions]: (
+    input: InputOf<Actions[Name]>,
+    call: OwnCall,
+  ) => OutputOf<Actions[Name]> | Promise<OutputOf<Actions[Name]>>;
 };
 
+type Answer = (call: OwnCall) => Promise<object>;
+type Rights = Pick<CoordinationService, 'ask' | 'accessRefusal' | 'hasLeader'>;
+
+const NO_FIELDS = /^$/;
+
+/** Dispatches the calls, and checks their rights and input as they are declared. The caller has signed the user in. */
 export class OwnCalls {
   keys: ComputedKeys | undefined;
   /** At an observer or in a namespace: where to find the services that it lacks. */
   elsewhere: (() => string) | undefined;
-  private readonly services = new Map<string, (call: OwnCall) => Promise<object>>();
-  private readonly auditRules = new Map<string, AuditRules>();
+  readonly declared = new Map<string, OwnService | ForeignService>();
+  private readonly answers = new Map<string, Answer>();
+  private readonly rights: () => Rights;
 
-  auditAs(service: string, rules: Partial<AuditRules>): void {
-    this.auditRules.set(service, { ...DEFAULT_AUDIT_RULES, ...rules });
+  constructor(rights: () => Rights) {
+    this.rights = rights;
   }
 
-  auditRulesOf(service: string): AuditRules {
-    return this.auditRules.get(service) ?? DEFAULT_AUDIT_RULES;
+  /** `load` is called at the first call, so that the code of the actions may load on demand. */
+  serve<Actions>(
+    service: OwnService<Actions>,
+    load: () => NoInfer<Handlers<Actions> | Promise<Handlers<Actions>>>,
+  ): void {
+    let handlers: ReturnType<typeof load> | undefined;
+    this.serveAll(service, async (call) => {
+      handlers ??= load();
+      return (await (await handlers)[call.action as keyof Actions](call.input as never, call)) as object;
+    });
   }
 
-  serve(service: string, answer: (call: OwnCall) => Promise<object>): void {
-    this.services.set(service, answer);
+  /** With one function for all actions. */
+  serveAll<Actions>(service: OwnService<Actions>, answer: Answer): void {
+    this.declare(service);
+    this.forward(service.name, async (call) => {
+      await this.admit(service as OwnService, call);
+      return await answer(call);
+    });
+  }
+
+  /** For a service that another member answers, and checks. */
+  passOn<Actions>(service: OwnService<Actions>, answer: Answer): void {
+    this.declare(service);
+    this.forward(service.name, answer);
+  }
+
+  /** For the audit log, if `forward` gives the answer. */
+  declare<Actions>(service: OwnService<Actions> | ForeignService): void {
+    const declared = service as OwnService | ForeignService;
+    const rules = 'actions' in declared ? Object.values(declared.actions) : [];
+    assert(
+      rules.every(({ access }) => (access === 'token') === takesTokens(service.name)),
+      'the name of a service tells whether it needs a user',
+    );
+    this.declared.set(service.name, declared);
+  }
+
+  /** Checks nothing. The receiver does. */
+  forward(service: string, answer: Answer): void {
+    this.answers.set(service, answer);
+  }
+
+  isLocal(service: string): boolean {
+    const declared = this.declared.get(service);
+    return declared !== undefined && 'actions' in declared && declared.isLocal === true;
+  }
+
+  /** Undefined: the call gets no line. An unknown action gets one without a target. */
+  auditRulesOf(service: string, action: string): AuditRules | undefined {
+    const declared = this.declared.get(service);
+    if (declared !== undefined && 'audit' in declared)
+      return declared.audit.reads.test(action) ? undefined : declared.audit;
+    const { audit = [], auditOfOutput } = (declared && rulesOf(declared, action)) ?? {};
+    const patternOf = (fields: readonly string[]): RegExp =>
+      fields.length === 0 ? NO_FIELDS : new RegExp(`^(${fields.join('|')})$`);
+    if (audit === 'none') return undefined;
+    return { fields: patternOf(audit), outputFields: auditOfOutput && patternOf(auditOfOutput) };
   }
 
   /** Rejects with OwnCallError. */
   async call(call: OwnCall): Promise<object> {
-    const answer = this.services.get(call.service);
+    const answer = this.answers.get(call.service);
     if (answer === undefined && this.elsewhere !== undefined)
       throw new OwnCallError(STATUS.failedPrecondition, this.elsewhere());
     if (answer === undefined)
       throw new OwnCallError(
         STATUS.unimplemented,
-        `this member serves only ${[...this.services.keys()].join(', ')}`,
+        `this member serves only ${[...this.answers.keys()].join(', ')}`,
       );
     try {
       return await answer(call);
     } catch (error) {
       crashOnBug(error);
+      if (error instanceof ConfigFailure) throw new OwnCallError(STATUS.failedPrecondition, error.message);
       throw error instanceof ControlRefusal ? new OwnCallError(STATUS[error.status], error.message) : error;
     }
   }
+
+  private async admit(service: OwnService, call: OwnCall): Promise<void> {
+    const rules = rulesOf(service, call.action);
+    if (rules === undefined)
+      throw new OwnCallError(
+        STATUS.unimplemented,
+        `the actions of ${service.name} are ${Object.keys(service.actions).join(', ')}`,
+      );
+    const { access, isLinearizable, needs = {} } = rules;
+    const rights = this.rights();
+    const check = () => (access === 'root' ? rights.accessRefusal(call.caller, 'root') : undefined);
+    const isCurrent = isLinearizable === 'always' || rights.hasLeader;
+    const refusal = isLinearizable ? answered(await read(rights, keyspaceModule, isCurrent, check)) : check();
+    if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
+    if (refusal !== undefined)
+      throw new OwnCallError(
+        STATUS.permissionDenied,
+        'permission denied: this needs the root role. In a managed cluster, source the admin.env of a member',
+      );
+    if (typeof call.input !== 'object' || call.input === null)
+      throw new OwnCallError(STATUS.invalidArgument, 'the input of a call is an object');
+    for (const [name, kind] of Object.entries(needs)) (kind === 'text' ? textIn : textsIn)(call, name);
+  }
+}
+
+function rulesOf({ actions }: OwnService, action: string): ActionRules | undefined {
+  return Object.hasOwn(actions, action) ? (actions[action] as ActionRules) : undefined;
 }

@@ -1,12 +1,12 @@
 /** Whether a load balancer should send requests to this member, for the health routes on the ports of capabilities. */
 import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
-import type { Host } from './host.ts';
+import type { BasicHost } from './host.ts';
 
 /** Judges as `/readyz` does. Undefined: the member is ready. */
 export async function unreadiness({
   service,
   health,
-}: Pick<Host, 'service' | 'health'>): Promise<string | undefined> {
+}: Pick<BasicHost, 'service' | 'health'>): Promise<string | undefined> {
   if (service.activeAlarms().some(({ kind }) => kind === 'corrupt')) return 'the alarm CORRUPT is active';
   if (service.isLearner) return 'this member is a learner';
   const reads = (): Promise<unknown> =>

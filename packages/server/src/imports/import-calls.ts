@@ -1,4 +1,4 @@
-/** The call behind `synod import-etcd`. It needs the root role. */
+/** The call behind `synod import-etcd`. */
 import { key } from '@synod/coordination';
 import { importsModule } from '@synod/coordination/imports/imports-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
@@ -14,13 +14,11 @@ const REMEDIES: Readonly<Record<string, string>> = {
 };
 
 /** Names have one character for each byte. */
-export async function answerImportCall(
+export async function importKeys(
   service: CoordinationService,
-  { action, input, caller }: OwnCall,
+  input: unknown,
+  caller: OwnCall['caller'],
 ): Promise<KeysAnswer> {
-  if (service.accessRefusal(caller, 'root') !== undefined)
-    throw new OwnCallError(STATUS.permissionDenied, 'permission denied: an import needs the root role');
-  if (action !== 'keys') throw new OwnCallError(STATUS.unimplemented, 'the actions of an import are keys');
   if (!isKeysRequest(input)) throw new OwnCallError(STATUS.invalidArgument, KEYS_REQUEST_RULE);
   const changes = input.keys.map((one) => changeOf(input, one, key(one.name)));
   const left = await takeKeys({ ...input, changes }, service.revision, async (command) => {

@@ -1,4 +1,5 @@
 /** Calls a cluster with a token. The secret goes only to a server whose certificate comes from the pinned authority (MC1). */
+
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
@@ -6,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { parseEndpoint } from '@synod/client/endpoint.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
-import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { callOwn, type InputOf, type OutputOf, type OwnService } from '@synod/client/own-calls.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import { certificateBlocks } from '@synod/network/tls/pem-file.ts';
 import { AUTHORITY_PATH, JoinRefusal, type JoinToken, newTokenAdvice, pinOf } from './join-token.ts';
@@ -25,13 +26,13 @@ class OtherAuthority extends Error {}
  * The service must be one that `takesTokens`, and its action must be safe to repeat. `authorities` is the pinned one, in PEM.
  * @throws JoinRefusal (as a rejection)
  */
-export async function callWithToken(
+export async function callWithToken<Actions, Name extends keyof Actions & string>(
   token: JoinToken,
-  service: string,
-  action: string,
-  input: object,
+  service: OwnService<Actions>,
+  action: Name,
+  input: InputOf<Actions[Name]>,
   tellWaiting?: (text: string) => void,
-): Promise<{ readonly output: unknown; readonly authorities: string }> {
+): Promise<{ readonly output: OutputOf<Actions[Name]>; readonly authorities: string }> {
   const authorities = await pinnedAuthority(token);
   const client = new EtcdClient({
     endpoints: token.endpoints.flatMap((url) => parseEndpoint(url) ?? []),
@@ -49,20 +50,16 @@ export async function callWithToken(
     },
     nameOf: () => 'the token',
   });
-  const request = {
-    service,
-    action,
-    input: JSON.stringify({ ...input, tokenId: token.id, tokenSecret: token.secret }),
-  };
+  const request = Object.assign({ tokenId: token.id, tokenSecret: token.secret }, input);
   const endMs = performance.now() + BUSY_MS_MAX;
   let toldReason = '';
   try {
     for (;;) {
       try {
-        const { output } = await client.call({ ...OWN_CALL, isRepeatable: false }, request, {
-          waitMs: CALL_TIMEOUT_MS,
-        });
-        return { output: JSON.parse(output), authorities };
+        return {
+          output: await callOwn(client, service, action, request, { waitMs: CALL_TIMEOUT_MS }),
+          authorities,
+        };
       } catch (error) {
         if (!(error instanceof CallFailure)) throw error;
         if (error.kind !== 'call' || !BUSY.has(error.status.code) || performance.now() > endMs)

@@ -20,7 +20,7 @@ import { observersText } from '../health/observer-findings.ts';
 import { listObservers } from '../health/observer-list.ts';
 import { membersOf } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
-import { answered, fieldIn, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
+import { answered, type OwnCall, OwnCallError } from '../host/own-calls.ts';
 import { read } from '../host/service-calls.ts';
 import { pinOf } from '../joining/join-token.ts';
 import { expiryOf, issue, newAuthority } from './authority.ts';
@@ -30,16 +30,66 @@ import { AUTHORITY_LIFETIME_MS, BRIDGES_MAX, OBSERVER_REPORT_MS } from './limits
 import type { MemberHome } from './member-home.ts';
 import { changeSetup, createToken, listTokens, revokeToken } from './token-calls.ts';
 
-interface ClusterCall extends OwnCall {
+interface ClusterParts {
   readonly host: Host;
   readonly ports: ControlPorts;
   readonly home: MemberHome;
+}
+
+interface ClusterCall extends ClusterParts, Pick<OwnCall, 'caller'> {
   readonly setup: ClusterSetup;
 }
 
+interface Names {
+  readonly names: readonly string[];
+}
+
+interface TokenWanted {
+  readonly role: string;
+  readonly grants: readonly string[];
+  readonly ttlMs: number;
+}
+
+interface CredentialsWanted {
+  readonly user: string;
+  /** Of the authority's file. */
+  readonly path: string;
+  readonly certificateMs: number;
+}
+
 /** Each rejects with OwnCallError or ConfigFailure. */
-export const CLUSTER_ACTIONS = {
-  show: async ({ ports, setup }) => ({
+export function clusterActions(parts: ClusterParts) {
+  const { host } = parts;
+  const withSetup =
+    <Input extends object, Output>(act: (call: ClusterCall, input: Input) => Promise<Output>) =>
+    async (input: Input, { caller }: OwnCall) => {
+      const setup = answered(await read(host.service, setupModule, false, (state) => state.setup!));
+      return await act({ ...parts, caller, setup }, input);
+    };
+  const switching = (isOn: boolean) =>
+    withSetup((call, { names }: Names) => changeSettings(call, switched(call.setup.settings, names, isOn)));
+  return {
+    show: withSetup(show),
+    set: withSetup(set),
+    enable: switching(true),
+    disable: switching(false),
+    rotateAuthority: withSetup(rotateAuthority),
+    retireAuthority: withSetup(retireAuthority),
+    createToken({ role: text, grants, ttlMs }: TokenWanted, { caller }: OwnCall) {
+      const role = choiceOf({ text, origin: '--role' }, TOKEN_ROLES);
+      return createToken(host, { role, grants, ttlMs: Number(ttlMs) }, caller);
+    },
+    listTokens: async (_: object) => ({ tokens: await listTokens(host) }),
+    revokeToken: (
+      { id, keepsAgents }: { readonly id: string; readonly keepsAgents?: boolean },
+      { caller }: OwnCall,
+    ) => revokeToken(host, id, keepsAgents === true, caller),
+    createCredentials: withSetup(createCredentials),
+  };
+}
+
+async function show({ ports, setup }: ClusterCall) {
+  return {
     version: setup.version,
     settings: setup.settings,
     authorities: setup.clients.trusted.map((one) => ({
@@ -51,62 +101,20 @@ export const CLUSTER_ACTIONS = {
       ...member,
       standing: standing && { ...standing, failure: standing.failure ?? standing.takesBack?.failure },
     })),
-  }),
-  /** A name without a value gets its default. */
-  set(call) {
-    const values = listIn(call, 'values');
-    const pairs = listIn(call, 'names').map((name, at) => [name, values[at] ?? ''] as const);
-    for (const [name, text] of pairs) checkSetting(name, text);
-    if (pairs.some(([name]) => name in AUTOPILOT_SETTINGS) && call.host.clusterVersion() < AUTOPILOT_VERSION)
-      refuse('autopilot needs this release at every member. Finish the upgrade, and try again');
-    const all = Object.entries({ ...call.setup.settings, ...Object.fromEntries(pairs) });
-    return changeSettings(call, Object.fromEntries(all.filter(([, text]) => text !== '')));
-  },
-  enable: (call) => changeSettings(call, switched(call.setup.settings, listIn(call, 'names'), true)),
-  disable: (call) => changeSettings(call, switched(call.setup.settings, listIn(call, 'names'), false)),
-  rotateAuthority,
-  retireAuthority,
-  createToken(call) {
-    const role = choiceOf({ text: textIn(call, 'role'), origin: '--role' }, TOKEN_ROLES);
-    return createToken(
-      call.host,
-      { role, grants: listIn(call, 'grants'), ttlMs: Number(fieldIn(call, 'ttlMs')) },
-      call.caller,
-    );
-  },
-  listTokens: async ({ host }) => ({ tokens: await listTokens(host) }),
-  revokeToken: (call) =>
-    revokeToken(call.host, textIn(call, 'id'), fieldIn(call, 'keepsAgents') === true, call.caller),
-  createCredentials,
-} satisfies Record<string, (call: ClusterCall) => Promise<object>>;
+  };
+}
 
-export async function answerClusterCall(
-  host: Host,
-  ports: ControlPorts,
-  home: MemberHome,
-  call: OwnCall,
-): Promise<object> {
-  // First, so that the rights are checked against a current state.
-  const setup = answered(await read(host.service, setupModule, true, (state) => state.setup!));
-  const refusal = host.service.accessRefusal(call.caller, 'root');
-  if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
-  if (refusal !== undefined)
-    throw new OwnCallError(
-      STATUS.permissionDenied,
-      'permission denied: this needs the root role. Source the admin.env of a member',
-    );
-  if (!Object.hasOwn(CLUSTER_ACTIONS, call.action))
-    throw new OwnCallError(
-      STATUS.unimplemented,
-      `the actions of a cluster are ${Object.keys(CLUSTER_ACTIONS).join(', ')}`,
-    );
-  return await CLUSTER_ACTIONS[call.action as keyof typeof CLUSTER_ACTIONS]({
-    ...call,
-    host,
-    ports,
-    home,
-    setup,
-  });
+/** A name without a value gets its default. */
+function set(
+  call: ClusterCall,
+  { names, values }: Names & { readonly values: readonly string[] },
+): Promise<{ version: number }> {
+  const pairs = names.map((name, at) => [name, values[at] ?? ''] as const);
+  for (const [name, text] of pairs) checkSetting(name, text);
+  if (pairs.some(([name]) => name in AUTOPILOT_SETTINGS) && call.host.clusterVersion() < AUTOPILOT_VERSION)
+    refuse('autopilot needs this release at every member. Finish the upgrade, and try again');
+  const all = Object.entries({ ...call.setup.settings, ...Object.fromEntries(pairs) });
+  return changeSettings(call, Object.fromEntries(all.filter(([, text]) => text !== '')));
 }
 
 async function changeSettings(call: ClusterCall, settings: ClusterSettings): Promise<{ version: number }> {
@@ -168,14 +176,14 @@ async function replaceSetup(
 
 async function createCredentials(
   call: ClusterCall,
+  { user, path: authorityFile, certificateMs }: CredentialsWanted,
 ): Promise<{ keyId: string; text: string; certificate: string | undefined }> {
   const {
     host: { service },
     home,
     setup,
   } = call;
-  const [user, authorityFile] = [textIn(call, 'user'), textIn(call, 'path')];
-  const lifetimeMs = Math.min(Number(fieldIn(call, 'certificateMs')), AUTHORITY_LIFETIME_MS);
+  const lifetimeMs = Math.min(Number(certificateMs), AUTHORITY_LIFETIME_MS);
   const { id: keyId, secret } = await addAccessKey(
     service,
     home.passphrases,
@@ -199,10 +207,4 @@ async function createCredentials(
         ? issue(setup.clients, home.passphrases, { commonName: user, lifetimeMs, hosts: [], use: 'client' })
         : undefined,
   };
-}
-
-function listIn(call: OwnCall, name: string): string[] {
-  const list = fieldIn(call, name);
-  if (Array.isArray(list) && list.every((item) => typeof item === 'string')) return list;
-  throw new OwnCallError(STATUS.invalidArgument, `the call needs a list of texts as \`${name}\``);
 }

@@ -33,16 +33,16 @@ export interface ObserverWelcome extends JoinOffer {
   readonly peerUrls: readonly string[];
 }
 
-export async function answerJoinCall(
-  host: Host,
-  control: MemberControl,
-  call: OwnCall,
-): Promise<JoinOffer | JoinWelcome> {
-  if (call.action === 'observe') return await welcomeObserver(host, call);
+export function joinActions(host: Host, control: MemberControl) {
+  return {
+    show: (_: object, call: OwnCall) => admitByToken(host, call, 'voter').then(() => offerOf(host)),
+    enter: (_: Record<'name' | 'peerUrls', string>, call: OwnCall) => welcomeMember(host, control, call),
+    observe: (_: { readonly name: string }, call: OwnCall) => welcomeObserver(host, call),
+  };
+}
+
+async function welcomeMember(host: Host, control: MemberControl, call: OwnCall): Promise<JoinWelcome> {
   await admitByToken(host, call, 'voter');
-  if (call.action === 'show') return await offerOf(host);
-  if (call.action !== 'enter')
-    throw new OwnCallError(STATUS.unimplemented, 'the actions of join are show, enter and observe');
   const name = textIn(call, 'name');
   const peerUrls = urlsOf({ text: textIn(call, 'peerUrls'), origin: 'peerUrls' });
   const idAt = (count: number): string =>

@@ -5,13 +5,8 @@
 
 import type { Duplex } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
-import { isSpare } from '@synod/coordination';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
-import { askForRole } from '@synod/coordination/control/managed/admission.ts';
-import { Autopilot, type AutopilotSettings } from '@synod/coordination/control/managed/autopilot.ts';
-import { isObserversTurn, isTurnToRestart } from '@synod/coordination/control/managed/restart-turn.ts';
 import { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
-import { MANAGED, TRIAL_MS } from '@synod/coordination/control/managed/standings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
 import { Tasks } from '@synod/coordination/control/task.ts';
 import {
@@ -19,12 +14,11 @@ import {
   type ClusterSetup,
   setupModule,
 } from '@synod/coordination/setup/setup-module.ts';
-import { STATUS } from '@synod/network/grpc/status.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { ConfigFailure } from '../flags/config-problem.ts';
 import { degraded, type HealthFinding, membersOf, warning } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
-import { answered, type OwnCall, OwnCallError } from '../host/own-calls.ts';
+import { answered } from '../host/own-calls.ts';
 import { read } from '../host/service-calls.ts';
 import { AUTHORITY_PATH, pinOf } from '../joining/join-token.ts';
 import type { Log } from '../log/log.ts';
@@ -35,15 +29,13 @@ import { tryAddresses } from '../member/take-places.ts';
 import { takeDirectories } from '../member/taken-directories.ts';
 import { NODE_RUNTIME } from '../runtime/runtime.ts';
 import { expiryOf } from './authority.ts';
-import { AutopilotDesk } from './autopilot-desk.ts';
-import { answerClusterCall } from './cluster-calls.ts';
 import { autopilotSettings } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
-import { answerJoinCall } from './join-calls.ts';
 import { AUTHORITY_WARNING_MS, UPKEEP_MS } from './limits.ts';
 import { conflictsOf, equipMachine, type ManagedStart, managedConfig } from './managed-config.ts';
 import { type MemberHome, writeIfChanged } from './member-home.ts';
 import { OwnCertificates } from './own-certificates.ts';
+import { type ManagedRole, takeRole } from './roles.ts';
 import { adminKey, secureCluster } from './root-account.ts';
 
 export interface ManagedMemberParts {
@@ -69,7 +61,7 @@ export class ManagedMember {
   host!: Host;
   private member!: RunningMember;
   private control!: MemberControl;
-  private autopilot!: Autopilot;
+  private role!: ManagedRole;
   private readonly settings: RollingSettings;
   private readonly tasks: Tasks;
   private isServing = false;
@@ -116,17 +108,12 @@ export class ManagedMember {
       if (this.certificates.renewIfDue()) log.info('renewed its certificates');
     });
     this.tasks.repeat('follow the setup of the cluster', UPKEEP_MS, () => this.isServing && this.follow());
-    if (!this.isObserver)
-      this.tasks.repeat('run autopilot', UPKEEP_MS, () => this.isServing && this.autopilot.steer());
+    this.tasks.repeat('run autopilot', UPKEEP_MS, () => this.isServing && this.role.steer());
   }
 
   /** As `RunningMember.connect`. */
   connect(): Duplex {
     return this.member.connect();
-  }
-
-  private get isObserver(): boolean {
-    return this.parts.home.record.observes !== undefined;
   }
 
   async stop(): Promise<void> {
@@ -162,10 +149,7 @@ export class ManagedMember {
     const { home } = this.parts;
     this.host = host;
     this.control = control;
-    const settings = (): AutopilotSettings => autopilotSettings(this.newestSettings);
-    const spareCount = (): number => control.ports.cluster.machine.directory.list().filter(isSpare).length;
-    const { observe } = new AutopilotDesk(host, settings, spareCount);
-    this.autopilot = new Autopilot({ ...control, settings, observe });
+    this.role = takeRole({ host, control, home, settings: () => autopilotSettings(this.newestSettings) });
     this.settings.attach(control.ports);
     this.isServing = false;
     void host.serving.then(() => {
@@ -176,51 +160,23 @@ export class ManagedMember {
       path: AUTHORITY_PATH,
       handler: (_, response) => sendText(response, 200, home.record.setup.clients.trusted.join('')),
     });
-    host.calls.auditAs('cluster', { fields: /^(names|user|role|grants|id)$/, outputFields: /^(id|keyId)$/ });
-    host.calls.auditAs('join', { reads: /^$/, fields: /^(name|peerUrls|tokenId)$/ });
-    const passUp = (call: OwnCall) => host.health.uplink.call(call, TRIAL_MS);
-    host.calls.serve(
-      'cluster',
-      this.isObserver
-        ? passUp
-        : (call) => answerClusterCall(host, control.ports, home, call).catch(refuseCall),
-    );
-    host.calls.serve(
-      'join',
-      this.isObserver ? passUp : (call) => answerJoinCall(host, control, call).catch(refuseCall),
-    );
     host.checks.ofMember.push(() => [...this.findings()]);
   }
 
   private async follow(): Promise<void> {
-    const { service, observers } = this.host;
-    // It has been cut off since its start. Its state may have an older setup than a token has brought.
-    if (this.isObserver && !observers.isEnrolled) return this.readiness.resolve();
-    const setup = answered(await read(service, setupModule, false, (state) => state.setup!));
+    const { host, role } = this;
+    if (!role.knowsSetup()) return this.readiness.resolve();
+    const setup = answered(await read(host.service, setupModule, false, (state) => state.setup!));
     const { embed } = this.parts.given;
     // An application's reads must not pause, so its observer takes new settings at its next start.
     if (embed && setup !== this.settings.seen) this.adopt(setup);
     this.settings.see(setup);
-    if (this.isObserver) await this.notePeerUrls();
-    if (service.isLearner) await askForRole(this.control.ports, autopilotSettings(setup.settings).voters);
-    if (service.isLearner) return;
+    if (!(await role.takePlace())) return;
     if (embed || (await this.writeAdminFile(setup))) this.readiness.resolve();
-    await this.settings.follow(this.control, (version) => this.isTurn(version));
-  }
-
-  private async isTurn(version: number): Promise<boolean> {
-    const askForStandings = () => this.host.health.uplink.ask(MANAGED.standings, {});
-    const isTurn = this.isObserver
-      ? isObserversTurn(this.control.ports, version, askForStandings)
-      : isTurnToRestart(this.control);
-    return (await isTurn) && !this.tasks.isStopped;
-  }
-
-  /** A repair begins with these, and the members of the first start may all be gone by then. */
-  private async notePeerUrls(): Promise<void> {
-    const { home } = this.parts;
-    const observes = (await membersOf(this.host.service)).flatMap(({ peerUrls }) => peerUrls);
-    if (observes.length > 0 && !isDeepStrictEqual(observes, home.record.observes)) home.update({ observes });
+    await this.settings.follow(
+      this.control,
+      async (version) => (await role.isTurnToRestart(version)) && !this.tasks.isStopped,
+    );
   }
 
   private adopt(setup: ClusterSetup): void {
@@ -302,13 +258,7 @@ export class ManagedMember {
         `It has taken the last change of settings back, because it could not start with it: ${takesBack.failure}`,
         'Choose another value, or mend the machine. Then run `synod config set` again.',
       );
-    else if (isBehind)
-      yield degraded(
-        'It has not taken the new settings yet.',
-        this.isObserver
-          ? 'Observers restart in turns, within three minutes after the members.'
-          : 'It restarts as soon as the others can do without it, unless the settings have failed at one of them.',
-      );
+    else if (isBehind) yield degraded('It has not taken the new settings yet.', this.role.restartText);
     const expiry = expiryOf(this.parts.home.record.setup.clients.trusted[0]!);
     if (expiry.getTime() < Date.now() + AUTHORITY_WARNING_MS)
       yield warning(
@@ -316,8 +266,4 @@ export class ManagedMember {
         'Run `synod authority rotate`, and give the applications new credentials.',
       );
   }
-}
-
-function refuseCall(error: unknown): never {
-  throw error instanceof ConfigFailure ? new OwnCallError(STATUS.failedPrecondition, error.message) : error;
 }

@@ -1,8 +1,9 @@
 /** Gets what an observer of a managed cluster needs, for `synod join` and for applications. Writes nothing. */
+
 import { SHIPPED_MODULES } from '@synod/coordination';
 import { JoinRefusal, type JoinToken, pinOf } from '../joining/join-token.ts';
 import { callWithToken } from '../joining/token-call.ts';
-import type { ObserverWelcome } from './join-calls.ts';
+import { JOIN_CALLS } from './declared-calls.ts';
 import { MemberHome, type MemberPlace } from './member-home.ts';
 
 /** @param claimedName is refused if it is in use. Empty: none is checked. @throws JoinRefusal (as a rejection) */
@@ -13,8 +14,8 @@ export async function observerHome(
   claimedName = '',
   tellWaiting?: (text: string) => void,
 ): Promise<MemberHome> {
-  const { output } = await callWithToken(token, 'join', 'observe', { name: claimedName }, tellWaiting);
-  const { consensus, setup, clusterVersion, passphrases, peerUrls: observes } = output as ObserverWelcome;
+  const { output } = await callWithToken(token, JOIN_CALLS, 'observe', { name: claimedName }, tellWaiting);
+  const { consensus, setup, clusterVersion, passphrases, peerUrls: observes } = output;
   refuseNewerCluster(clusterVersion);
   const { clusterId } = token;
   return new MemberHome(directory, passphrases, {

@@ -188,6 +188,11 @@ export function memberObserver(
       case 'movingLeader':
         log.info(`hands leadership over: ${describeMove(event)}`, { to: known.nameOf(event.to) ?? event.to });
         return;
+      case 'gaveWay':
+        log.warn(
+          'gave up the lead, because its heartbeats were answered and its entries were not: look for a network that drops large packets (MTU), or for slow disks at the others',
+        );
+        return;
       case 'leaderless': {
         const seconds = Math.round(event.leaderlessMs / 1_000);
         log.warn(`no leader for ${seconds} s; a majority of the members must run and reach each other`, {

@@ -1,8 +1,10 @@
 /** Loads the code of what a member serves. The code of a capability that is off is not loaded. */
+
 import { CAPABILITIES } from '../capabilities/list.ts';
 import type { RunningCapability } from '../contract/capability.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import type { MemberConfig } from '../host/member-config.ts';
+import { type NamespaceProtocols, protocolsOf } from '../namespaces/protocols.ts';
 import type { WorkerPool } from '../workers/worker-pool.ts';
 import { ConfigurationFault } from './start-failure.ts';
 
@@ -10,6 +12,7 @@ export interface LoadedProtocols {
   readonly capabilities: readonly (readonly [name: string, open: (host: Host) => RunningCapability])[];
   /** The names of the capabilities that are on, and run in workers. */
   readonly inWorkers: readonly string[];
+  readonly ofNamespaces: NamespaceProtocols;
   readonly WorkerPool: typeof WorkerPool | undefined;
   readonly dashboard: ((host: Host) => Protocol) | undefined;
 }
@@ -34,7 +37,10 @@ export async function loadProtocols(config: MemberConfig): Promise<LoadedProtoco
   return {
     capabilities: (await Promise.all(loading)).flat(),
     inWorkers,
+    ofNamespaces: protocolsOf(CAPABILITIES),
     WorkerPool: config.workers ? (await import('../workers/worker-pool.ts')).WorkerPool : undefined,
-    dashboard: config.dashboard && (await import('../dashboard/dashboard.ts')).dashboard(config.dashboard),
+    dashboard:
+      config.dashboard &&
+      (await import('../dashboard/dashboard.ts')).dashboard(config.dashboard, CAPABILITIES),
   };
 }

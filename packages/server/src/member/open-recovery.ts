@@ -12,7 +12,7 @@ import { groupDirectory } from '../groups/group-directory.ts';
 import type { Log } from '../log/log.ts';
 import { EndRecordingDisk } from '../storage/journal-end.ts';
 import { LmdbBackend } from '../storage/lmdb-backend.ts';
-import { forgetAwaitedState, isStateAwaited } from '../storage/replaced-state.ts';
+import { deleteState, forgetAwaitedState, lackOfState } from '../storage/replaced-state.ts';
 import { journalOptions, type ReplicaOwner } from './open-member-replica.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 
@@ -37,7 +37,8 @@ export function openRecovery(owner: ReplicaOwner, machine: CoordinationMachine, 
         encode: (bytes) => Buffer.from(bytes).toString('base64'),
         decode: (text) => Buffer.from(text, 'base64'),
       },
-      awaitsState: (group) => isStateAwaited(directoryOf(group)),
+      lackOfState: (group) => lackOfState(directoryOf(group)),
+      deleteState: async (group) => void deleteState(directoryOf(group)),
       makeDirectory: (group) => makeDirectory(directoryOf(group)),
       beginEmpty: (group, index) => beginEmpty(directoryOf(group), index),
       journalOf(group, knownLife) {

@@ -21,15 +21,17 @@ import {
 import { type MemberControl, openControl } from '@synod/coordination/control/member-control.ts';
 import type { ControlPorts } from '@synod/coordination/control/ports.ts';
 import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
+import { ACCESS_KEY_CALLS } from '../access-keys/declared-calls.ts';
 import { MemberBackups } from '../backup/taking/member-backups.ts';
 import type { RunningCapability } from '../contract/capability.ts';
 import { controlPorts } from '../control/control-ports.ts';
-import { serveRecovery } from '../control/recovery-calls.ts';
+import { GROUP_CALLS, RECOVER_CALLS, recoverActions } from '../control/declared-calls.ts';
 import type { DiskFloor } from '../disk/disk-floor.ts';
 import { StoreShrinker } from '../disk/store-shrinker.ts';
 import type { GroupSurroundings, SharedSettings } from '../groups/group-surroundings.ts';
 import { HostedGroups } from '../groups/hosted-groups.ts';
 import { MemberGroups } from '../groups/member-groups.ts';
+import { OBSERVER_CALLS } from '../health/declared-calls.ts';
 import { HealthDesk } from '../health/health-desk.ts';
 import { OBSTACLE_WORDS } from '../health/obstacle-words.ts';
 import { HealthChecks } from '../host/health.ts';
@@ -38,7 +40,7 @@ import { HttpRoutes } from '../host/http/http-routes.ts';
 import { Listeners } from '../host/listeners.ts';
 import type { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { OwnCalls } from '../host/own-calls.ts';
+import { type OwnCall, OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
 import { OBSERVER_CALL_MS } from '../host/uplink.ts';
 import { serveImports } from '../imports/serve-imports.ts';
@@ -152,7 +154,7 @@ export class ServingMember {
       limits: config,
       explain: (urls, error) => cannotListen('clients', urls, error),
     });
-    const calls = new OwnCalls();
+    const calls = new OwnCalls(() => this.member.service);
     this.health = new HealthDesk({ calls, members: parts.members, metrics: parts.metrics.families }, () => ({
       host,
       ports,
@@ -170,16 +172,6 @@ export class ServingMember {
     });
     this.control = openControl(ports, OBSTACLE_WORDS);
     host.checks.ofMember.push(() => diskFindings(this.disk.ownFigures));
-    if (observing !== undefined) calls.elsewhere = () => askAMember(parts.machine.directory.list());
-    else
-      serveRecovery(
-        host,
-        parts.recovery.serve({
-          ports,
-          connectedPeers: () => transport.connectedPeers,
-          restart: parts.restart,
-        }),
-      );
     parts.tuning.onHost?.(host, this.control);
     const { capabilities, inWorkers, dashboard } = parts.protocols;
     const own = capabilities.map(([name, open]) => [name, open(host)] as const);
@@ -192,15 +184,34 @@ export class ServingMember {
     this.protocols = [
       ...own.map(([, capability]) => capability),
       ...(workers ? [workers] : []),
-      ...(observing ? [] : this.besideGroupZero(host)),
+      ...(observing ? this.asObserver(host) : this.asMember(host)),
       ...(dashboard ? [dashboard(host)] : []),
     ];
   }
 
-  /** What an observer lacks. */
-  private besideGroupZero(host: Host): Protocol[] {
+  /** An observer has only group 0, and no link to most members. */
+  private asObserver({ calls }: Host): Protocol[] {
+    const passUp = (call: OwnCall) => this.health.uplink.call(call, OBSERVER_CALL_MS);
+    calls.passOn(GROUP_CALLS, passUp);
+    calls.passOn(OBSERVER_CALLS, passUp);
+    calls.elsewhere = () => askAMember(this.parts.machine.directory.list());
+    return [];
+  }
+
+  private asMember(host: Host): Protocol[] {
+    const { recovery, transport, restart } = this.parts;
+    const { ports, placer } = this.control;
+    const coordinator = recovery.serve({ ports, connectedPeers: () => transport.connectedPeers, restart });
+    host.calls.serve(RECOVER_CALLS, () => recoverActions(coordinator));
+    host.calls.serve(GROUP_CALLS, async () =>
+      (await import('../control/group-calls.ts')).groupActions(host, placer),
+    );
+    host.calls.serve(OBSERVER_CALLS, async () =>
+      (await import('../health/observer-list.ts')).observerActions(host),
+    );
     const around: ManagingSurroundings = {
       host,
+      protocols: this.parts.protocols.ofNamespaces,
       cluster: this.parts.machine,
       webTokenKeys: this.parts.webTokenKeys,
       keeps: () => this.workers === undefined,
@@ -264,20 +275,12 @@ export class ServingMember {
   private makeHost(calls: OwnCalls): Host {
     const { config, log, metrics } = this.parts;
     const { service } = this.member;
-    calls.serve('access-keys', async (call) => {
-      const { answerAccessKeyCall } = await import('../access-keys/access-key-calls.ts');
-      return await answerAccessKeyCall(service, config.accessKeyPassphrases, call);
-    });
-    calls.serve('groups', async (call) => {
-      if (config.observe) return await this.health.uplink.call(call, OBSERVER_CALL_MS);
-      return await (await import('../control/group-calls.ts')).answerGroupCall(
-        this.host,
-        this.control.placer,
-        call,
-      );
-    });
-    calls.auditAs('groups', { fields: /^(name|member|copies|undo)$/ });
-    calls.auditAs('access-keys', { fields: /^(user|id)$/ });
+    calls.serve(ACCESS_KEY_CALLS, async () =>
+      (await import('../access-keys/access-key-calls.ts')).accessKeyActions(
+        service,
+        config.accessKeyPassphrases,
+      ),
+    );
     serveImports(calls, service);
     return {
       config,

@@ -108,7 +108,7 @@ export class KeptNamespace implements NamespaceKeeper {
     this.door?.listener.close();
     this.door = undefined;
     try {
-      const listener = await openNamespacePort(this.around.host, namespace, (socket) => this.accept(socket));
+      const listener = await openNamespacePort(this.around, namespace, (socket) => this.accept(socket));
       this.door = { port: namespace.port, listener };
       this.portProblem = undefined;
       if (this.isShut) listener.close();

@@ -1,4 +1,4 @@
-/** The calls behind `synod namespace`. All need the root role, and reject with OwnCallError. */
+/** The actions behind `synod namespace`. They reject with OwnCallError. */
 
 import { randomBytes } from 'node:crypto';
 import { PLACEMENT_VERSION } from '@synod/coordination';
@@ -15,16 +15,15 @@ import {
 } from '@synod/coordination/namespaces/namespaces-module.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { sealSecret } from '../access-keys/secret-seal.ts';
-import type { Host } from '../host/host.ts';
-import { answered, fieldIn, type OwnCall, OwnCallError, StaleCaller, textIn } from '../host/own-calls.ts';
-import { read, submit } from '../host/service-calls.ts';
+import type { BasicHost } from '../host/host.ts';
+import { answered, fieldIn, type OwnCall, OwnCallError, textIn } from '../host/own-calls.ts';
+import { submit } from '../host/service-calls.ts';
 import { PIECE_WAIT_MS } from './limits.ts';
 import { countIn, invalid, nameIn, passwordIn, protocolIn, settingsIn } from './namespace-input.ts';
 import { askMembers, listNamespaces } from './namespace-list.ts';
 import type { PortPlace } from './namespace-port.ts';
 import { ABOUT_NEW, type FoundingQuestion } from './namespace-questions.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
-import { PROTOCOLS } from './protocols.ts';
 
 /** The output of `create`, `restore` and `set`. */
 export interface NamespaceChanged {
@@ -35,20 +34,20 @@ export interface NamespaceChanged {
   readonly member?: string;
 }
 
-type Action = (around: NamespaceSurroundings, call: OwnCall) => Promise<object>;
-
-const ACTIONS: Readonly<Record<string, Action>> = {
-  list: async (around) => ({ namespaces: await listNamespaces(around) }),
-  create: (around, call) => create(around, call, 'serving'),
-  restore: (around, call) => create(around, call, 'filling'),
-  fill,
-  set,
-  async delete(around, call) {
-    const { group } = namespaceOf(around, call);
-    await change(around.host, { module: 'namespaces', kind: 'delete', group }, call);
-    return { group };
-  },
-};
+export function namespaceActions(around: NamespaceSurroundings) {
+  return {
+    list: async (_: object) => ({ namespaces: await listNamespaces(around) }),
+    create: (_: object, call: OwnCall) => create(around, call, 'serving'),
+    restore: (_: object, call: OwnCall) => create(around, call, 'filling'),
+    fill: (_: object, call: OwnCall) => fill(around, call),
+    set: (_: object, call: OwnCall) => set(around, call),
+    async delete(_: object, call: OwnCall): Promise<NamespaceChanged> {
+      const { group } = namespaceOf(around, call);
+      await change(around.host, { module: 'namespaces', kind: 'delete', group }, call);
+      return { group };
+    },
+  };
+}
 
 const REFUSALS: Readonly<Record<Exclude<NamespacesChanged['outcome'], 'done'>, string>> = {
   unknown: 'there is no such namespace: see `synod namespace list`',
@@ -58,24 +57,6 @@ const REFUSALS: Readonly<Record<Exclude<NamespacesChanged['outcome'], 'done'>, s
   numbersUsedUp: `this cluster has founded ${GROUP_NUMBER_MAX} groups, and can found no more. A cluster that is restored from a backup counts anew`,
 };
 
-export async function answerNamespaceCall(around: NamespaceSurroundings, call: OwnCall): Promise<object> {
-  const { service } = around.host;
-  if (!Object.hasOwn(ACTIONS, call.action))
-    throw new OwnCallError(
-      STATUS.unimplemented,
-      `the actions of namespaces are ${Object.keys(ACTIONS).join(', ')}`,
-    );
-  // A list is most needed when there is no leader.
-  const isCurrent = call.action !== 'list' || service.hasLeader;
-  const refusal = answered(
-    await read(service, namespacesModule, isCurrent, () => service.accessRefusal(call.caller, 'root')),
-  );
-  if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
-  if (refusal !== undefined)
-    throw new OwnCallError(STATUS.permissionDenied, 'permission denied: namespaces need the root role');
-  return await ACTIONS[call.action]!(around, call);
-}
-
 async function create(
   around: NamespaceSurroundings,
   call: OwnCall,
@@ -83,7 +64,7 @@ async function create(
 ): Promise<NamespaceChanged> {
   const { host, cluster } = around;
   const name = nameIn(call);
-  const protocol = protocolIn(call);
+  const protocol = protocolIn(call, around.protocols);
   const { port, copies = 0, quotaBytes = 0, requestsPerSecondMax = 0 } = settingsIn(call);
   if (port === undefined) throw invalid('a namespace needs a port: give --port');
   if (stage === 'filling' && host.config.isWitness)
@@ -94,7 +75,7 @@ async function create(
   const isOpen = fieldIn(call, 'isOpen') === true;
   if (isOpen && passwordIn(call) !== undefined) throw invalid('give either a password or --no-auth');
   const needsRoot = host.service.authEnabled && !isOpen && edition === 0;
-  const { root, password } = await rootOf(host, call, { protocol, edition, needsRoot });
+  const { root, password } = await rootOf(around, call, { protocol, edition, needsRoot });
   await tryPort(around, { protocol, port });
   const group = groupOfNamespace(name, randomBytes(4).toString('hex'));
   const namespace = { name, group, protocol, port, quotaBytes, requestsPerSecondMax, root, stage };
@@ -106,7 +87,7 @@ async function set(around: NamespaceSurroundings, call: OwnCall): Promise<Namesp
   const { group, protocol, port } = namespaceOf(around, call);
   const settings = settingsIn(call);
   const needsRoot = fieldIn(call, 'root') === true;
-  const { root, password } = await rootOf(around.host, call, { protocol, edition: 0, needsRoot });
+  const { root, password } = await rootOf(around, call, { protocol, edition: 0, needsRoot });
   if (settings.port !== undefined && settings.port !== port)
     await tryPort(around, { protocol, port: settings.port });
   await change(around.host, { module: 'namespaces', kind: 'change', group, ...settings, root }, call);
@@ -141,7 +122,7 @@ function namespaceOf({ cluster }: NamespaceSurroundings, call: OwnCall): Namespa
 
 /** With the given password, or with a new one if root is needed. */
 async function rootOf(
-  { config, passwords }: Host,
+  { host: { config, passwords }, protocols }: NamespaceSurroundings,
   call: OwnCall,
   {
     protocol,
@@ -158,7 +139,7 @@ async function rootOf(
     throw new OwnCallError(STATUS.resourceExhausted, 'too many passwords wait to be hashed: try again');
   // The restored state has taken this edition already. If that state is ever lost, the namespace is closed instead of open.
   if (!isNew) return { root: { edition, passwordHash, key: undefined } };
-  const key = PROTOCOLS.get(protocol)?.checksSecrets
+  const key = protocols.get(protocol)?.checksSecrets
     ? keyOf(password, config.accessKeyPassphrases)
     : undefined;
   return {
@@ -196,7 +177,7 @@ async function tryPort(around: NamespaceSurroundings, place: PortPlace): Promise
     );
 }
 
-async function change(host: Host, command: NamespaceCommand, { caller }: OwnCall): Promise<void> {
+async function change(host: BasicHost, command: NamespaceCommand, { caller }: OwnCall): Promise<void> {
   const result = await submit(host.service, namespacesModule, command, caller);
   if (result.kind !== 'namespacesChanged' && host.clusterVersion() < PLACEMENT_VERSION)
     throw new OwnCallError(

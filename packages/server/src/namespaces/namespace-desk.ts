@@ -4,7 +4,8 @@ import { type NamespaceRecords, namespacesModule } from '@synod/coordination/nam
 import type { BackupShare, BackupUnderWay } from '../contract/backup.ts';
 import type { RunningCapability } from '../contract/capability.ts';
 import { type HealthFinding, warning } from '../host/health.ts';
-import { NAMESPACES, NamespaceShare } from './namespace-backup.ts';
+import { NAMESPACE_CALLS } from './declared-calls.ts';
+import { NamespaceShare } from './namespace-backup.ts';
 import { ABOUT_NEW } from './namespace-questions.ts';
 import type { ManagingSurroundings } from './namespace-surroundings.ts';
 import type { NewNamespaces } from './new-namespaces.ts';
@@ -19,12 +20,8 @@ export class NamespaceDesk implements RunningCapability {
     const { host, cluster } = around;
     this.around = around;
     this.records = cluster.state(namespacesModule);
-    host.calls.auditAs(NAMESPACES, {
-      reads: /^(list|fill)$/,
-      fields: /^(name|protocol|port|copies|quotaBytes|requestsPerSecondMax|root|isOpen)$/,
-    });
-    host.calls.serve(NAMESPACES, async (call) =>
-      (await import('./namespace-calls.ts')).answerNamespaceCall(around, call),
+    host.calls.serve(NAMESPACE_CALLS, async () =>
+      (await import('./namespace-calls.ts')).namespaceActions(around),
     );
     host.members.serve(ABOUT_NEW, async (question) => {
       const { NewNamespaces } = await import('./new-namespaces.ts');

@@ -1,9 +1,11 @@
 /** The host through which a capability serves one namespace. Nothing in it gives a client a way to the cluster (NS1). */
+
 import type { Socket } from 'node:net';
 import { observersModule } from '@synod/coordination';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { portOf } from '@synod/network/sockets/socket-url.ts';
+import { BACKUP_CALLS } from '../backup/taking/declared-calls.ts';
 import type { GroupState } from '../groups/groups-api.ts';
 import { CLUSTER_HEALTH_ROUTE, HealthChecks } from '../host/health.ts';
 import type { Host } from '../host/host.ts';
@@ -32,11 +34,11 @@ export function namespaceHost(
   const log = withFacts(host.log, { namespace: name });
   const metrics = host.metrics.part({ namespace: name }, closing);
   const elsewhere = `this is the port of the namespace ${name}. Ask at the cluster's own port`;
-  const calls = new OwnCalls();
+  const calls = new OwnCalls(() => service);
   calls.elsewhere = () => elsewhere;
   serveImports(calls, service);
   // `synod snapshot save` asks which groups its snapshot lacks.
-  calls.serve('backup', async ({ action }) => {
+  calls.passOn(BACKUP_CALLS, async ({ action }) => {
     if (action === 'groups') return { groups: [] };
     throw new OwnCallError(STATUS.failedPrecondition, elsewhere);
   });
@@ -60,7 +62,11 @@ export function namespaceHost(
     clusterVersion: () => machine.clusterVersion,
     serving: Promise.resolve(),
     listeners: new PortlessListeners({ log, tls: undefined, limits: config, openFilesMax: () => 0 }),
-    observers: { ...host.observers, roster: machine.state(observersModule) },
+    observers: {
+      roster: machine.state(observersModule),
+      isEnrolled: false,
+      survey: (done) => done({ sightings: [], absent: [] }),
+    },
     checks: new HealthChecks(),
     health: Object.create(health, { route: { value: noVerdict } }),
     log,

@@ -1,9 +1,10 @@
 /** Checks what the calls behind `synod namespace` are given. All throw OwnCallError. */
+
 import { COPIES } from '@synod/coordination';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { fieldIn, type OwnCall, OwnCallError, textIn } from '../host/own-calls.ts';
 import { NAME_RULE, PASSWORD_BYTES_MAX, PORT_MAX, QUOTA_BYTES_MIN } from './limits.ts';
-import { DEFAULT_PROTOCOL, PROTOCOLS } from './protocols.ts';
+import type { NamespaceProtocols } from './protocols.ts';
 
 export function invalid(message: string): OwnCallError {
   return new OwnCallError(STATUS.invalidArgument, message);
@@ -17,10 +18,10 @@ export function nameIn(call: OwnCall): string {
   );
 }
 
-export function protocolIn(call: OwnCall): string {
-  const protocol = fieldIn(call, 'protocol') ?? DEFAULT_PROTOCOL;
-  if (typeof protocol === 'string' && PROTOCOLS.has(protocol)) return protocol;
-  throw invalid(`the protocols of a namespace are ${[...PROTOCOLS.keys()].join(', ')}`);
+export function protocolIn(call: OwnCall, protocols: NamespaceProtocols): string {
+  const protocol = fieldIn(call, 'protocol') ?? [...protocols.keys()][0];
+  if (typeof protocol === 'string' && protocols.has(protocol)) return protocol;
+  throw invalid(`the protocols of a namespace are ${[...protocols.keys()].join(', ')}`);
 }
 
 /** Each is undefined if it is not given. */

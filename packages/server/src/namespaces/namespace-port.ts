@@ -1,11 +1,11 @@
 /** A namespace's port at one member. It has the hosts and the TLS of the member's addresses for clients. */
+
 import type { Socket } from 'node:net';
 import { socketPathOf } from '@synod/network/sockets/socket-url.ts';
-import type { Host } from '../host/host.ts';
 import type { Listener } from '../host/listeners.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { PORT_MAX } from './limits.ts';
-import { PROTOCOLS } from './protocols.ts';
+import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 
 export interface PortPlace {
   readonly protocol: string;
@@ -29,13 +29,13 @@ export function namespaceUrls(
 
 /** Rejects with a message for the operator, which lacks the member's name. */
 export async function openNamespacePort(
-  { config, listeners }: Pick<Host, 'config' | 'listeners'>,
+  { host: { config, listeners }, protocols }: NamespaceSurroundings,
   { protocol, port }: PortPlace,
   accept: (socket: Socket) => void,
 ): Promise<Listener> {
   const own = portAt(config, port);
   try {
-    const support = PROTOCOLS.get(protocol);
+    const support = protocols.get(protocol);
     if (support === undefined) throw new Error(`${protocol} needs a newer Synod`);
     if (own > PORT_MAX) throw new Error(`the last port is ${PORT_MAX}`);
     const urls = namespaceUrls(config, 'listenClientUrls', port);

@@ -1,10 +1,13 @@
 /** What a member gives to its namespaces. */
+
 import type { Machine, RevisionChange } from '@synod/coordination';
-import type { Host } from '../host/host.ts';
+import type { BasicHost, Host } from '../host/host.ts';
 import type { WebTokenKeys } from '../tokens/web-token-kind.ts';
+import type { NamespaceProtocols } from './protocols.ts';
 
 export interface NamespaceSurroundings {
-  readonly host: Host;
+  readonly host: BasicHost;
+  readonly protocols: NamespaceProtocols;
   /** Group 0. */
   readonly cluster: Pick<Machine, 'state' | 'directory'>;
   /** Undefined: tokens are simple ones. */
@@ -15,6 +18,7 @@ export interface NamespaceSurroundings {
 
 /** Only the member's own process restores namespaces. */
 export interface ManagingSurroundings extends NamespaceSurroundings {
+  readonly host: Host;
   /** Writes the first copy of a group. It is durable when this resolves. */
   readonly plantGroup: (planting: GroupPlanting) => Promise<void>;
 }

@@ -47,7 +47,7 @@ export class NewNamespaces {
   /** Members that share a machine hold it at the same time, and so find out that they cannot both have it. */
   private async holdPort(place: PortPlace): Promise<string | null> {
     try {
-      const listener = await openNamespacePort(this.around.host, place, (socket) => socket.destroy());
+      const listener = await openNamespacePort(this.around, place, (socket) => socket.destroy());
       this.heldPorts.set(place.port, listener);
       setTimeout(() => listener.close(), this.isEnding ? 0 : PORT_HOLD_MS).unref();
       return null;

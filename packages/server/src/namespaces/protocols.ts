@@ -1,5 +1,5 @@
 /** The protocols that a namespace can speak. */
-import { CAPABILITIES } from '../capabilities/list.ts';
+import type { Capability } from '../contract/capability.ts';
 import type { NamespaceSupport } from '../contract/namespace.ts';
 
 export interface NamespaceProtocol extends NamespaceSupport<unknown> {
@@ -7,10 +7,12 @@ export interface NamespaceProtocol extends NamespaceSupport<unknown> {
 }
 
 /** By the value of `--protocol`. The first one is the default. */
-export const PROTOCOLS: ReadonlyMap<string, NamespaceProtocol> = new Map(
-  CAPABILITIES.flatMap(({ name, namespace }) =>
-    namespace === undefined ? [] : [[namespace.protocol, { ...namespace, capability: name }] as const],
-  ),
-);
+export type NamespaceProtocols = ReadonlyMap<string, NamespaceProtocol>;
 
-export const [DEFAULT_PROTOCOL = ''] = PROTOCOLS.keys();
+export function protocolsOf(capabilities: readonly Capability[]): NamespaceProtocols {
+  return new Map(
+    capabilities.flatMap(({ name, namespace }) =>
+      namespace === undefined ? [] : [[namespace.protocol, { ...namespace, capability: name }] as const],
+    ),
+  );
+}

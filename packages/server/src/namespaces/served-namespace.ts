@@ -17,7 +17,6 @@ import { IDLE_DISMISSED_MS, POLL_MS } from './limits.ts';
 import { type NamespaceHost, namespaceHost } from './namespace-host.ts';
 import { namespaceUrls, portAt } from './namespace-port.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
-import { PROTOCOLS } from './protocols.ts';
 
 /** What outlasts a copy. */
 export interface NamespaceKeeper {
@@ -130,7 +129,7 @@ export class ServedNamespace implements ServedCopy {
   private async begin(): Promise<void> {
     const { config } = this.around.host;
     const { namespace, rate } = this.keeper;
-    const support = PROTOCOLS.get(namespace.protocol);
+    const support = this.around.protocols.get(namespace.protocol);
     const serve = await support?.load(config.capabilities[support.capability]);
     if (serve === undefined || this.isLeaving) return;
     const host = namespaceHost(this.around, { ...namespace, rate }, this.state);

@@ -66,6 +66,12 @@ export function isStateAwaited(directory: string): boolean {
   return existsSync(join(directory, MARK));
 }
 
+/** Undefined: no state is awaited. A state that was set aside is still there. */
+export function lackOfState(directory: string): 'setAside' | 'deleted' | undefined {
+  if (!isStateAwaited(directory)) return undefined;
+  return existsSync(join(directory, REPLACED_FILE)) ? 'setAside' : 'deleted';
+}
+
 /** The new state has arrived and is durable. */
 export function forgetAwaitedState(directory: string): void {
   rmSync(join(directory, MARK), { force: true });

@@ -21,7 +21,7 @@ export class SimulatedCapabilities extends OwnCalls {
   private readonly serving = Promise.withResolvers<void>();
 
   constructor({ service, machine }: CoordinationMember, { time, capabilities, note }: Surroundings) {
-    super();
+    super(() => service);
     this.time = time;
     const ignore = (): void => {};
     const tell = (message: string, facts = {}): void => note(`${message} ${JSON.stringify(facts)}`);

@@ -34,7 +34,7 @@ import type { CopyKeeper } from '../groups/member-groups.ts';
 import type { HealthFinding } from '../host/health.ts';
 import type { TextAnswer, TextRoute } from '../host/http/http-routes.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { type AuditRules, type OwnCall, OwnCallError, StaleCaller } from '../host/own-calls.ts';
+import { type OwnCall, OwnCallError, StaleCaller } from '../host/own-calls.ts';
 import type { Audit } from '../log/audit-entry.ts';
 import type { Log, LogFacts } from '../log/log.ts';
 import type { CollectedFamily } from '../metrics/families.ts';
@@ -177,7 +177,6 @@ export interface ParentCalls {
   serveStream(name: string): void;
   serveQuestion(name: string): void;
   serveCalls(service: string): void;
-  auditAs(service: string, rules: Partial<AuditRules>): void;
   serveRoute(route: Omit<TextRoute, 'answer'>): void;
   /** See `Listeners.ports`. */
   listens(ports: Record<string, readonly number[]>): void;

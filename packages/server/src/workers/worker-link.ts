@@ -186,8 +186,7 @@ export class WorkerLink implements CopyKeeper {
       },
       serveQuestion: (name) =>
         once(`question ${name}`, () => members.serveToo(name, (input) => this.remote.question(name, input))),
-      serveCalls: (service) => calls.serve(service, (call) => this.ownCall(call)),
-      auditAs: (service, rules) => calls.auditAs(service, rules),
+      serveCalls: (service) => calls.forward(service, (call) => this.ownCall(call)),
       serveRoute: (route) =>
         once(`route ${route.path}`, () =>
           routes.addText({

@@ -4,7 +4,7 @@ import { FileService } from '@synod/coordination/files/file-service.ts';
 import { until } from '@synod/network/test/until.ts';
 import { OPERATIONS } from '../../src/capabilities/files/s3/operations/operation-list.ts';
 import { amzTime, EXCLUSIVE_LOCK, signedHeaders } from '../capabilities/files/door-client.ts';
-import { namesInSource, type Surface, withoutRemark } from './authority-table.ts';
+import { type Surface, withoutRemark } from './authority-table.ts';
 import { type GuardedMember, SECRET } from './guarded-member.ts';
 import { type HttpParts, type Reply, type Sender, succeeded } from './secure-requests.ts';
 
@@ -143,44 +143,15 @@ export async function webdavSurface(member: GuardedMember): Promise<Surface> {
   };
 }
 
-/** They name their actions when they refuse an unknown one. */
-const LISTING_SERVICES = ['imports', 'observers', 'groups', 'namespaces', 'files', 'backup'];
-
 export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
   let [bucket, id] = ['', ''];
-  /** The refusal of an unknown name lists the known ones. */
-  const known = async (call: string) =>
-    /(?:only|are) ([\w, -]+)/.exec((await member.ownCall(member.root, call, {})).text)![1]!.split(', ');
   await seedBucket(member, [], member.newName() + SECRET);
   return {
-    served: async () => [
-      'health judge',
-      'services healthy',
-      'join-agent enrol',
-      ...(
-        await Promise.all(
-          LISTING_SERVICES.map(async (service) =>
-            (await known(`${service} unknown`)).map((action) => `${service} ${action}`),
-          ),
-        )
-      ).flat(),
-      ...(await known('unknown call')).filter(
-        (service) =>
-          ![
-            ...LISTING_SERVICES,
-            'access-keys',
-            'queues',
-            'health',
-            'recover',
-            'services',
-            'join-agent',
-          ].includes(service),
+    // Queues have a table of their own.
+    served: async () =>
+      [...member.host.calls.declared.values()].flatMap((service) =>
+        'actions' in service ? Object.keys(service.actions).map((action) => `${service.name} ${action}`) : [],
       ),
-      ...namesInSource('recovery/coordinator.ts', /case '(\w+)'/g).map((action) => `recover ${action}`),
-      ...namesInSource('access-keys/access-key-calls.ts', /case '(\w+)'/g).map(
-        (action) => `access-keys ${action}`,
-      ),
-    ],
     state: () =>
       Promise.all([
         stateOfBucket(member, bucket),

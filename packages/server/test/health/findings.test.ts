@@ -55,7 +55,9 @@ function surveyOf(
           },
   }));
   const hosts = listed(q.hosts, ids);
-  const placement = q.copies ? ({ stage: 'settled', hosts, holders: hosts } as never) : undefined;
+  const placement = q.copies
+    ? ({ stage: 'settled', hosts, target: hosts, holders: hosts } as never)
+    : undefined;
   return new Survey({
     members: members as SurveyedMember[],
     records: [{ name: 'q', hosts, placement, copies: q.copies }],

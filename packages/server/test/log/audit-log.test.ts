@@ -40,7 +40,11 @@ async function linesOf(work: () => Promise<unknown>): Promise<string[]> {
 }
 
 test('names targets and no values, in a file that only its owner reads', async () => {
-  member.host.calls.serve('later', async () => ({ token: HIDDEN }));
+  const actions = {
+    add: { access: 'user', audit: ['name'] },
+    listAll: { access: 'user', audit: 'none' },
+  } as const;
+  member.host.calls.serveAll({ name: 'later', actions }, async () => ({ token: HIDDEN }));
   const put = { key: btoa('\xc3\xa9\xff'), value: btoa(HIDDEN) };
   const lines = await linesOf(async () => {
     await member.etcd('Put', put);

@@ -1,4 +1,5 @@
 /** Tokens that must not let a machine in. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
@@ -8,6 +9,7 @@ import { test } from 'node:test';
 import { joinTokenText, parseJoinToken, pinOf } from '../../src/joining/join-token.ts';
 import { callWithToken } from '../../src/joining/token-call.ts';
 import { issue, newAuthority } from '../../src/managed/authority.ts';
+import { JOIN_CALLS } from '../../src/managed/declared-calls.ts';
 import { ManagedMachine } from './machines.ts';
 
 const SAMPLE = {
@@ -47,7 +49,7 @@ test('MC1: a server without a certificate of the pinned authority gets no call',
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const endpoints = [`https://127.0.0.1:${(server.address() as AddressInfo).port}`];
     await assert.rejects(
-      callWithToken({ ...SAMPLE, endpoints, pin: pinOf(pinned.trusted[0]!) }, 'join', 'show', {}),
+      callWithToken({ ...SAMPLE, endpoints, pin: pinOf(pinned.trusted[0]!) }, JOIN_CALLS, 'show', {}),
       refusal,
     );
     assert.deepEqual(paths, ['/authority.pem']);

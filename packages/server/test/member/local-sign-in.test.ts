@@ -32,7 +32,7 @@ for (const protocol of PROTOCOLS)
           kind === 'simple'
             ? { kind }
             : { kind, signMethod: 'HS256', ttlMs: 300_000, privateKeyFile, publicKeyFile: undefined },
-        onHost: (host) => host.calls.serve('probe', async () => ({})),
+        onHost: (host) => host.calls.forward('probe', async () => ({})),
       });
       const [survivor, other, third] = cluster.members as [TestMember, TestMember, TestMember];
       const call = async (member: TestMember, token: string | undefined, name: string, request = {}) => {

@@ -1,7 +1,12 @@
 /** `synod toy greet`. */
-import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { ownService } from '@synod/client/own-calls.ts';
 import { clientCommand } from '../../src/cli/client/client-command.ts';
-import { firstWord, report } from '../../src/cli/client/own-commands.ts';
+import { callService, firstWord, report } from '../../src/cli/client/own-commands.ts';
+
+export const TOY_CALLS = ownService<{ greet(input: { text: string }): object }>({
+  name: 'toy',
+  actions: { greet: { access: 'user', needs: { text: 'text' }, audit: [] } },
+});
 
 export const greet = clientCommand({
   usage: 'TEXT',
@@ -9,8 +14,7 @@ export const greet = clientCommand({
   flags: {},
   examples: ['synod toy greet hello'],
   async run(context) {
-    const input = JSON.stringify({ text: firstWord(context, 'a greeting') });
-    await context.client.call(OWN_CALL, { service: 'toy', action: 'greet', input });
+    await callService(context, TOY_CALLS, 'greet', { text: firstWord(context, 'a greeting') });
     return report(context, {}, ['OK']);
   },
 });

@@ -1,4 +1,5 @@
 /** The toy in a running member. Its port has no users, so it fails while authentication is on. */
+
 import { type Caller, key, putCommand } from '@synod/coordination';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import { keyQuery } from '@synod/coordination/recipes/ownership.ts';
@@ -9,6 +10,7 @@ import { type HealthFinding, warning } from '../../src/host/health.ts';
 import type { Host } from '../../src/host/host.ts';
 import { OwnCallError } from '../../src/host/own-calls.ts';
 import { submit } from '../../src/host/service-calls.ts';
+import { TOY_CALLS } from './commands.ts';
 
 const GREETING = key('toy/greeting');
 
@@ -19,7 +21,7 @@ export class Toy implements RunningCapability {
   constructor(host: Host, urls: readonly string[]) {
     this.host = host;
     this.urls = urls;
-    host.calls.serve('toy', ({ input, caller }) => this.greet((input as { text: string }).text, caller));
+    host.calls.serve(TOY_CALLS, () => ({ greet: ({ text }, { caller }) => this.greet(text, caller) }));
   }
 
   listen(): Promise<void> {

@@ -182,6 +182,12 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
     state: ({ store }) => plant(store.events, 'watches', () => () => false),
   },
   {
+    name: 'garbage-goes-during-backup',
+    of: 'B3',
+    what: 'a keeper deletes garbage although a backup holds the blobs',
+    keeper: ({ life }) => Object.assign(life.ports, { isHeld: undefined }),
+  },
+  {
     name: 'zones-not-told',
     of: 'W7',
     what: 'a disk does not tell its zone',

@@ -19,6 +19,7 @@ import { FileChecker } from './file-checker.ts';
 import { FileClient } from './file-client.ts';
 import type { FileMutant } from './file-mutants.ts';
 import { auditRows } from './row-audit.ts';
+import { SimulatedBackups } from './simulated-backups.ts';
 import { SimulatedBlobDisk } from './simulated-blob-disk.ts';
 import { type KeeperSurroundings, SimulatedKeeper } from './simulated-keeper.ts';
 
@@ -36,7 +37,9 @@ export class FileWorld implements KeeperSurroundings {
   readonly keepers: SimulatedKeeper[];
   readonly listed = new Set<string>();
   readonly struck = { crashes: 0, harmedBlobs: 0, wipedDisks: 0, fullDisks: 0, added: 0, removed: 0 };
+  readonly backups: SimulatedBackups;
   isCalm = false;
+  private readonly hasBackups: boolean;
   private readonly time: AsyncRun;
   private readonly spares: SimulatedKeeper[];
   /** The first so many members lie in one zone, and the rest in another. 0: there are no zones. */
@@ -45,6 +48,8 @@ export class FileWorld implements KeeperSurroundings {
   constructor(options: WorldOptions, settle: Settle) {
     this.random = new SeededRandom(options.seed, 'files');
     this.mutant = options.mutant;
+    this.backups = new SimulatedBackups(this, new SeededRandom(options.seed, 'backups'));
+    this.hasBackups = options.seed % 4 === 3;
     this.easternCount = options.seed % 3 === 0 ? 1 + (options.seed % 2) : 0;
     const members = options.members ?? this.random.pick([3, 4, 4, 5]);
     this.world = new World({
@@ -73,6 +78,7 @@ export class FileWorld implements KeeperSurroundings {
     const { world, checker } = this;
     for (const member of world.members) member.start();
     world.injector.plan(world.faults);
+    if (this.hasBackups) this.watch(this.backups.run((milliseconds) => this.time.sleep(milliseconds)));
     while (world.queue.nowMs < FAULTS_MS) {
       await this.advance(this.random.below(2 * STEP_MS));
       this.strike();

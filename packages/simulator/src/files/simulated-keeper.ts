@@ -1,6 +1,8 @@
 /** The production blob keeper at one simulated member, over all its lives. Everything that it waits for takes time. */
+
 import { crc32c } from '@synod/consensus';
 import type { CoordinationMember } from '@synod/coordination';
+import { BackupHolds, type HoldPorts } from '@synod/coordination/control/backup-holds.ts';
 import { BlobKeeper } from '@synod/coordination/files/blobs/blob-keeper.ts';
 import type { BlobAnswer, BlobRequest, KeeperPorts } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import { EventCourier } from '@synod/coordination/files/event-courier.ts';
@@ -9,6 +11,7 @@ import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.
 import { FileRefusal, ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import type { BlobTuning } from '@synod/coordination/files/model/limits.ts';
 import type { SimulatedMember } from '../members/simulated-member.ts';
+import { SimulatedQuestions } from '../members/simulated-questions.ts';
 import type { SeededRandom } from '../random/seeded-random.ts';
 import type { World } from '../run/world.ts';
 import type { FileChecker } from './file-checker.ts';
@@ -32,6 +35,7 @@ const TUNING: BlobTuning = {
 };
 /** The time of day runs so fast that trash expires within a world. */
 const DAY_SPEED = 500;
+const HOLD_SPEED = 10;
 const CALL_TIMEOUT_MS = 2000;
 
 export interface KeeperSurroundings {
@@ -43,6 +47,7 @@ export interface KeeperSurroundings {
   /** Stands for the list of members in group 0. */
   readonly listed: ReadonlySet<string>;
   readonly isCalm: boolean;
+  readonly backups: { removing(disk: SimulatedBlobDisk, path: string): void };
   zoneOf(member: SimulatedMember): string | undefined;
   /** Ends the world if the work rejects. */
   watch(work: Promise<unknown>): void;
@@ -52,6 +57,9 @@ export class SimulatedKeeper {
   readonly member: SimulatedMember;
   /** Undefined: the member has not been added yet, or has been released. */
   disk: SimulatedBlobDisk | undefined;
+  /** Of the running life. */
+  holds: BackupHolds | undefined;
+  private questions: SimulatedQuestions | undefined;
   private readonly around: KeeperSurroundings;
   private life: CoordinationMember | undefined;
   private opened: BlobKeeper | undefined;
@@ -75,6 +83,9 @@ export class SimulatedKeeper {
     }
     this.life = member.life;
     this.opened = undefined;
+    this.questions?.end();
+    this.questions = undefined;
+    this.holds = undefined;
     if (member.life !== undefined) around.watch(this.live(member.life, disk));
   }
 
@@ -94,7 +105,8 @@ export class SimulatedKeeper {
 
   private async live(life: CoordinationMember, disk: SimulatedBlobDisk): Promise<void> {
     const { around } = this;
-    const ports = this.ports(life, disk);
+    this.holds = this.openHolds(life);
+    const ports = this.ports(life, disk, this.holds);
     const keeper = await BlobKeeper.open(ports).catch((error: FileRefusal) => {
       if (error.code !== 'noSpace') throw error;
       this.member.end(undefined);
@@ -135,7 +147,23 @@ export class SimulatedKeeper {
     }
   }
 
-  private ports(life: CoordinationMember, disk: SimulatedBlobDisk): KeeperPorts {
+  private openHolds(life: CoordinationMember): BackupHolds {
+    const { member, around } = this;
+    const questionsAt = (id: string) => around.keepers.find((one) => one.member.id === id)?.questions;
+    this.questions = new SimulatedQuestions({ member, questionsAt, watch: around.watch });
+    const ports: HoldPorts = {
+      members: this.questions,
+      reaches: (id) => questionsAt(id) !== undefined,
+      listed: async () => Array.from(around.listed, (id) => ({ id })),
+      // A hold that nobody ends must run out within the world.
+      nowMs: () => member.clock.nowMs() * HOLD_SPEED,
+      sleep: (milliseconds) => this.sleep(life, milliseconds / HOLD_SPEED),
+      inBackground: around.watch,
+    };
+    return new BackupHolds(ports, 'hold-blobs');
+  }
+
+  private ports(life: CoordinationMember, disk: SimulatedBlobDisk, holds: BackupHolds): KeeperPorts {
     const { member, around } = this;
     const { checker } = around;
     const pass = () => this.sleep(life, this.drawDelayMs());
@@ -144,7 +172,11 @@ export class SimulatedKeeper {
       zone: around.zoneOf(member),
       tuning: TUNING,
       state: this.statePort(life, pass),
-      disk: disk.open(pass, (path) => checker.removing(disk, path)),
+      disk: disk.open(pass, (path) => {
+        checker.removing(disk, path);
+        around.backups.removing(disk, path);
+      }),
+      isHeld: async () => holds.isHeld,
       call: (to, request) => this.call(life, to, request).finally(pass),
       roster: () => pass().then(() => ({ members: [...around.listed], voters: around.listed.size })),
       isLeader: async () => life.knownLeader === member.id,

@@ -18,6 +18,9 @@ export function handleMemberEvent(member: string, event: MemberEvent, listener: 
     case 'movingLeader':
       listener.note(`${member} hands over to ${event.to}: ${event.reason}`);
       return;
+    case 'gaveWay':
+      listener.note(`${member} gives way`);
+      return;
     case 'notEnrolled':
       listener.note(`${member} is not enrolled: ${event.trouble}`);
       return;

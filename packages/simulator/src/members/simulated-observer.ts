@@ -126,7 +126,8 @@ export class SimulatedObserver extends SimulatedMember {
       );
       this.life?.roleChanged();
     } else if (event.kind === 'outdated') {
-      require(this.around !== this.cluster.surroundings, 'O6', () =>
+      // The network may replay the refusal that its former id got.
+      require(this.around !== this.cluster.surroundings || this.tally.outdated > 0, 'O6', () =>
         `m${this.place} is outdated without a forced new cluster`);
       this.tally.outdated++;
       this.later(0, () => this.wipe());

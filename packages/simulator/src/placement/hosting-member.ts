@@ -1,4 +1,5 @@
 /** A member that runs the production code that operates the cluster, and keeps copies of other groups on the same disk and links. */
+
 import { GROUP_ZERO, type GroupNumber, type Lane, type MemberId, memberId } from '@synod/consensus';
 import {
   type CoordinationMember,
@@ -8,6 +9,7 @@ import {
 } from '@synod/coordination';
 import { type MemberCopies, tryWrite } from '@synod/coordination/control/copy-facts.ts';
 import type { ObstacleWords } from '@synod/coordination/control/departures.ts';
+import { DroppedGroups } from '@synod/coordination/control/dropped-groups.ts';
 import { type MemberControl, openControl } from '@synod/coordination/control/member-control.ts';
 import type { ControlLog, ControlPorts, ControlRuntime } from '@synod/coordination/control/ports.ts';
 import { SimulatedMember } from '../members/simulated-member.ts';
@@ -52,6 +54,7 @@ export class HostingMember extends SimulatedMember {
   readonly log: ControlLog;
   protected readonly hosted: () => HostedWorld;
   private questions: SimulatedQuestions | undefined;
+  private dropped: DroppedGroups | undefined;
   private lifeParts: CoordinationMemberParts | undefined;
   private readonly random: SeededRandom;
 
@@ -138,6 +141,7 @@ export class HostingMember extends SimulatedMember {
     });
     const control: MemberControl = openControl(this.portsOf(life, this.questions, parts), WORDS);
     this.control = control;
+    this.dropped = new DroppedGroups(parts.machine);
     return life;
   }
 
@@ -151,6 +155,8 @@ export class HostingMember extends SimulatedMember {
     super.tick();
     this.review();
     for (const copy of this.copies.values()) copy.tick();
+    for (const { name, number } of this.dropped?.deletable() ?? [])
+      this.copies.get(name)?.deleteJournal(number);
     this.control?.placer.tick();
   }
 

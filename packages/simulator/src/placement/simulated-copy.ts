@@ -89,6 +89,13 @@ export class SimulatedCopy {
     };
   }
 
+  /** For a dropped group. */
+  deleteJournal(number: number): void {
+    const { name, host, ports } = this.parts;
+    if (this.placed?.mayHaveStore === false && host.stores.delete(name))
+      ports.inBackground(removeFiles(host, groupNumber(number), [JOURNAL_DIRECTORY]));
+  }
+
   review(): void {
     this.placed?.review();
   }
@@ -157,7 +164,7 @@ export class SimulatedCopy {
     const { name, host, ports, watch } = this.parts;
     const records = ports.cluster.machine.state(groupsModule);
     const mutant: MoveMutant | undefined = host.around.mutant;
-    const losesJournal = records.isDropped(name) || mutant?.deletesJournal === true;
+    const losesJournal = mutant?.deletesJournal === true;
     const number = groupNumber(records.named(name)!.number);
     const replica = this.running?.replica;
     this.openings++;

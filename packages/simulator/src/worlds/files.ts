@@ -26,6 +26,7 @@ export const filesWorld: WorldKind = {
       tally: () => ({
         operations: files.checker.names.written.size,
         events: files.checker.events.arrived,
+        backups: files.backups.count,
         ...files.struck,
       }),
     };

@@ -3,9 +3,9 @@ import { testWorld } from '../world-tests.ts';
 
 testWorld({
   name: 'files',
-  rules: 'F1 to F15, F18 and W7',
-  cases: ['events'],
-  shortSeeds: [1],
+  rules: 'F1 to F15, F18, W7 and B3',
+  cases: ['events', 'backups'],
+  shortSeeds: [3],
   longSeeds: 6,
   knownSeeds: {
     'copy-counts-for-any-plan': 5,
@@ -14,6 +14,7 @@ testWorld({
     'page-skips-keys': 2,
     'new-leader-renames-events': 2,
     'block-checksums-ignored': 2,
+    'garbage-goes-during-backup': 3,
     'zones-not-told': 6,
   },
 });

@@ -8,6 +8,7 @@ import { checkSeed, type WorldSize } from '../world-tests.ts';
 const SIZES: Partial<Record<WorldName, WorldSize>> = {
   files: { members: 3 },
   observers: { members: 3, observers: 3 },
+  operations: { members: 3, observers: 0 },
   placement: { members: 4 },
   queues: { members: 3 },
 };

@@ -80,6 +80,7 @@ export class Autopilot {
     observe({ kind: 'rest' });
     // The answer may have taken seconds.
     if (!this.isInCharge || (outgoing?.isSilent && ports.reaches(outgoing.id))) return;
+    if (action !== 'drop' && !ports.reaches(spare.id)) return;
     observe({ kind: 'taking', step, members });
     const result = await submit(ports.cluster, { module: 'autopilot', kind: 'step', ...step });
     observe({ kind: result.kind === 'rolesAssigned' && result.isDone ? 'taken' : 'unconfirmed', step });

@@ -24,7 +24,10 @@ export async function isTurnToRestart({ ports, departures }: MemberControl): Pro
   const others = voters.filter(({ id, standing }) => id !== self && standing !== undefined);
   if (voters.length < VOTERS_WITH_SPARE) return others.length >= voters.length - 1;
   if (others.length < majoritySize(voters.length)) return false;
-  return await departures.mayRestart([self]);
+  // A member that gives no standing may be about to restart too, also if it still reports.
+  return await departures.mayRestart(
+    members.flatMap(({ id, standing }) => (id === self || standing === undefined ? id : [])),
+  );
 }
 
 /** An observer takes settings only after all members that run have taken them. */

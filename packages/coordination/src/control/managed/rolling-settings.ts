@@ -120,7 +120,10 @@ export class RollingSettings {
     );
     const { agreed } = this;
     const wasAway = agreed === undefined || needsRestart(agreed.to, setup.settings);
-    const backTo = wasAway ? undefined : settingsBack(setup, agreed.from);
+    // The settings that it saw when it agreed may have been the same bad ones, which were being taken back.
+    const backTo = wasAway
+      ? undefined
+      : (settingsBack(setup, agreed.from) ?? settingsBack(setup, recorded().settings));
     this.unusable = { version: setup.version, failure, wasAway, backTo };
   }
 

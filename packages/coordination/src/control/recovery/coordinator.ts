@@ -1,4 +1,5 @@
 /** Leads a recovery for `synod recover`, at the member that the operator has reached (docs/internals/spec/recovery.md). */
+
 import { assert, type SurvivorRules } from '@synod/consensus';
 import { ControlRefusal } from '../ports.ts';
 import type { Question } from '../questions.ts';
@@ -10,6 +11,7 @@ import {
   type RecoveryPlan,
   summaryOf,
 } from './recovery-plan.ts';
+import type { GroupIdentity } from './recovery-record.ts';
 import { type ForceRequest, type LiveReport, SURVIVOR, type SurvivorParts } from './survivor.ts';
 
 export interface CoordinatorParts extends Pick<SurvivorParts, 'ports' | 'connectedPeers'> {
@@ -93,6 +95,12 @@ export class RecoveryCoordinator {
         .map((group) => orderFor(group, survivors));
       return orders.length === 0 ? [] : { id, orders };
     });
+    for (const [at, id] of survivors.entries()) {
+      const groups = plan.groups
+        .filter(({ outdated }) => outdated.includes(at))
+        .map(({ group }) => identityOf(group));
+      if (groups.length > 0) await this.ask(id, SURVIVOR.outdate, { run, groups });
+    }
     for (const { id, orders } of requests) await this.ask(id, SURVIVOR.prepare, { run, survivors, orders });
     await Promise.all(requests.map(({ id }) => this.ask(id, SURVIVOR.force, { run })));
     return plan;
@@ -136,14 +144,17 @@ export class RecoveryCoordinator {
   }
 }
 
+function identityOf({ name, number, founders }: GroupIdentity): GroupIdentity {
+  return { name, number, founders };
+}
+
 function orderFor(
   { group, copies, from }: GroupPlan,
   survivors: readonly string[],
 ): ForceRequest['orders'][number] {
-  const { name, number, founders } = group;
   const after = copies[from]?.position?.commitIndex ?? 0;
   return {
-    group: { name, number, founders },
+    group: identityOf(group),
     epoch: Math.max(0, ...copies.map(({ position }) => position?.epoch ?? 0)),
     after,
     contributors: survivors.filter((_, at) => at !== from && (copies[at]?.position?.lastIndex ?? 0) > after),

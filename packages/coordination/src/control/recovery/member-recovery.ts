@@ -88,6 +88,7 @@ export class MemberRecovery {
   /** Whether to drop a peer's message for a group. */
   ignores(peer: string, group: number): boolean {
     const { lost, orders, survivors } = this.record.facts;
+    if (this.record.isOutdated(group)) return true;
     if (lost.length === 0 && orders.length === 0) return false;
     if (lost.includes(peer) || orders.some((order) => order.group.number === group)) return true;
     if (survivors !== undefined) return !survivors.includes(peer);

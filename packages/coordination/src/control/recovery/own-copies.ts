@@ -2,17 +2,20 @@
 import {
   allMembers,
   assert,
+  beginLogAt,
   type CoreStatus,
   describeJournalError,
   type Entry,
   type ForceResult,
   forceAlone,
+  type JournalError,
   type JournalOptions,
   PAXOS_SURVIVORS,
   type ProtocolName,
   RAFT_SURVIVORS,
   type RecoveredLog,
   readJournal,
+  type SnapshotMeta,
   type SurvivorRules,
 } from '@synod/consensus';
 import { type GroupRecord, groupsModule } from '../../groups/groups-module.ts';
@@ -23,6 +26,7 @@ import type { GroupCopy, ReportedGroup, SurvivorReport } from './recovery-plan.t
 import type {
   ForceOrder,
   GroupIdentity,
+  OutdatedJournal,
   RecoveryRecord,
   RecoveryStore,
   TextEntry,
@@ -46,8 +50,10 @@ export interface RecoveryPorts {
     group: GroupIdentity,
     knownLife: number | undefined,
   ): JournalOptions & { readonly disk: { close(): void } };
-  /** Whether the group's store was set aside or deleted. */
-  awaitsState(group: GroupIdentity): boolean;
+  /** Why the group has no state here. A store that was `setAside` can be put back. */
+  lackOfState(group: GroupIdentity): 'setAside' | 'deleted' | undefined;
+  /** As a former host does (H3). */
+  deleteState(group: GroupIdentity): Promise<void>;
   /** Makes room for the group's files, if the member has none. */
   makeDirectory(group: GroupIdentity): void;
   /** Gives the group an empty store that has applied the log up to `index`. */
@@ -92,18 +98,23 @@ export class OwnCopies {
   copyOf(group: GroupIdentity, status: CoreStatus | undefined): GroupCopy {
     const log = this.read(group);
     if (typeof log === 'string') return { problem: log };
-    const awaitsState = this.ports.awaitsState(group);
-    return { position: log && this.rules.position(log, status?.commitIndex), awaitsState };
+    const lack = this.ports.lackOfState(group);
+    return {
+      position: log && this.rules.position(log, status?.commitIndex),
+      awaitsState: lack !== undefined,
+      isFormer: (lack === 'deleted' && group.number > 0) || this.record.isOutdated(group.number),
+    };
   }
 
-  /** The groups that a recovery has begun empty at this member, and that are still placed on lost members. */
+  /** The groups that a recovery has forced on this member, although their placement has only others. */
   begunHere(): string[] {
-    const { self, awaitsState } = this.ports;
+    const { self, lackOfState } = this.ports;
     return this.groups.flatMap((group) => {
-      if (!group.holders?.every((id) => this.record.isLost(id))) return [];
+      const { holders = [] } = group;
+      if (holders.includes(self) || !holders.some((id) => this.record.isLost(id)) || lackOfState(group))
+        return [];
       const membership = this.copyOf(group, undefined).position?.memberships.at(-1);
-      const isAlone = membership !== undefined && allMembers(membership).join() === self;
-      return isAlone && !awaitsState(group) ? group.name : [];
+      return membership !== undefined && allMembers(membership).join() === self ? group.name : [];
     });
   }
 
@@ -118,18 +129,35 @@ export class OwnCopies {
   /** None of these groups may be open. Forcing a journal twice only adds an entry. Rejects with a message for the operator. */
   async carryOutOrders(): Promise<void> {
     const { record } = this;
-    if (record.facts.orders.length === 0) return;
-    for (const order of record.facts.orders) await this.force(order);
-    record.update({ orders: [] });
+    const { orders, outdated = [] } = record.facts;
+    const isForced = ({ group }: OutdatedJournal): boolean =>
+      orders.some((order) => order.group.number === group.number);
+    const waiting = outdated.filter((one) => one.start === undefined && !isForced(one));
+    if (orders.length === 0 && waiting.length === outdated.length) return;
+    for (const order of orders) await this.force(order);
+    for (const one of outdated)
+      if (one.start !== undefined && !isForced(one)) await this.beginAnew(one.group, one.start);
+    record.update({ orders: [], outdated: waiting.length > 0 ? waiting : undefined });
+  }
+
+  private async beginAnew(group: GroupIdentity, start: SnapshotMeta): Promise<void> {
+    await this.ports.deleteState(group);
+    const journal = this.journalOf(group);
+    const error = await new Promise<JournalError | undefined>((done) =>
+      beginLogAt(journal, start, this.rules, done),
+    );
+    journal.disk.close();
+    if (error !== undefined) throw new Error(describeJournalError(error));
+    this.ports.log.info('dropped its log of a group from before a recovery', { group: group.name });
   }
 
   private async force({ group, epoch, entries: texts }: ForceOrder): Promise<void> {
-    const { log, self, payloadText, makeDirectory, awaitsState, beginEmpty } = this.ports;
+    const { log, self, payloadText, makeDirectory, lackOfState, beginEmpty } = this.ports;
     makeDirectory(group);
     // A former host of a group that is given up. The log goes on, so that it agrees with the journals of other former hosts.
-    if (group.number > 0 && awaitsState(group))
+    if (group.number > 0 && lackOfState(group) !== undefined)
       await beginEmpty(group, this.logOf(group)?.snapshot.index ?? 0);
-    assert(!awaitsState(group), 'a group goes on from a copy that has its state');
+    assert(lackOfState(group) === undefined, 'a group goes on from a copy that has its state');
     const journal = this.journalOf(group);
     const entries = texts.map((entry): Entry => ({ ...entry, payload: payloadText.decode(entry.payload) }));
     const result = await new Promise<ForceResult>((done) =>

@@ -34,6 +34,8 @@ export interface GroupCopy {
   readonly problem?: string;
   /** Its store was set aside. It votes, but cannot go on alone. */
   readonly awaitsState?: boolean;
+  /** Its store was deleted, or its journal is outdated. It counts as a former host, whatever the placement says. */
+  readonly isFormer?: boolean;
   /** It has a leader, whom a quorum has just confirmed. */
   readonly leader?: string | undefined;
 }
@@ -54,6 +56,8 @@ export interface GroupPlan {
   readonly outcome: 'kept' | 'forced' | 'founded' | 'givenUp' | 'refused';
   /** The place of the survivor that goes on with the group. */
   readonly from: number;
+  /** The places of the former hosts whose journals may have entries that the group goes on without (RC8). */
+  readonly outdated: readonly number[];
   /** For `refused`. */
   readonly obstacle?: string;
 }
@@ -120,15 +124,22 @@ function planGroup(
   // A former host has only an old journal, and no state (H3).
   const former = reports.map(
     ({ id }, at) =>
-      group.holders?.includes(id) === false &&
-      (holdersOf(group).includes(id) || found[at]!.position !== undefined),
+      found[at]!.isFormer ||
+      (group.holders?.includes(id) === false &&
+        (holdersOf(group).includes(id) || found[at]!.position !== undefined)),
   );
   const copies = found.map((copy, at): GroupCopy => (former[at] ? {} : copy));
   const usable = reports.flatMap(({ id, name }, from) =>
     copies[from]!.problem === undefined && !former[from] ? { ...copies[from], id, name, from } : [],
   );
   const ids = usable.map(({ id }) => id);
-  const planned = (outcome: GroupPlan['outcome'], from = 0): GroupPlan => ({ group, copies, outcome, from });
+  const planned = (outcome: GroupPlan['outcome'], from = 0): GroupPlan => {
+    const keptIndex = outcome === 'forced' ? (found[from]!.position!.commitIndex ?? 0) : 0;
+    const isOutdated = (at: number): boolean =>
+      former[at]! && at !== from && (found[at]!.position?.lastIndex ?? 0) > keptIndex;
+    const outdated = outcome === 'kept' || outcome === 'refused' ? [] : [...found.keys()].filter(isOutdated);
+    return { group, copies, outcome, from, outdated };
+  };
   const refused = (obstacle: string): GroupPlan => ({ ...planned('refused'), obstacle });
   const title = groupTitle(group);
   const holders = usable.filter(({ position }) => position !== undefined && position.lastIndex > 0);

@@ -1,5 +1,5 @@
 /** Whom a recovery has declared lost, and what this member must still do about it. */
-import type { Entry } from '@synod/consensus';
+import type { Entry, SnapshotMeta } from '@synod/consensus';
 import type { GroupRecord } from '../../groups/groups-module.ts';
 
 export interface RecoveryFacts {
@@ -9,6 +9,15 @@ export interface RecoveryFacts {
   readonly orders: readonly ForceOrder[];
   /** Set with the order for group 0. Once its log is applied, all other members are added to `lost`. */
   readonly survivors?: readonly string[] | undefined;
+  /** This member ignores these groups until their journals begin anew (RC8). */
+  readonly outdated?: readonly OutdatedJournal[] | undefined;
+}
+
+/** The journal of a former host, which may have entries that a recovery has given up. */
+export interface OutdatedJournal {
+  readonly group: GroupIdentity;
+  /** Defined once the recovered group has named a committed position. The journal begins there at the next start. */
+  readonly start?: SnapshotMeta | undefined;
 }
 
 /** Makes this member the only one of a group. */
@@ -47,6 +56,10 @@ export class RecoveryRecord {
 
   isLost(member: string): boolean {
     return this.current.lost.includes(member);
+  }
+
+  isOutdated(group: number): boolean {
+    return this.current.outdated?.some((one) => one.group.number === group) === true;
   }
 
   /** Adds to `lost`, and replaces the other fields. Durable when it returns. */

@@ -1,9 +1,11 @@
 /** A member's part in a recovery that any survivor coordinates (docs/internals/spec/recovery.md). */
+
 import { assert, type ReplicaStatus } from '@synod/consensus';
 import type { GroupRecord } from '../../groups/groups-module.ts';
 import { type ControlPorts, catchUp } from '../ports.ts';
 import { question } from '../questions.ts';
 import { nextDismissal } from './list-changes.ts';
+import { OutdatedJournals } from './outdated-journals.ts';
 import type { OwnCopies } from './own-copies.ts';
 import { areQuorum, type GroupCopy, groupTitle, type SurvivorReport } from './recovery-plan.ts';
 import type { ForceOrder, GroupIdentity, RecoveryRecord, TextEntry } from './recovery-record.ts';
@@ -54,6 +56,8 @@ export const SURVIVOR = {
   entries: asked<{ readonly group: GroupIdentity; readonly after: number; readonly offset: number }, string>(
     'entries',
   ),
+  /** To a former host, before these groups are forced. */
+  outdate: asked<{ readonly run: number; readonly groups: readonly GroupIdentity[] }, null>('outdate'),
   /** Fetches the contributions. A member that has its orders restarts, and then gives none. */
   prepare: asked<ForceRequest, null>('prepare'),
   force: asked<{ readonly run: number }, null>('force'),
@@ -62,6 +66,7 @@ export const SURVIVOR = {
 
 export class Survivor {
   private readonly parts: SurvivorParts;
+  private readonly outdated: OutdatedJournals;
   /** Only rises. Not durable: a member that restarts takes no order of an earlier run. */
   private run = 0;
   /** The contribution that another survivor is reading. */
@@ -71,10 +76,12 @@ export class Survivor {
 
   constructor(parts: SurvivorParts) {
     this.parts = parts;
+    this.outdated = new OutdatedJournals(parts);
     const { members } = parts.ports;
     members.serve(SURVIVOR.report, () => this.report());
     members.serve(SURVIVOR.fence, ({ run, lost }) => this.fence(run, lost));
     members.serve(SURVIVOR.entries, ({ group, after, offset }) => this.page(group, after, offset));
+    members.serve(SURVIVOR.outdate, ({ run, groups }) => this.outdate(run, groups));
     members.serve(SURVIVOR.prepare, (request) => this.prepare(request));
     members.serve(SURVIVOR.force, ({ run }) => this.force(run));
     members.serve(SURVIVOR.progress, () => this.progress());
@@ -117,6 +124,12 @@ export class Survivor {
     return this.report();
   }
 
+  private outdate(run: number, groups: readonly GroupIdentity[]): null {
+    if (run !== this.run) throw new Error('it has restarted, or another recovery has begun');
+    this.outdated.add(groups);
+    return null;
+  }
+
   private page(group: GroupIdentity, after: number, offset: number): string {
     const key = `${this.run} ${group.number} ${after}`;
     if (offset === 0)
@@ -141,14 +154,15 @@ export class Survivor {
   private async force(run: number): Promise<null> {
     const { record, restart, ports } = this.parts;
     const { cluster } = ports;
-    await ports.copies.refresh();
+    const working = await this.workingGroups();
     this.refuseIfBusy();
     if (run !== this.run || run !== this.prepared?.run)
       throw new Error('it has restarted, or another recovery has begun');
     const { survivors, orders } = this.prepared;
     for (const { group } of orders) {
       const status = this.statusOf(group.name);
-      if (status?.leader === undefined) continue;
+      // A leader of Multi-Paxos may stay for good, although a change of members waits for the lost ones.
+      if (status === undefined || !working.has(group.name)) continue;
       if (
         status.leader !== cluster.service.memberId ||
         status.changingMembership ||
@@ -181,7 +195,10 @@ export class Survivor {
     const { copies, ports, record } = this.parts;
     const working = await this.workingGroups();
     return {
-      isBusy: this.hasWork || nextDismissal(ports.cluster, record) !== undefined,
+      isBusy:
+        this.hasWork ||
+        record.facts.outdated !== undefined ||
+        nextDismissal(ports.cluster, record) !== undefined,
       groups: copies.groups.map(({ name }) => ({
         name,
         isOpen: this.statusOf(name) !== undefined,

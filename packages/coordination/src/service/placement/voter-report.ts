@@ -22,6 +22,7 @@ const HINDRANCES = [
   'awaitsState',
   'diskFull',
   'cutOff',
+  'gaveWay',
 ] as const;
 export type Hindrance = NonNullable<(typeof HINDRANCES)[number]>;
 

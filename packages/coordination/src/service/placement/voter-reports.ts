@@ -31,6 +31,9 @@ const ACQUAINTED_MS = 5_000;
 /** A disk counts as failing when it has been slow for this long. */
 const SLOW_DISK_MS = 10_000;
 
+/** How long a member that has given way counts as hindered. */
+const GAVE_WAY_MS = 300_000;
+
 type Journaled = Pick<Replica, 'syncMs'>;
 
 export interface VoterReportsParts {
@@ -72,6 +75,7 @@ export class VoterReports {
   private roundDueMs = Number.NEGATIVE_INFINITY;
   /** A contact has changed, which the others should know before the next round. */
   private hasNews = false;
+  private gaveWayMs = Number.NEGATIVE_INFINITY;
   private diskSlowSinceMs: number | undefined;
 
   constructor(parts: VoterReportsParts) {
@@ -150,6 +154,11 @@ export class VoterReports {
     return () => this.hindrances.delete(hindrance);
   }
 
+  /** W8: the lead does not come back at once to a member that could not commit, whatever its rank. */
+  gaveWay(): void {
+    this.gaveWayMs = this.parts.nowMs();
+  }
+
   tick(): void {
     const { tickMs, transport } = this.parts;
     const nowMs = this.parts.nowMs();
@@ -182,10 +191,12 @@ export class VoterReports {
       others.map((peer) => [peer, this.toldSinceMs.get(peer) ?? this.parts.nowMs()]),
     );
     this.hasNews = false;
+    const hasGivenWay = this.parts.nowMs() - this.gaveWayMs < GAVE_WAY_MS;
     this.own = {
       id: self,
       rank,
-      hindrance: [...this.hindrances][0]?.why ?? this.parts.hindrance(),
+      hindrance:
+        [...this.hindrances][0]?.why ?? this.parts.hindrance() ?? (hasGivenWay ? 'gaveWay' : undefined),
       syncMs: Math.max(...this.peaks.map(({ syncMs }) => syncMs)),
       stallMs: Math.max(...this.peaks.map(({ stallMs }) => stallMs)),
       peers: others.map((peer) => ({

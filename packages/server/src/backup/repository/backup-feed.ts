@@ -37,7 +37,9 @@ export type FeedStep =
   /** With all gaps so far. */
   | { readonly kind: 'partEnd'; readonly gaps: readonly string[] };
 
-export function actionsOver(call: (action: string, input: object) => Promise<unknown>): BackupActions {
+export function actionsOver(
+  call: (action: keyof BackupActions, input: object) => Promise<unknown>,
+): BackupActions {
   const names = ['prepare', 'begin', 'next', 'renew', 'end', 'record'] satisfies (keyof BackupActions)[];
   return Object.fromEntries(names.map((name) => [name, (input: object) => call(name, input)])) as never;
 }

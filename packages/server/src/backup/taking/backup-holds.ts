@@ -4,11 +4,11 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { BackupHolds, type HeldWork } from '@synod/coordination/control/backup-holds.ts';
 import { membersOf } from '../../host/health.ts';
-import type { Host } from '../../host/host.ts';
+import type { BasicHost } from '../../host/host.ts';
 import { NODE_RUNTIME } from '../../runtime/runtime.ts';
 
 export class HostHolds extends BackupHolds {
-  constructor({ members, reaches, service }: Host, work: HeldWork) {
+  constructor({ members, reaches, service }: BasicHost, work: HeldWork) {
     super({ ...NODE_RUNTIME, members, reaches, listed: () => membersOf(service) }, work);
   }
 

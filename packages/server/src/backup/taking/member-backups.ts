@@ -3,20 +3,22 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
-import type { Host, Protocol } from '../../host/host.ts';
-import { type OwnCall, OwnCallError, StaleCaller } from '../../host/own-calls.ts';
+import type { BasicHost, Host, Protocol } from '../../host/host.ts';
+import { OwnCallError } from '../../host/own-calls.ts';
+import { crashOnBug } from '../../runtime/runtime.ts';
 import type { BackupSummary } from '../repository/manifest.ts';
 import { backupFindings } from './backup-findings.ts';
 import { BackupHistory, lastWhole } from './backup-history.ts';
 import { BackupSchedule } from './backup-schedule.ts';
 import type { BackupSessions } from './backup-sessions.ts';
+import { BACKUP_CALLS, type MemberBackupActions } from './declared-calls.ts';
 import { HISTORY_EXCHANGE_MS, IMAGE_STREAM, PREPARE_POLL_MS } from './limits.ts';
 import { SESSION, type SessionCall } from './session-question.ts';
 
 const TEXT_LENGTH_MAX = 2_000;
 
 /** Gives this process's copies of groups to the backups of any member. */
-export function serveImages(host: Host): void {
+export function serveImages(host: BasicHost): void {
   host.streams.serve(IMAGE_STREAM, (stream) => {
     import('./placed-part.ts').then(({ giveImage }) => giveImage(host, stream)).catch(() => stream.destroy());
   });
@@ -41,8 +43,12 @@ export class MemberBackups implements Protocol {
     this.schedule =
       backups.schedule &&
       new BackupSchedule(host, backups.schedule, history, (action, input) => this.act(action, input));
-    host.calls.auditAs('backup', { reads: /^(prepare|history|groups|next|renew|end)$/ });
-    host.calls.serve('backup', (call) => this.answer(call));
+    host.calls.serveAll(BACKUP_CALLS, ({ action, input }) =>
+      this.act(action, input as object).catch((error: Error) => {
+        crashOnBug(error);
+        throw new OwnCallError(STATUS.failedPrecondition, error.message);
+      }),
+    );
     host.members.serve(SESSION, async (call) => (await this.load()).answer(call));
     serveImages(host);
     host.checks.ofCluster.push(() =>
@@ -77,18 +83,8 @@ export class MemberBackups implements Protocol {
     await this.history.close();
   }
 
-  private async answer({ action, input, caller }: OwnCall): Promise<object> {
-    const refusal = this.host.service.accessRefusal(caller, 'root');
-    if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
-    if (refusal !== undefined)
-      throw new OwnCallError(STATUS.permissionDenied, 'this needs a user with the role root');
-    return await this.act(action, input as object).catch(({ message }: Error) => {
-      throw new OwnCallError(STATUS.failedPrecondition, message);
-    });
-  }
-
   private async act(action: string, input: object): Promise<object> {
-    switch (action) {
+    switch (action as keyof MemberBackupActions) {
       case 'prepare':
         return { isReady: await this.isPrepared('isAgain' in input && input.isAgain === true) };
       case 'begin':
@@ -105,8 +101,6 @@ export class MemberBackups implements Protocol {
       }
       case 'groups':
         return { groups: this.host.groups.list().map(({ name }) => name) };
-      default:
-        throw new Error('the actions are prepare, begin, next, renew, end, record, history, groups');
     }
   }
 

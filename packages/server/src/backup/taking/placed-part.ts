@@ -13,7 +13,7 @@ import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promi
 import type { MemberId } from '@synod/consensus';
 import { SHIPPED_MODULES, type StateModule } from '@synod/coordination';
 import type { BackupUnderWay, CapturedPart } from '../../contract/backup.ts';
-import type { Host } from '../../host/host.ts';
+import type { BasicHost } from '../../host/host.ts';
 import { frameOf, readFrame } from '../../host/stream-frames.ts';
 import { BackupProblem } from '../backup-problem.ts';
 import { CAPTURE_POLL_MS, IMAGE_STREAM, MOMENT_WAIT_MS, STORE_CHUNK_BYTES } from './limits.ts';
@@ -38,7 +38,7 @@ export interface PlacedPart {
  * @returns undefined if no host gives it
  */
 export async function capturePlaced(
-  host: Pick<Host, 'groups' | 'streams' | 'service' | 'reaches'>,
+  host: Pick<BasicHost, 'groups' | 'streams' | 'service' | 'reaches'>,
   { name, modules }: { readonly name: string; readonly modules: readonly StateModule[] },
   { ended, takesStored }: BackupUnderWay,
 ): Promise<PlacedPart | undefined> {
@@ -56,7 +56,7 @@ export async function capturePlaced(
 }
 
 /** Answers `capturePlaced`. */
-export async function giveImage(host: Pick<Host, 'groups'>, stream: Socket): Promise<void> {
+export async function giveImage(host: Pick<BasicHost, 'groups'>, stream: Socket): Promise<void> {
   const ending = new AbortController();
   stream.on('close', () => ending.abort());
   const question = JSON.parse(String(await readFrame(stream))) as ImageQuestion;
@@ -75,7 +75,7 @@ export async function giveImage(host: Pick<Host, 'groups'>, stream: Socket): Pro
 }
 
 async function captureOwn(
-  { groups }: Pick<Host, 'groups'>,
+  { groups }: Pick<BasicHost, 'groups'>,
   { group: name, modules, needs }: ImageQuestion,
   ended: AbortSignal,
 ): Promise<CapturedPart | undefined> {
@@ -95,7 +95,7 @@ async function captureOwn(
 }
 
 async function captureAt(
-  { streams }: Pick<Host, 'streams'>,
+  { streams }: Pick<BasicHost, 'streams'>,
   member: MemberId,
   question: ImageQuestion,
   ended: AbortSignal,

@@ -12,7 +12,7 @@ import { TargetRules } from './checks/target-rules.ts';
 import { ConsulDns, type DnsConfig } from './dns/consul-dns.ts';
 import { answerEnrolment } from './hosts/enrolment.ts';
 import { hostRoutes } from './hosts/host-endpoints.ts';
-import { ENROLMENT } from './hosts/host-messages.ts';
+import { AGENT_CALLS } from './hosts/host-messages.ts';
 import { CallerFinder } from './http/callers.ts';
 import { ConsulFront } from './http/front.ts';
 import { LeaderContact } from './http/leader-contact.ts';
@@ -57,8 +57,7 @@ export class Consul implements RunningCapability {
     this.host = host;
     this.settings = settings;
     this.sdkInstances = new SdkInstances(host);
-    if (settings.http !== undefined)
-      host.calls.serve(ENROLMENT.service, (call) => answerEnrolment(host, call));
+    if (settings.http !== undefined) host.calls.serveAll(AGENT_CALLS, (call) => answerEnrolment(host, call));
     // Already here, so that it hears of the lock-delays in what the member applies again.
     this.kv = settings.http && openKv(host, new KvNames(settings.http.kvPrefix), settings.http.valueBytesMax);
   }

@@ -16,14 +16,15 @@ import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import { type GroupState, remainsQuestion } from '../../groups/groups-api.ts';
 import { failure, type HealthFinding } from '../../host/health.ts';
-import type { Host } from '../../host/host.ts';
-import { type OwnCall, OwnCallError, StaleCaller } from '../../host/own-calls.ts';
+import type { BasicHost } from '../../host/host.ts';
+import { type OwnCall, OwnCallError } from '../../host/own-calls.ts';
 import { unreadiness } from '../../host/readiness.ts';
 import type { S3MemberCalls } from './api/door-api.ts';
 import { BLOBS, GROUP } from './backup/blob-record.ts';
 import { FileBackup } from './backup/file-backup.ts';
 import { BlobStreams, serveBlobs } from './core/blob-streams.ts';
 import type { FileThreadCalls, KeeperReport, MemberThreadCalls } from './core/core-calls.ts';
+import { FILE_CALLS } from './core/declared-calls.ts';
 import { EventDelivery } from './core/event-delivery.ts';
 import { addStoreMetrics } from './core/store-metrics.ts';
 import type { ThreadCalls } from './core/thread-calls.ts';
@@ -32,7 +33,7 @@ import type { FileSettings } from './doors/door-config.ts';
 import { FileThread, type FileThreadSettings } from './file-thread.ts';
 
 export class FileStoreServer implements RunningCapability {
-  private readonly host: Host;
+  private readonly host: BasicHost;
   private readonly threadSettings: FileThreadSettings;
   private readonly served: { readonly member: MemberThreadCalls; readonly doors: DoorCalls };
   /** For backups. */
@@ -49,7 +50,7 @@ export class FileStoreServer implements RunningCapability {
   private state: FileService | undefined;
   private report: KeeperReport | undefined;
 
-  constructor(host: Host, settings: FileSettings) {
+  constructor(host: BasicHost, settings: FileSettings) {
     this.host = host;
     const { clientTls, connectionsMax, connectionsPerAddressMax, accessKeyPassphrases } = host.config;
     const config = {
@@ -72,11 +73,7 @@ export class FileStoreServer implements RunningCapability {
       region: settings.region,
     });
     this.served = { member, doors: doorCalls(host, config, this.s3Calls(member)) };
-    host.calls.auditAs('files', {
-      reads: /^(list|read|trash|snapshots|buckets|find|health)$/,
-      fields: /^(bucket|key|prefix|name|from|to)$/,
-    });
-    host.calls.serve('files', (call) => this.administer(call));
+    host.calls.serveAll(FILE_CALLS, (call) => this.administer(call));
     host.members.serve(remainsQuestion(GROUP), (member) => this.remainsAt(member));
     addStoreMetrics(host.metrics, host.service.memberId, () => this.report);
   }
@@ -278,11 +275,7 @@ export class FileStoreServer implements RunningCapability {
     );
   }
 
-  private async administer({ action, input, caller }: OwnCall): Promise<object> {
-    const refusal = this.host.service.accessRefusal(caller, 'root');
-    if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
-    if (refusal !== undefined)
-      throw new OwnCallError(STATUS.permissionDenied, 'this needs a user with the role root');
+  private async administer({ action, input }: OwnCall): Promise<object> {
     const fault = this.whyDown();
     if (fault !== undefined) throw new OwnCallError(STATUS.unavailable, fault);
     try {

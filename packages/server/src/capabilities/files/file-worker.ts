@@ -6,7 +6,7 @@ import { type MessagePort, workerData } from 'node:worker_threads';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { Log, LogFacts } from '../../log/log.ts';
 import { ThreadStreams } from '../../threads/thread-streams.ts';
-import { adminActions, administer } from './core/admin-actions.ts';
+import { adminActions } from './core/admin-actions.ts';
 import { BlobStreams } from './core/blob-streams.ts';
 import type { FileThreadCalls, MemberThreadCalls } from './core/core-calls.ts';
 import { blobFindings } from './core/health-report.ts';
@@ -42,7 +42,7 @@ const served: FileThreadCalls = {
   },
   serve: (request) => keeper.serve(request),
   memberLost: (member) => streams.destroyAllOf(member),
-  administer: (action, input) => administer(actions, action, input),
+  administer: async (action, input) => await actions[action as keyof typeof actions](input as never),
   view: async () => (await keeper.whenOpen()).life.watch.refresh(),
   findings: async (without) =>
     blobFindings({

@@ -9,16 +9,16 @@ import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { refuseOwnData } from '../../contract/witness.ts';
 import { groupDirectory } from '../../groups/group-directory.ts';
 import type { GroupState } from '../../groups/groups-api.ts';
-import type { Host, Protocol } from '../../host/host.ts';
+import type { BasicHost, Protocol } from '../../host/host.ts';
 import { BLOBS, GROUP } from './backup/blob-record.ts';
 
 export class FileWitness implements Protocol {
-  private readonly host: Host;
+  private readonly host: BasicHost;
   /** As of the last time that the group was open and at rest. */
   private view: StoreView | undefined;
   private group: GroupState | undefined;
 
-  constructor(host: Host) {
+  constructor(host: BasicHost) {
     this.host = host;
   }
 

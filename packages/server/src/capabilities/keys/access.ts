@@ -9,7 +9,7 @@ import { LOCAL_TOKEN_PREFIX } from '@synod/client/sign-in.ts';
 import type { Caller } from '@synod/coordination';
 import type { AccessLevel } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { LOCAL_SERVICES, takesTokens } from '../../host/own-calls.ts';
+import { takesTokens } from '../../host/own-calls.ts';
 import type { Tokens } from '../../tokens/tokens.ts';
 import { ETCD_ERRORS } from './calls/error-table.ts';
 import type { EtcdContext } from './calls/etcd-context.ts';
@@ -121,7 +121,7 @@ export function guarded(
 }
 
 function guardedMethod(path: string, method: ServedMethod, context: EtcdContext, tokens: Tokens): RpcMethod {
-  // The services behind Synod's own call check the rights of the user.
+  // `OwnCalls` checks the further rights that each action declares.
   const access = path === OWN_CALL.path ? 'user' : (ACCESS.get(path) ?? 'root');
   const { service } = context;
   const identifyCaller = (
@@ -180,7 +180,7 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
 
 /** The calls that this member answers from its own state (A16). */
 function takesLocalToken(context: EtcdContext, path: string, message: Uint8Array | undefined): boolean {
-  if (path === OWN_CALL.path) return LOCAL_SERVICES.has(serviceOf(context, message!));
+  if (path === OWN_CALL.path) return context.options.ownCalls!.isLocal(serviceOf(context, message!));
   if (path === RPC.range.path)
     return context.tryDecode(message!, RPC.range.request.decode)?.serializable === true;
   return LOCAL_CALLS.has(path);

@@ -113,8 +113,9 @@ function outcomeOf(code: StatusCode, text: string): AuditOutcome['outcome'] {
 
 function ownChange(message: Uint8Array, ownCalls: OwnCalls): AskedChange | undefined {
   const { service = '', action = '', input = '' } = decoded(message, OWN_CALL.request.decode) ?? {};
-  const { reads, fields, outputFields, wasIdle } = ownCalls.auditRulesOf(service);
-  if (reads.test(action)) return undefined;
+  const rules = ownCalls.auditRulesOf(service, action);
+  if (rules === undefined) return undefined;
+  const { fields, outputFields, wasIdle } = rules;
   const target = namesIn(parseJsonInput(input), fields);
   return {
     protocol: 'synod',

@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { SERVICE_CALLS } from '@synod/client/service-records.ts';
 import type { StatusCode } from '@synod/network/grpc/status.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import { readPeerUrls } from '../../flags/urls.ts';
@@ -59,14 +60,12 @@ export class Etcd implements RunningCapability {
       ownCalls: host.calls,
     };
     // Here, because every member has the catalogue, also one that does not serve Consul's clients.
-    host.calls.serve('services', async (call) =>
-      (await import('./services/healthy-instances.ts')).healthyInstances(
-        host.service,
-        call,
-        this.stopping.signal,
-      ),
-    );
-    host.calls.auditAs('services', { reads: /^healthy$/ });
+    host.calls.serve(SERVICE_CALLS, async () => {
+      const { healthyInstances } = await import('./services/healthy-instances.ts');
+      return {
+        healthy: (question, call) => healthyInstances(host.service, question, call, this.stopping.signal),
+      };
+    });
     this.calls = etcdCalls(host.service, options, host);
     // Rows for calls that were never made would multiply the member's page by its namespaces.
     if (host.namespace === undefined)

@@ -12,7 +12,7 @@ import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
 import { type GroupLog, remainsQuestion } from '../../groups/groups-api.ts';
 import { degraded, failure, type HealthFinding, membersOf } from '../../host/health.ts';
-import type { Host } from '../../host/host.ts';
+import type { BasicHost } from '../../host/host.ts';
 import { ArchiveBackup, REPLAYS_DIRECTORY } from './backup/archive-backup.ts';
 import type { WalArchive } from './log/archive.ts';
 import { openArchive, openArchiveGroup } from './log/archive-group.ts';
@@ -37,7 +37,7 @@ import type { MessageStream } from './wire/message-stream.ts';
 import { OPENING, readStartup, type StartupRequest } from './wire/messages.ts';
 
 export class Postgres implements RunningCapability {
-  private readonly host: Host;
+  private readonly host: BasicHost;
   private settings: PostgresSettings;
   private readonly listeners: readonly [toPrimary: SqlPorts, toOwnCopy: SqlPorts];
   private readonly peers: PostgresPeers;
@@ -57,7 +57,7 @@ export class Postgres implements RunningCapability {
   /** Set while the group has no leader that this member knows. */
   private leaderless: NodeJS.Timeout | undefined;
 
-  constructor(host: Host, settings: PostgresSettings) {
+  constructor(host: BasicHost, settings: PostgresSettings) {
     this.host = host;
     this.settings = settings;
     this.peers = new PostgresPeers(host.streams);

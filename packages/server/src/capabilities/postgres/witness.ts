@@ -8,7 +8,7 @@ import { memberId } from '@synod/consensus';
 import { refuseOwnData } from '../../contract/witness.ts';
 import { groupDirectory } from '../../groups/group-directory.ts';
 import type { GroupLog } from '../../groups/groups-api.ts';
-import type { Host, Protocol } from '../../host/host.ts';
+import type { BasicHost, Protocol } from '../../host/host.ts';
 import type { WalArchive } from './log/archive.ts';
 import { openArchive, openArchiveGroup } from './log/archive-group.ts';
 import { hangUp } from './proxy/router.ts';
@@ -21,7 +21,7 @@ import { MessageStream } from './wire/message-stream.ts';
 import { fatal } from './wire/messages.ts';
 
 export class PostgresWitness implements Protocol {
-  private readonly host: Host;
+  private readonly host: BasicHost;
   private readonly peers: PostgresPeers;
   private readonly changes = new Changes();
   private readonly stopping = new AbortController();
@@ -30,7 +30,7 @@ export class PostgresWitness implements Protocol {
   /** Of the last time that the group was open. */
   private ended: Promise<void> | undefined;
 
-  constructor(host: Host) {
+  constructor(host: BasicHost) {
     this.host = host;
     this.peers = new PostgresPeers(host.streams);
   }

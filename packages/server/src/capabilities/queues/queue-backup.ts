@@ -10,7 +10,7 @@ import { QUEUE_GROUP_MODULES } from '@synod/coordination/topics/topics-module.ts
 import { catchUpWith, isStopped, storeObstacle, storePart } from '../../backup/taking/store-part.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart } from '../../contract/backup.ts';
 import type { StoredState } from '../../groups/groups-api.ts';
-import type { Host } from '../../host/host.ts';
+import type { BasicHost } from '../../host/host.ts';
 import type { QueueBroker } from './broker/broker.ts';
 import type { QueueGroup } from './broker/queue-group.ts';
 import { groupNameOf, groupNumberIn } from './model/queue-names.ts';
@@ -23,7 +23,7 @@ export interface GroupSkew {
 }
 
 export interface QueueBackupParts {
-  readonly host: Pick<Host, 'groups'>;
+  readonly host: Pick<BasicHost, 'groups'>;
   broker(): QueueBroker | undefined;
 }
 

@@ -10,7 +10,7 @@ import { present } from '@synod/coordination/state/present.ts';
 import { type TopicDirectory, topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
-import type { Host } from '../../host/host.ts';
+import type { BasicHost } from '../../host/host.ts';
 import { type OwnCall, OwnCallError, WaitingClient } from '../../host/own-calls.ts';
 import { unreadiness } from '../../host/readiness.ts';
 import { Counts, Distributions, doubling } from '../../metrics/distribution.ts';
@@ -50,8 +50,8 @@ const CALL_STATUS: Partial<Record<SqsErrorName, StatusCode>> = {
 
 /** What a simulated member has too. */
 type QueueServerHost = BrokerHost &
-  Pick<Host, 'serving' | 'calls' | 'log' | 'metrics'> & {
-    readonly config: Pick<Host['config'], 'accessKeyPassphrases'>;
+  Pick<BasicHost, 'serving' | 'calls' | 'log' | 'metrics'> & {
+    readonly config: Pick<BasicHost['config'], 'accessKeyPassphrases'>;
   };
 
 export class QueueServer implements SqsFrontParts {
@@ -93,7 +93,7 @@ export class QueueServer implements SqsFrontParts {
     return this.started?.member.broker;
   }
 
-  async listen(host: Host): Promise<void> {
+  async listen(host: BasicHost): Promise<void> {
     const { listeners, config } = host;
     const front = new SqsFront(this, config.webAccess, host.audit);
     await listeners.http('sqs', this.settings.listenUrls, (request, response) => {
@@ -181,7 +181,7 @@ export class QueueServer implements SqsFrontParts {
     }
   }
 
-  private async tellHealth(host: Host, response: ServerResponse): Promise<void> {
+  private async tellHealth(host: BasicHost, response: ServerResponse): Promise<void> {
     const serves = this.started !== undefined && !this.isStopping;
     const trouble = serves ? await unreadiness(host) : 'this member starts or stops';
     sendText(response, trouble === undefined ? 200 : 503, `${trouble ?? 'ok'}\n`);

@@ -9,7 +9,7 @@ import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory
 import { HostHolds } from '../../backup/taking/backup-holds.ts';
 import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
 import type { RunningCapability } from '../../contract/capability.ts';
-import type { Host } from '../../host/host.ts';
+import type { BasicHost } from '../../host/host.ts';
 import { QUEUE_AUDIT_RULES } from './model/audit-rules.ts';
 import { GROUP_ZERO_STREAM, QUESTION_STREAM } from './model/limits.ts';
 import type { SqsSettings } from './model/settings.ts';
@@ -18,22 +18,22 @@ import type { QueueServer } from './queue-server.ts';
 import { foundedGroups, SpreadBackup } from './spread-backup.ts';
 
 export class QueuesOnDemand implements RunningCapability {
-  private readonly host: Host;
+  private readonly host: BasicHost;
   private readonly settings: SqsSettings;
   private readonly letters: HostHolds;
   private loading: Promise<QueueServer> | undefined;
   private server: QueueServer | undefined;
   private isStopping = false;
 
-  constructor(host: Host, settings: SqsSettings) {
+  constructor(host: BasicHost, settings: SqsSettings) {
     this.host = host;
     this.settings = settings;
     this.letters = new HostHolds(host, 'hold-letters');
     const name = host.process === 'member' ? GROUP_ZERO_STREAM : QUESTION_STREAM;
     host.streams.serve(name, (stream) => void this.load().then((server) => server.accept(stream)));
-    if (host.process !== 'worker') host.calls.auditAs('queues', QUEUE_AUDIT_RULES);
+    host.calls.declare({ name: 'queues', audit: QUEUE_AUDIT_RULES });
     if (host.process !== 'member')
-      host.calls.serve('queues', async (call) => (await this.load()).answer(call));
+      host.calls.forward('queues', async (call) => (await this.load()).answer(call));
   }
 
   async listen(): Promise<void> {

@@ -29,6 +29,6 @@ export const startSimulated: StartSimulated = (host) => {
     SETTINGS,
     { isHeld: false, counted: (work) => work() },
   );
-  host.calls.serve('queues', (call) => server.answer(call));
+  host.calls.forward('queues', (call) => server.answer(call));
   return { stop: () => server.stop() };
 };

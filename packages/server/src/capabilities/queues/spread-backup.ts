@@ -8,12 +8,12 @@ import { BackupProblem } from '../../backup/backup-problem.ts';
 import type { HostHolds } from '../../backup/taking/backup-holds.ts';
 import { catchUpWith } from '../../backup/taking/store-part.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart } from '../../contract/backup.ts';
-import type { Host } from '../../host/host.ts';
+import type { BasicHost } from '../../host/host.ts';
 import type { QueueBroker } from './broker/broker.ts';
 import { groupNumberIn } from './model/queue-names.ts';
 
 export interface SpreadBackupParts {
-  readonly host: Host;
+  readonly host: BasicHost;
   readonly letters: HostHolds;
   /** Undefined: the member does not serve, as after a start without a quorum. */
   broker(): QueueBroker | undefined;
@@ -94,7 +94,7 @@ export class SpreadBackup implements BackupShare {
   }
 }
 
-export function foundedGroups({ groups }: Pick<Host, 'groups'>): string[] {
+export function foundedGroups({ groups }: Pick<BasicHost, 'groups'>): string[] {
   return groups.list().flatMap(({ name }) => (groupNumberIn(name) === undefined ? [] : name));
 }
 

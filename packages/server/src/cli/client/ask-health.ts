@@ -3,14 +3,13 @@
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { parseEndpoint } from '@synod/client/endpoint.ts';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
-import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { callOwn } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { HEALTH_CALLS } from '../../health/declared-calls.ts';
 import type { HealthQuestion } from '../../host/health.ts';
 
-/** The member waits for the others, and for the capabilities. */
-const JUDGING_MS = 30_000;
 /** Signing in goes through the log, which takes several round trips between the members. */
 export const SLOW_NETWORK_GRACE_MS = 45_000;
 
@@ -24,11 +23,7 @@ export async function askHealth(
   question: HealthQuestion = { without: [] },
   signal?: AbortSignal,
 ): Promise<HealthVerdict | undefined> {
-  const ask = async (asked: EtcdClient): Promise<HealthVerdict> => {
-    const request = { service: 'health', action: 'judge', input: JSON.stringify(question) };
-    const options = { isLocal: true, waitMs: JUDGING_MS, signal };
-    return JSON.parse((await asked.call({ ...OWN_CALL, isRepeatable: true }, request, options)).output);
-  };
+  const ask = (asked: EtcdClient) => callOwn(asked, HEALTH_CALLS, 'judge', question, { signal });
   const first = await ask(client).catch((error: unknown) => {
     if (!(error instanceof CallFailure && error.status.code === STATUS.unimplemented)) throw error;
     return undefined;

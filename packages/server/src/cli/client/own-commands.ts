@@ -1,33 +1,22 @@
 /** What the commands that are not etcdctl's share: their arguments and their output. */
 
-import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { callOwn, type InputOf, type OutputOf, type OwnService } from '@synod/client/own-calls.ts';
 import { EXIT_OK } from '../process/exit-codes.ts';
 import { alignedRows } from '../process/help-layout.ts';
+import { boxTable } from './box-table.ts';
 import type { CommandContext } from './client-command.ts';
 import { badArguments } from './command-failure.ts';
-import { table } from './writers/table.ts';
 
 export type OwnContext = Pick<CommandContext, 'client' | 'globals' | 'words' | 'say'>;
 
-export function callAccessKeys<Output extends object>(
+export function callService<Actions, Name extends keyof Actions & string>(
   context: OwnContext,
-  action: string,
-  input: object,
-): Promise<Output> {
-  return callService(context, 'access-keys', action, input);
-}
-
-export async function callService<Output extends object>(
-  context: OwnContext,
-  service: string,
-  action: string,
-  input: object,
-): Promise<Output> {
+  service: OwnService<Actions>,
+  action: Name,
+  input: InputOf<Actions[Name]>,
+): Promise<OutputOf<Actions[Name]>> {
   checkFormat(context);
-  const rpc = { ...OWN_CALL, isRepeatable: action === 'list' };
-  return JSON.parse(
-    (await context.client.call(rpc, { service, action, input: JSON.stringify(input) })).output,
-  );
+  return callOwn(context.client, service, action, input);
 }
 
 /** The first argument, if there are as many as the command takes. */
@@ -52,8 +41,7 @@ export function columns(
   titles: readonly string[],
   rows: readonly (readonly string[])[],
 ): string[] {
-  if (globals['write-out'] === 'table')
-    return [Buffer.from(table(titles, rows), 'latin1').toString().trimEnd()];
+  if (globals['write-out'] === 'table') return [boxTable(titles, rows).trimEnd()];
   return alignedRows([titles.map((title) => title.toUpperCase()), ...rows]);
 }
 

@@ -1,11 +1,13 @@
 /** The import of etcd's keys. Keys with a lease are left out: their owners create them again. */
+
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import { EVENT_DELETE, type KeyValue, type RangeResponse } from '@synod/client/etcd-messages.ts';
 import { MIRROR_PAGE_RECORDS } from '@synod/client/limits.ts';
-import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { callOwn } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { ResumingWatcher } from '@synod/client/watcher.ts';
 import { NO_LEASE } from '@synod/coordination/state/values.ts';
+import { IMPORT_CALLS } from '../../imports/serve-imports.ts';
 import type { CopiedKey } from '../../imports/take-keys.ts';
 import type { Finding, Findings } from './findings.ts';
 import type { ImportOptions } from './import-options.ts';
@@ -46,10 +48,7 @@ export class EtcdCopy implements Copy {
     this.target = {
       source: parts.sourceNumber,
       rules: parts.options,
-      async send(request) {
-        const call = { service: 'imports', action: 'keys', input: JSON.stringify(request) };
-        return JSON.parse((await parts.target.call(OWN_CALL, call)).output);
-      },
+      send: (request) => callOwn(parts.target, IMPORT_CALLS, 'keys', request),
     };
   }
 

@@ -2,16 +2,16 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
-import { OWN_CALL } from '@synod/client/own-calls.ts';
-import { STANDING_MS, TRIAL_MS } from '@synod/coordination/control/managed/standings.ts';
+import type { InputOf, OutputOf } from '@synod/client/own-calls.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import type { CLUSTER_ACTIONS } from '../../managed/cluster-calls.ts';
+import type { clusterActions } from '../../managed/cluster-calls.ts';
+import { CLUSTER_CALLS } from '../../managed/declared-calls.ts';
 import type { CommandContext } from '../client/client-command.ts';
 import { CommandFailure } from '../client/command-failure.ts';
-import { checkFormat, type OwnContext, report } from '../client/own-commands.ts';
+import { callService, type OwnContext, report } from '../client/own-commands.ts';
 import { EXIT_FAILED } from '../process/exit-codes.ts';
 
-type Actions = typeof CLUSTER_ACTIONS;
+type Actions = ReturnType<typeof clusterActions>;
 type Context = OwnContext & Pick<CommandContext, 'terminal'>;
 
 const POLL_MS = 300;
@@ -21,14 +21,10 @@ const STANDSTILL_MS_MAX = 90_000;
 export async function callCluster<Action extends keyof Actions>(
   context: OwnContext,
   action: Action,
-  input: object = {},
-): Promise<Awaited<ReturnType<Actions[Action]>>> {
-  checkFormat(context);
-  const isRepeatable = action === 'show' || action === 'listTokens';
-  const request = { service: 'cluster', action, input: JSON.stringify(input) };
+  input = {} as InputOf<Actions[Action]>,
+): Promise<OutputOf<Actions[Action]>> {
   try {
-    const waitMs = isRepeatable ? STANDING_MS : TRIAL_MS;
-    return JSON.parse((await context.client.call({ ...OWN_CALL, isRepeatable }, request, { waitMs })).output);
+    return await callService(context, CLUSTER_CALLS, action, input);
   } catch (error) {
     if (!(error instanceof CallFailure && error.status.code === STATUS.unimplemented)) throw error;
     throw new CommandFailure(
@@ -42,7 +38,7 @@ export async function callCluster<Action extends keyof Actions>(
 export async function changeCluster(
   context: Context,
   action: 'set' | 'enable' | 'disable' | 'rotateAuthority' | 'retireAuthority',
-  input: { readonly names?: readonly string[]; readonly values?: readonly unknown[] },
+  input: { readonly names?: readonly string[]; readonly values?: readonly string[] },
   done: string,
 ): Promise<number> {
   const { terminal } = context;

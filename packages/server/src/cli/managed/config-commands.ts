@@ -36,7 +36,7 @@ export const configSet = clientCommand({
     if (settings.length === 0 || !settings.every((pair) => pair.includes('=')))
       throw badArguments('this command needs a name and a value, or several NAME=VALUE');
     const pairs = settings.map((pair) => pair.split(/=(.*)/s));
-    const input = { names: pairs.map(([name = '']) => name), values: pairs.map(([, value]) => value) };
+    const input = { names: pairs.map(([name = '']) => name), values: pairs.map(([, value = '']) => value) };
     return changeCluster(context, 'set', input, 'The setting is changed');
   },
 });

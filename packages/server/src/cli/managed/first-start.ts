@@ -15,7 +15,7 @@ import { newTokenAdvice, parseJoinToken } from '../../joining/join-token.ts';
 import { callWithToken } from '../../joining/token-call.ts';
 import { newAuthority } from '../../managed/authority.ts';
 import { checkSetting, FIRST_SETTINGS, SETTING_NAMES, switched } from '../../managed/cluster-settings.ts';
-import type { JoinOffer, JoinWelcome } from '../../managed/join-calls.ts';
+import { JOIN_CALLS } from '../../managed/declared-calls.ts';
 import { equipMachine, isLoopbackHost, managedConfig } from '../../managed/managed-config.ts';
 import { MemberHome } from '../../managed/member-home.ts';
 import { observerHome, refuseNewerCluster } from '../../managed/observer-home.ts';
@@ -87,8 +87,8 @@ export async function joinCluster(line: ManagedLine): Promise<MemberHome> {
     await checkMachine(home, line);
     return created(home);
   }
-  const { consensus, setup, clusterVersion } = (await callWithToken(token, 'join', 'show', {}, tell))
-    .output as JoinOffer;
+  const { consensus, setup, clusterVersion } = (await callWithToken(token, JOIN_CALLS, 'show', {}, tell))
+    .output;
   refuseNewerCluster(clusterVersion);
   const record = { ...place, consensus, setup, clusterId: token.clusterId, firstStart: {} };
   const { advertisePeerUrls } = await checkMachine(
@@ -96,7 +96,7 @@ export async function joinCluster(line: ManagedLine): Promise<MemberHome> {
     line,
   );
   const request = { name: place.name, peerUrls: advertisePeerUrls.join() };
-  const welcome = (await callWithToken(token, 'join', 'enter', request, tell)).output as JoinWelcome;
+  const welcome = (await callWithToken(token, JOIN_CALLS, 'enter', request, tell)).output;
   const firstStart = { 'initial-cluster-state': 'existing', 'initial-cluster': welcome.members };
   return created(
     new MemberHome(directory, welcome.passphrases, { ...record, setup: welcome.setup, firstStart }),

@@ -1,4 +1,5 @@
 /** A worker from its start to its stop: gives its capabilities a host, and runs their groups under the member's id. */
+
 import { flushCompileCache } from 'node:module';
 import { memberId } from '@synod/consensus';
 import { DEFAULT_LEADER_RANK } from '@synod/coordination';
@@ -9,7 +10,7 @@ import { DiskFloor } from '../../disk/disk-floor.ts';
 import { HostedGroups } from '../../groups/hosted-groups.ts';
 import { findingsOf } from '../../health/own-findings.ts';
 import { HealthChecks } from '../../host/health.ts';
-import type { Host, Protocol } from '../../host/host.ts';
+import type { BasicHost, Protocol } from '../../host/host.ts';
 import { Listeners } from '../../host/listeners.ts';
 import { follower } from '../../host/service-calls.ts';
 import type { Log, LogFacts } from '../../log/log.ts';
@@ -23,6 +24,7 @@ import { cannotListen } from '../../member/take-places.ts';
 import { MetricFamilies } from '../../metrics/families.ts';
 import { addProcessMetrics } from '../../metrics/process-metrics.ts';
 import { Namespaces } from '../../namespaces/namespaces.ts';
+import { protocolsOf } from '../../namespaces/protocols.ts';
 import type { CallChannel, LocalCalls } from '../../threads/call-channel.ts';
 import type { ParentCalls, WorkerCalls, WorkerPhase, WorkerStart } from '../worker-calls.ts';
 import { ClusterMirror } from './cluster-mirror.ts';
@@ -45,7 +47,7 @@ export class RunningWorker {
   private readonly members: WorkerQuestions;
   private readonly calls: WorkerOwnCalls;
   private readonly routes: WorkerRoutes;
-  private readonly host: Host;
+  private readonly host: BasicHost;
   private readonly capabilities = new Map<string, RunningCapability>();
   private readonly namespaces: Namespaces;
   /** The groups of its namespaces. */
@@ -83,7 +85,7 @@ export class RunningWorker {
     this.transport = new WorkerTransport(parent, () => this.cluster.facts.peers);
     this.streams = new WorkerStreams(id, config.peerTls, parent, this.transport);
     this.members = new WorkerQuestions(parent);
-    this.calls = new WorkerOwnCalls(parent);
+    this.calls = new WorkerOwnCalls(parent, () => this.host.service);
     this.routes = new WorkerRoutes(parent);
     this.disk = this.openDiskFloor();
     const { cluster, transport, disk, members } = this;
@@ -179,13 +181,19 @@ export class RunningWorker {
     const { host, cluster, start } = this;
     serveImages(host);
     const keeps = (group: string): boolean => this.kept.has(group);
-    return new Namespaces({ host, cluster: cluster.machine, webTokenKeys: start.webTokenKeys, keeps });
+    return new Namespaces({
+      host,
+      protocols: protocolsOf(CAPABILITIES),
+      cluster: cluster.machine,
+      webTokenKeys: start.webTokenKeys,
+      keeps,
+    });
   }
 
   private async load(): Promise<void> {
     const { config, capabilities } = this.start;
-    for (const { name, load } of CAPABILITIES)
-      if (capabilities.includes(name))
+    for (const { name, load, inWorker } of CAPABILITIES)
+      if (inWorker !== undefined && capabilities.includes(name))
         this.capabilities.set(name, (await load(config.capabilities[name]))(this.host));
   }
 
@@ -224,15 +232,13 @@ export class RunningWorker {
     });
   }
 
-  private makeHost(log: Log, failed: (reason: string) => void): Host {
+  private makeHost(log: Log, failed: (reason: string) => void): BasicHost {
     const { cluster, transport, parent } = this;
     const { config } = this.start;
     const { service, machine } = cluster;
     const metrics = new MetricFamilies();
     addProcessMetrics(metrics);
-    const host: Omit<Host, 'observers' | 'tokens' | 'metricsPage' | 'health'> & {
-      health: Pick<Host['health'], 'diskTrouble'>;
-    } = {
+    return {
       config,
       process: 'worker',
       service,
@@ -262,8 +268,6 @@ export class RunningWorker {
       failed,
       rangeAnswered() {},
     };
-    // What is left out belongs to the clients of group 0: see `Capability.inWorker`.
-    return host as Host;
   }
 }
 

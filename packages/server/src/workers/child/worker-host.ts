@@ -2,7 +2,7 @@
 
 import type { MemberQuestions, Question } from '@synod/coordination/control/questions.ts';
 import { HttpRoutes, type TextAnswer, type TextRoute } from '../../host/http/http-routes.ts';
-import { type AuditRules, type OwnCall, OwnCalls, WaitingClient } from '../../host/own-calls.ts';
+import { type OwnCall, OwnCalls, WaitingClient } from '../../host/own-calls.ts';
 import type { CallChannel } from '../../threads/call-channel.ts';
 import type { ParentCalls } from '../worker-calls.ts';
 
@@ -40,17 +40,13 @@ export class WorkerOwnCalls extends OwnCalls {
   private readonly parent: Parent;
   private readonly clients = new Map<number, WaitingClient>();
 
-  constructor(parent: Parent) {
-    super();
+  constructor(parent: Parent, rights: ConstructorParameters<typeof OwnCalls>[0]) {
+    super(rights);
     this.parent = parent;
   }
 
-  override auditAs(service: string, rules: Partial<AuditRules>): void {
-    this.parent.tell.auditAs(service, rules);
-  }
-
-  override serve(service: string, answer: (call: OwnCall) => Promise<object>): void {
-    super.serve(service, answer);
+  override forward(service: string, answer: (call: OwnCall) => Promise<object>): void {
+    super.forward(service, answer);
     this.parent.tell.serveCalls(service);
   }
 

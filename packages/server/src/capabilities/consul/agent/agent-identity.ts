@@ -7,7 +7,7 @@ import { addressTowards } from '@synod/network/sockets/address-towards.ts';
 import { refuse } from '../../../flags/config-problem.ts';
 import { type JoinToken, parseJoinToken } from '../../../joining/join-token.ts';
 import type { Log } from '../../../log/log.ts';
-import { type AgentEnrolment, ENROLMENT, type HostDescription } from '../hosts/host-messages.ts';
+import { AGENT_CALLS, type AgentEnrolment, type HostDescription } from '../hosts/host-messages.ts';
 import type { AgentCredential, AgentDirectory } from './agent-directory.ts';
 
 interface Given extends Pick<HostDescription, 'meta'> {
@@ -61,13 +61,13 @@ async function enrol(
   const { callWithToken } = await import('../../../joining/token-call.ts');
   const address = await ownAddress(given, token.endpoints);
   const secret = randomUUID();
-  const { authorities, output } = await callWithToken(token, ENROLMENT.service, ENROLMENT.action, {
+  const { authorities, output } = await callWithToken(token, AGENT_CALLS, 'enrol', {
     ...own,
     secret,
     address,
     meta,
-  } satisfies AgentEnrolment);
-  const { name } = output as Pick<AgentEnrolment, 'name'>;
+  });
+  const { name } = output;
   if (name !== own.name) given.log.warn(`another host has the name ${own.name}, so this node is ${name}`);
   const credential = { name, secret, tokenId: token.id, endpoints: token.endpoints, authorities };
   makeDirectory(directory.path);

@@ -24,15 +24,12 @@ import { refusalError } from '../calls/refusal-error.ts';
 import { isUuid } from '../calls/uuid.ts';
 import { KvNames } from '../kv/kv-names.ts';
 import { describedNode, isAlive, nameTaken, stepsToClaim } from './host-claim.ts';
-import { ENROLMENT } from './host-messages.ts';
 
 /** Members keep the nodes `synod-sdk-…` for the SDK's services. */
 const NODE_NAME = /^(?!synod-sdk-)[a-z\d][a-z\d_.-]{0,127}$/;
 
 /** Rejects with OwnCallError. */
-export async function answerEnrolment(host: Host, call: OwnCall): Promise<object> {
-  if (call.action !== ENROLMENT.action)
-    throw new OwnCallError(STATUS.unimplemented, `agents have only ${ENROLMENT.action}`);
+export async function answerEnrolment(host: Host, call: OwnCall): Promise<{ name: string }> {
   const { roles } = await admitByToken(host, call, 'agent');
   const name = await enrolAgent(host.service, call.input, roles).catch((error: unknown) => {
     if (!(error instanceof ConsulError)) throw error;

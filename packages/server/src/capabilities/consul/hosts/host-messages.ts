@@ -1,10 +1,14 @@
 /** What `synod agent` and the members say to each other, as JSON. Their releases may differ, so only add optional fields. */
+import { ownService } from '@synod/client/own-calls.ts';
 import type { CatalogueCheck, CatalogueService } from '@synod/coordination';
 import type { HealthyInstance, NamedNode } from '../dns/name-source.ts';
 
 /** The routes that only agents call. An agent passes no client's request on to them. */
 export const HOST_API = '/v1/host/';
-export const ENROLMENT = { service: 'join-agent', action: 'enrol' } as const;
+export const AGENT_CALLS = ownService<{ enrol(input: AgentEnrolment): Pick<AgentEnrolment, 'name'> }>({
+  name: 'join-agent',
+  actions: { enrol: { access: 'token', audit: ['name'] } },
+});
 
 export interface HostDescription {
   readonly address: string;

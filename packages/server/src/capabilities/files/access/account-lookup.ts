@@ -5,7 +5,7 @@ import { type Permission, ROOT } from '@synod/coordination/auth/auth-commands.ts
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
 import { isSameSecret, openSecret } from '../../../access-keys/secret-seal.ts';
-import type { Host } from '../../../host/host.ts';
+import type { BasicHost } from '../../../host/host.ts';
 import { isServiceFailure, read } from '../../../host/service-calls.ts';
 
 /** Who a client says that it is. */
@@ -32,10 +32,10 @@ const UNKNOWN: FileAccount = { kind: 'unknown' };
 const UNAVAILABLE: FileAccount = { kind: 'unavailable' };
 
 export class AccountLookup {
-  private readonly host: Host;
+  private readonly host: BasicHost;
   private readonly passphrases: readonly string[];
 
-  constructor(host: Host, passphrases: readonly string[]) {
+  constructor(host: BasicHost, passphrases: readonly string[]) {
     this.host = host;
     this.passphrases = passphrases;
   }

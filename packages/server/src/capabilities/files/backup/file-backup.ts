@@ -12,13 +12,13 @@ import type { HostHolds } from '../../../backup/taking/backup-holds.ts';
 import { catchUpWith, isStopped, storeObstacle, storePart } from '../../../backup/taking/store-part.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart, PartRun } from '../../../contract/backup.ts';
 import type { GroupState, StoredState } from '../../../groups/groups-api.ts';
-import type { Host } from '../../../host/host.ts';
+import type { BasicHost } from '../../../host/host.ts';
 import type { BlobStreams } from '../core/blob-streams.ts';
 import { BlobList } from './blob-list.ts';
 import { BLOB_FORMAT, BLOBS, encodeBlobHead, GROUP } from './blob-record.ts';
 
 export interface FileBackupParts {
-  readonly host: Host;
+  readonly host: BasicHost;
   readonly group: () => GroupState | undefined;
   readonly holds: HostHolds;
   readonly eventHolds: HostHolds;

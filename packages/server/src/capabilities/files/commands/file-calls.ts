@@ -1,40 +1,27 @@
 /** What the `synod files` commands share: their calls, and how they read paths and moments. */
-import { OWN_CALL } from '@synod/client/own-calls.ts';
+
+import type { InputOf, OutputOf } from '@synod/client/own-calls.ts';
 import type { FilePlace, PastMoment, TrashedName } from '@synod/coordination/files/model/file-values.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import type { AdminEntry, FileAdminActions } from '../../../capabilities/files/core/admin-actions.ts';
 import { badArguments, CommandFailure } from '../../../cli/client/command-failure.ts';
 import { textFlag } from '../../../cli/client/flags.ts';
-import { checkFormat, type OwnContext } from '../../../cli/client/own-commands.ts';
+import { callService, type OwnContext } from '../../../cli/client/own-commands.ts';
 import { EXIT_FAILED } from '../../../cli/process/exit-codes.ts';
 import { parseDuration } from '../../../go-values/durations.ts';
+import { FILE_CALLS } from '../core/declared-calls.ts';
 
 export const REMOTE = 'files:';
 export const AT_FLAG = textFlag(
   'a moment of the past: snapshot, revision, time (2026-03-01T12:00Z) or age (90m)',
 );
 
-/** A member may wait for a quorum, for silent members and for slow disks. */
-const WAIT_MS = 20_000;
-const REPEATABLE: readonly (keyof FileAdminActions)[] = [
-  'buckets',
-  'list',
-  'find',
-  'read',
-  'trash',
-  'snapshots',
-  'health',
-];
-
-export async function callFiles<Action extends keyof FileAdminActions>(
+export function callFiles<Action extends keyof FileAdminActions>(
   context: OwnContext,
   action: Action,
-  input: Parameters<FileAdminActions[Action]>[0],
-): Promise<Awaited<ReturnType<FileAdminActions[Action]>>> {
-  checkFormat(context);
-  const rpc = { ...OWN_CALL, isRepeatable: REPEATABLE.includes(action) };
-  const request = { service: 'files', action, input: JSON.stringify(input) };
-  return JSON.parse((await context.client.call(rpc, request, { waitMs: WAIT_MS })).output);
+  input: InputOf<FileAdminActions[Action]>,
+): Promise<OutputOf<FileAdminActions[Action]>> {
+  return callService(context, FILE_CALLS, action, input);
 }
 
 /** Reads `bucket/key`, with or without `files:` in front. */

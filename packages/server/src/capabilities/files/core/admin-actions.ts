@@ -1,4 +1,4 @@
-/** What `synod files` asks of a member, as JSON. Only root may call these. */
+/** What `synod files` asks of a member, as JSON. */
 
 import type { BucketSettings, CopyFiles, FileChanges } from '@synod/coordination/files/model/file-changes.ts';
 import type { FileLookup, FileQuestions } from '@synod/coordination/files/model/file-questions.ts';
@@ -83,12 +83,6 @@ export function adminActions(keeper: ThreadKeeper, member: ThreadCalls<MemberThr
         member.reaches,
       ),
   };
-}
-
-export async function administer(actions: FileAdminActions, action: string, input: object): Promise<object> {
-  if (!Object.hasOwn(actions, action))
-    throw new FileRefusal('badRequest', `the actions are ${Object.keys(actions).join(', ')}`);
-  return await actions[action as keyof FileAdminActions](input as never);
 }
 
 function adminEntry(entry: ListedName): AdminEntry {

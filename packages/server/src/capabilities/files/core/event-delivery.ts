@@ -10,7 +10,7 @@ import { WAITING_EVENTS_MAX } from '@synod/coordination/files/model/limits.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { HostHolds } from '../../../backup/taking/backup-holds.ts';
 import { failure, type HealthFinding, warning } from '../../../host/health.ts';
-import type { Host } from '../../../host/host.ts';
+import type { BasicHost } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';
 
 const HELD_POLL_MS = 50;
@@ -21,7 +21,7 @@ const LATE_MS = 30_000;
 const PRINCIPAL = { principalId: 'synod' };
 
 interface DeliveryParts {
-  readonly host: Host;
+  readonly host: BasicHost;
   readonly state: Pick<FileStatePort, 'peek' | 'change'>;
   readonly isLeader: () => boolean;
   readonly region: string;

@@ -1,5 +1,5 @@
 /** What the doors call in the member's thread: accounts, metrics, the audit log, and what S3 asks. */
-import type { Host } from '../../../host/host.ts';
+import type { BasicHost } from '../../../host/host.ts';
 import type { Audit } from '../../../log/audit-entry.ts';
 import { AccountLookup, type AccountSource } from '../access/account-lookup.ts';
 import type { S3MemberCalls } from '../api/door-api.ts';
@@ -12,7 +12,7 @@ export interface DoorCalls extends S3MemberCalls {
   readonly counted: (counts: DoorCounts) => void;
 }
 
-export function doorCalls(host: Host, config: DoorConfig, s3: S3MemberCalls): DoorCalls {
+export function doorCalls(host: BasicHost, config: DoorConfig, s3: S3MemberCalls): DoorCalls {
   const lookup = new AccountLookup(host, config.passphrases);
   return {
     ...s3,

@@ -25,17 +25,10 @@ const LOOK_EVERY_MS = 1_000;
 
 export async function healthyInstances(
   service: CoordinationService,
-  { action, input, caller, client }: OwnCall,
+  { name, known }: HealthyQuestion,
+  { caller, client }: OwnCall,
   stopping: AbortSignal,
 ): Promise<HealthyAnswer> {
-  if (service.accessRefusal(caller, 'user') !== undefined)
-    throw new OwnCallError(STATUS.permissionDenied, 'etcdserver: permission denied');
-  const { name, known } = (input ?? {}) as Partial<HealthyQuestion>;
-  if (action !== 'healthy' || typeof name !== 'string')
-    throw new OwnCallError(
-      STATUS.invalidArgument,
-      'the only action is healthy, with the `name` of a service',
-    );
   const endMs = performance.now() + HEALTHY_WAIT_MS;
   for (let isFirst = true; ; isFirst = false) {
     const changed = Promise.withResolvers<void>();

@@ -5,13 +5,7 @@ import type { Caller } from '@synod/coordination';
 import type { Completion } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { JSON_INPUT_RULE, parseJsonInput } from '../../../host/json-input.ts';
-import {
-  LOCAL_SERVICES,
-  OwnCallError,
-  type OwnCalls,
-  StaleCaller,
-  WaitingClient,
-} from '../../../host/own-calls.ts';
+import { OwnCallError, type OwnCalls, StaleCaller, WaitingClient } from '../../../host/own-calls.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { FailingCall, ServedMethod, UnaryCall } from '../calls/rpc.ts';
 
@@ -52,7 +46,7 @@ export function refusesComputed({ options }: EtcdContext, call: FailingCall, key
 
 function answer(context: EtcdContext, calls: OwnCalls, call: UnaryCall, caller: Caller | undefined): void {
   const request = context.decode(call, OWN_CALL.request.decode);
-  if (request === undefined || context.refuses(call, LOCAL_SERVICES.has(request.service))) return;
+  if (request === undefined || context.refuses(call, calls.isLocal(request.service))) return;
   const input = parseJsonInput(request.input);
   if (input === undefined) {
     call.fail(STATUS.invalidArgument, JSON_INPUT_RULE);

@@ -8,7 +8,7 @@ import { addressOf, isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
-import type { Host } from '../../../host/host.ts';
+import type { BasicHost } from '../../../host/host.ts';
 import { tlsOfPort } from '../../../host/port-tls.ts';
 import type { RefusalLog } from '../../../log/refusal-log.ts';
 import { KEEPALIVE_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
@@ -18,7 +18,7 @@ import { fatal, OPENING, SQL_STATE, SqlFailure } from '../wire/messages.ts';
 import { hangUp } from './router.ts';
 
 export interface SqlPortOptions {
-  readonly host: Pick<Host, 'listeners' | 'config'>;
+  readonly host: Pick<BasicHost, 'listeners' | 'config'>;
   /** An address that is listed with and without TLS leaves the choice to the client. */
   readonly urls: readonly string[];
   /** Gets a startup message or a request to cancel. A rejection goes to the client. */

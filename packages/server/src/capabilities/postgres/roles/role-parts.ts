@@ -3,7 +3,7 @@
 import type { MemberId } from '@synod/consensus';
 import type { HostDisk } from '../../../disk/disk-api.ts';
 import type { GroupLog } from '../../../groups/groups-api.ts';
-import type { Host } from '../../../host/host.ts';
+import type { BasicHost } from '../../../host/host.ts';
 import type { Log } from '../../../log/log.ts';
 import type { WalArchive } from '../log/archive.ts';
 import type { ReignPorts } from '../replication/reign.ts';
@@ -25,7 +25,7 @@ export interface RoleParts extends ReignPorts {
   readonly peers: PostgresPeers;
   /** Whether this member has a link to another. */
   readonly reaches: (member: MemberId) => boolean;
-  readonly links: Host['links'];
+  readonly links: BasicHost['links'];
   /** Then this member is the primary only while no other is fit. */
   readonly isDrained: () => boolean;
   readonly electionTimeoutMs: number;

@@ -9,7 +9,7 @@ import {
 } from '@synod/coordination/queues/queue-directory.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
-import type { Host } from '../../../host/host.ts';
+import type { BasicHost } from '../../../host/host.ts';
 import { clockOf } from '../../../host/service-calls.ts';
 import {
   type DefinedQueue,
@@ -28,7 +28,7 @@ import type { OutcomeOf, QueueGroup } from './queue-group.ts';
 import { Receivers } from './receivers.ts';
 import { catchUp, submit } from './service-calls.ts';
 
-export type BrokerHost = CopiesHost & Pick<Host, 'clusterVersion'> & { readonly streams: HostStreams };
+export type BrokerHost = CopiesHost & Pick<BasicHost, 'clusterVersion'> & { readonly streams: HostStreams };
 
 /** With the version of the queue from which it was computed. */
 export type QueueAddress = PartAddress & Pick<DefinedQueue, 'version'>;
@@ -41,7 +41,7 @@ export class QueueBroker {
   readonly groups: GroupCopies;
   readonly router: GroupRouter;
   readonly receivers: Receivers;
-  readonly reaches: Host['reaches'];
+  readonly reaches: BasicHost['reaches'];
   private readonly host: BrokerHost;
   private readonly routes: LetterRoutes;
   private readonly parsed = new WeakMap<QueueListing, DefinedQueue>();

@@ -4,7 +4,7 @@ import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { QUEUE_GROUP_MODULES } from '@synod/coordination/topics/topics-module.ts';
 import type { PlacedGroup, ServedCopy } from '../../../groups/groups-api.ts';
-import type { Host } from '../../../host/host.ts';
+import type { BasicHost } from '../../../host/host.ts';
 import { clockOf } from '../../../host/service-calls.ts';
 import { groupNameOf, groupNumberIn } from '../model/queue-names.ts';
 import { QueueGroup } from './queue-group.ts';
@@ -12,8 +12,8 @@ import { QueueGroup } from './queue-group.ts';
 /** A quarter of what group 0 keeps in memory, because there may be many groups. A member that lags further gets a snapshot. */
 const TRIMMING = { logBytesMax: 16 * 1024 * 1024 };
 
-export type CopiesHost = Pick<Host, 'service' | 'follow' | 'process' | 'reaches'> & {
-  readonly groups: Pick<Host['groups'], 'list' | 'faultOf' | 'keepPlaced' | 'hostsOf'>;
+export type CopiesHost = Pick<BasicHost, 'service' | 'follow' | 'process' | 'reaches'> & {
+  readonly groups: Pick<BasicHost['groups'], 'list' | 'faultOf' | 'keepPlaced' | 'hostsOf'>;
 };
 
 export class GroupCopies {

@@ -1,7 +1,8 @@
 /** `synod access-key add|list|delete`. */
+import { ACCESS_KEY_CALLS } from '../../../access-keys/declared-calls.ts';
 import { warnIfAuthIsOff } from '../auth-notice.ts';
 import { clientCommand } from '../client-command.ts';
-import { callAccessKeys, columns, firstWord, report } from '../own-commands.ts';
+import { callService, columns, firstWord, report } from '../own-commands.ts';
 
 export const accessKeyAdd = clientCommand({
   usage: '<user>',
@@ -10,7 +11,7 @@ export const accessKeyAdd = clientCommand({
   flags: {},
   examples: ['synod access-key add mailer', 'export $(synod access-key add mailer)'],
   async run(context) {
-    const key = await callAccessKeys<{ id: string; secret: string }>(context, 'add', {
+    const key = await callService(context, ACCESS_KEY_CALLS, 'add', {
       user: firstWord(context, 'the name of a user'),
     });
     await warnIfAuthIsOff(context);
@@ -25,11 +26,7 @@ export const accessKeyList = clientCommand({
   examples: ['synod access-key list'],
   async run(context) {
     firstWord(context, 'no argument', { min: 0, max: 0 });
-    const output = await callAccessKeys<{ keys: { id: string; user: string; created: string }[] }>(
-      context,
-      'list',
-      {},
-    );
+    const output = await callService(context, ACCESS_KEY_CALLS, 'list', {});
     const rows = output.keys.map(({ id, user, created }) => [id, user, created]);
     return report(context, output, columns(context, ['ID', 'User', 'Created'], rows));
   },
@@ -42,6 +39,8 @@ export const accessKeyDelete = clientCommand({
   examples: ['synod access-key delete SYND0123456789ABCDEF'],
   async run(context) {
     const id = firstWord(context, 'the id of an access key');
-    return report(context, await callAccessKeys(context, 'delete', { id }), [`Access key ${id} deleted`]);
+    return report(context, await callService(context, ACCESS_KEY_CALLS, 'delete', { id }), [
+      `Access key ${id} deleted`,
+    ]);
   },
 });

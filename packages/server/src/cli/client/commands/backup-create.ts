@@ -1,15 +1,17 @@
 /** `synod backup create`: takes a backup of everything from a running member. */
+
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
-import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { callOwn } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { BackupProblem, OWN_STORE_PROBLEM } from '../../../backup/backup-problem.ts';
 import { actionsOver, type BackupActions } from '../../../backup/repository/backup-feed.ts';
 import { createBackup } from '../../../backup/repository/create-backup.ts';
 import { pruneAfter } from '../../../backup/repository/prune.ts';
+import { BACKUP_CALLS } from '../../../backup/taking/declared-calls.ts';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.ts';
 import { KEY_FLAG, warnOfGaps, withRepository } from '../backup/backup-command.ts';
 import { clientCommand } from '../client-command.ts';
@@ -96,17 +98,10 @@ async function bestMember(client: EtcdClient): Promise<EtcdClient> {
 
 function actionsAt(client: EtcdClient, interrupted: AbortSignal): BackupActions {
   return actionsOver(async (action, input) => {
-    // A step that is asked for twice would leave a hole.
-    const rpc = { ...OWN_CALL, isLocal: true, isRepeatable: action !== 'next' };
-    const request = { service: 'backup', action, input: JSON.stringify(input) };
     const waits = ['prepare', 'begin', 'next'].includes(action);
     try {
-      const { output } = await client.call(
-        rpc,
-        request,
-        waits ? { waitMs: WAIT_MS, signal: interrupted } : {},
-      );
-      return JSON.parse(output);
+      const options = waits ? { waitMs: WAIT_MS, signal: interrupted } : {};
+      return await callOwn(client, BACKUP_CALLS, action, input as never, options);
     } catch (error) {
       if (!(error instanceof CallFailure)) throw error;
       if (error.status.code === STATUS.unimplemented)

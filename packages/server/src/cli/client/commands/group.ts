@@ -1,8 +1,10 @@
 /** `synod group list|set` and `synod member drain`. */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { type GroupList, groupStateText, type ListedHost } from '@synod/dashboard/glance/group-list.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { GROUP_CALLS } from '../../../control/declared-calls.ts';
 import { EXIT_FAILED } from '../../process/exit-codes.ts';
 import { printable } from '../../process/help-layout.ts';
 import { type CommandContext, clientCommand } from '../client-command.ts';
@@ -37,7 +39,7 @@ export const groupSet = clientCommand({
     const name = firstWord(context, 'the name of a group');
     const { copies } = context.flags;
     if (copies === '') throw badArguments('give --copies 3, 5 or default');
-    const list = await callService<GroupList>(context, 'groups', 'set', {
+    const list = await callService(context, GROUP_CALLS, 'set', {
       name,
       copies: Number(copies) || 0,
     });
@@ -64,7 +66,7 @@ export const memberDrain = clientCommand({
       members.find(
         ({ id, name, role }) => role !== 'removed' && (name === member || id === member.padStart(16, '0')),
       );
-    const begun = await callService<GroupList>(context, 'groups', 'drain', { member, undo });
+    const begun = await callService(context, GROUP_CALLS, 'drain', { member, undo });
     const { id, name } = hostIn(begun) ?? { id: '', name: member };
     if (undo || isQuick)
       return report(context, begun, [
@@ -94,7 +96,7 @@ async function listWhen(
   for (let told: string | undefined; !terminal.interrupted.aborted; await delay(POLL_MS)) {
     let reason: string;
     try {
-      const list = await callService<GroupList>(context, 'groups', 'list', {});
+      const list = await callService(context, GROUP_CALLS, 'list', {});
       if (isDone(list)) return list;
       const moving = list.groups.find(({ move }) => move !== undefined);
       reason =

@@ -1,15 +1,17 @@
 /** `synod namespace restore`: brings one namespace from a backup of a cluster into a running cluster. */
+
 import { BackupProblem } from '../../../backup/backup-problem.ts';
 import type { BackupManifest, StoredPart } from '../../../backup/repository/manifest.ts';
+import { NAMESPACE_CALLS } from '../../../namespaces/declared-calls.ts';
 import { PIECE_BYTES_MAX, PIECE_WAIT_MS } from '../../../namespaces/limits.ts';
 import { NAMESPACES, type NamespaceFacts } from '../../../namespaces/namespace-backup.ts';
 import { backupToRestore, KEY_FLAG, warnOfGaps, withRepository } from '../backup/backup-command.ts';
 import { RESTORE_FLAGS, revisionChangeOf } from '../backup/restore-flags.ts';
 import { clientCommand } from '../client-command.ts';
 import { textFlag } from '../flags.ts';
-import { firstWord } from '../own-commands.ts';
+import { callService, firstWord } from '../own-commands.ts';
 import { BACKUP_FLAG } from './backup.ts';
-import { callNamespaces, NO_AUTH_FLAG, reportServing, SETTING_FLAGS, settingsOf } from './namespace.ts';
+import { NO_AUTH_FLAG, reportServing, SETTING_FLAGS, settingsOf } from './namespace.ts';
 
 export const namespaceRestore = clientCommand({
   usage: '<name> <target> [options]',
@@ -40,12 +42,12 @@ export const namespaceRestore = clientCommand({
       const { part, facts } = partOf(manifest, former);
       const name = flags.as || former;
       const input = { ...facts, name, ...Object.fromEntries(given), isOpen: flags['no-auth'] };
-      const begun = await callNamespaces(context, 'restore', input);
+      const begun = await callService(context, NAMESPACE_CALLS, 'restore', input);
       const { group, member } = begun;
       let offset = 0;
       const send = async (piece: Buffer): Promise<void> => {
         if (terminal.interrupted.aborted) throw new BackupProblem('interrupted');
-        await callNamespaces(context, 'fill', {
+        await callService(context, NAMESPACE_CALLS, 'fill', {
           group,
           member,
           offset,
@@ -59,7 +61,7 @@ export const namespaceRestore = clientCommand({
         for await (const piece of inPieces(repository.read(part))) await send(piece);
         await send(Buffer.alloc(0));
       } catch (error) {
-        await callNamespaces(context, 'delete', { name, group }).catch(() =>
+        await callService(context, NAMESPACE_CALLS, 'delete', { name, group }).catch(() =>
           terminal.error(`Run \`synod namespace delete ${name}\` before you try again.\n`),
         );
         throw error;

@@ -1,12 +1,15 @@
 /** `synod namespace create|list|set|delete`. */
+
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ListedNamespace, NAMESPACE_FIGURES } from '@synod/dashboard/glance/namespace-list.ts';
 import { onlyLineOf } from '@synod/network/files/file-text.ts';
+import { CAPABILITIES } from '../../../capabilities/list.ts';
 import { bytesOfSize } from '../../../flags/flag-values.ts';
 import { shellWord } from '../../../managed/credentials.ts';
+import { NAMESPACE_CALLS } from '../../../namespaces/declared-calls.ts';
 import type { NamespaceChanged } from '../../../namespaces/namespace-calls.ts';
-import { DEFAULT_PROTOCOL, PROTOCOLS } from '../../../namespaces/protocols.ts';
+import { protocolsOf } from '../../../namespaces/protocols.ts';
 import { EXIT_FAILED } from '../../process/exit-codes.ts';
 import { printable } from '../../process/help-layout.ts';
 import { type CommandContext, clientCommand } from '../client-command.ts';
@@ -15,6 +18,8 @@ import { confirm } from '../confirm.ts';
 import { booleanFlag, type FlagValues, textFlag } from '../flags.ts';
 import { callService, columns, firstWord, type OwnContext, report } from '../own-commands.ts';
 
+const PROTOCOLS = protocolsOf(CAPABILITIES);
+const [DEFAULT_PROTOCOL = ''] = PROTOCOLS.keys();
 const POLL_MS = 100;
 const OPENING_MS = 30_000;
 /** Members that do not answer are waited for when a port is tried. */
@@ -55,7 +60,11 @@ export const namespaceCreate = clientCommand({
     const { flags } = context;
     const name = firstWord(context, 'the name of a namespace');
     const input = { name, protocol: flags.protocol, ...settingsOf(flags), isOpen: flags['no-auth'] };
-    return await reportServing(context, await callNamespaces(context, 'create', input), 'created');
+    return await reportServing(
+      context,
+      await callService(context, NAMESPACE_CALLS, 'create', input),
+      'created',
+    );
   },
 });
 
@@ -94,7 +103,7 @@ export const namespaceSet = clientCommand({
       throw badArguments('give what to change: see `synod namespace set --help`');
     return await reportServing(
       context,
-      await callNamespaces(context, 'set', { name, ...changes }),
+      await callService(context, NAMESPACE_CALLS, 'set', { name, ...changes }),
       'changed',
     );
   },
@@ -111,17 +120,11 @@ export const namespaceDelete = clientCommand({
     // The member refuses a name that it does not know.
     if (!context.flags.yes && (await listed(context)).some((one) => one.name === name))
       await confirm(context.terminal, `Delete the namespace ${name} with all its data?`);
-    return report(context, await callNamespaces(context, 'delete', { name }), [`Namespace ${name} deleted`]);
+    return report(context, await callService(context, NAMESPACE_CALLS, 'delete', { name }), [
+      `Namespace ${name} deleted`,
+    ]);
   },
 });
-
-export function callNamespaces(
-  context: OwnContext,
-  action: string,
-  input: object,
-): Promise<NamespaceChanged> {
-  return callService(context, 'namespaces', action, input);
-}
 
 /** Each is undefined if its flag is not given. The member checks their ranges. @throws CommandFailure */
 export function settingsOf(flags: FlagValues<typeof SETTING_FLAGS>) {
@@ -198,7 +201,7 @@ async function untilServing(context: Context, group: string): Promise<ListedName
 }
 
 async function listed(context: OwnContext): Promise<ListedNamespace[]> {
-  return (await callService<{ namespaces: ListedNamespace[] }>(context, 'namespaces', 'list', {})).namespaces;
+  return (await callService(context, NAMESPACE_CALLS, 'list', {})).namespaces;
 }
 
 function passwordIn(file: string): string {

@@ -1,5 +1,7 @@
 /** `synod observer list|remove`. */
+
 import { type ListedObserver, OBSERVER_FIGURES } from '@synod/dashboard/glance/observer-tree.ts';
+import { OBSERVER_CALLS } from '../../../health/declared-calls.ts';
 import { printable } from '../../process/help-layout.ts';
 import { clientCommand } from '../client-command.ts';
 import { callService, columns, firstWord, report } from '../own-commands.ts';
@@ -18,7 +20,7 @@ export const observerList = clientCommand({
   examples: ['synod observer list', 'synod observer list -w json'],
   async run(context) {
     firstWord(context, 'no argument', { min: 0, max: 0 });
-    const output = await callService<{ observers: ListedObserver[] }>(context, 'observers', 'list', {});
+    const output = await callService(context, OBSERVER_CALLS, 'list', {});
     const rows = output.observers.map((one) => Object.values(FIGURES).map((text) => printable(text(one))));
     return report(context, output, columns(context, Object.keys(FIGURES), rows));
   },
@@ -31,7 +33,7 @@ export const observerRemove = clientCommand({
   examples: ['synod observer remove o7'],
   async run(context) {
     const name = firstWord(context, 'the name of an observer');
-    const output = await callService(context, 'observers', 'remove', { name });
+    const output = await callService(context, OBSERVER_CALLS, 'remove', { name });
     return report(context, output, [`Observer ${printable(name)} removed`]);
   },
 });

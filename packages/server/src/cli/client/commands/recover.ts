@@ -3,7 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
-import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { callOwn } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import type { RecoveryProgress } from '@synod/coordination/control/recovery/coordinator.ts';
 import {
@@ -15,9 +15,8 @@ import {
   type RecoveryPlan,
   summaryOf,
 } from '@synod/coordination/control/recovery/recovery-plan.ts';
-import { SURVIVOR_ANSWER_MS } from '@synod/coordination/control/recovery/survivor.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { RECOVER_SERVICE, type RecoverActions } from '../../../control/recovery-calls.ts';
+import { RECOVER_CALLS } from '../../../control/declared-calls.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
 import { type CommandContext, clientCommand } from '../client-command.ts';
 import { badArguments, CommandFailure } from '../command-failure.ts';
@@ -55,7 +54,7 @@ export const recover = clientCommand({
     if (words.length > 0) throw badArguments('recover takes no arguments');
     checkFormat(context);
     const givenUp = flags['give-up-groups'].split(',').filter((name) => name !== '');
-    const plan = await call(context, 'plan', { givenUp });
+    const plan = await callOwn(context.client, RECOVER_CALLS, 'plan', { givenUp });
     const hasWork = plan.groups.some(isForced);
     const obstacles = [...plan.obstacles, ...(hasWork ? await runningElsewhere(context, plan) : [])];
     report(context, { ...plan, obstacles }, describe(context, plan));
@@ -64,13 +63,15 @@ export const recover = clientCommand({
     if (flags['dry-run']) return EXIT_OK;
     if (hasWork) {
       if (!flags.yes) await confirm(context.terminal, 'Recover?');
-      await call(context, 'carryOut', { givenUp, seen: summaryOf(plan) }).catch((error) => {
-        if (!(error instanceof CallFailure && error.status.code === STATUS.unavailable)) throw error;
-        throw new CommandFailure(
-          EXIT_FAILED,
-          `${error.message}. Start all survivors, and run the command again`,
-        );
-      });
+      await callOwn(context.client, RECOVER_CALLS, 'carryOut', { givenUp, seen: summaryOf(plan) }).catch(
+        (error) => {
+          if (!(error instanceof CallFailure && error.status.code === STATUS.unavailable)) throw error;
+          throw new CommandFailure(
+            EXIT_FAILED,
+            `${error.message}. Start all survivors, and run the command again`,
+          );
+        },
+      );
     }
     await untilServed(context, plan.survivors);
     if (hasWork && context.globals['write-out'] !== 'json')
@@ -78,18 +79,6 @@ export const recover = clientCommand({
     return EXIT_OK;
   },
 });
-
-async function call<Action extends keyof RecoverActions>(
-  { client }: Context,
-  action: Action,
-  input: Parameters<RecoverActions[Action]>[0],
-): Promise<ReturnType<RecoverActions[Action]>> {
-  const rpc = { ...OWN_CALL, isRepeatable: action !== 'carryOut' };
-  const request = { service: RECOVER_SERVICE, action, input: JSON.stringify(input) };
-  return JSON.parse(
-    (await client.call(rpc, request, { isLocal: true, waitMs: 4 * SURVIVOR_ANSWER_MS })).output,
-  );
-}
 
 /** The survivors may only be cut off. Asks no address but those that the operator has given. */
 async function runningElsewhere({ client }: Context, { survivors }: RecoveryPlan): Promise<string[]> {
@@ -173,14 +162,16 @@ async function untilServed(context: Context, survivors: readonly NamedMember[]):
   const endMs = performance.now() + RECOVERY_MS;
   let closedSinceMs = performance.now();
   for (;;) {
-    const { busy, down } = await call(context, 'progress', { survivors }).catch((error): RecoveryProgress => {
-      // The member that was asked may be restarting.
-      const isPassing =
-        error instanceof CallFailure &&
-        (error.kind === 'unreachable' || error.status.code === STATUS.unavailable);
-      if (!isPassing) throw error;
-      return { busy: survivors.map(({ name }) => name), down: [] };
-    });
+    const { busy, down } = await callOwn(context.client, RECOVER_CALLS, 'progress', { survivors }).catch(
+      (error): RecoveryProgress => {
+        // The member that was asked may be restarting.
+        const isPassing =
+          error instanceof CallFailure &&
+          (error.kind === 'unreachable' || error.status.code === STATUS.unavailable);
+        if (!isPassing) throw error;
+        return { busy: survivors.map(({ name }) => name), down: [] };
+      },
+    );
     if (busy.length + down.length === 0) return;
     const awaited = [...busy, ...down.map(groupTitle)].join(', ');
     context.terminal.progress(`Waiting for ${awaited}`);

@@ -1,13 +1,15 @@
 /** `synod snapshot save`: writes a snapshot to a file as the server sends it, and checks its digest. */
+
 import { createHash } from 'node:crypto';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
-import { OWN_CALL } from '@synod/client/own-calls.ts';
+import { callOwn } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { streamedAnswers } from '@synod/client/streamed-answers.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { BACKUP_CALLS } from '../../../backup/taking/declared-calls.ts';
 import { pathWithHome } from '../../../flags/home-path.ts';
 import { EXIT_ABORTED, EXIT_OK } from '../../process/exit-codes.ts';
 import type { Terminal } from '../../process/terminal.ts';
@@ -65,10 +67,9 @@ export const snapshotSave = clientCommand({
 });
 
 /** None for a server that does not tell. */
-async function otherGroups(client: EtcdClient): Promise<string[]> {
-  const request = { service: 'backup', action: 'groups', input: '{}' };
-  return await client.call(OWN_CALL, request, { isLocal: true }).then(
-    ({ output }) => JSON.parse(output).groups,
+async function otherGroups(client: EtcdClient): Promise<readonly string[]> {
+  return await callOwn(client, BACKUP_CALLS, 'groups', {}).then(
+    ({ groups }) => groups,
     // That is the refusal of an observer.
     ({ status }: CallFailure) =>
       status?.code === STATUS.failedPrecondition ? ['the other groups of the members'] : [],

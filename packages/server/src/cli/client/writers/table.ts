@@ -1,4 +1,5 @@
 /** `-w table`, for members, endpoints and backups. */
+import { boxTable } from '../box-table.ts';
 import { goDuration } from './go-formats.ts';
 import { utf8, type Writer } from './results.ts';
 import {
@@ -24,27 +25,6 @@ export const tableWriter: Writer = {
   endpointHash: (rows) => table(HASH_TITLES, hashRows(rows)),
 };
 
-export function table(titles: readonly string[], rows: readonly (readonly string[])[]): string {
-  const widths = titles.map((title, column) =>
-    Math.max(width(title), ...rows.map((row) => width(row[column]!))),
-  );
-  const rule = `+${widths.map((columns) => '-'.repeat(columns + 2)).join('+')}+`;
-  const line = (cells: readonly string[]): string => `|${cells.map((cell) => ` ${cell} `).join('|')}|`;
-  const head = line(titles.map((title, column) => centred(title.toUpperCase(), widths[column]!)));
-  const body = rows.map((row) => line(row.map((cell, column) => right(cell, widths[column]!))));
-  return utf8(`${[rule, head, rule, ...body, rule].join('\n')}\n`);
-}
-
-function width(text: string): number {
-  return [...text].length;
-}
-
-function right(text: string, columns: number): string {
-  return ' '.repeat(columns - width(text)) + text;
-}
-
-function centred(text: string, columns: number): string {
-  const gap = columns - width(text);
-  const before = Math.floor(gap / 2);
-  return ' '.repeat(before) + text + ' '.repeat(gap - before);
+function table(...given: Parameters<typeof boxTable>): string {
+  return utf8(boxTable(...given));
 }

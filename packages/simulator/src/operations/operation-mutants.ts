@@ -1,0 +1,154 @@
+/** Bugs planted in the code that operates the cluster. */
+import type { ConsensusCore } from '@synod/consensus';
+import type { Timeouts } from '@synod/consensus/core/timeouts.ts';
+import type { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
+import { MANAGED, type ManagedStanding } from '@synod/coordination/control/managed/standings.ts';
+import type { MemberControl } from '@synod/coordination/control/member-control.ts';
+import { type MemberReport, REPORT } from '@synod/coordination/control/member-report.ts';
+import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
+import type { Survey } from '@synod/coordination/control/survey.ts';
+import { planGroups } from '@synod/coordination/groups/planner.ts';
+import type { Mutant } from '../members/mutant.ts';
+
+export interface OperationMutant extends Mutant {
+  readonly control?: (control: MemberControl) => void;
+  /** Returns what the admission of a machine works with. */
+  readonly admitting?: (control: MemberControl) => MemberControl;
+  /** Changes what the operator and the trials see. */
+  readonly survey?: (survey: Survey) => void;
+  readonly settings?: (settings: RollingSettings) => void;
+  readonly recovery?: (recovery: MemberRecovery, isNewProcess: boolean) => void;
+}
+
+/** Changes the answers that a member gives to one question. */
+function answering<Output>({ ports }: MemberControl, name: string, change: (output: Output) => Output): void {
+  const { answers } = ports.members as unknown as {
+    answers: Map<string, (input: unknown) => Promise<Output>>;
+  };
+  const answer = answers.get(name)!;
+  answers.set(name, async (input) => change(await answer(input)));
+}
+
+function neverGivesWay(core: ConsensusCore): void {
+  // The core of an observer has no such state.
+  const { state } = core as { state?: { timeouts: Timeouts } };
+  if (state !== undefined) state.timeouts.tickCommit = () => false;
+}
+
+export const OPERATION_MUTANTS: readonly OperationMutant[] = [
+  {
+    name: 'stuck-leader-stays',
+    of: 'W8',
+    what: 'a leader whose heartbeats pass keeps the lead, although its entries do not',
+    core: neverGivesWay,
+  },
+  {
+    name: 'health-trusts-heartbeats',
+    of: 'HE1',
+    what: 'a stuck leader stays, and counts as healthy because it confirms reads',
+    core: neverGivesWay,
+    control: (control) =>
+      answering<MemberReport>(control, REPORT.name, (report) => {
+        for (const replica of Object.values(report.replicas)) Object.assign(replica, { isStuck: false });
+        return report;
+      }),
+  },
+  {
+    name: 'without-sees-group-0-only',
+    of: 'HE2',
+    what: '`health --without` takes the voters of group 0 for those of every group',
+    survey: ({ groups, voters }) => {
+      const { voterSets, current } = groups[0]!;
+      for (const group of groups)
+        Object.assign(group, {
+          voterSets,
+          current,
+          placement: group.placement && { ...group.placement, target: voters },
+        });
+    },
+  },
+  {
+    name: 'zones-of-group-0-only',
+    of: 'HE3',
+    what: 'health warns of a zone only if group 0 needs it',
+    survey: (survey) => {
+      for (const group of survey.groups)
+        Object.assign(group, { placement: group.placement && { ...group.placement, target: survey.voters } });
+    },
+  },
+  {
+    name: 'spares-take-majority',
+    of: 'H10',
+    what: 'the planner gives copies to spares as it does to voters',
+    control: ({ placer }) => {
+      const look = placer.look.bind(placer);
+      placer.look = async () => {
+        const { hosts, groups, step } = await look();
+        const placed = groups.filter(
+          ({ isPlaceable, isFounded, placement }) => isPlaceable && (placement || !isFounded),
+        );
+        const alike = hosts.map((host) => ({ ...host, isSpare: false }));
+        return { hosts, groups, step: step && placed.length > 0 ? planGroups(alike, placed) : step };
+      };
+    },
+  },
+  {
+    name: 'removes-unasked',
+    of: 'GR5',
+    what: 'a running member is removed without a look at the groups other than 0',
+    control: ({ departures }) => {
+      departures.objectToRemoval = (_member, done) => done(undefined);
+    },
+  },
+  {
+    name: 'restarts-unannounced',
+    of: 'MC5',
+    what: 'a member asks for its turn without saying that it wants to restart',
+    control: (control) =>
+      answering<ManagedStanding>(control, MANAGED.standing.name, (standing) => ({
+        ...standing,
+        isRestarting: false,
+      })),
+  },
+  {
+    name: 'replaces-unasked',
+    of: 'MC6',
+    what: 'a joining machine replaces the member of its name without asking whether that runs',
+    admitting: (control) => {
+      const members = { ...control.ports.members, ask: () => Promise.reject(new Error('not asked')) };
+      return { ...control, ports: { ...control.ports, members } };
+    },
+  },
+  {
+    name: 'bad-setting-stays',
+    of: 'MC9',
+    what: 'only the command takes a setting back that the members cannot start with',
+    settings: (settings) => void Object.assign(settings, { takeBack: async () => {} }),
+  },
+  {
+    name: 'listens-to-lost',
+    of: 'RC3',
+    what: 'the survivors do not note which members are lost',
+    recovery: ({ record }) => {
+      const update = record.update.bind(record);
+      record.update = (facts) => update({ ...facts, lost: [] });
+    },
+  },
+  {
+    name: 'crash-forgets-orders',
+    of: 'RC5',
+    what: 'the orders of a recovery outlast a restart within the process, but no crash',
+    recovery: ({ record }, isNewProcess) => {
+      if (isNewProcess && record.facts.orders.length > 0) record.update({ orders: [] });
+    },
+  },
+  {
+    name: 'former-host-keeps-log',
+    of: 'RC8',
+    what: 'a former host returns to a recovered group with the log from before',
+    recovery: ({ record }) => {
+      const update = record.update.bind(record);
+      record.update = (facts) => update({ ...facts, outdated: undefined });
+    },
+  },
+];
