@@ -34,11 +34,11 @@ const ENTRIES = {
   consensus: LIBRARIES['consensus']!,
   ...Object.fromEntries(NEVER_BUNDLED.map((name) => [`${name}-code`, LIBRARIES[name]!])),
   synod: 'packages/server/src/synod.js',
-  'backup-worker': 'packages/server/src/backup/taking/backup-worker.ts',
+  'backup-worker': 'packages/server/src/services/backup/taking/backup-worker.ts',
   'file-worker': 'packages/server/src/capabilities/files/file-worker.ts',
-  'member-worker': 'packages/server/src/workers/child/member-worker.ts',
+  'member-worker': 'packages/server/src/member/workers/child/member-worker.ts',
   'sim-worker': 'packages/server/src/cli/sim/worker.ts',
-  'password-worker': 'packages/server/src/passwords/password-worker.ts',
+  'password-worker': 'packages/server/src/base/passwords/password-worker.ts',
 };
 
 /** Sources that locate another file at run time: the path in the source, and the path in dist/. */
@@ -46,8 +46,8 @@ const PLACES: Readonly<Record<string, readonly [source: string, built: string]>>
   'dev-member.ts': ['../../synod.js', './synod.js'],
   'run-tasks.ts': ['./worker.ts', './sim-worker.js'],
   'worker-process.ts': ['./child/member-worker.ts', './member-worker.js'],
-  'page-files.ts': ['../../../../dashboard/', './dashboard/'],
-  'release-version.ts': ['../../package.json', '../package.json'],
+  'page-files.ts': ['../../../../../dashboard/', './dashboard/'],
+  'release-version.ts': ['../../../package.json', '../package.json'],
 };
 
 /** `import` of a module of Node loads everything that it offers, for `node:fs` also streams and promises. This loads what is used. */

@@ -105,25 +105,45 @@ const inServer = (...folders: string[]): string[] => folders.map((folder) => `se
 const SERVICE = 'coordination/src/service';
 const MEMBER = 'coordination/src/member';
 
+/** The folders of server/src, from the bottom up. Each imports only those before it. */
+const SERVER_LAYERS = [
+  'base',
+  'engine',
+  'terminal',
+  'host',
+  'services',
+  'capabilities',
+  'member',
+  'cli',
+  'embedded',
+  'replicated',
+  'testing',
+];
+
 const WALLS: readonly Wall[] = [
+  ...SERVER_LAYERS.map((layer, at) => ({
+    folder: `server/src/${layer}`,
+    mustNotImport: inServer(...SERVER_LAYERS.slice(at + 1)),
+    because: `the layers are ${SERVER_LAYERS.join(' < ')}`,
+  })),
   {
     folder: 'server/src/capabilities',
-    mustNotImport: [MEMBER, ...inServer('storage', 'transport', 'member', 'config')],
+    mustNotImport: [MEMBER, ...inServer('engine/storage', 'engine/transport')],
     because: 'a capability has of the member only what the host gives it',
   },
-  ...['host', 'contract', 'flags'].map((folder) => ({
-    folder: `server/src/${folder}`,
-    mustNotImport: inServer('capabilities', 'storage', 'transport', 'member', 'config'),
-    because: 'what capabilities share depends neither on them nor on the member that runs them',
-  })),
+  {
+    folder: 'server/src/host',
+    mustNotImport: inServer('engine/storage', 'engine/transport'),
+    because: 'what capabilities share gives them no way to the files and links of the member',
+  },
   {
     folder: 'client/src',
     mustNotImport: [SERVICE, MEMBER, 'network/src/http1'],
     because: 'a client knows only the wire protocol and loads no server code',
   },
   {
-    folder: 'server/src/discovery',
-    mustNotImport: inServer('storage', 'transport', 'member', 'cli', 'config'),
+    folder: 'server/src/engine/discovery',
+    mustNotImport: inServer('engine/storage', 'engine/transport'),
     because: 'a registry does not depend on its callers',
   },
   {
@@ -132,18 +152,18 @@ const WALLS: readonly Wall[] = [
     because: 'HTTP/2 does not depend on the protocols that it carries',
   },
   {
-    folder: 'server/src/storage',
-    mustNotImport: [SERVICE, MEMBER, ...inServer('capabilities', 'transport', 'member')],
+    folder: 'server/src/engine/storage',
+    mustNotImport: [SERVICE, MEMBER, ...inServer('engine/transport')],
     because: 'a store knows only bytes',
   },
-  ...['tokens', 'passwords'].map((folder) => ({
+  ...['host/tokens', 'base/passwords'].map((folder) => ({
     folder: `server/src/${folder}`,
-    mustNotImport: [MEMBER, ...inServer('capabilities', 'storage', 'transport', 'member')],
+    mustNotImport: [MEMBER],
     because: 'identifying a user does not depend on the protocol of the request',
   })),
   {
-    folder: 'server/src/transport',
-    mustNotImport: [SERVICE, MEMBER, ...inServer('capabilities', 'storage', 'member')],
+    folder: 'server/src/engine/transport',
+    mustNotImport: [SERVICE, MEMBER, ...inServer('engine/storage')],
     because: 'a transport knows only bytes',
   },
   ...['auth', 'backend', 'keyspace', 'leases', 'machine', 'members', 'tree', 'watches'].map((folder) => ({
@@ -165,6 +185,11 @@ function importedFile(path: string, target: string): string | undefined {
   const deep = /^@synod\/([a-z]+)\/(.+\.ts)$/.exec(target);
   return deep ? `${deep[1]}/src/${deep[2]}` : undefined;
 }
+
+test('each folder of server/src is a layer', () => {
+  const folders = globSync('packages/server/src/*/', { cwd: root }).map((path) => basename(path));
+  assert.deepEqual(folders.sort(), SERVER_LAYERS.toSorted());
+});
 
 test('folders do not import what WALLS forbids', () => {
   const offences: string[] = [];
@@ -250,10 +275,12 @@ const WORDS_OF: Readonly<Record<string, RegExp>> = {
 
 /** Places in the server, outside the capabilities' folders, that may name etcd, and why. */
 const NAMES_ETCD: Readonly<Record<string, string>> = {
-  'config/': "the member's flags, variables and files have etcd's names",
+  'member/config/': "the member's flags, variables and files have etcd's names",
+  'terminal/': "commands take etcdctl's flags and variables",
+  'services/imports/copying/': 'etcd is one of the sources',
   'cli/': "the member's commands have etcdctl's names",
   'testing/client-port.ts': "serves clients of etcd's API in memory",
-  'discovery/registry.ts': "the keys of etcd's discovery protocol",
+  'engine/discovery/registry.ts': "the keys of etcd's discovery protocol",
 };
 
 /** Names of metrics, which dashboards use, and the client's class and files. */
@@ -403,12 +430,12 @@ test('files stay short', () => {
 
 /** Entry points of the package, its processes and their threads. Nothing imports them. */
 const ROOTS = new Set([
-  'packages/server/src/workers/child/member-worker.ts',
+  'packages/server/src/member/workers/child/member-worker.ts',
   'packages/server/src/embedded/open-member.ts',
   'packages/server/src/replicated/replicate.ts',
   'packages/server/src/main.ts',
   'packages/server/src/cli/sim/worker.ts',
-  'packages/server/src/passwords/password-worker.ts',
+  'packages/server/src/base/passwords/password-worker.ts',
 ]);
 
 test('every shipped file is imported or an entry point', () => {

@@ -35,8 +35,8 @@ export const OWN_CALL: Rpc<
 export type OwnActions<Actions> = {
   readonly [Name in keyof Actions]: (input: never, call: never) => unknown;
 };
-export type InputOf<Action> = Action extends (input: infer Input, call: never) => unknown ? Input : never;
-export type OutputOf<Action> = Action extends (...given: never) => infer Output ? Awaited<Output> : never;
+export type ActionInput<Action> = Action extends (input: infer Input, call: never) => unknown ? Input : never;
+export type ActionOutput<Action> = Action extends (...given: never) => infer Output ? Awaited<Output> : never;
 
 /** What the member, the audit log and the commands know of an action. */
 export interface ActionRules<Input = Record<string, unknown>> {
@@ -60,7 +60,7 @@ export interface OwnService<Actions = Record<string, (input: never) => unknown>>
   readonly name: string;
   /** Root may call it also at a member without a leader. */
   readonly isLocal?: boolean;
-  readonly actions: { readonly [Name in keyof Actions]: ActionRules<InputOf<Actions[Name]>> };
+  readonly actions: { readonly [Name in keyof Actions]: ActionRules<ActionInput<Actions[Name]>> };
 }
 
 /** The one declaration of a service. The compiler demands rules for each of its actions. */
@@ -75,9 +75,9 @@ export async function callOwn<Actions, Name extends keyof Actions & string>(
   client: Pick<EtcdClient, 'call'>,
   { name, isLocal = false, actions }: OwnService<Actions>,
   action: Name,
-  input: InputOf<Actions[Name]>,
+  input: ActionInput<Actions[Name]>,
   options: EtcdCallOptions = {},
-): Promise<OutputOf<Actions[Name]>> {
+): Promise<ActionOutput<Actions[Name]>> {
   const { audit, isRepeatable = audit === 'none', waitMs } = actions[action];
   const request = { service: name, action, input: JSON.stringify(input) };
   const rpc = { ...OWN_CALL, isRepeatable, isLocal };

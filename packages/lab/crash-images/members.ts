@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ProtocolName } from '@synod/consensus';
+import type { Log } from '../../server/src/base/log/log.ts';
 import type { MemberConfig } from '../../server/src/host/member-config.ts';
-import type { Log } from '../../server/src/log/log.ts';
 import type { RunningMember } from '../../server/src/member/running-member.ts';
 import { startMember } from '../../server/src/member/start-member.ts';
 import { accepted } from '../../server/test/config/read.ts';

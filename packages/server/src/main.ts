@@ -10,7 +10,7 @@ const [command, ...rest] = process.argv.slice(2);
 const NOT_CLIENT = /^(init|join|service|dev|sim|check|rebuild|help|version|-h|--help|-v|-V|--?version)$/;
 
 if (command === 'start' || command === 'init' || command === 'join') {
-  const { MEMBER_RUNTIME, restartWith } = await import('./cli/process/runtime-settings.ts');
+  const { MEMBER_RUNTIME, restartWith } = await import('./terminal/process/runtime-settings.ts');
   restartWith(MEMBER_RUNTIME);
 }
 

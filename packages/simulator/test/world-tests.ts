@@ -25,6 +25,8 @@ export interface WorldTests {
   readonly paxosSeeds?: Readonly<Record<string, number>>;
   /** Bugs that another rule's checker may find first. */
   readonly foundByAnyRule?: boolean;
+  /** The rule that breaks first, for a bug where that is not its own. */
+  readonly foundBy?: Readonly<Record<string, string>>;
 }
 
 /** By default, the seed draws them. */
@@ -66,6 +68,7 @@ export function testWorld({
   knownSeeds,
   paxosSeeds,
   foundByAnyRule,
+  foundBy = {},
 }: WorldTests): void {
   const world = { name, settle };
   for (const protocol of [raftUnderTest, paxosUnderTest])
@@ -88,7 +91,7 @@ export function testWorld({
         const { failure } = await runWorld(world, seed, { protocol, mutant });
         if (failure === undefined) continue;
         assert.notEqual(failure.rule, 'exception', failure.stack);
-        if (failure.rule === mutant.of || foundByAnyRule === true)
+        if (failure.rule === (foundBy[mutant.name] ?? mutant.of) || foundByAnyRule === true)
           return context.diagnostic(`'${mutant.name}': ${seed},`);
       }
       assert.fail(`none of ${HUNT_SEEDS_MAX} seeds shows that ${mutant.what}`);

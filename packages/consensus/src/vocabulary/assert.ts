@@ -1,7 +1,15 @@
-/** Assertions. A failed assertion is a bug: it stops the member, and nothing catches it. */
+/** Assertions. A failed assertion is a bug: it stops the member, or the group in which it fails. */
+
+/** They hear of every failure, whoever catches it. */
+export const ASSERTION_WATCHERS = new Set<(failure: AssertionFailure) => void>();
 
 export class AssertionFailure extends Error {
   override readonly name = 'AssertionFailure';
+
+  constructor(message: string) {
+    super(message);
+    for (const watch of ASSERTION_WATCHERS) watch(this);
+  }
 }
 
 /** Asserts one fact. `fact` completes the sentence "it must hold that …". */

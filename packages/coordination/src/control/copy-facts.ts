@@ -59,10 +59,10 @@ export interface MemberCopies {
 export function factsOfState(
   member: CoordinationMember,
 ): Pick<CopyFacts, 'store' | 'account' | 'successors'> {
-  const { service, placement, committingMs } = member;
+  const { service, placement, upkeep } = member;
   const { storeBytesUsed: usedBytes, storeBytesMax: quotaBytes } = service.status();
   return {
-    store: { usedBytes, quotaBytes, alarms: service.activeAlarms(), committingMs },
+    store: { usedBytes, quotaBytes, alarms: service.activeAlarms(), committingMs: upkeep.committingMs },
     account: placement.account(),
     successors: placement.successors(),
   };

@@ -102,7 +102,10 @@ export class Reporter {
     const { ports } = this;
     const { directory } = ports.cluster.machine;
     const ids = [...directory.list(), ...directory.leaving()].map(({ id }) => id);
-    const [account, evidence] = await Promise.all([ports.describe(), this.gatherEvidence(triesWrites)]);
+    const [account, evidence] = await Promise.all([
+      ports.describe(triesWrites),
+      this.gatherEvidence(triesWrites),
+    ]);
     const hosted = ports.copies.copies().filter(({ isHosted }) => isHosted);
     const faults = hosted.flatMap(({ name, fault }) => (fault === undefined ? [] : [[name, fault] as const]));
     return {

@@ -43,7 +43,7 @@ export interface ControlPorts extends ControlRuntime {
   roundTripMs(member: string): number | undefined;
   isDiskNearFloor(): boolean;
   /** What only the platform knows about this member. */
-  describe(): Promise<OwnAccount>;
+  describe(triesWrites: boolean): Promise<OwnAccount>;
 }
 
 export interface OwnAccount {
@@ -53,6 +53,8 @@ export interface OwnAccount {
   /** The values of the flags that all members should agree on. */
   readonly flags: Readonly<Record<string, string>>;
   readonly findings: readonly OwnFinding[];
+  /** By the id of a member without a link: why the last attempt has failed, if something answered there. */
+  readonly refusals?: Readonly<Record<string, string>>;
 }
 
 /** What a member or a capability has found out about itself. `synod health` shows it as it is. */

@@ -49,6 +49,7 @@ import { StateBackups } from '../service/state-backups.ts';
 import { StateHashes } from '../service/state-hashes.ts';
 import { VersionAgreement } from '../service/version-agreement.ts';
 import { HubPump } from '../service/watch-streams.ts';
+import { WriteWatch } from '../service/write-watch.ts';
 import { MEMBER_CALLER } from '../state/caller.ts';
 import type { AuthChange, LeaseChange } from '../state/state-changes.ts';
 import type { StateResult } from '../state/state-module.ts';
@@ -95,10 +96,11 @@ export class CoordinationMember implements OutputReceivers {
   private readonly sessionWork: SessionWork | undefined;
   private readonly moduleLeadership: ModuleLeadership;
   private readonly versionAgreement: VersionAgreement;
-  private readonly upkeep: Upkeep;
+  readonly upkeep: Upkeep;
   private readonly publication: Publication;
   private readonly autoCompaction: AutoCompaction | undefined;
   private readonly corruption: CorruptionChecks;
+  private readonly writes = new WriteWatch();
   private readonly leaderless: LeaderlessNotice;
   /** The leader that the replica reported last. */
   private leader: MemberId | undefined;
@@ -183,11 +185,6 @@ export class CoordinationMember implements OutputReceivers {
     return this.leaseKeeper;
   }
 
-  /** How long the store's commit under way has taken. */
-  get committingMs(): number {
-    return this.upkeep.committingMs;
-  }
-
   /** Starts to take part in consensus. */
   begin(): void {
     this.begun = true;
@@ -232,6 +229,7 @@ export class CoordinationMember implements OutputReceivers {
     this.autoCompaction?.tick();
     this.corruption.tick();
     this.leaderless.tick(this.parts.clock.nowMs(), this.leader !== undefined);
+    this.writes.tick(this.machine.appliedIndex, this.proposals.pendingCount > 0, this.parts.clock.nowMs());
     this.pump.wake();
   }
 
@@ -465,6 +463,7 @@ export class CoordinationMember implements OutputReceivers {
       commandBytesMax,
       wakeHub: () => this.pump.wake(),
       isCutOff: () => this.isCutOff,
+      isStalled: () => this.writes.isStalled,
     });
   }
 

@@ -83,6 +83,7 @@ export interface MemberServiceParts {
   readonly leaderCalls: LeaderCalls;
   readonly leaderMoves: LeaderMoves;
   readonly isCutOff: () => boolean;
+  readonly isStalled?: () => boolean;
   /** Undefined if the state has no tree. */
   readonly sessions: Pick<AttendedSessions, 'connect'> | undefined;
   readonly memberChanges: Pick<MemberChanges, 'add' | 'remove' | 'update' | 'promote'>;
@@ -134,6 +135,10 @@ export class MemberService implements CoordinationService {
 
   get hasLeader(): boolean {
     return this.leader !== undefined;
+  }
+
+  get isStalled(): boolean {
+    return this.parts.isStalled?.() === true;
   }
 
   get isCutOff(): boolean {

@@ -143,7 +143,7 @@ export class MembershipSteps {
 
   /** The membership to ask for: voters that keep up may vote, all others are learners. */
   private wanted(
-    { membership, progress, leader, commitIndex }: ReplicaStatus,
+    { membership, progress, commitIndex }: ReplicaStatus,
     members: readonly WantedMember[],
     votersMin: number,
   ): { voters: MemberId[]; learners: MemberId[] } {
@@ -160,9 +160,8 @@ export class MembershipSteps {
     const learners = ids((member) => !mayVote(member));
     // A new leader takes everybody for active, but knows the log only of those that have answered.
     const answers = (id: MemberId): boolean =>
-      id === leader ||
-      progress.some(
-        (one) => one.id === id && one.recentlyActive && one.matchIndex >= Math.min(1, commitIndex),
+      progress.every(
+        (one) => one.id !== id || (one.recentlyActive && (one.matchIndex > 0 || commitIndex === 0)),
       );
     // As long as too few of the wanted voters answer for a quorum, all current voters stay.
     const isEnough = voters.filter(answers).length >= majoritySize(ids(({ isLearner }) => !isLearner).length);

@@ -269,6 +269,8 @@ export interface CoordinationService {
   readonly hasLeader: boolean;
   /** It has had no leader for longer than an election takes. */
   readonly isCutOff: boolean;
+  /** Writes at this member have lately waited for seconds, and no entry was applied. */
+  readonly isStalled?: boolean;
   /** See `ReplicaApi.distanceFactor`. */
   readonly distanceFactor: number;
   /** The revision of the last compaction. 0: there was none. */

@@ -7,7 +7,8 @@ import { Autopilot } from '../../src/control/managed/autopilot.ts';
 
 const MEMBERS = ['m1', 'm2', 'm3', 'm4'].map((id) => ({
   ...{ id, name: id, peerUrls: [], clientUrls: [id] },
-  ...{ isLearner: id === 'm4', isEnlisted: id === 'm4' },
+  isLearner: id === 'm4',
+  ...(id === 'm4' && { isEnlisted: true as const }),
 }));
 const RUNNING = ['m1', 'm2', 'm4'];
 const NO_COPY = [{ severity: 'failure', problem: 'A file has no copy.' }];

@@ -15,6 +15,7 @@ function hostsOf(line: string): SeenHost[] {
     role: ROLES.find((role) => word.includes(`:${role}`)) ?? 'taker',
     zone: /@(\w)/.exec(word)?.[1],
     isWitness: word.includes(':witness'),
+    isSpare: word.includes(':spare'),
     isFull: word.includes(':full'),
   }));
 }

@@ -51,6 +51,8 @@ export interface MemberSite {
 /** Members are given by name. What a member has not reported is missing. */
 export interface MemberVerdict {
   readonly name: string;
+  /** Only a spare has it: the groups in which it votes. */
+  readonly spareVotesIn?: readonly string[] | undefined;
   readonly rank?: number | undefined;
   /** The election timeout in force, if a slow network or disk has raised it above `--election-timeout`. */
   readonly raisedElectionTimeoutMs?: number | undefined;

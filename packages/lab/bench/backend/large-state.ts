@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
 import { TABLE } from '@synod/coordination';
-import { LmdbBackend } from '../../../server/src/storage/lmdb-backend.ts';
+import { LmdbBackend } from '../../../server/src/engine/storage/lmdb-backend.ts';
 import { revisionRowKey, seconds } from './measuring.ts';
 
 const ROWS = 16_384;

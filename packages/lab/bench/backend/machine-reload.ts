@@ -13,7 +13,7 @@ import {
   putCommand,
   type RangeQuery,
 } from '@synod/coordination';
-import { LmdbBackend } from '../../../server/src/storage/lmdb-backend.ts';
+import { LmdbBackend } from '../../../server/src/engine/storage/lmdb-backend.ts';
 import { seconds } from './measuring.ts';
 
 const BATCH_ENTRIES = 200;

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { TABLE } from '@synod/coordination';
 import { ClassicLevel } from 'classic-level';
-import { LmdbBackend } from '../../../server/src/storage/lmdb-backend.ts';
+import { LmdbBackend } from '../../../server/src/engine/storage/lmdb-backend.ts';
 
 export interface StoredRow {
   readonly key: Uint8Array;

@@ -1,7 +1,7 @@
 /** The drill of "Certificates" in docs/operate/cluster.md. No request and no handshake may fail. */
 import assert from 'node:assert/strict';
 import { until } from '@synod/network/test/until.ts';
-import { MemberHome } from '../../../server/src/managed/member-home.ts';
+import { MemberHome } from '../../../server/src/member/managed/member-home.ts';
 import { Handshakes } from '../handshakes.ts';
 import { MANAGED_PORTS } from '../machine.ts';
 import { Section } from '../manual.ts';

@@ -1,5 +1,7 @@
 /** Targets for Consul's filters, regular expressions, policies and JSON, and for Go's durations and numbers. */
 import assert from 'node:assert/strict';
+import { parseDuration } from '../../../server/src/base/go-values/durations.ts';
+import { parseWholeNumber } from '../../../server/src/base/go-values/whole-numbers.ts';
 import { parseRules } from '../../../server/src/capabilities/consul/acl/policy-rules.ts';
 import { fromJson, toJson } from '../../../server/src/capabilities/consul/calls/json.ts';
 import {
@@ -9,8 +11,6 @@ import {
   recordFilter,
 } from '../../../server/src/capabilities/consul/filter/record-filter.ts';
 import { RegularExpression } from '../../../server/src/capabilities/consul/filter/regular-expression.ts';
-import { parseDuration } from '../../../server/src/go-values/durations.ts';
-import { parseWholeNumber } from '../../../server/src/go-values/whole-numbers.ts';
 import { type FuzzTargets, unlessRefused } from '../fuzz-target.ts';
 
 const SHAPE = record({

@@ -1,6 +1,5 @@
 /** Targets for the requests of S3 and WebDAV, and for the signatures that SQS has too. */
 import assert from 'node:assert/strict';
-import { isSignedWith, readSignature } from '../../../server/src/access-keys/signature-v4.ts';
 import { DoorRefusal } from '../../../server/src/capabilities/files/exchange/door-refusal.ts';
 import { parseRange } from '../../../server/src/capabilities/files/exchange/file-download.ts';
 import { parseXml } from '../../../server/src/capabilities/files/exchange/xml-reader.ts';
@@ -10,6 +9,7 @@ import { ChunkedBody } from '../../../server/src/capabilities/files/s3/wire/chun
 import { S3Error } from '../../../server/src/capabilities/files/s3/wire/s3-error.ts';
 import { DavError } from '../../../server/src/capabilities/files/webdav/dav-error.ts';
 import { parseIfHeader } from '../../../server/src/capabilities/files/webdav/if-header.ts';
+import { isSignedWith, readSignature } from '../../../server/src/services/access-keys/signature-v4.ts';
 import { type FuzzTargets, sameInPieces, unlessRefused } from '../fuzz-target.ts';
 
 const TIME = '20260131T235959Z';

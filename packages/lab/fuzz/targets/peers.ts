@@ -23,20 +23,23 @@ import { decodeSessions, encodeSessions } from '@synod/coordination/service/lead
 import * as leases from '@synod/coordination/service/lease-answers.ts';
 import * as observers from '@synod/coordination/service/observers/sighting.ts';
 import { rowOf } from '@synod/coordination/state/field-codec.ts';
-import { decodeClusterFacts, encodeClusterFacts } from '../../../server/src/transport/cluster-question.ts';
+import {
+  decodeClusterFacts,
+  encodeClusterFacts,
+} from '../../../server/src/engine/transport/cluster-question.ts';
 import {
   frameHead,
   type PeerFrame,
   PeerFrameReader,
   takeFrames,
-} from '../../../server/src/transport/frames.ts';
+} from '../../../server/src/engine/transport/frames.ts';
 import {
   decodeAnswer,
   decodeHello,
   encodeAnswer,
   encodeHello,
-} from '../../../server/src/transport/handshake.ts';
-import { decodeIntroduction, encodeIntroduction } from '../../../server/src/transport/introduction.ts';
+} from '../../../server/src/engine/transport/handshake.ts';
+import { decodeIntroduction, encodeIntroduction } from '../../../server/src/engine/transport/introduction.ts';
 import { byFirstByte, type FuzzTarget, type FuzzTargets, roundTrip, sameInPieces } from '../fuzz-target.ts';
 import { codecTarget, grownSamples } from '../grown-samples.ts';
 

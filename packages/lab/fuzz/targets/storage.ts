@@ -19,8 +19,8 @@ import { decodeLeaseRow, encodeLeaseRow } from '@synod/coordination/leases/lease
 import { BackupImage } from '@synod/coordination/machine/backup-image.ts';
 import { decodeSessionRow, encodeSessionRow } from '@synod/coordination/sessions/session-row.ts';
 import { decodeMeta, encodeMeta } from '@synod/coordination/state/meta-row.ts';
-import { BACKUP_VERSION, parseHead, parseTail } from '../../../server/src/backup/backup-format.ts';
 import { decodeContent } from '../../../server/src/capabilities/queues/model/message-content.ts';
+import { BACKUP_VERSION, parseHead, parseTail } from '../../../server/src/services/backup/backup-format.ts';
 import { byFirstByte, type FuzzTargets, roundTrip, sameInPieces, unlessRefused } from '../fuzz-target.ts';
 import { codecTarget, grownSamples } from '../grown-samples.ts';
 

@@ -14,14 +14,14 @@ import {
   isForReplica,
   type PeerFrame,
   PeerFrameReader,
-} from '../../../server/src/transport/frames.ts';
+} from '../../../server/src/engine/transport/frames.ts';
 import {
   ANSWER_BYTES,
   decodeHello,
   HELLO_BYTES,
   type Hello,
   mayBeHello,
-} from '../../../server/src/transport/handshake.ts';
+} from '../../../server/src/engine/transport/handshake.ts';
 import type { Access } from '../../harness/everything-on.ts';
 import type { Address, Machine } from './machines.ts';
 import { pacedBy, type Wire } from './wire.ts';

@@ -12,7 +12,7 @@ export const MEMBER_BUGS: Readonly<Record<string, MemberBug>> = {
   'health-always-yes': {
     faults: 'destroy',
     async plant() {
-      const { HealthDesk } = await import('../../../server/src/health/health-desk.ts');
+      const { HealthDesk } = await import('../../../server/src/services/health/health-desk.ts');
       const prototype = HealthDesk.prototype as unknown as { judge(without: string[]): Promise<object> };
       const { judge } = prototype;
       prototype.judge = async function (without) {

@@ -23,6 +23,8 @@ const FAULT_NAMES: Readonly<Record<FaultKind, string>> = {
   thinLinks: 'thin links',
   longLinks: 'long links',
   lossyTcp: 'TCP loses segments',
+  largePackets: 'large packets are dropped',
+  connection: 'one connection stalls',
   thinDisk: 'large syncs are slow',
   clockRate: 'clock drift',
   clockJump: 'clock jump',

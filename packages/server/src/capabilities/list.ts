@@ -1,5 +1,5 @@
 /** The capabilities, one line each. No other file outside their folders names them. */
-import type { Capability } from '../contract/capability.ts';
+import type { Capability } from '../host/contract/capability.ts';
 import { consul } from './consul/capability.ts';
 import { files } from './files/capability.ts';
 import { keys } from './keys/capability.ts';

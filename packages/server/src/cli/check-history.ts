@@ -9,7 +9,7 @@ import {
   HistoryProblem,
   parseHistory,
 } from '@synod/simulator';
-import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from './process/exit-codes.ts';
+import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../terminal/process/exit-codes.ts';
 
 /** How many operations of the longest valid order to print. */
 const SHOWN_MAX = 10;

@@ -4,15 +4,15 @@
  */
 
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { pathWithHome } from '../base/flags/home-path.ts';
+import { withoutPasswords } from '../base/log/without-passwords.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
-import { pathWithHome } from '../flags/home-path.ts';
-import { withoutPasswords } from '../log/without-passwords.ts';
+import { EXIT_OK, EXIT_USAGE } from '../terminal/process/exit-codes.ts';
+import { definitions, HELP_COLUMNS } from '../terminal/process/help-layout.ts';
 import type { CommandTable } from './command-table.ts';
 import type { DevOptions } from './dev/dev-options.ts';
 import { DEV_CHOICES, devPortLines } from './dev/dev-ports.ts';
 import { addManagedCommands } from './managed/managed-help.ts';
-import { EXIT_OK, EXIT_USAGE } from './process/exit-codes.ts';
-import { definitions, HELP_COLUMNS } from './process/help-layout.ts';
 import type { RebuildOptions } from './rebuild.ts';
 import type { SimOptions } from './sim/options.ts';
 import { startHelp } from './start-help.ts';

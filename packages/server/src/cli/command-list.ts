@@ -1,5 +1,5 @@
 /** The member's own commands, with their line in the help. Capabilities list theirs. */
-import { commandsOf } from './client/client-command.ts';
+import { commandsOf } from '../terminal/commands/client-command.ts';
 import { CommandTable } from './command-table.ts';
 
 const CLIENT_COMMANDS = {

@@ -1,5 +1,5 @@
 /** Finds commands by their words, which may be abbreviated as in etcdctl: `mem li` is `member list`. */
-import type { ListedCommands } from './client/client-command.ts';
+import type { ListedCommands } from '../terminal/commands/client-command.ts';
 
 /** In etcdctl, no other command begins with these letters. */
 const KEPT_ABBREVIATIONS = new Map(

@@ -1,16 +1,16 @@
 /** Describes all commands of `synod` for shell completion, from the same tables that parse their command lines. */
 import type { Option } from 'commander';
-import { FLAGS, type StartFlag } from '../config/flags.ts';
-import type { Flags } from './client/flags.ts';
-import { GLOBAL_FLAGS } from './client/global-flags.ts';
-import { commandLineProgram } from './command-line.ts';
-import { allCommands } from './command-list.ts';
+import { FLAGS, type StartFlag } from '../member/config/flags.ts';
 import {
   type CommandLineDescription,
   completionsOfFlag,
   type DescribedCommand,
   type DescribedFlag,
-} from './completion/command-line-description.ts';
+} from '../terminal/commands/command-line-description.ts';
+import type { Flags } from '../terminal/commands/flags.ts';
+import { GLOBAL_FLAGS } from '../terminal/commands/global-flags.ts';
+import { commandLineProgram } from './command-line.ts';
+import { allCommands } from './command-list.ts';
 import { simOptionValues } from './sim/options.ts';
 
 export async function describeCommandLine(): Promise<CommandLineDescription> {

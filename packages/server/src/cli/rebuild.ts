@@ -15,13 +15,17 @@ import {
   type RecoveredState,
   recoverJournal,
 } from '@synod/consensus';
-import { groupDirectory, isGroupName } from '../groups/group-directory.ts';
-import { journalDirectoryOf } from '../storage/journal-place.ts';
-import { STATE_FILE } from '../storage/lmdb-backend.ts';
-import { NodeDisk } from '../storage/node-disk.ts';
-import { type DataDirectoryLock, describeHolder, lockDataDirectory } from '../storage/node-disk-lock.ts';
-import { setStateAside } from '../storage/replaced-state.ts';
-import { EXIT_FAILED, EXIT_OK } from './process/exit-codes.ts';
+import { groupDirectory, isGroupName } from '../engine/groups/group-directory.ts';
+import { journalDirectoryOf } from '../engine/storage/journal-place.ts';
+import { STATE_FILE } from '../engine/storage/lmdb-backend.ts';
+import { NodeDisk } from '../engine/storage/node-disk.ts';
+import {
+  type DataDirectoryLock,
+  describeHolder,
+  lockDataDirectory,
+} from '../engine/storage/node-disk-lock.ts';
+import { setStateAside } from '../engine/storage/replaced-state.ts';
+import { EXIT_FAILED, EXIT_OK } from '../terminal/process/exit-codes.ts';
 
 export interface RebuildOptions {
   readonly dataDir: string;

@@ -4,23 +4,34 @@ import { existsSync } from 'node:fs';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { type Dns, SYSTEM_DNS } from '@synod/network/dns/dns.ts';
-import { usualDirectory } from '../flags/home-path.ts';
-import type { ClientCommand, CommandContext, ListedCommand } from './client/client-command.ts';
-import { clientOptions } from './client/client-options.ts';
-import { CommandFailure, callFailureText } from './client/command-failure.ts';
-import { booleanFlag, FlagProblem, flagValues, readFlags, wordsBesideFlags } from './client/flags.ts';
-import { GLOBAL_FLAGS, type GlobalValues, OUTPUT_FORMATS, readEnvironment } from './client/global-flags.ts';
-import type { Results, Writer } from './client/writers/results.ts';
-import { allCommands, MEMBER_COMMANDS } from './command-list.ts';
-import { type CommandTable, wholeWord } from './command-table.ts';
+import { usualDirectory } from '../base/flags/home-path.ts';
+import type { ClientCommand, CommandContext, ListedCommand } from '../terminal/commands/client-command.ts';
+import { CommandFailure, callFailureText } from '../terminal/commands/command-failure.ts';
+import {
+  booleanFlag,
+  FlagProblem,
+  flagValues,
+  readFlags,
+  wordsBesideFlags,
+} from '../terminal/commands/flags.ts';
+import {
+  GLOBAL_FLAGS,
+  type GlobalValues,
+  OUTPUT_FORMATS,
+  readEnvironment,
+} from '../terminal/commands/global-flags.ts';
+import type { Results, Writer } from '../terminal/commands/results.ts';
 import {
   EXIT_BAD_CONNECTION,
   EXIT_BAD_FEATURE,
   EXIT_FAILED,
   EXIT_OK,
   EXIT_USAGE,
-} from './process/exit-codes.ts';
-import { allWritten, processTerminal, type Terminal } from './process/terminal.ts';
+} from '../terminal/process/exit-codes.ts';
+import { allWritten, processTerminal, type Terminal } from '../terminal/process/terminal.ts';
+import { clientOptions } from './client/client-options.ts';
+import { allCommands, MEMBER_COMMANDS } from './command-list.ts';
+import { type CommandTable, wholeWord } from './command-table.ts';
 
 /** Runs a command line that does not begin with the name of another command, and ends the process. */
 export async function runClientProcess(argv: readonly string[]): Promise<void> {
@@ -47,7 +58,7 @@ async function commandsFor(line: readonly string[]): Promise<CommandTable> {
 }
 
 async function refuseWord(word: string, { firstWords }: CommandTable): Promise<never> {
-  const { closestWord } = await import('../config/closest-word.ts');
+  const { closestWord } = await import('../member/config/closest-word.ts');
   const close = closestWord(word, [...firstWords]);
   const hint = close === undefined ? '' : `(Did you mean ${close}?)\n`;
   process.stderr.write(`error: unknown command '${word}'\n${hint}See 'synod --help'.\n`);
@@ -205,7 +216,7 @@ async function failed(
     return error.kind === 'unauthenticated' ? EXIT_BAD_CONNECTION : EXIT_FAILED;
   }
   if (error instanceof FlagProblem) {
-    const { closestWord } = await import('../config/closest-word.ts');
+    const { closestWord } = await import('../member/config/closest-word.ts');
     const known = [...Object.keys(command.flags), ...Object.keys(GLOBAL_FLAGS)];
     const close = error.unknown === undefined ? undefined : closestWord(error.unknown, known);
     const hint = close === undefined ? '' : ` Did you mean --${close}?`;

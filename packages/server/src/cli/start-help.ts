@@ -1,6 +1,6 @@
 /** Writes `synod start --help` from the table of flags. */
-import { FLAGS, type StartFlag } from '../config/flags.ts';
-import { definitions, HELP_COLUMNS, paragraph } from './process/help-layout.ts';
+import { FLAGS, type StartFlag } from '../member/config/flags.ts';
+import { definitions, HELP_COLUMNS, paragraph } from '../terminal/process/help-layout.ts';
 
 const NAME_COLUMNS = 36;
 

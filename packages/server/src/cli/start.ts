@@ -1,11 +1,11 @@
 /** `synod start`: runs one member in this process. */
 import { existsSync } from 'node:fs';
 import { SYSTEM_DNS } from '@synod/network/dns/dns.ts';
-import { readDiscoveredConfig } from '../config/discovered-cluster.ts';
-import { homeFiles } from '../managed/member-home.ts';
+import { readDiscoveredConfig } from '../member/config/discovered-cluster.ts';
+import { homeFiles } from '../member/managed/member-home.ts';
+import { EXIT_USAGE } from '../terminal/process/exit-codes.ts';
+import { sayOnStderr } from '../terminal/process/say-on-stderr.ts';
 import { processSources, runMember } from './member/run-member.ts';
-import { EXIT_USAGE } from './process/exit-codes.ts';
-import { sayOnStderr } from './process/say-on-stderr.ts';
 
 export async function start(givenArguments: readonly string[]): Promise<void> {
   if (givenArguments.some((argument) => /^--?(h|help)$/.test(argument))) {

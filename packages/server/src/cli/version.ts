@@ -1,6 +1,7 @@
 /** `synod version`. */
+
+import { releaseVersion } from '../base/release/release-version.ts';
 import { ETCD_DEFAULTS } from '../capabilities/keys/calls/limits.ts';
-import { releaseVersion } from '../release/release-version.ts';
 
 export interface VersionFacts {
   readonly synod: string;

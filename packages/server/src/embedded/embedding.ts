@@ -6,7 +6,7 @@ import { connectTo } from '@synod/sdk/connect.ts';
 import { checkPrefix, TIMEOUT_MS } from '@synod/sdk/connect-options.ts';
 import { SynodError } from '@synod/sdk/errors.ts';
 import type { Cancellable } from '@synod/sdk/requests.ts';
-import type { Log, LogFacts } from '../log/log.ts';
+import type { Log, LogFacts } from '../base/log/log.ts';
 import { hasIdentityFile } from '../member/identity-file.ts';
 import type { RunningMember } from '../member/running-member.ts';
 import { inOptions } from './library-error.ts';

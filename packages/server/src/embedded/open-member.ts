@@ -5,9 +5,9 @@
 
 import { InvalidError } from '@synod/sdk/errors.ts';
 import { orAborted } from '@synod/sdk/requests.ts';
-import { readConfig } from '../config/read-config.ts';
-import { readUrl } from '../flags/urls.ts';
+import { readUrl } from '../base/flags/urls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
+import { readConfig } from '../member/config/read-config.ts';
 import type { RunningMember } from '../member/running-member.ts';
 import { StartFailure } from '../member/start-failure.ts';
 import { startMember } from '../member/start-member.ts';

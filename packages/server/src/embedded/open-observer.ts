@@ -7,18 +7,18 @@ import { join } from 'node:path';
 import { addressTowards } from '@synod/network/sockets/address-towards.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
 import { orAborted } from '@synod/sdk/requests.ts';
-import { givenConfig } from '../config/config-sources.ts';
-import { readConfig } from '../config/read-config.ts';
-import { ConfigFailure } from '../flags/config-problem.ts';
+import { ConfigFailure } from '../base/flags/config-problem.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { JoinRefusal, parseJoinToken } from '../joining/join-token.ts';
-import { ManagedMember } from '../managed/managed-member.ts';
-import { MemberHome } from '../managed/member-home.ts';
-import { observerHome, renewObserverHome } from '../managed/observer-home.ts';
+import { givenConfig } from '../member/config/config-sources.ts';
+import { readConfig } from '../member/config/read-config.ts';
 import { hasIdentityFile, readIdentityFile } from '../member/identity-file.ts';
+import { ManagedMember } from '../member/managed/managed-member.ts';
+import { MemberHome } from '../member/managed/member-home.ts';
+import { observerHome, renewObserverHome } from '../member/managed/observer-home.ts';
 import type { RunningMember } from '../member/running-member.ts';
 import { StartFailure } from '../member/start-failure.ts';
 import { startMember } from '../member/start-member.ts';
+import { JoinRefusal, parseJoinToken } from '../services/joining/join-token.ts';
 import {
   checkEmbedding,
   type EmbeddedMember,

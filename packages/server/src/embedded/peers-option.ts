@@ -1,7 +1,7 @@
 /** The options that all members inside an application need: their directory, and where each member listens for the others. */
 import { resolve } from 'node:path';
 import { InvalidError } from '@synod/sdk/errors.ts';
-import { readUrl } from '../flags/urls.ts';
+import { readUrl } from '../base/flags/urls.ts';
 
 export type Peers = Readonly<Record<string, string>>;
 

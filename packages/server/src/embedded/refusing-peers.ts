@@ -3,7 +3,7 @@
  * this, an application would wait for ever for its member.
  */
 import { majoritySize } from '@synod/consensus';
-import type { ConnectionRefusal } from '../log/refusal-log.ts';
+import type { ConnectionRefusal } from '../base/log/refusal-log.ts';
 import { inOptions } from './library-error.ts';
 
 /** Refusals that last until somebody changes a member's options. */

@@ -13,7 +13,10 @@ import type { Uplink } from './uplink.ts';
 
 export type { HealthFinding };
 
-export type HealthCheck = () => readonly HealthFinding[] | Promise<readonly HealthFinding[]>;
+/** See `HealthQuestion.triesWrites`. */
+export type HealthCheck = (
+  triesWrites: boolean,
+) => readonly HealthFinding[] | Promise<readonly HealthFinding[]>;
 
 /** What `synod health` asks beside the capabilities. A check answers quickly, and also without a leader. */
 export class HealthChecks {

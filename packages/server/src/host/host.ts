@@ -4,14 +4,13 @@ import type { Duplex } from 'node:stream';
 import type { CoordinationMember, RangeQuery } from '@synod/coordination';
 import type { MemberQuestions } from '@synod/coordination/control/questions.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
-import type { HostDisk } from '../disk/disk-api.ts';
-import type { Groups, MemberStreams } from '../groups/groups-api.ts';
-import type { Audit } from '../log/audit-entry.ts';
-import type { Log } from '../log/log.ts';
-import type { MetricFamilies } from '../metrics/families.ts';
-import type { MetricsPage } from '../metrics/metrics-page.ts';
-import type { PasswordHasher } from '../passwords/password-hasher.ts';
-import type { Tokens } from '../tokens/tokens.ts';
+import type { HostDisk } from '../base/disk/disk-api.ts';
+import type { Audit } from '../base/log/audit-entry.ts';
+import type { Log } from '../base/log/log.ts';
+import type { MetricFamilies } from '../base/metrics/families.ts';
+import type { MetricsPage } from '../base/metrics/metrics-page.ts';
+import type { PasswordHasher } from '../base/passwords/password-hasher.ts';
+import type { Groups, MemberStreams } from '../engine/groups/groups-api.ts';
 import type { ClusterHealth, HealthChecks } from './health.ts';
 import type { HttpRoutes } from './http/http-routes.ts';
 import type { Listeners } from './listeners.ts';
@@ -19,6 +18,7 @@ import type { MemberConfig } from './member-config.ts';
 import type { OwnCalls } from './own-calls.ts';
 import type { Follow } from './service-calls.ts';
 import type { SharedRate } from './shared-rate.ts';
+import type { Tokens } from './tokens/tokens.ts';
 
 /** What a capability has in each process of a member. */
 export interface BasicHost {

@@ -8,8 +8,8 @@ import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { assert, memberId } from '@synod/consensus';
 import type { MemberQuestions, Question } from '@synod/coordination/control/questions.ts';
-import type { MemberStreams } from '../groups/groups-api.ts';
-import { crashOnBug } from '../runtime/runtime.ts';
+import { crashOnBug } from '../base/runtime/runtime.ts';
+import type { MemberStreams } from '../engine/groups/groups-api.ts';
 
 /** The number is the version of the format. Questions and their fields may be added without a new one. */
 const STREAM_NAME = 'calls-1';

@@ -6,10 +6,10 @@ import type { AutoCompactionPlan, CorruptionCheckPlan } from '@synod/coordinatio
 import type { MemberPaces } from '@synod/coordination/member/paces.ts';
 import type { WebAccess } from '@synod/network/http1/web-access.ts';
 import type { CertificatePaths, TlsConfig } from '@synod/network/tls/tls-config.ts';
-import type { LogConfig } from '../log/open-log.ts';
-import type { SlowRequestBounds } from '../log/slow-requests.ts';
-import type { TokenOptions } from '../tokens/web-token-options.ts';
+import type { LogConfig } from '../base/log/open-log.ts';
+import type { SlowRequestBounds } from '../base/log/slow-requests.ts';
 import type { ClientTls } from './port-tls.ts';
+import type { TokenOptions } from './tokens/web-token-options.ts';
 
 export interface Founder {
   /** 16 hex digits. */

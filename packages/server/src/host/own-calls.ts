@@ -3,7 +3,7 @@
  * on the addresses for clients, and keys that are computed instead of stored.
  */
 
-import type { ActionRules, InputOf, OutputOf, OwnService } from '@synod/client/own-calls.ts';
+import type { ActionInput, ActionOutput, ActionRules, OwnService } from '@synod/client/own-calls.ts';
 import { assert } from '@synod/consensus';
 import type {
   Caller,
@@ -17,8 +17,8 @@ import { ControlRefusal } from '@synod/coordination/control/ports.ts';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
-import { ConfigFailure } from '../flags/config-problem.ts';
-import { crashOnBug } from '../runtime/runtime.ts';
+import { ConfigFailure } from '../base/flags/config-problem.ts';
+import { crashOnBug } from '../base/runtime/runtime.ts';
 import { read } from './service-calls.ts';
 
 /** These need no user. Each of their actions checks a token instead, with `admitByToken`. */
@@ -126,9 +126,9 @@ export interface ForeignService {
 
 export type Handlers<Actions> = {
   readonly [Name in keyof Actions]: (
-    input: InputOf<Actions[Name]>,
+    input: ActionInput<Actions[Name]>,
     call: OwnCall,
-  ) => OutputOf<Actions[Name]> | Promise<OutputOf<Actions[Name]>>;
+  ) => ActionOutput<Actions[Name]> | Promise<ActionOutput<Actions[Name]>>;
 };
 
 type Answer = (call: OwnCall) => Promise<object>;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describeJournalError, type JournalError, type RecoveredJournal } from '@synod/consensus';
 import { replacementIn } from '@synod/coordination';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
-import type { Log } from '../log/log.ts';
+import type { Log } from '../base/log/log.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 
 /** Without its journal a member needs a new id. A state can be fetched again. */

@@ -10,11 +10,11 @@ import { assert } from '@synod/consensus';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import { isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import { pemOf } from '@synod/network/tls/pem-file.ts';
-import { type FoundedCluster, foundedCluster } from '../config/initial-cluster.ts';
-import { type FounderRegistration, Registry } from '../discovery/registry.ts';
-import { ConfigFailure } from '../flags/config-problem.ts';
+import { ConfigFailure } from '../base/flags/config-problem.ts';
+import type { Log } from '../base/log/log.ts';
+import { type FounderRegistration, Registry } from '../engine/discovery/registry.ts';
 import type { DiscoveryConfig, MemberConfig } from '../host/member-config.ts';
-import type { Log } from '../log/log.ts';
+import { type FoundedCluster, foundedCluster } from './config/initial-cluster.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 

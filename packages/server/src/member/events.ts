@@ -1,11 +1,11 @@
 /** Turns the events of a member's parts into lines of its log, and passes them on to the metrics. */
 import { type Observer, type ReplicaEvent, unreachable } from '@synod/consensus';
 import type { CorruptionCheck, CorruptionEvent, MemberEvent } from '@synod/coordination';
-import { describeMove } from '../health/placement-words.ts';
-import type { Log } from '../log/log.ts';
-import type { DiskMetrics } from '../metrics/disk-metrics.ts';
-import type { PeerMetrics } from '../metrics/peer-metrics.ts';
-import type { TransportObserver } from '../transport/peer-transport.ts';
+import type { Log } from '../base/log/log.ts';
+import type { DiskMetrics } from '../base/metrics/disk-metrics.ts';
+import type { PeerMetrics } from '../base/metrics/peer-metrics.ts';
+import type { TransportObserver } from '../engine/transport/peer-transport.ts';
+import { describeMove } from '../services/health/placement-words.ts';
 
 export type SnapshotEvent = Extract<
   ReplicaEvent,

@@ -6,12 +6,12 @@ import { JOURNAL_DIRECTORY, memberId, type ReplicaStatus, type Transport } from 
 import type { MemberQuestions } from '@synod/coordination/control/questions.ts';
 import { question, StreamNotServed } from '@synod/coordination/control/questions.ts';
 import { HASH_ANSWER_MAX_MS } from '@synod/coordination/limits.ts';
-import { groupDirectory } from '../groups/group-directory.ts';
-import type { GroupSurroundings } from '../groups/group-surroundings.ts';
-import type { MemberGroups } from '../groups/member-groups.ts';
-import type { MemberMetrics } from '../metrics/member-metrics.ts';
-import { STATE_FILE } from '../storage/lmdb-backend.ts';
-import type { PeerTransport } from '../transport/peer-transport.ts';
+import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
+import { groupDirectory } from '../engine/groups/group-directory.ts';
+import type { GroupSurroundings } from '../engine/groups/group-surroundings.ts';
+import type { MemberGroups } from '../engine/groups/member-groups.ts';
+import { STATE_FILE } from '../engine/storage/lmdb-backend.ts';
+import type { PeerTransport } from '../engine/transport/peer-transport.ts';
 import { Damage } from './damage.ts';
 import { memberObserver, replicaObserver } from './events.ts';
 import { openGroupReplica, type ReplicaOwner } from './open-member-replica.ts';

@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ProtocolName } from '@synod/consensus';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
-import { isClusterFacts, type ListedMember } from '../transport/cluster-question.ts';
+import { isClusterFacts, type ListedMember } from '../engine/transport/cluster-question.ts';
 import { StartFailure } from './start-failure.ts';
 
 /** Ids have 16 hex digits. */

@@ -2,10 +2,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
+import type { Log } from '../base/log/log.ts';
+import { askCluster } from '../engine/transport/ask-cluster.ts';
+import type { ClusterFacts, ListedMember } from '../engine/transport/cluster-question.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import type { Log } from '../log/log.ts';
-import { askCluster } from '../transport/ask-cluster.ts';
-import type { ClusterFacts, ListedMember } from '../transport/cluster-question.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 

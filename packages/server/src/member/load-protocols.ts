@@ -1,12 +1,12 @@
 /** Loads the code of what a member serves. The code of a capability that is off is not loaded. */
 
 import { CAPABILITIES } from '../capabilities/list.ts';
-import type { RunningCapability } from '../contract/capability.ts';
+import type { RunningCapability } from '../host/contract/capability.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { type NamespaceProtocols, protocolsOf } from '../namespaces/protocols.ts';
-import type { WorkerPool } from '../workers/worker-pool.ts';
+import { type NamespaceProtocols, protocolsOf } from '../services/namespaces/protocols.ts';
 import { ConfigurationFault } from './start-failure.ts';
+import type { WorkerPool } from './workers/worker-pool.ts';
 
 export interface LoadedProtocols {
   readonly capabilities: readonly (readonly [name: string, open: (host: Host) => RunningCapability])[];
@@ -38,9 +38,9 @@ export async function loadProtocols(config: MemberConfig): Promise<LoadedProtoco
     capabilities: (await Promise.all(loading)).flat(),
     inWorkers,
     ofNamespaces: protocolsOf(CAPABILITIES),
-    WorkerPool: config.workers ? (await import('../workers/worker-pool.ts')).WorkerPool : undefined,
+    WorkerPool: config.workers ? (await import('./workers/worker-pool.ts')).WorkerPool : undefined,
     dashboard:
       config.dashboard &&
-      (await import('../dashboard/dashboard.ts')).dashboard(config.dashboard, CAPABILITIES),
+      (await import('../services/dashboard/dashboard.ts')).dashboard(config.dashboard, CAPABILITIES),
   };
 }

@@ -1,13 +1,13 @@
 /** Connects the floor of free disk to a member's directories, links, health and metrics. */
 import { type GroupNumber, groupNumber } from '@synod/consensus';
-import type { DiskFigures } from '../disk/disk-api.ts';
-import { DISK_REMEDY, DiskFloor, describeFigures } from '../disk/disk-floor.ts';
-import { NEAR_FACTOR } from '../disk/limits.ts';
+import type { DiskFigures } from '../base/disk/disk-api.ts';
+import { DISK_REMEDY, DiskFloor, describeFigures } from '../base/disk/disk-floor.ts';
+import { NEAR_FACTOR } from '../base/disk/limits.ts';
+import type { Log } from '../base/log/log.ts';
+import type { MetricFamilies } from '../base/metrics/families.ts';
+import type { PeerTransport } from '../engine/transport/peer-transport.ts';
 import { failure, type HealthFinding, warning } from '../host/health.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import type { Log } from '../log/log.ts';
-import type { MetricFamilies } from '../metrics/families.ts';
-import type { PeerTransport } from '../transport/peer-transport.ts';
 import type { MemberTuning } from './running-member.ts';
 
 /** Figures of disks travel under a number that no group gets. An older release drops them. */

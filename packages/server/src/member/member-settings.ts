@@ -2,11 +2,11 @@
 import { memberId } from '@synod/consensus';
 import { type CoordinationMachine, DEFAULT_LEADER_RANK, SHIPPED_PACES } from '@synod/coordination';
 import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
-import { isLoginSecret } from '../access-keys/login-keys.ts';
-import type { DiskFloor } from '../disk/disk-floor.ts';
-import type { SharedSettings } from '../groups/group-surroundings.ts';
+import type { DiskFloor } from '../base/disk/disk-floor.ts';
+import { PasswordHasher } from '../base/passwords/password-hasher.ts';
+import type { SharedSettings } from '../engine/groups/group-surroundings.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { PasswordHasher } from '../passwords/password-hasher.ts';
+import { isLoginSecret } from '../services/access-keys/login-keys.ts';
 import { CLOCK } from './clock.ts';
 import { COMMAND_OVERHEAD_BYTES } from './limits.ts';
 import type { ReplicaOwner } from './open-member-replica.ts';

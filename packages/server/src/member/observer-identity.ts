@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { JOURNAL_DIRECTORY } from '@synod/consensus';
+import type { Log } from '../base/log/log.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import type { Log } from '../log/log.ts';
 import { Superseded } from './damage.ts';
 import { type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
 import { askAll, JOIN_PACES, type JoinPaces } from './join-cluster.ts';

@@ -2,8 +2,8 @@
 import { randomInt } from 'node:crypto';
 import type { ObserverNews } from '@synod/consensus';
 import { type MemberEvent, type Observing, observerLife, SHIPPED_MODULES } from '@synod/coordination';
+import type { ClusterFacts } from '../engine/transport/cluster-question.ts';
 import type { Host } from '../host/host.ts';
-import type { ClusterFacts } from '../transport/cluster-question.ts';
 import { Superseded } from './damage.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import { askAll, JOIN_PACES } from './join-cluster.ts';
@@ -97,7 +97,7 @@ export class ObserverLife implements Observing {
 
   private async check(host: Host): Promise<void> {
     if (!host.service.hasLeader) await this.askMembers(host);
-    const findings = await (await import('../health/own-findings.ts')).ownFindings(host);
+    const findings = await (await import('../services/health/own-findings.ts')).ownFindings(host);
     const worst = findings.find(({ severity }) => severity === 'failure') ?? findings[0];
     this.worstFinding = worst === undefined ? '' : JSON.stringify(worst);
   }

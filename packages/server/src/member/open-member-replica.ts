@@ -25,10 +25,10 @@ import {
 import { THRIFTY_INTERVAL_MS } from '@synod/consensus/replica/limits.ts';
 import { TRIMMING_DEFAULTS } from '@synod/consensus/replica/trimming.ts';
 import { type CoordinationMachine, isNamedCorrupt } from '@synod/coordination';
-import { fitsSnapshot, logBytesMaxIn, segmentBytesIn } from '../disk/log-sizes.ts';
-import type { GroupReplicaRequest } from '../groups/group-surroundings.ts';
+import { fitsSnapshot, logBytesMaxIn, segmentBytesIn } from '../base/disk/log-sizes.ts';
+import type { GroupReplicaRequest } from '../engine/groups/group-surroundings.ts';
+import { findLostEnd } from '../engine/storage/journal-end.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { findLostEnd } from '../storage/journal-end.ts';
 import { CLOCK } from './clock.ts';
 import { findMissingEntry, journalFailure } from './damage.ts';
 import type { MemberIdentity } from './identity-file.ts';

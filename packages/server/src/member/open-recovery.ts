@@ -7,12 +7,12 @@ import { beginEmptyAt, type CoordinationMachine } from '@synod/coordination';
 import { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
 import type { GroupIdentity } from '@synod/coordination/control/recovery/recovery-record.ts';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
-import { recoveryFile } from '../control/recovery-file.ts';
-import { groupDirectory } from '../groups/group-directory.ts';
-import type { Log } from '../log/log.ts';
-import { EndRecordingDisk } from '../storage/journal-end.ts';
-import { LmdbBackend } from '../storage/lmdb-backend.ts';
-import { deleteState, forgetAwaitedState, lackOfState } from '../storage/replaced-state.ts';
+import type { Log } from '../base/log/log.ts';
+import { groupDirectory } from '../engine/groups/group-directory.ts';
+import { EndRecordingDisk } from '../engine/storage/journal-end.ts';
+import { LmdbBackend } from '../engine/storage/lmdb-backend.ts';
+import { deleteState, forgetAwaitedState, lackOfState } from '../engine/storage/replaced-state.ts';
+import { recoveryFile } from '../services/control/recovery-file.ts';
 import { journalOptions, type ReplicaOwner } from './open-member-replica.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 

@@ -7,9 +7,9 @@ import { type FeedPeer, type MemberId, memberId as toMemberId } from '@synod/con
 import { type DirectoryFacts, replacementIn } from '@synod/coordination';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
-import type { ListedMember } from '../transport/cluster-question.ts';
-import type { PeerStanding } from '../transport/handshake.ts';
-import { decodeIntroduction } from '../transport/introduction.ts';
+import type { ListedMember } from '../engine/transport/cluster-question.ts';
+import type { PeerStanding } from '../engine/transport/handshake.ts';
+import { decodeIntroduction } from '../engine/transport/introduction.ts';
 import { INTRODUCED_PEERS_MAX } from './limits.ts';
 
 /** An observer's URLs as `FeedPeer.address`. */

@@ -2,8 +2,8 @@
 
 import { isJoint, type Replica, type ReplicaStatus, memberId as toMemberId } from '@synod/consensus';
 import type { CopyFacts } from '@synod/coordination/control/copy-facts.ts';
-import type { Log } from '../log/log.ts';
-import type { MemberMetrics } from '../metrics/member-metrics.ts';
+import type { Log } from '../base/log/log.ts';
+import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
 import type { Damage } from './damage.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import type { ServingMember } from './serving-member.ts';

@@ -1,9 +1,9 @@
 /** Runs a member. Starts it again after a repair (docs/internals/spec/repair.md), or when a recovery has given it orders. */
 import type { Duplex } from 'node:stream';
 import { AssertionFailure } from '@synod/consensus';
+import type { Log } from '../base/log/log.ts';
+import type { ListedMember } from '../engine/transport/cluster-question.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import type { Log } from '../log/log.ts';
-import type { ListedMember } from '../transport/cluster-question.ts';
 import { Damage, Superseded } from './damage.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import { JOIN_PACES } from './join-cluster.ts';

@@ -13,13 +13,13 @@ import {
 } from '@synod/coordination';
 import { namespaceOfGroup } from '@synod/coordination/namespaces/group-name.ts';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
-import { BackupProblem } from '../backup/backup-problem.ts';
-import type { BackupManifest, StoredPart } from '../backup/repository/manifest.ts';
-import type { BackupRepository } from '../backup/repository/repository.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
-import type { RestoredPart, RestoreSite, RowRewrite, RowSink } from '../contract/backup.ts';
-import { groupDirectory, isGroupName } from '../groups/group-directory.ts';
-import { NAMESPACES, restoreNamespaces } from '../namespaces/namespace-backup.ts';
+import { groupDirectory, isGroupName } from '../engine/groups/group-directory.ts';
+import type { RestoredPart, RestoreSite, RowRewrite, RowSink } from '../host/contract/backup.ts';
+import { BackupProblem } from '../services/backup/backup-problem.ts';
+import type { BackupManifest, StoredPart } from '../services/backup/repository/manifest.ts';
+import type { BackupRepository } from '../services/backup/repository/repository.ts';
+import { NAMESPACES, restoreNamespaces } from '../services/namespaces/namespace-backup.ts';
 import { createDataDirectory, fillStore, type RestoredMember } from './restore-backup.ts';
 import { beginGroupJournal, fillGroupStore } from './restore-group.ts';
 

@@ -2,10 +2,10 @@
 
 import type { Duplex } from 'node:stream';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
-import type { RunningCapability } from '../contract/capability.ts';
-import type { VolumeSpace } from '../disk/volume-space.ts';
+import type { VolumeSpace } from '../base/disk/volume-space.ts';
+import type { ConnectionRefusal } from '../base/log/refusal-log.ts';
+import type { RunningCapability } from '../host/contract/capability.ts';
 import type { Host } from '../host/host.ts';
-import type { ConnectionRefusal } from '../log/refusal-log.ts';
 import type { DiscoveryPaces } from './discover-founders.ts';
 import type { JoinPaces } from './join-cluster.ts';
 

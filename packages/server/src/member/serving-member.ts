@@ -21,20 +21,18 @@ import {
 import { type MemberControl, openControl } from '@synod/coordination/control/member-control.ts';
 import type { ControlPorts } from '@synod/coordination/control/ports.ts';
 import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
-import { ACCESS_KEY_CALLS } from '../access-keys/declared-calls.ts';
-import { MemberBackups } from '../backup/taking/member-backups.ts';
-import type { RunningCapability } from '../contract/capability.ts';
-import { controlPorts } from '../control/control-ports.ts';
-import { GROUP_CALLS, RECOVER_CALLS, recoverActions } from '../control/declared-calls.ts';
-import type { DiskFloor } from '../disk/disk-floor.ts';
-import { StoreShrinker } from '../disk/store-shrinker.ts';
-import type { GroupSurroundings, SharedSettings } from '../groups/group-surroundings.ts';
-import { HostedGroups } from '../groups/hosted-groups.ts';
-import { MemberGroups } from '../groups/member-groups.ts';
-import { OBSERVER_CALLS } from '../health/declared-calls.ts';
-import { HealthDesk } from '../health/health-desk.ts';
-import { OBSTACLE_WORDS } from '../health/obstacle-words.ts';
-import { HealthChecks } from '../host/health.ts';
+import type { DiskFloor } from '../base/disk/disk-floor.ts';
+import { StoreShrinker } from '../base/disk/store-shrinker.ts';
+import type { Log } from '../base/log/log.ts';
+import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
+import { addObserverMetrics } from '../base/metrics/observer-metrics.ts';
+import type { PasswordHasher } from '../base/passwords/password-hasher.ts';
+import type { GroupSurroundings, SharedSettings } from '../engine/groups/group-surroundings.ts';
+import { HostedGroups } from '../engine/groups/hosted-groups.ts';
+import { MemberGroups } from '../engine/groups/member-groups.ts';
+import type { PeerTransport } from '../engine/transport/peer-transport.ts';
+import type { RunningCapability } from '../host/contract/capability.ts';
+import { degraded, HealthChecks, type HealthFinding } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import { HttpRoutes } from '../host/http/http-routes.ts';
 import { Listeners } from '../host/listeners.ts';
@@ -42,20 +40,22 @@ import type { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { type OwnCall, OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
+import { tokensOf } from '../host/tokens/group-tokens.ts';
+import type { WebTokenKeys } from '../host/tokens/web-token-kind.ts';
 import { OBSERVER_CALL_MS } from '../host/uplink.ts';
-import { serveImports } from '../imports/serve-imports.ts';
-import type { Log } from '../log/log.ts';
-import type { MemberMetrics } from '../metrics/member-metrics.ts';
-import { addObserverMetrics } from '../metrics/observer-metrics.ts';
-import { NAMESPACES } from '../namespaces/namespace-backup.ts';
-import { NamespaceDesk } from '../namespaces/namespace-desk.ts';
-import type { ManagingSurroundings } from '../namespaces/namespace-surroundings.ts';
-import { Namespaces } from '../namespaces/namespaces.ts';
-import type { PasswordHasher } from '../passwords/password-hasher.ts';
-import { tokensOf } from '../tokens/group-tokens.ts';
-import type { WebTokenKeys } from '../tokens/web-token-kind.ts';
-import type { PeerTransport } from '../transport/peer-transport.ts';
-import type { WorkerPool } from '../workers/worker-pool.ts';
+import { ACCESS_KEY_CALLS } from '../services/access-keys/declared-calls.ts';
+import { MemberBackups } from '../services/backup/taking/member-backups.ts';
+import { controlPorts } from '../services/control/control-ports.ts';
+import { GROUP_CALLS, RECOVER_CALLS, recoverActions } from '../services/control/declared-calls.ts';
+import { OBSERVER_CALLS } from '../services/health/declared-calls.ts';
+import { HealthDesk } from '../services/health/health-desk.ts';
+import { OBSTACLE_WORDS } from '../services/health/obstacle-words.ts';
+import { serveImports } from '../services/imports/serve-imports.ts';
+import { NAMESPACES } from '../services/namespaces/namespace-backup.ts';
+import { NamespaceDesk } from '../services/namespaces/namespace-desk.ts';
+import type { ManagingSurroundings } from '../services/namespaces/namespace-surroundings.ts';
+import { Namespaces } from '../services/namespaces/namespaces.ts';
+import { watchAssertions } from './assertion-watch.ts';
 import { remindOfCertificates } from './certificate-reminder.ts';
 import { CLOCK } from './clock.ts';
 import { Damage } from './damage.ts';
@@ -74,6 +74,7 @@ import type { MemberTuning } from './running-member.ts';
 import { StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
 import { cannotListen } from './take-places.ts';
+import type { WorkerPool } from './workers/worker-pool.ts';
 
 export interface ServingMemberParts {
   readonly config: MemberConfig;
@@ -171,7 +172,11 @@ export class ServingMember {
       capabilityNames: () => [...this.capabilities.keys()],
     });
     this.control = openControl(ports, OBSTACLE_WORDS);
-    host.checks.ofMember.push(() => diskFindings(this.disk.ownFigures));
+    host.checks.ofMember.push(
+      () => diskFindings(this.disk.ownFigures),
+      () => this.cloneFindings(),
+    );
+    watchAssertions(host, this.stopped.signal);
     parts.tuning.onHost?.(host, this.control);
     const { capabilities, inWorkers, dashboard } = parts.protocols;
     const own = capabilities.map(([name, open]) => [name, open(host)] as const);
@@ -204,10 +209,10 @@ export class ServingMember {
     const coordinator = recovery.serve({ ports, connectedPeers: () => transport.connectedPeers, restart });
     host.calls.serve(RECOVER_CALLS, () => recoverActions(coordinator));
     host.calls.serve(GROUP_CALLS, async () =>
-      (await import('../control/group-calls.ts')).groupActions(host, placer),
+      (await import('../services/control/group-calls.ts')).groupActions(host, placer),
     );
     host.calls.serve(OBSERVER_CALLS, async () =>
-      (await import('../health/observer-list.ts')).observerActions(host),
+      (await import('../services/health/observer-list.ts')).observerActions(host),
     );
     const around: ManagingSurroundings = {
       host,
@@ -223,6 +228,16 @@ export class ServingMember {
       new Namespaces(around),
       new MemberBackups(host, new Map(this.capabilities).set(NAMESPACES, desk)),
     ];
+  }
+
+  private cloneFindings(): HealthFinding[] {
+    const { transport, peers } = this.parts;
+    return [...transport.clones].map(([id, addresses]) =>
+      degraded(
+        `Two processes connect to it as ${peers.nameOf(id) ?? id}, from ${addresses.join(' and ')}. One has a copy of the other's data directory.`,
+        'Stop the copy at once, because two voters with one id can lose writes. Empty its data directory, and let it join as a new member.',
+      ),
+    );
   }
 
   private surroundings(settings: SharedSettings): GroupSurroundings {
@@ -276,7 +291,7 @@ export class ServingMember {
     const { config, log, metrics } = this.parts;
     const { service } = this.member;
     calls.serve(ACCESS_KEY_CALLS, async () =>
-      (await import('../access-keys/access-key-calls.ts')).accessKeyActions(
+      (await import('../services/access-keys/access-key-calls.ts')).accessKeyActions(
         service,
         config.accessKeyPassphrases,
       ),

@@ -1,7 +1,7 @@
 /** Decides the identity of a starting member: from its data directory, by founding a cluster, or by joining one. */
 import { JOURNAL_DIRECTORY } from '@synod/consensus';
+import type { Log } from '../base/log/log.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import type { Log } from '../log/log.ts';
 import type { DiscoveryOptions, discoverFounders } from './discover-founders.ts';
 import { type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
 import { type JoinPaces, joinCluster } from './join-cluster.ts';

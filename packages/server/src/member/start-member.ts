@@ -1,13 +1,13 @@
 /** Starts a member or an observer: opens its storage, and settles who it is. */
 
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
-import type { FeatureGates } from '../config/feature-gates.ts';
+import type { Log } from '../base/log/log.ts';
+import { SlowRequests } from '../base/log/slow-requests.ts';
+import { MemberMetrics } from '../base/metrics/member-metrics.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import type { Log } from '../log/log.ts';
-import { SlowRequests } from '../log/slow-requests.ts';
-import { MemberMetrics } from '../metrics/member-metrics.ts';
 import { AssembledMember } from './assembled-member.ts';
 import { ensureCertificate } from './automatic-certificate.ts';
+import type { FeatureGates } from './config/feature-gates.ts';
 import { refuseOutdated } from './damage.ts';
 import { loadProtocols } from './load-protocols.ts';
 import { observerConfig, settleObserver } from './observer-identity.ts';

@@ -1,15 +1,15 @@
 /** Locks a member's directories for this process, or explains why that fails. */
 import { describeDiskError } from '@synod/consensus/journal/journal-error.ts';
-import { releaseReserveIfFull } from '../disk/reserve-file.ts';
-import { directoryConcerns } from '../storage/directory-concerns.ts';
-import { toDiskError } from '../storage/disk-error.ts';
-import type { JournalPlace } from '../storage/journal-place.ts';
+import { releaseReserveIfFull } from '../base/disk/reserve-file.ts';
+import { directoryConcerns } from '../engine/storage/directory-concerns.ts';
+import { toDiskError } from '../engine/storage/disk-error.ts';
+import type { JournalPlace } from '../engine/storage/journal-place.ts';
 import {
   type DataDirectoryError,
   type DataDirectoryLock,
   describeHolder,
   lockDataDirectory,
-} from '../storage/node-disk-lock.ts';
+} from '../engine/storage/node-disk-lock.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 
 /** The locked directories of a member. Locking writes nothing about the member into them. */

@@ -1,7 +1,7 @@
 /** Finds out whether a member ever took part in its cluster. */
 import { type Disk, describeDiskError, JOURNAL_DIRECTORY, recoverJournal } from '@synod/consensus';
 import { type BackendReader, readMeta } from '@synod/coordination';
-import { JOURNAL_END_FILE } from '../storage/journal-end.ts';
+import { JOURNAL_END_FILE } from '../engine/storage/journal-end.ts';
 import { StartFailure } from './start-failure.ts';
 
 export interface ReadableStorage {

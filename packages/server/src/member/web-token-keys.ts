@@ -1,8 +1,8 @@
 /** Reads the keys of web tokens from their files, and checks at the start that they fit the signing method. */
 import { readFile } from 'node:fs/promises';
 import { pemOf } from '@synod/network/tls/pem-file.ts';
-import { type WebTokenKeys, WebTokenKind } from '../tokens/web-token-kind.ts';
-import type { TokenOptions } from '../tokens/web-token-options.ts';
+import { type WebTokenKeys, WebTokenKind } from '../host/tokens/web-token-kind.ts';
+import type { TokenOptions } from '../host/tokens/web-token-options.ts';
 import { ConfigurationFault } from './start-failure.ts';
 
 /** @returns undefined for simple tokens, which need no keys @throws ConfigurationFault */

@@ -10,7 +10,7 @@ import { MembershipKeeper } from '@synod/coordination/service/membership-keeper.
 import { type Danger, QuorumCare, type Reachable } from '@synod/coordination/service/quorum-care.ts';
 import type { MemberFacts } from '@synod/coordination/state/values.ts';
 import { InvalidError, SynodError } from '@synod/sdk/errors.ts';
-import { readUrl } from '../flags/urls.ts';
+import { readUrl } from '../base/flags/urls.ts';
 
 /** One of the members, as `members` lists them. */
 export interface ReplicaMember {

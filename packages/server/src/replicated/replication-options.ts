@@ -12,9 +12,9 @@ import {
   type OptionNames,
 } from '@synod/sdk/argument-checks.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
-import { foundedCluster } from '../config/initial-cluster.ts';
+import type { Log } from '../base/log/log.ts';
 import { checkDirectory, checkPeers } from '../embedded/peers-option.ts';
-import type { Log } from '../log/log.ts';
+import { foundedCluster } from '../member/config/initial-cluster.ts';
 import type { MemberIdentity } from '../member/identity-file.ts';
 import { type IdentityConfig, settleIdentity } from '../member/settle-identity.ts';
 

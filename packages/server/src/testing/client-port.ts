@@ -4,12 +4,12 @@ import type { SimpleTokens } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { createGrpcServer } from '@synod/network/grpc/server.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { PasswordHasher } from '../base/passwords/password-hasher.ts';
 import { ETCD_DEFAULTS } from '../capabilities/keys/calls/limits.ts';
 import { etcdCalls } from '../capabilities/keys/etcd-calls.ts';
 import { StartGate } from '../capabilities/keys/start-gate.ts';
 import type { OwnCalls } from '../host/own-calls.ts';
-import { PasswordHasher } from '../passwords/password-hasher.ts';
-import { SimpleTokenKind } from '../tokens/simple-token-kind.ts';
+import { SimpleTokenKind } from '../host/tokens/simple-token-kind.ts';
 
 export interface ClientPort {
   accept(socket: Duplex): void;

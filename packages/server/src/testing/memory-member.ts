@@ -30,7 +30,7 @@ import {
 import { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
 import type { Network } from '@synod/simulator/world/network.ts';
 import { SimulatedDisk } from '@synod/simulator/world/simulated-disk.ts';
-import type { StartSimulated } from '../contract/simulation.ts';
+import type { StartSimulated } from '../host/contract/simulation.ts';
 import { type ClientPort, openClientPort } from './client-port.ts';
 import { SimulatedCapabilities } from './simulated-capabilities.ts';
 import type { SimulatedTime } from './simulated-time.ts';

@@ -1,6 +1,6 @@
 /** Runs the capabilities that can be simulated in one member, in simulated time. */
 import type { CoordinationMember } from '@synod/coordination';
-import type { StartSimulated } from '../contract/simulation.ts';
+import type { StartSimulated } from '../host/contract/simulation.ts';
 import { type OwnCall, OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
 import type { SimulatedTime } from './simulated-time.ts';

@@ -12,7 +12,7 @@ import { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
 import { Network } from '@synod/simulator/world/network.ts';
 import { Trace } from '@synod/simulator/world/trace.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
-import type { StartSimulated } from '../contract/simulation.ts';
+import type { StartSimulated } from '../host/contract/simulation.ts';
 import { ELECTION_TIMEOUT_MS, MemoryMember } from './memory-member.ts';
 import { ClientLink, connectOver } from './simulated-socket.ts';
 import { SimulatedTime } from './simulated-time.ts';

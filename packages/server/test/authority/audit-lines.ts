@@ -1,5 +1,5 @@
 /** What the audit log must say about the request of a cell. */
-import { SIGN_IN } from '../../src/log/audit-entry.ts';
+import { SIGN_IN } from '../../src/base/log/audit-entry.ts';
 import type { GuardedMember } from './guarded-member.ts';
 
 /** Heartbeats, and a statement of PostgreSQL. */

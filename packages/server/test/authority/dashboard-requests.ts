@@ -20,7 +20,7 @@ export async function dashboardSurface(member: GuardedMember): Promise<Surface> 
   const calls = await callNames(member.host);
   let [name, revision] = ['', 0];
   return {
-    served: () => [...calls, ...namesInSource('dashboard/dashboard-front.ts', /name === '(\w+)'/g)],
+    served: () => [...calls, ...namesInSource('services/dashboard/dashboard-front.ts', /name === '(\w+)'/g)],
     state: async () => [member.host.service.revision, await work.state()],
     async prepare(call) {
       ({ name, revision } = await seedKeys(member));

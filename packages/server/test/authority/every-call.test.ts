@@ -1,7 +1,7 @@
 /** Every call of every protocol answers every caller as docs/internals/spec/authority.md says. PostgreSQL's table is in the interop tests. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FLAGS } from '../../src/config/flags.ts';
+import { FLAGS } from '../../src/member/config/flags.ts';
 import { checkTable } from './authority-table.ts';
 import { consulSurface, dnsSurface } from './consul-requests.ts';
 import { dashboardSurface } from './dashboard-requests.ts';

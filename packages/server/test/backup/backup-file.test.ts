@@ -15,8 +15,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { createMachine, MemoryBackend } from '@synod/coordination';
-import { BackupWriter, BLOCK_BYTES } from '../../src/backup/backup-format.ts';
 import { runClientCommand } from '../../src/cli/run-client-command.ts';
+import { BackupWriter, BLOCK_BYTES } from '../../src/services/backup/backup-format.ts';
 import { RecordedTerminal, run } from '../cli/client/recorded-terminal.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'synod-backup-'));

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { persistently } from '@synod/network/test/until.ts';
-import { s3Place } from '../../src/backup/targets/s3-place.ts';
+import { s3Place } from '../../src/services/backup/targets/s3-place.ts';
 import { DoorClient } from '../capabilities/files/door-client.ts';
 import { SETTINGS } from '../capabilities/files/served-doors.ts';
 import { run } from '../cli/client/recorded-terminal.ts';

@@ -17,13 +17,13 @@ import {
 import type { QueueStore } from '@synod/coordination/queues/queue-store.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import { persistently, until } from '@synod/network/test/until.ts';
-import type { BegunBackup } from '../../src/backup/repository/backup-feed.ts';
-import { BackupRepository } from '../../src/backup/repository/repository.ts';
-import { HostHolds } from '../../src/backup/taking/backup-holds.ts';
-import { DirectoryTarget } from '../../src/backup/targets/directory-target.ts';
 import { QueueBackup } from '../../src/capabilities/queues/queue-backup.ts';
-import type { HostedGroups } from '../../src/groups/hosted-groups.ts';
+import type { HostedGroups } from '../../src/engine/groups/hosted-groups.ts';
 import type { Host } from '../../src/host/host.ts';
+import type { BegunBackup } from '../../src/services/backup/repository/backup-feed.ts';
+import { BackupRepository } from '../../src/services/backup/repository/repository.ts';
+import { HostHolds } from '../../src/services/backup/taking/backup-holds.ts';
+import { DirectoryTarget } from '../../src/services/backup/targets/directory-target.ts';
 import { SETTINGS } from '../capabilities/files/served-doors.ts';
 import { ANY_PORT, clientAt } from '../capabilities/queues/queue-member.ts';
 import { run } from '../cli/client/recorded-terminal.ts';

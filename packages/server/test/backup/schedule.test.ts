@@ -5,10 +5,10 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { persistently, until } from '@synod/network/test/until.ts';
-import { backupFindings } from '../../src/backup/taking/backup-findings.ts';
-import { type BackupEvent, lastBackupMs } from '../../src/backup/taking/backup-history.ts';
-import { isDue } from '../../src/backup/taking/backup-schedule.ts';
 import type { Host } from '../../src/host/host.ts';
+import { backupFindings } from '../../src/services/backup/taking/backup-findings.ts';
+import { type BackupEvent, lastBackupMs } from '../../src/services/backup/taking/backup-history.ts';
+import { isDue } from '../../src/services/backup/taking/backup-schedule.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { accepted, refused } from '../config/read.ts';
 import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
@@ -72,7 +72,7 @@ test('the leader takes backups, keeps some, reports a failure, and its successor
   });
   const hostOf = ({ config }: TestMember): Host => hosts.get(config.name)!;
   const problemsAt = async (member: TestMember) =>
-    (await Promise.all(hostOf(member).checks.ofCluster.map((check) => check())))
+    (await Promise.all(hostOf(member).checks.ofCluster.map((check) => check(false))))
       .flat()
       .map(({ problem }) => problem)
       .join();

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { BackupSummary } from '../../src/backup/repository/manifest.ts';
-import { BackupRepository } from '../../src/backup/repository/repository.ts';
-import { DirectoryTarget } from '../../src/backup/targets/directory-target.ts';
 import { restoreCluster } from '../../src/member/restore-cluster.ts';
+import type { BackupSummary } from '../../src/services/backup/repository/manifest.ts';
+import { BackupRepository } from '../../src/services/backup/repository/repository.ts';
+import { DirectoryTarget } from '../../src/services/backup/targets/directory-target.ts';
 import { DoorClient } from '../capabilities/files/door-client.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import {

@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { crc32 as ofZlib } from 'node:zlib';
 import { crc32c } from '@synod/consensus';
 import fc from 'fast-check';
-import { crc32 } from '../../src/checksums/fast-crc.ts';
-import { compileFoldLoop } from '../../src/checksums/fold-loop.ts';
+import { crc32 } from '../../src/base/checksums/fast-crc.ts';
+import { compileFoldLoop } from '../../src/base/checksums/fold-loop.ts';
 
 const BYTES = createHash('shake128', { outputLength: 200_000 }).digest();
 
@@ -31,7 +31,7 @@ test('a process without WebAssembly has the same checksum', () => {
   const program = `
     await import('@synod/consensus/checksum/crc32c.ts');
     WebAssembly.Instance = undefined;
-    const { crc32 } = await import('../../src/checksums/fast-crc.ts');
+    const { crc32 } = await import('../../src/base/checksums/fast-crc.ts');
     console.log(String(crc32(Buffer.alloc(100_000, 'abc'))));`;
   const output = execFileSync(process.execPath, ['--input-type=module'], {
     input: program,

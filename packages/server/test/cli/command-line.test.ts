@@ -1,7 +1,7 @@
 /** The commands of `synod` as processes: output and exit codes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FLAGS } from '../../src/config/flags.ts';
+import { FLAGS } from '../../src/member/config/flags.ts';
 import { run } from './synod-process.ts';
 
 const done = { code: 0, stderr: '' };

@@ -10,7 +10,7 @@ const PROGRAM = `
   import { pbkdf2 } from 'node:crypto';
   import { stat } from 'node:fs/promises';
   import { getHeapSpaceStatistics } from 'node:v8';
-  import { MEMBER_RUNTIME, restartWith } from '${new URL('../../src/cli/process/runtime-settings.ts', import.meta.url)}';
+  import { MEMBER_RUNTIME, restartWith } from '${new URL('../../src/terminal/process/runtime-settings.ts', import.meta.url)}';
   restartWith(MEMBER_RUNTIME);
   const kept = [];
   let youngMib = 0;

@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { READY_MESSAGE } from '../../src/cli/process/notify-parent.ts';
+import { READY_MESSAGE } from '../../src/terminal/process/notify-parent.ts';
 import { FullPipe } from './full-pipe.ts';
 import { flags, ready } from './ready-member.ts';
 import { freeBasePort, MAIN_FILE, SynodProcess, scratchDirectory } from './synod-process.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { FLAGS, flagNamed, type StartFlag } from '../../src/config/flags.ts';
+import { FLAGS, flagNamed, type StartFlag } from '../../src/member/config/flags.ts';
 
 const page = readFileSync(new URL('../../../../docs/reference/configuration.md', import.meta.url), 'utf8');
 const flags = Object.entries<StartFlag>(FLAGS);

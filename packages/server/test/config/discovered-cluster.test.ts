@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KnownDns, type KnownNames } from '@synod/network/test/dns/known-dns.ts';
-import { readDiscoveredConfig } from '../../src/config/discovered-cluster.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
+import { readDiscoveredConfig } from '../../src/member/config/discovered-cluster.ts';
 
 const PLAIN = '_etcd-server._tcp.example.org';
 const SECURE = '_etcd-server-ssl._tcp.example.org';

@@ -1,8 +1,8 @@
 /** Parsing of Go’s durations, and suggestions for misspelled words. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { closestWord } from '../../src/config/closest-word.ts';
-import { parseDuration } from '../../src/go-values/durations.ts';
+import { parseDuration } from '../../src/base/go-values/durations.ts';
+import { closestWord } from '../../src/member/config/closest-word.ts';
 
 test('parses durations', () => {
   const readings: readonly (readonly [text: string, milliseconds: number | undefined])[] = [

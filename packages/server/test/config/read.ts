@@ -1,8 +1,8 @@
 /** Reads a configuration only from the values that a test gives. */
 import assert from 'node:assert/strict';
-import { type ConfigResult, readConfig } from '../../src/config/read-config.ts';
-import type { ConfigProblem } from '../../src/flags/config-problem.ts';
+import type { ConfigProblem } from '../../src/base/flags/config-problem.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
+import { type ConfigResult, readConfig } from '../../src/member/config/read-config.ts';
 
 export interface Given {
   readonly environment?: Readonly<Record<string, string>>;

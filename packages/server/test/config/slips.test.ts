@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { test } from 'node:test';
-import { readValue, textFlag } from '../../src/cli/client/flags.ts';
+import { readValue, textFlag } from '../../src/terminal/commands/flags.ts';
 import { scratchDirectory } from '../cli/synod-process.ts';
 import { accepted, refused, warnings } from './read.ts';
 

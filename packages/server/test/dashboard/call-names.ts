@@ -1,7 +1,7 @@
 /** The names of all calls that the dashboard of a member answers. */
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
-import { callTable, type DashboardParts } from '../../src/dashboard/call-table.ts';
 import type { Host } from '../../src/host/host.ts';
+import { callTable, type DashboardParts } from '../../src/services/dashboard/call-table.ts';
 
 export async function callNames(host: Host): Promise<string[]> {
   const capabilities = await Promise.all(

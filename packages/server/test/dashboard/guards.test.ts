@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict';
 import { type IncomingMessage, request } from 'node:http';
 import { after, before, describe, test } from 'node:test';
+import type { Host } from '../../src/host/host.ts';
 import {
   SIGN_IN_IDLE_MS,
   SIGN_IN_LIFE_MS,
   WRONG_PASSWORD_PAUSE_MS,
   WRONG_PASSWORDS_MAX,
-} from '../../src/dashboard/calls/limits.ts';
-import { SignIns } from '../../src/dashboard/http/sign-ins.ts';
-import type { Host } from '../../src/host/host.ts';
+} from '../../src/host/page-calls/limits.ts';
+import { SignIns } from '../../src/services/dashboard/http/sign-ins.ts';
 import { TestCluster } from '../member/test-cluster.ts';
 import { callNames } from './call-names.ts';
 import { DashboardClient, SETTINGS } from './dashboard-client.ts';

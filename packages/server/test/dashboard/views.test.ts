@@ -1,7 +1,7 @@
 /** What the dashboard's calls answer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RevisionClock } from '../../src/dashboard/history/revision-clock.ts';
+import { RevisionClock } from '../../src/services/dashboard/history/revision-clock.ts';
 import { TestCluster } from '../member/test-cluster.ts';
 import { DashboardClient, SETTINGS } from './dashboard-client.ts';
 

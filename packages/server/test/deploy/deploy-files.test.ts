@@ -6,9 +6,9 @@ import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import { parse, parseAllDocuments } from 'yaml';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
-import { FLAGS, flagNamed } from '../../src/config/flags.ts';
-import { readConfig } from '../../src/config/read-config.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
+import { FLAGS, flagNamed } from '../../src/member/config/flags.ts';
+import { readConfig } from '../../src/member/config/read-config.ts';
 
 const root = new URL('../../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, root), 'utf8');

@@ -4,11 +4,11 @@ import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { DiskFloor } from '../../src/disk/disk-floor.ts';
-import { MIB, TOLD_LIFE_MS } from '../../src/disk/limits.ts';
-import { RESERVE_FILE, ReserveFile, releaseReserveIfFull } from '../../src/disk/reserve-file.ts';
-import { StoreShrinker } from '../../src/disk/store-shrinker.ts';
-import { floorOf } from '../../src/disk/volume-space.ts';
+import { DiskFloor } from '../../src/base/disk/disk-floor.ts';
+import { MIB, TOLD_LIFE_MS } from '../../src/base/disk/limits.ts';
+import { RESERVE_FILE, ReserveFile, releaseReserveIfFull } from '../../src/base/disk/reserve-file.ts';
+import { StoreShrinker } from '../../src/base/disk/store-shrinker.ts';
+import { floorOf } from '../../src/base/disk/volume-space.ts';
 import { diskFindings } from '../../src/member/member-disk.ts';
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { persistently, until } from '@synod/network/test/until.ts';
 import { counterModule } from '../../../simulator/test/toy-module/counter-module.ts';
-import type { GroupState } from '../../src/groups/groups-api.ts';
+import type { GroupState } from '../../src/engine/groups/groups-api.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
 import { PROTOCOLS } from '../member/protocols.ts';

@@ -11,7 +11,7 @@ import { MembershipKeeper } from '@synod/coordination/service/membership-keeper.
 import { until } from '@synod/network/test/until.ts';
 import { counterModule } from '../../../simulator/test/toy-module/counter-module.ts';
 import { rebuild } from '../../src/cli/rebuild.ts';
-import type { GroupState } from '../../src/groups/groups-api.ts';
+import type { GroupState } from '../../src/engine/groups/groups-api.ts';
 import type { Host } from '../../src/host/host.ts';
 import { segmentOf } from '../member/damaged-files.ts';
 import { PROTOCOLS } from '../member/protocols.ts';

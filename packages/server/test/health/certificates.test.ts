@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
-import { certificateFindings } from '../../src/health/certificate-findings.ts';
+import { certificateFindings } from '../../src/services/health/certificate-findings.ts';
 
 /** Test certificates begin with the year 2000, and test authorities end with 2099. */
 function filesOf(t: TestContext, notAfter: string, asSaved = (pem: string): string | Buffer => pem) {

@@ -5,12 +5,12 @@ import { test } from 'node:test';
 import { obstacleToRemoval } from '@synod/coordination/control/departure-rules.ts';
 import type { MemberReport, ReplicaReport } from '@synod/coordination/control/member-report.ts';
 import { Survey, type SurveyedMember } from '@synod/coordination/control/survey.ts';
-import { groupFindings } from '../../src/health/group-findings.ts';
-import { memberFindings } from '../../src/health/member-findings.ts';
-import { memberVerdicts } from '../../src/health/network-verdict.ts';
-import { OBSTACLE_WORDS } from '../../src/health/obstacle-words.ts';
-import { siteFindings } from '../../src/health/site-findings.ts';
-import { whyLeader } from '../../src/health/why-leader.ts';
+import { groupFindings } from '../../src/services/health/group-findings.ts';
+import { memberFindings } from '../../src/services/health/member-findings.ts';
+import { memberVerdicts } from '../../src/services/health/network-verdict.ts';
+import { OBSTACLE_WORDS } from '../../src/services/health/obstacle-words.ts';
+import { siteFindings } from '../../src/services/health/site-findings.ts';
+import { whyLeader } from '../../src/services/health/why-leader.ts';
 
 interface Sketch extends Partial<Pick<SurveyedMember, 'state' | 'isLearner' | 'isLeaving' | 'name'>> {
   readonly report?: Partial<MemberReport>;

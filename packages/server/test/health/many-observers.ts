@@ -1,5 +1,5 @@
 /** A made-up tree of a thousand observers, with some of every state. */
-import { listedIn } from '../../src/health/observer-list.ts';
+import { listedIn } from '../../src/services/health/observer-list.ts';
 
 export const ODD_NAME = '<img src=x>\x1b[2J';
 

@@ -7,7 +7,7 @@ import { summaryOf } from '@synod/dashboard/glance/observer-tree.ts';
 import { persistently } from '@synod/network/test/until.ts';
 import { glanceLines } from '../../src/cli/top/glance-lines.ts';
 import { openObserver } from '../../src/embedded/open-member.ts';
-import { lackOfParents, observerFindings } from '../../src/health/observer-findings.ts';
+import { lackOfParents, observerFindings } from '../../src/services/health/observer-findings.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { PATIENT, TestCluster, type TestMember } from '../member/test-cluster.ts';
 import { MANY_OBSERVERS, roster } from './many-observers.ts';

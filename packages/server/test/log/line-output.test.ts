@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 
-const MODULE = new URL('../../src/log/line-output.ts', import.meta.url).href;
+const MODULE = new URL('../../src/base/log/line-output.ts', import.meta.url).href;
 /** More lines than a pipe, a socket and the queue can hold together. */
 const LINES = 40_000;
 const LINE_BYTES = 100;

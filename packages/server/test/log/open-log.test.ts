@@ -5,8 +5,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import type { LogConfig } from '../../src/log/open-log.ts';
-import { openLog } from '../../src/log/open-log.ts';
+import type { LogConfig } from '../../src/base/log/open-log.ts';
+import { openLog } from '../../src/base/log/open-log.ts';
 
 function directory(context: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'synod-log-'));
@@ -14,7 +14,7 @@ function directory(context: TestContext): string {
   return path;
 }
 
-const MODULE = new URL('../../src/log/open-log.ts', import.meta.url).href;
+const MODULE = new URL('../../src/base/log/open-log.ts', import.meta.url).href;
 
 /** Runs a program with a log in its own process. When it has ended, all lines are in the files. */
 function withLog(config: LogConfig, program: string): void {

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { ALL_AFTER, type Command, key, leaseId, putCommand, revision } from '@synod/coordination';
 import { EVERYTHING } from '../../../coordination/test/keys/keyspace/everything.ts';
-import type { LogFacts } from '../../src/log/log.ts';
-import { commandText, rangeText } from '../../src/log/request-text.ts';
-import { SlowRequests } from '../../src/log/slow-requests.ts';
+import type { LogFacts } from '../../src/base/log/log.ts';
+import { commandText, rangeText } from '../../src/base/log/request-text.ts';
+import { SlowRequests } from '../../src/base/log/slow-requests.ts';
 import { TestCluster } from '../member/test-cluster.ts';
 
 const PUT: Command = putCommand(key('config/\xc3\xa4'), Buffer.from('secret'));

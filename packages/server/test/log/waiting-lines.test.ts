@@ -1,7 +1,7 @@
 /** Lines that wait for a slow reader: in order, up to a limit, and with a notice where some are missing. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { WaitingLines } from '../../src/log/waiting-lines.ts';
+import { WaitingLines } from '../../src/base/log/waiting-lines.ts';
 
 const BATCH_BYTES = 1_000;
 

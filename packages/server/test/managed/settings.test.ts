@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { needsRestart } from '@synod/coordination/control/managed/rolling-settings.ts';
-import { checkSetting } from '../../src/managed/cluster-settings.ts';
+import { checkSetting } from '../../src/member/managed/cluster-settings.ts';
 
 test('the settings of autopilot are checked, and restart no member', () => {
   for (const [name, text] of [

@@ -6,10 +6,10 @@ import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import { createSecureServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { joinTokenText, parseJoinToken, pinOf } from '../../src/joining/join-token.ts';
-import { callWithToken } from '../../src/joining/token-call.ts';
-import { issue, newAuthority } from '../../src/managed/authority.ts';
-import { JOIN_CALLS } from '../../src/managed/declared-calls.ts';
+import { issue, newAuthority } from '../../src/member/managed/authority.ts';
+import { JOIN_CALLS } from '../../src/member/managed/declared-calls.ts';
+import { joinTokenText, parseJoinToken, pinOf } from '../../src/services/joining/join-token.ts';
+import { callWithToken } from '../../src/services/joining/token-call.ts';
 import { ManagedMachine } from './machines.ts';
 
 const SAMPLE = {

@@ -4,10 +4,10 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, unlinkSync } fr
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
+import { OWNER_FILE, PLACE_FILE } from '../../src/engine/storage/journal-place.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { StartFailure } from '../../src/member/start-failure.ts';
 import { startMember } from '../../src/member/start-member.ts';
-import { OWNER_FILE, PLACE_FILE } from '../../src/storage/journal-place.ts';
 import { EtcdClient } from './etcd-client.ts';
 import { logInto, TEST_TUNING, TestCluster } from './test-cluster.ts';
 

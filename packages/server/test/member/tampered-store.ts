@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { TABLE } from '@synod/coordination';
-import { LmdbBackend } from '../../src/storage/lmdb-backend.ts';
+import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
 import type { TestMember } from './test-cluster.ts';
 
 /** Changes the value that was written last. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memberId } from '@synod/consensus';
-import type { LogFacts } from '../../src/log/log.ts';
+import type { LogFacts } from '../../src/base/log/log.ts';
 import { memberObserver, replicaObserver, transportObserver } from '../../src/member/events.ts';
 
 const PEER = memberId('00000000000000bb');

@@ -2,14 +2,14 @@
 import { memberId } from '@synod/consensus';
 import { type Alarm, type KeyspaceTally, revision } from '@synod/coordination';
 import { EVERYTHING } from '../../../coordination/test/keys/keyspace/everything.ts';
+import { SlowRequests } from '../../src/base/log/slow-requests.ts';
+import { MemberMetrics } from '../../src/base/metrics/member-metrics.ts';
 import {
   CallMetrics,
   CallTimes,
   type CountedCall,
 } from '../../src/capabilities/keys/metrics/call-metrics.ts';
 import { addEtcdFacts, EtcdMetrics } from '../../src/capabilities/keys/metrics/etcd-metrics.ts';
-import { SlowRequests } from '../../src/log/slow-requests.ts';
-import { MemberMetrics } from '../../src/metrics/member-metrics.ts';
 
 /** The values of the sources. A test changes them. */
 export function metricWorld() {

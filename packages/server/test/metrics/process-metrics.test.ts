@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { collectDefaultMetrics, Registry } from 'prom-client';
-import { MetricFamilies } from '../../src/metrics/families.ts';
-import { addProcessMetrics } from '../../src/metrics/process-metrics.ts';
+import { MetricFamilies } from '../../src/base/metrics/families.ts';
+import { addProcessMetrics } from '../../src/base/metrics/process-metrics.ts';
 
 test('all names and types of Prometheus’s library are present', () => {
   const whole = new Registry();

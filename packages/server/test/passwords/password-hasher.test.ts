@@ -1,7 +1,7 @@
 /** Passwords are hashed and verified outside the main loop (A14). */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { PasswordHasher, type PasswordHasherOptions } from '../../src/passwords/password-hasher.ts';
+import { PasswordHasher, type PasswordHasherOptions } from '../../src/base/passwords/password-hasher.ts';
 
 const LIMIT = { timeout: 300_000 };
 

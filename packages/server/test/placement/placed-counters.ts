@@ -6,7 +6,7 @@ import type { MemberService } from '@synod/coordination/service/member-service.t
 import type { GroupList } from '@synod/dashboard/glance/group-list.ts';
 import { persistently, until } from '@synod/network/test/until.ts';
 import { counterModule } from '../../../simulator/test/toy-module/counter-module.ts';
-import type { GroupState } from '../../src/groups/groups-api.ts';
+import type { GroupState } from '../../src/engine/groups/groups-api.ts';
 import type { Host } from '../../src/host/host.ts';
 import { type ClusterOptions, type Ending, TestCluster, type TestMember } from '../member/test-cluster.ts';
 import { synod } from '../recovery/counting-cluster.ts';

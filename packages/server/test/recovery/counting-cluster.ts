@@ -3,7 +3,7 @@
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { until } from '@synod/network/test/until.ts';
 import { counterModule } from '../../../simulator/test/toy-module/counter-module.ts';
-import type { GroupState } from '../../src/groups/groups-api.ts';
+import type { GroupState } from '../../src/engine/groups/groups-api.ts';
 import type { Host } from '../../src/host/host.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { run } from '../cli/client/recorded-terminal.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TABLE, type Table } from '@synod/coordination';
-import { commitParts } from '../../src/storage/commit-parts.ts';
-import { Overlay, REMOVED } from '../../src/storage/overlay.ts';
+import { commitParts } from '../../src/engine/storage/commit-parts.ts';
+import { Overlay, REMOVED } from '../../src/engine/storage/overlay.ts';
 
 const VALUE = new Uint8Array(1);
 

@@ -4,7 +4,7 @@ import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { directoryConcerns, fileSystemConcern } from '../../src/storage/directory-concerns.ts';
+import { directoryConcerns, fileSystemConcern } from '../../src/engine/storage/directory-concerns.ts';
 
 test('a directory that others may enter is reported in etcd’s words, with its mode; any other is not', () => {
   const directory = mkdtempSync(join(tmpdir(), 'synod-concerns-'));

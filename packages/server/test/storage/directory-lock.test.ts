@@ -13,8 +13,8 @@ import { type TestContext, test } from 'node:test';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { needsLinux } from '@synod/network/test/system-needs.ts';
 import { until } from '@synod/network/test/until.ts';
-import { lockFile } from '../../src/storage/kernel-lock.ts';
-import { LOCK_FILE, lockDataDirectory, PROCESS_ID_FILE } from '../../src/storage/node-disk-lock.ts';
+import { lockFile } from '../../src/engine/storage/kernel-lock.ts';
+import { LOCK_FILE, lockDataDirectory, PROCESS_ID_FILE } from '../../src/engine/storage/node-disk-lock.ts';
 
 const HOLDER = join(import.meta.dirname, 'lock-holder-process.ts');
 /** A process in its own PID namespace, as in a container. */

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { EndRecordingDisk, JOURNAL_END_FILE } from '../../src/storage/journal-end.ts';
+import { EndRecordingDisk, JOURNAL_END_FILE } from '../../src/engine/storage/journal-end.ts';
 
 test('the first frame of a segment is not marked, because the name may not be durable yet', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'synod-end-'));

@@ -14,7 +14,7 @@ import {
   simpleMembership,
   ticket,
 } from '@synod/consensus';
-import { NodeDisk } from '../../src/storage/node-disk.ts';
+import { NodeDisk } from '../../src/engine/storage/node-disk.ts';
 
 const MEMBER = memberId('00000000000000a1');
 

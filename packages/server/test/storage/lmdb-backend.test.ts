@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { type ScanOptions, TABLE } from '@synod/coordination';
 import { type BackendUnderTest, backendContract } from '../../../coordination/test/backend/contract-suite.ts';
-import { LmdbBackend } from '../../src/storage/lmdb-backend.ts';
-import { prepareStoreFile } from '../../src/storage/store-file.ts';
+import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
+import { prepareStoreFile } from '../../src/engine/storage/store-file.ts';
 
 function subjectIn(directory: string): BackendUnderTest {
   const backend = new LmdbBackend({ directory });

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { TABLE } from '@synod/coordination';
-import { LmdbBackend } from '../../src/storage/lmdb-backend.ts';
+import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
 
 const KEYS = Array.from({ length: 2_000 }, (_, row) => Uint8Array.of(row >> 8, row));
 

@@ -6,7 +6,7 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import { TABLE } from '@synod/coordination';
-import { LmdbBackend } from '../../src/storage/lmdb-backend.ts';
+import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
 
 const ROWS_A_ROUND = 50;
 const VALUE_BYTES = 4096;

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { TABLE } from '@synod/coordination';
-import { LmdbBackend } from '../../src/storage/lmdb-backend.ts';
+import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
 
 /**
  * In the shell's unit of 512 bytes, or 1,024 in some shells: a few megabytes. Without the trap the process would be
@@ -63,7 +63,7 @@ test('a store on a completely full disk causes an error and does not kill the pr
     assert.throws(() => {
       for (;;) writeSync(filler, new Uint8Array(4096));
     }, /ENOSPC/);
-    const open = `import('${join(import.meta.dirname, '../../src/storage/lmdb-backend.ts')}').then(({ LmdbBackend }) => {
+    const open = `import('${join(import.meta.dirname, '../../src/engine/storage/lmdb-backend.ts')}').then(({ LmdbBackend }) => {
       try { new LmdbBackend({ directory: '${disk}' }); } catch (error) { console.log(error.message); }
       process.exit();
     });`;

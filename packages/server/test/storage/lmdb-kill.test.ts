@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { TABLE } from '@synod/coordination';
-import { LmdbBackend } from '../../src/storage/lmdb-backend.ts';
+import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
 import { ROWS_A_ROUND } from './lmdb-writer-rounds.ts';
 
 /** Runs the process until it has acknowledged `rounds` rounds, kills it, and returns the last one. */

@@ -4,7 +4,7 @@
  */
 import { writeSync } from 'node:fs';
 import { TABLE } from '@synod/coordination';
-import { LmdbBackend } from '../../src/storage/lmdb-backend.ts';
+import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
 import { ROWS_A_ROUND } from './lmdb-writer-rounds.ts';
 
 const backend = new LmdbBackend({ directory: process.argv[2]! });

@@ -4,7 +4,7 @@
  *
  *     node lock-holder-process.ts DIRECTORY
  */
-import { lockDataDirectory } from '../../src/storage/node-disk-lock.ts';
+import { lockDataDirectory } from '../../src/engine/storage/node-disk-lock.ts';
 
 const result = lockDataDirectory(process.argv[2]!);
 process.stdout.write(`${JSON.stringify(result.ok ? 'held' : result.error)}\n`);

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { DiskError } from '@synod/consensus';
 import { diskContractSuite } from '@synod/consensus/test/journal/disk-contract-suite.ts';
-import { toDiskError } from '../../src/storage/disk-error.ts';
-import { NodeDisk } from '../../src/storage/node-disk.ts';
-import { lockDataDirectory, PROCESS_ID_FILE } from '../../src/storage/node-disk-lock.ts';
+import { toDiskError } from '../../src/engine/storage/disk-error.ts';
+import { NodeDisk } from '../../src/engine/storage/node-disk.ts';
+import { lockDataDirectory, PROCESS_ID_FILE } from '../../src/engine/storage/node-disk-lock.ts';
 
 function withDirectory(body: (directory: string) => void): void {
   const directory = mkdtempSync(join(tmpdir(), 'synod-disk-'));

@@ -7,9 +7,9 @@ import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { TABLE } from '@synod/coordination';
 import { encodeMeta, META_KEY } from '@synod/coordination/state/meta-row.ts';
-import { LmdbBackend } from '../../src/storage/lmdb-backend.ts';
-import { prepareStoreFile } from '../../src/storage/store-file.ts';
-import { DamagedStore } from '../../src/storage/store-pages.ts';
+import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
+import { prepareStoreFile } from '../../src/engine/storage/store-file.ts';
+import { DamagedStore } from '../../src/engine/storage/store-pages.ts';
 
 /** Multiplies the number of cases. */
 const SCALE = Number(process.env['SYNOD_STORE_CHECK_SCALE'] ?? 1);

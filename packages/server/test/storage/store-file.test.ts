@@ -8,10 +8,10 @@ import os, { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { TABLE } from '@synod/coordination';
-import { LmdbBackend } from '../../src/storage/lmdb-backend.ts';
-import { describeStoreError } from '../../src/storage/store-error.ts';
-import { prepareStoreFile } from '../../src/storage/store-file.ts';
-import { DamagedStore } from '../../src/storage/store-pages.ts';
+import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
+import { describeStoreError } from '../../src/engine/storage/store-error.ts';
+import { prepareStoreFile } from '../../src/engine/storage/store-file.ts';
+import { DamagedStore } from '../../src/engine/storage/store-pages.ts';
 
 const COMMITS = 12;
 const ROWS = 60;

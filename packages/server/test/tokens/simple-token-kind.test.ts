@@ -8,8 +8,8 @@ import type {
   CoordinationService,
   ServiceFailure,
 } from '@synod/coordination/service/service-api.ts';
-import { SimpleTokenKind } from '../../src/tokens/simple-token-kind.ts';
-import type { TokenIssue } from '../../src/tokens/tokens.ts';
+import { SimpleTokenKind } from '../../src/host/tokens/simple-token-kind.ts';
+import type { TokenIssue } from '../../src/host/tokens/tokens.ts';
 
 function world() {
   const tokens = new SimpleTokens({ ttlMs: 1000, nowMs: () => 0, authRevision: () => 3 });

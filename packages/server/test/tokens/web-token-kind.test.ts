@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { createPrivateKey, generateKeyPairSync, type KeyObject, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { SignJWT } from 'jose';
-import { type WebTokenKeys, WebTokenKind } from '../../src/tokens/web-token-kind.ts';
-import { type SignMethod, tokenOptionsOf } from '../../src/tokens/web-token-options.ts';
+import { type WebTokenKeys, WebTokenKind } from '../../src/host/tokens/web-token-kind.ts';
+import { type SignMethod, tokenOptionsOf } from '../../src/host/tokens/web-token-options.ts';
 
 const NOW_MS = 1_800_000_000_000;
 

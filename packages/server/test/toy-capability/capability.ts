@@ -1,8 +1,9 @@
 /** A whole capability, as an example to start from. It keeps one greeting in a key, and serves it on a port of its own. */
-import { commandsOf } from '../../src/cli/client/client-command.ts';
-import type { Capability } from '../../src/contract/capability.ts';
-import { works } from '../../src/flags/flag-table.ts';
-import { optionalUrlsOf } from '../../src/flags/flag-values.ts';
+
+import { works } from '../../src/base/flags/flag-table.ts';
+import { optionalUrlsOf } from '../../src/base/flags/flag-values.ts';
+import type { Capability } from '../../src/host/contract/capability.ts';
+import { commandsOf } from '../../src/terminal/commands/client-command.ts';
 
 export const toy: Capability<readonly string[]> = {
   name: 'toy',

@@ -1,7 +1,7 @@
 /** `synod toy greet`. */
 import { ownService } from '@synod/client/own-calls.ts';
-import { clientCommand } from '../../src/cli/client/client-command.ts';
-import { callService, firstWord, report } from '../../src/cli/client/own-commands.ts';
+import { clientCommand } from '../../src/terminal/commands/client-command.ts';
+import { callService, firstWord, report } from '../../src/terminal/commands/own-commands.ts';
 
 export const TOY_CALLS = ownService<{ greet(input: { text: string }): object }>({
   name: 'toy',

@@ -5,7 +5,7 @@ import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts'
 import { keyQuery } from '@synod/coordination/recipes/ownership.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
-import type { RunningCapability } from '../../src/contract/capability.ts';
+import type { RunningCapability } from '../../src/host/contract/capability.ts';
 import { type HealthFinding, warning } from '../../src/host/health.ts';
 import type { Host } from '../../src/host/host.ts';
 import { OwnCallError } from '../../src/host/own-calls.ts';

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MalformedBytes } from '@synod/consensus';
 import fc from 'fast-check';
-import { REFUSALS_REMEMBERED_MAX } from '../../src/log/limits.ts';
-import { RefusalLog } from '../../src/log/refusal-log.ts';
-import { decodedOr, type FrameLane, frameHead, PeerFrameReader } from '../../src/transport/frames.ts';
+import { REFUSALS_REMEMBERED_MAX } from '../../src/base/log/limits.ts';
+import { RefusalLog } from '../../src/base/log/refusal-log.ts';
+import { decodedOr, type FrameLane, frameHead, PeerFrameReader } from '../../src/engine/transport/frames.ts';
 import {
   type Answer,
   decodeAnswer,
@@ -14,9 +14,9 @@ import {
   encodeHello,
   HELLO_BYTES,
   mayBeHello,
-} from '../../src/transport/handshake.ts';
-import { TRANSPORT_TIMING } from '../../src/transport/limits.ts';
-import { reconnectDelayMs } from '../../src/transport/reconnect-delay.ts';
+} from '../../src/engine/transport/handshake.ts';
+import { TRANSPORT_TIMING } from '../../src/engine/transport/limits.ts';
+import { reconnectDelayMs } from '../../src/engine/transport/reconnect-delay.ts';
 
 const SEED = { seed: 1, numRuns: 200 };
 

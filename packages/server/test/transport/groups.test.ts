@@ -19,8 +19,8 @@ import {
   simpleMembership,
 } from '@synod/consensus';
 import type { TcpAddress } from '@synod/network/sockets/socket-address.ts';
-import { NodeDisk } from '../../src/storage/node-disk.ts';
-import type { PeerTransport } from '../../src/transport/peer-transport.ts';
+import { NodeDisk } from '../../src/engine/storage/node-disk.ts';
+import type { PeerTransport } from '../../src/engine/transport/peer-transport.ts';
 import { scratchDirectory } from '../cli/synod-process.ts';
 import { A, B, CLUSTER, LIFE, listeningMember } from './transport-members.ts';
 

@@ -6,14 +6,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MalformedBytes, type MemberId } from '@synod/consensus';
 import type { TcpAddress } from '@synod/network/sockets/socket-address.ts';
-import { askCluster } from '../../src/transport/ask-cluster.ts';
+import { askCluster } from '../../src/engine/transport/ask-cluster.ts';
 import {
   type ClusterFacts,
   decodeClusterFacts,
   encodeClusterFacts,
   mayBeClusterQuestion,
-} from '../../src/transport/cluster-question.ts';
-import { decodeIntroduction, encodeIntroduction } from '../../src/transport/introduction.ts';
+} from '../../src/engine/transport/cluster-question.ts';
+import { decodeIntroduction, encodeIntroduction } from '../../src/engine/transport/introduction.ts';
 import {
   A,
   B,

@@ -7,9 +7,9 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
-import { frameHead } from '../../src/transport/frames.ts';
-import { ANSWER_BYTES } from '../../src/transport/handshake.ts';
-import { FRAME_BYTES_MAX, LANE_QUEUE_BYTES_MAX } from '../../src/transport/limits.ts';
+import { frameHead } from '../../src/engine/transport/frames.ts';
+import { ANSWER_BYTES } from '../../src/engine/transport/handshake.ts';
+import { FRAME_BYTES_MAX, LANE_QUEUE_BYTES_MAX } from '../../src/engine/transport/limits.ts';
 import {
   A,
   answerHello,

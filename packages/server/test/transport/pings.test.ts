@@ -1,7 +1,7 @@
 /** The sender tells a damaged length from a long frame that is under way (W1). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Pings, signOfLife } from '../../src/transport/pings.ts';
+import { Pings, signOfLife } from '../../src/engine/transport/pings.ts';
 
 test('W1 a reader may wait for a long frame only until a ping behind that frame is answered', (t) => {
   let nowMs = 0;

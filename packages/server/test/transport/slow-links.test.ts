@@ -5,9 +5,9 @@ import { type TestContext, test } from 'node:test';
 import { GROUP_ZERO, groupNumber, type Lane, type LinkKind, type MemberId } from '@synod/consensus';
 import type { TcpAddress } from '@synod/network/sockets/socket-address.ts';
 import { until } from '@synod/network/test/until.ts';
-import { frameHead } from '../../src/transport/frames.ts';
-import { decodeHello, HELLO_BYTES, type Hello } from '../../src/transport/handshake.ts';
-import { IncomingLink } from '../../src/transport/incoming-link.ts';
+import { frameHead } from '../../src/engine/transport/frames.ts';
+import { decodeHello, HELLO_BYTES, type Hello } from '../../src/engine/transport/handshake.ts';
+import { IncomingLink } from '../../src/engine/transport/incoming-link.ts';
 import { A, answerHello, B, isConnected, LIFE, listeningMember, stubListener } from './transport-members.ts';
 
 const LIMIT = { timeout: 60_000 };

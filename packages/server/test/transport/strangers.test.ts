@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { lifeOf } from '@synod/consensus';
-import { frameHead } from '../../src/transport/frames.ts';
-import { decodeAnswer, encodeAnswer } from '../../src/transport/handshake.ts';
-import { encodeIntroduction } from '../../src/transport/introduction.ts';
-import { FRAME_BYTES_MAX, STRANGERS_MAX } from '../../src/transport/limits.ts';
+import { frameHead } from '../../src/engine/transport/frames.ts';
+import { decodeAnswer, encodeAnswer } from '../../src/engine/transport/handshake.ts';
+import { encodeIntroduction } from '../../src/engine/transport/introduction.ts';
+import { FRAME_BYTES_MAX, STRANGERS_MAX } from '../../src/engine/transport/limits.ts';
 import {
   A,
   answerHello,

@@ -4,8 +4,8 @@ import type { TestContext } from 'node:test';
 import { type GroupNumber, type Lane, type MemberId, memberId } from '@synod/consensus';
 import type { TcpAddress } from '@synod/network/sockets/socket-address.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
-import type { ClusterFacts } from '../../src/transport/cluster-question.ts';
-import { PeerFrameReader } from '../../src/transport/frames.ts';
+import type { ClusterFacts } from '../../src/engine/transport/cluster-question.ts';
+import { PeerFrameReader } from '../../src/engine/transport/frames.ts';
 import {
   type Answer,
   decodeHello,
@@ -13,9 +13,9 @@ import {
   encodeHello,
   HELLO_BYTES,
   type Hello,
-} from '../../src/transport/handshake.ts';
-import type { TransportTiming } from '../../src/transport/limits.ts';
-import { PeerTransport, type PeerTransportOptions } from '../../src/transport/peer-transport.ts';
+} from '../../src/engine/transport/handshake.ts';
+import type { TransportTiming } from '../../src/engine/transport/limits.ts';
+import { PeerTransport, type PeerTransportOptions } from '../../src/engine/transport/peer-transport.ts';
 
 export const CLUSTER = 'c000000000000001';
 /** The life of members in tests that do not care about lives. */

@@ -7,7 +7,7 @@ import { groupsNeedingZones, wrongClocks } from '@synod/coordination/control/wea
 import { require } from '../model/rule-broken.ts';
 import type { ManagedMachine } from './managed-machine.ts';
 import type { OperatedCluster } from './operated-cluster.ts';
-import type { Writer } from './writer.ts';
+import type { GroupWriter } from './writer.ts';
 
 /** Health may be green this long while every write to a group fails. */
 const GREEN_MS_MAX = 12_000;
@@ -18,9 +18,9 @@ const FAIL_OVER_MS = 15_000;
 
 /** HE1. Runs for ever. */
 export async function watchHealth(cluster: OperatedCluster): Promise<void> {
-  const greenSinceMs = new Map<Writer, number>();
+  const greenSinceMs = new Map<GroupWriter, number>();
   for (; ; await cluster.time.sleep(1_000)) {
-    const isFailing = (writer: Writer): boolean =>
+    const isFailing = (writer: GroupWriter): boolean =>
       !writer.isStopped && writer.hosts.length > 0 && cluster.nowMs - writer.workedMs > FAILING_MS;
     const askedMs = cluster.nowMs;
     const survey = cluster.writers.some(isFailing) ? await surveyOf(cluster) : undefined;
@@ -43,24 +43,27 @@ export async function tryHealth(cluster: OperatedCluster): Promise<void> {
   };
   await cluster.insist('HE1', turnGreen, FAIL_OVER_MS);
   checkClocks(cluster, survey!);
-  const zones = [...groupsNeedingZones(survey!)].map(([zone, needing]) => () => {
+  const zones = [...groupsNeedingZones(survey!)].map(([zone, needing]) => {
     const warned = needing.map(({ name }) => name);
-    return switchOff(
-      cluster,
-      'HE3',
-      cluster.listed.filter((host) => host.zone === zone),
-      warned,
-    );
+    const machines = cluster.listed.filter((host) => host.zone === zone);
+    const hasMajority = (voters: ManagedMachine[]): boolean =>
+      2 * voters.filter((host) => host.zone === zone).length >= voters.length;
+    return {
+      isSuspect: cluster.living.some((name) => !warned.includes(name) && hasMajority(cluster.votersOf(name))),
+      trial: () => switchOff(cluster, 'HE3', machines, warned),
+    };
   });
+  const suspect = zones.find(({ isSuspect }) => isSuspect);
   const spares = cluster.listed.filter((host) => isSpare(cluster.factsOf(host)!));
   const placements = cluster.lineage.machine.state(placementsModule);
   const canHostMajority = placements.takers().filter(({ isLearner }) => !isLearner).length >= 3;
   const trials = [
     () => dropLargePackets(cluster),
     () => breakAllConnections(cluster),
-    ...(zones.length > 0 ? [random.pick(zones), random.pick(zones)] : []),
+    ...(zones.length > 0 ? [random.pick(zones).trial, random.pick(zones).trial] : []),
   ];
-  if (spares.length > 1 && canHostMajority) await switchOff(cluster, 'H10', spares, []);
+  if (suspect !== undefined) await suspect.trial();
+  else if (spares.length > 1 && canHostMajority) await switchOff(cluster, 'H10', spares, []);
   else await random.pick(trials)();
 }
 
@@ -90,7 +93,7 @@ function checkClocks(cluster: OperatedCluster, survey: Survey): void {
   if (wrong.length > 0) cluster.count('wrongClocks');
 }
 
-function activeWriters({ writers, living }: OperatedCluster): Writer[] {
+function activeWriters({ writers, living }: OperatedCluster): GroupWriter[] {
   return writers.filter(({ name }) => name === undefined || living.includes(name));
 }
 
@@ -139,7 +142,7 @@ async function breakAllConnections(cluster: OperatedCluster): Promise<void> {
 function demandWrite(
   cluster: OperatedCluster,
   rule: string,
-  writer: Writer,
+  writer: GroupWriter,
   when: string,
   hosts: () => ManagedMachine[],
 ): Promise<void> {

@@ -22,7 +22,7 @@ import type { Settle } from '../run/world-kind.ts';
 import { Lineage, UNCOMPARED } from './lineage.ts';
 import { ManagedMachine, type ManagedWorld } from './managed-machine.ts';
 import type { OperationMutant } from './operation-mutants.ts';
-import { Writer } from './writer.ts';
+import { GroupWriter } from './writer.ts';
 
 /** The zones that new machines take in turn. `-` is a witness in a third place. */
 const LAYOUTS = [
@@ -48,7 +48,7 @@ export class OperatedCluster implements ManagedWorld {
   readonly names: string[] = [];
   readonly everywhere = 'files';
   readonly lineage: Lineage;
-  readonly writers: Writer[] = [];
+  readonly writers: GroupWriter[] = [];
   readonly tally: Record<string, number> = {};
   /** When the faults ended. */
   healedMs = Number.POSITIVE_INFINITY;
@@ -85,7 +85,7 @@ export class OperatedCluster implements ManagedWorld {
     this.lineage = this.newLineage('group 0', { modules, founders });
     this.surround(0);
     for (const machine of this.hosts) machine.around = this.world.surroundings;
-    this.writers.push(new Writer(this, undefined, new SeededRandom(this.seed, 'writer')));
+    this.writers.push(new GroupWriter(this, undefined, new SeededRandom(this.seed, 'writer')));
   }
 
   get mutant(): OperationMutant | undefined {
@@ -138,7 +138,7 @@ export class OperatedCluster implements ManagedWorld {
 
   addGroup(name = `g${this.names.length}`): void {
     this.names.push(name);
-    this.writers.push(new Writer(this, name, new SeededRandom(this.seed, `writer of ${name}`)));
+    this.writers.push(new GroupWriter(this, name, new SeededRandom(this.seed, `writer of ${name}`)));
   }
 
   /** A new machine, which is still off. */

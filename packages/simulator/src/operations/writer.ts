@@ -11,7 +11,7 @@ const PATIENCE_MS = 4_000;
 const LARGE_BYTES = 2_000;
 const LARGE_CHANCE = 0.03;
 
-export class Writer {
+export class GroupWriter {
   /** Undefined: group 0. */
   readonly name: string | undefined;
   answers = 0;
@@ -22,7 +22,7 @@ export class Writer {
   private readonly random: SeededRandom;
   private writes = 0;
 
-  constructor(cluster: Writer['cluster'], name: string | undefined, random: SeededRandom) {
+  constructor(cluster: GroupWriter['cluster'], name: string | undefined, random: SeededRandom) {
     this.cluster = cluster;
     this.name = name;
     this.random = random;

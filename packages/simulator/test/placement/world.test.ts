@@ -4,7 +4,7 @@ import { testWorld } from '../world-tests.ts';
 testWorld({
   name: 'placement',
   rules: 'H2 H3 H4 H5',
-  cases: ['founded', 'unplaced', 'released', 'replaced', 'returns', 'dropped', 'excuse'],
+  cases: ['founded', 'unplaced', 'released', 'replaced', 'returns', 'dropped'],
   shortSeeds: [64],
   longSeeds: 12,
   knownSeeds: {

@@ -7,11 +7,14 @@ import type { BlobDisk, KeeperPorts, SizedBlob } from './keeper-ports.ts';
 
 /** The note that tells which disk this is. */
 export const IDENTITY = 'identity';
+const TRIAL = 'trial';
 const INCOMING = 'incoming';
 const DIRECTORIES = 256;
 const NOTE_BYTES_MAX = 1024;
 /** An operation that takes longer shows that the disk hangs. */
 const HUNG_MS = 30_000;
+/** A trial that takes longer counts at the next question. */
+const TRIAL_MS = 500;
 const SUSPECTS_MAX = 10_000;
 
 /** Blobs that are written in a row share a directory, and so its syncs. */
@@ -35,6 +38,9 @@ export class BlobShelf {
   private isAttached = true;
   /** Writes and measurements that have not ended, oldest first. */
   private readonly underWay = new Set<{ readonly sinceMs: number }>();
+  /** Why the last write has failed, unless the disk was only full. */
+  private writeFailure: string | undefined;
+  private trial: Promise<unknown> | undefined;
   private identity: string | undefined;
   private readonly ports: KeeperPorts;
   private readonly disk: BlobDisk;
@@ -69,6 +75,19 @@ export class BlobShelf {
     if (this.isAttached && !isAttached) this.ports.observe({ kind: 'detached', path: IDENTITY });
     this.isAttached = isAttached;
     this.freeBytes = isAttached ? await this.disk.freeBytes() : 0;
+  }
+
+  /** Why the disk takes no writes. Writes a note to find out if `mustTry`, or if the last write has failed. */
+  async writeTrouble(mustTry: boolean): Promise<string | undefined> {
+    if (this.identity === undefined || !this.isUsable || !(mustTry || this.writeFailure !== undefined))
+      return undefined;
+    this.trial ??= this.timed(this.writeNote(TRIAL, TRIAL).then(() => this.disk.remove(`./${TRIAL}`)))
+      .catch(ignoreRefusal)
+      .finally(() => {
+        this.trial = undefined;
+      });
+    await Promise.race([this.trial, this.ports.sleep(TRIAL_MS)]);
+    return this.writeFailure;
   }
 
   /** Runs a job when the blob's earlier ones have ended (F7). `write`, `confirm` and `remove` belong into one. */
@@ -157,7 +176,9 @@ export class BlobShelf {
     try {
       await this.disk.writeSynced(aside, bytes);
       await this.disk.rename(aside, `${directory}/${name}`);
+      this.writeFailure = undefined;
     } catch (error) {
+      if (error instanceof FileRefusal && error.code !== 'noSpace') this.writeFailure = error.message;
       await this.measure().catch(ignoreRefusal);
       await this.disk.remove(aside).catch(ignoreRefusal);
       throw error;

@@ -1,6 +1,8 @@
 /** Sends a new blob to the disks with the most room, in two zones, and collects their receipts. */
+
 import { FileRefusal } from '../model/file-refusal.ts';
 import type { WrittenBlob } from '../model/file-values.ts';
+import { voterFirst } from './copy-plans.ts';
 import type { DiskView, StoreView } from './disk-watch.ts';
 import type { KeeperLife } from './keeper-life.ts';
 import type { SizedBlob } from './keeper-ports.ts';
@@ -78,10 +80,12 @@ export class BlobSpreader {
     isEnough: () => void,
   ): Promise<void> {
     const { disks, copiesWanted, receiptsNeeded } = view;
-    const candidates = disks
-      .filter(({ status }) => status === 'in')
-      .map((disk) => (this.stalled.has(disk.number) ? { ...disk, isReachable: false } : disk))
-      .sort(byPreference);
+    const candidates = voterFirst(
+      disks
+        .filter(({ status }) => status === 'in')
+        .map((disk) => (this.stalled.has(disk.number) ? { ...disk, isReachable: false } : disk))
+        .sort(byPreference),
+    );
     const zonesNeeded = Math.min(receiptsNeeded, areTwoZonesUp(view) ? 2 : 1);
     const holders: ZonedDisk[] = [];
     let refusal: 'unavailable' | 'noSpace' = 'unavailable';

@@ -30,12 +30,15 @@ export function nextCopySteps(view: StoreView, roomBytes: number): CopyStep[] {
     const step = (kind: CopyStep['kind'], disk: number | undefined) =>
       disk === undefined ? [] : [{ kind, placement, disk, limit: BATCH_MAX }];
     const free = takers.filter(({ number }) => !have.includes(number) && !join.includes(number));
-    const abroad = inSecondZone([...holders, ...coming], free);
-    if (abroad !== undefined || holders.length + coming.length < view.copiesWanted)
-      return step('planCopies', (abroad ?? free[0])?.number);
-    const kept = withSecondZone(holders.filter(({ isReachable }) => isReachable)).slice(0, view.copiesWanted);
-    // The only copy in the second zone stays while its member restarts.
-    if (kept.length < view.copiesWanted || inSecondZone(kept, holders) !== undefined) return [];
+    const lacking = lackingDisk([...holders, ...coming], free);
+    if (lacking !== undefined || holders.length + coming.length < view.copiesWanted)
+      return step('planCopies', (lacking ?? free[0])?.number);
+    const kept = withSecondZone(voterFirst(holders.filter(({ isReachable }) => isReachable))).slice(
+      0,
+      view.copiesWanted,
+    );
+    // The only copy in the second zone, or at a voter, stays while its member restarts.
+    if (kept.length < view.copiesWanted || lackingDisk(kept, holders) !== undefined) return [];
     const staying = [...kept, ...coming].map(({ number }) => number);
     return step(
       'dropCopies',
@@ -50,6 +53,23 @@ export function keepingDisks({ disks, copiesWanted }: StoreView): DiskView[] {
   const serving = disks.filter(({ status, isAway }) => status === 'in' && !isAway);
   const others = serving.filter(({ isDrained }) => !isDrained);
   return others.length >= copiesWanted && inSecondZone(others, serving) === undefined ? others : serving;
+}
+
+/** The first candidate that adds what these disks lack: a second zone, or a member that is no spare. */
+function lackingDisk(disks: readonly DiskView[], candidates: readonly DiskView[]): DiskView | undefined {
+  const hasVoter = disks.some(({ isSpare }) => !isSpare);
+  return (
+    inSecondZone(disks, candidates) ??
+    (hasVoter || disks.length === 0 ? undefined : candidates.find(({ isSpare }) => !isSpare))
+  );
+}
+
+/** Moves the first reachable disk that is not a spare's to the first place. */
+export function voterFirst(disks: readonly DiskView[]): DiskView[] {
+  const voter = disks[0]?.isSpare
+    ? disks.find(({ isSpare, isReachable }) => !isSpare && isReachable)
+    : undefined;
+  return voter === undefined ? [...disks] : [voter, ...disks.filter((disk) => disk !== voter)];
 }
 
 /** Moves the first disk of another zone to the second place. */
@@ -72,12 +92,15 @@ function balance(view: StoreView, serving: readonly DiskView[], to: DiskView | u
   const gap = usedShare(from) - usedShare(to);
   const zonesOf = (numbers: readonly number[]): number =>
     Math.min(2, zoneCount(view.disks.filter(({ number }) => numbers.includes(number))));
+  const hasVoter = (numbers: readonly number[]): boolean =>
+    serving.some(({ number, isSpare }) => !isSpare && numbers.includes(number));
+  const staysAsSafe = (have: readonly number[]): boolean => {
+    const after = [...have.filter((disk) => disk !== from.number), to.number];
+    return zonesOf(after) >= zonesOf(have) && (hasVoter(after) || !hasVoter(have));
+  };
   const placement = view.placements.find(
     ({ have, join }) =>
-      join.length === 0 &&
-      have.includes(from.number) &&
-      !have.includes(to.number) &&
-      zonesOf([...have.filter((disk) => disk !== from.number), to.number]) >= zonesOf(have),
+      join.length === 0 && have.includes(from.number) && !have.includes(to.number) && staysAsSafe(have),
   );
   if (placement === undefined || gap <= IMBALANCE_MAX) return [];
   // A quarter of the gap, so that the two do not change places.

@@ -11,6 +11,8 @@ export interface DiskView extends DiskFacts {
   readonly isAway: boolean;
   /** Its copies count, but it gets and keeps only those that the other disks cannot take. */
   readonly isDrained?: boolean;
+  /** Its member is a spare. Each blob also gets a copy on a disk that is not (H10). */
+  readonly isSpare?: boolean;
   readonly freeBytes: number;
   readonly heldBytes: number;
   readonly heldBlobs: number;
@@ -36,6 +38,7 @@ export class DiskWatch {
   private readonly ports: KeeperPorts;
   private readonly contacts = new Map<number, Contact>();
   private drained: readonly string[] = [];
+  private spares: readonly string[] = [];
   private layout: BlobLayout = { disks: [], placements: [], voters: 0, receiptsNeeded: 0, copiesWanted: 0 };
 
   constructor(ports: KeeperPorts) {
@@ -63,6 +66,7 @@ export class DiskWatch {
   /** Resolves when all disks have answered, or count as silent. */
   async probeAll(): Promise<StoreView> {
     if (this.ports.drained !== undefined) this.drained = await this.ports.drained();
+    if (this.ports.spares !== undefined) this.spares = await this.ports.spares();
     const { disks } = await this.refresh();
     await Promise.race([
       Promise.all(disks.map((disk) => this.probe(disk))),
@@ -117,6 +121,7 @@ export class DiskWatch {
       isReachable: failingSinceMs === undefined && !this.isSilent(contact),
       isAway: failingSinceMs !== undefined && this.ports.nowMs() - failingSinceMs >= this.ports.tuning.awayMs,
       isDrained: this.drained.includes(member),
+      isSpare: this.spares.includes(member),
       heldBytes: held.reduce((sum, { bytes }) => sum + bytes, 0),
       heldBlobs: held.reduce((sum, { blobs }) => sum + blobs, 0),
     };

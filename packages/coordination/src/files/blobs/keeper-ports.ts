@@ -67,6 +67,7 @@ export interface KeeperPorts {
   roster(isLinearizable: boolean): Promise<ClusterRoster>;
   /** The members that should hand their blobs over, although they stay in the cluster. */
   drained?(): Promise<readonly string[]>;
+  spares?(): Promise<readonly string[]>;
   isLeader(): Promise<boolean>;
   /** Whether a backup reads the blobs of an earlier state, so that no garbage may be deleted. */
   isHeld?(): Promise<boolean>;

@@ -1,5 +1,5 @@
 /** KV, sessions, services, health checks and DNS for clients of Consul. */
-import type { Capability } from '../../contract/capability.ts';
+import type { Capability } from '../../host/contract/capability.ts';
 import type { ConsulSettings } from './consul.ts';
 import { CONSUL_FLAGS, configureConsul } from './flags.ts';
 

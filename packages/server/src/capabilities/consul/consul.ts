@@ -1,6 +1,6 @@
 /** Consul's HTTP API and DNS as a member serves them, on addresses of their own. */
 
-import type { RunningCapability } from '../../contract/capability.ts';
+import type { RunningCapability } from '../../host/contract/capability.ts';
 import type { Host } from '../../host/host.ts';
 import { aclRoutes } from './acl/acl-routes.ts';
 import type { ConsulMember } from './calls/consul-member.ts';

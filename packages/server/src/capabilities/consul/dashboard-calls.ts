@@ -13,10 +13,10 @@ import type {
   ShownRows,
   ShownService,
 } from '@synod/dashboard/api/calls.ts';
-import type { DashboardPart } from '../../contract/capability.ts';
-import { INNER_ROWS_MAX, ROWS_MAX } from '../../dashboard/calls/limits.ts';
-import type { PageCall, PageCallTable } from '../../dashboard/calls/page-call.ts';
-import { firstRows, previewOf, shortened, spanOfPrefix } from '../../dashboard/calls/shown-values.ts';
+import type { DashboardPart } from '../../host/contract/capability.ts';
+import { INNER_ROWS_MAX, ROWS_MAX } from '../../host/page-calls/limits.ts';
+import type { PageCall, PageCallTable } from '../../host/page-calls/page-call.ts';
+import { firstRows, previewOf, shortened, spanOfPrefix } from '../../host/page-calls/shown-values.ts';
 
 const WORST_FIRST: readonly ShownHealth[] = ['critical', 'warning', 'passing'];
 

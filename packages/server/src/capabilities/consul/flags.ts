@@ -1,9 +1,9 @@
 /** The flags of Consul's HTTP API and DNS. */
 
-import type { Configured } from '../../contract/capability.ts';
-import { refuse } from '../../flags/config-problem.ts';
-import { type FlagReader, works } from '../../flags/flag-table.ts';
-import { booleanOf, countOf, listOf, optionalUrlsOf } from '../../flags/flag-values.ts';
+import { refuse } from '../../base/flags/config-problem.ts';
+import { type FlagReader, works } from '../../base/flags/flag-table.ts';
+import { booleanOf, countOf, listOf, optionalUrlsOf } from '../../base/flags/flag-values.ts';
+import type { Configured } from '../../host/contract/capability.ts';
 import { TargetRules } from './checks/target-rules.ts';
 import type { ConsulHttpSettings, ConsulSettings } from './consul.ts';
 import { DNS_FLAGS, dnsSettings } from './dns/dns-flags.ts';

@@ -1,5 +1,5 @@
 /** Consul's HTTP API in a namespace. It has the member's limits, and its clients run no programs on the member's machine. */
-import type { ServeNamespace } from '../../contract/namespace.ts';
+import type { ServeNamespace } from '../../host/contract/namespace.ts';
 import { Consul, type ConsulSettings } from './consul.ts';
 import { defaultHttpSettings } from './flags.ts';
 

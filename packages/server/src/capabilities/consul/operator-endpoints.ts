@@ -1,6 +1,6 @@
 /** What operators and their monitoring ask: who votes, whether the cluster is healthy, and metrics. */
 import { catalogueModule, type MemberFacts } from '@synod/coordination';
-import type { MetricsPage } from '../../metrics/metrics-page.ts';
+import type { MetricsPage } from '../../base/metrics/metrics-page.ts';
 import { type ConsulAnswer, json } from './calls/answer.ts';
 import type { ConsulCall } from './calls/consul-call.ts';
 import { ConsulError } from './calls/consul-error.ts';

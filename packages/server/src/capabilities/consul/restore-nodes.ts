@@ -10,7 +10,7 @@ import {
   ROW_KIND,
   readRowKey,
 } from '@synod/coordination/catalogue/catalogue-rows.ts';
-import type { RestoreSite, RowRewrite } from '../../contract/backup.ts';
+import type { RestoreSite, RowRewrite } from '../../host/contract/backup.ts';
 
 /** Relies on the order of an image: the counters, then the nodes, and later the checks. */
 export function handOverNodes({ idOf }: RestoreSite): RowRewrite {

@@ -1,8 +1,8 @@
 /** Files with three copies, for clients of Amazon S3 and WebDAV. */
 
-import { commandsOf } from '../../cli/client/client-command.ts';
-import type { Capability } from '../../contract/capability.ts';
-import { signingVariables } from '../../contract/managed.ts';
+import type { Capability } from '../../host/contract/capability.ts';
+import { signingVariables } from '../../host/contract/managed.ts';
+import { commandsOf } from '../../terminal/commands/client-command.ts';
 import type { FileSettings } from './doors/door-config.ts';
 import { configureFiles, FILE_FLAGS } from './flags.ts';
 

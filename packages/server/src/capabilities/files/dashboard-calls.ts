@@ -2,12 +2,12 @@
 
 import type { ShownSnapshot, ShownTrash } from '@synod/dashboard/api/application.ts';
 import type { ShownBucket, ShownFileStore, ShownFolder } from '@synod/dashboard/api/calls.ts';
-import type { DashboardPart } from '../../contract/capability.ts';
-import { editsOf } from '../../dashboard/calls/allowed-actions.ts';
-import { ROWS_MAX } from '../../dashboard/calls/limits.ts';
-import { actionsOf, type OwnAction } from '../../dashboard/calls/own-action.ts';
-import type { PageCall, PageCallTable } from '../../dashboard/calls/page-call.ts';
+import type { DashboardPart } from '../../host/contract/capability.ts';
 import type { Host } from '../../host/host.ts';
+import { editsOf } from '../../host/page-calls/allowed-actions.ts';
+import { ROWS_MAX } from '../../host/page-calls/limits.ts';
+import { actionsOf, type OwnAction } from '../../host/page-calls/own-action.ts';
+import type { PageCall, PageCallTable } from '../../host/page-calls/page-call.ts';
 import { downloadTicket, namedFile, namedMoment, uploadTicket } from './dashboard-transfers.ts';
 
 export function dashboardPart(host: Host, isOn: boolean): DashboardPart {

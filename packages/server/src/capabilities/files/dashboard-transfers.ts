@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { FilePlace, PastMoment } from '@synod/coordination/files/model/file-values.ts';
-import type { OwnAction } from '../../dashboard/calls/own-action.ts';
-import type { PageCall } from '../../dashboard/calls/page-call.ts';
-import { PageRefusal } from '../../dashboard/calls/page-refusal.ts';
+import type { OwnAction } from '../../host/page-calls/own-action.ts';
+import type { PageCall } from '../../host/page-calls/page-call.ts';
+import { PageRefusal } from '../../host/page-calls/page-refusal.ts';
 import type { AdminEntry } from './core/admin-actions.ts';
 
 type Found = { readonly file?: Required<AdminEntry> };

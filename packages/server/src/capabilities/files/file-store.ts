@@ -1,7 +1,9 @@
 /** The file store in a member (docs/use/files.md): opens its group, and starts the thread that has its doors and blobs. */
 
 import { once } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberFacts } from '@synod/coordination';
+import { isSpare } from '@synod/coordination';
 import { keepingDisks } from '@synod/coordination/files/blobs/copy-plans.ts';
 import { haveLastCopy, isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts';
 import { FileService } from '@synod/coordination/files/file-service.ts';
@@ -11,14 +13,14 @@ import { present } from '@synod/coordination/state/present.ts';
 import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { HostHolds } from '../../backup/taking/backup-holds.ts';
-import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
-import type { RunningCapability } from '../../contract/capability.ts';
-import { type GroupState, remainsQuestion } from '../../groups/groups-api.ts';
-import { failure, type HealthFinding } from '../../host/health.ts';
+import { type GroupState, remainsQuestion } from '../../engine/groups/groups-api.ts';
+import type { BackupShare, BackupUnderWay } from '../../host/contract/backup.ts';
+import type { RunningCapability } from '../../host/contract/capability.ts';
+import { degraded, failure, type HealthFinding, membersOf } from '../../host/health.ts';
 import type { BasicHost } from '../../host/host.ts';
 import { type OwnCall, OwnCallError } from '../../host/own-calls.ts';
 import { unreadiness } from '../../host/readiness.ts';
+import { HostHolds } from '../../services/backup/taking/backup-holds.ts';
 import type { S3MemberCalls } from './api/door-api.ts';
 import { BLOBS, GROUP } from './backup/blob-record.ts';
 import { FileBackup } from './backup/file-backup.ts';
@@ -31,6 +33,8 @@ import type { ThreadCalls } from './core/thread-calls.ts';
 import { type DoorCalls, doorCalls } from './doors/door-calls.ts';
 import type { FileSettings } from './doors/door-config.ts';
 import { FileThread, type FileThreadSettings } from './file-thread.ts';
+
+const TRIAL_WAIT_MS = 1_000;
 
 export class FileStoreServer implements RunningCapability {
   private readonly host: BasicHost;
@@ -74,6 +78,7 @@ export class FileStoreServer implements RunningCapability {
     });
     this.served = { member, doors: doorCalls(host, config, this.s3Calls(member)) };
     host.calls.serveAll(FILE_CALLS, (call) => this.administer(call));
+    host.checks.ofMember.push((triesWrites) => this.diskFindings(triesWrites));
     host.members.serve(remainsQuestion(GROUP), (member) => this.remainsAt(member));
     addStoreMetrics(host.metrics, host.service.memberId, () => this.report);
   }
@@ -102,6 +107,21 @@ export class FileStoreServer implements RunningCapability {
     if (this.report === undefined)
       return [failure('The file store has not opened yet.', 'If that lasts, read the log of the member.')];
     return [...(await this.calls.remote.findings(without)), ...(await this.events.findings())];
+  }
+
+  private async diskFindings(triesWrites: boolean): Promise<HealthFinding[]> {
+    if (this.report === undefined || this.whyDown() !== undefined) return [];
+    // A thread that is busy must not make the member seem silent.
+    const asked = this.calls.remote.writeTrouble(triesWrites).catch(() => undefined);
+    const trouble = await Promise.race([asked, delay(TRIAL_WAIT_MS, undefined, { ref: false })]);
+    return trouble === undefined
+      ? []
+      : [
+          degraded(
+            `It cannot write the blobs of files: ${trouble}.`,
+            'Check the disk, and the permissions of the directory.',
+          ),
+        ];
   }
 
   backup(underWay: BackupUnderWay): BackupShare {
@@ -223,6 +243,7 @@ export class FileStoreServer implements RunningCapability {
       isFull: () => this.group?.machine.hasAlarm('noSpace') === true,
       storeSize: () => this.storeSize(),
       drained: () => host.groups.hostsOf(GROUP).filter((member) => host.groups.isDrained(member)),
+      spares: async () => (await membersOf(host.service)).filter(isSpare).map(({ id }) => id),
       isLeader: () => this.group?.service.status().leader === host.service.memberId,
       isHeld: () => this.holds.isHeld,
       log: (level, message, facts) => host.log[level](message, facts),

@@ -4,8 +4,8 @@ import { flushCompileCache } from 'node:module';
 import { getPriority, setPriority } from 'node:os';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
-import type { Log, LogFacts } from '../../log/log.ts';
-import { ThreadStreams } from '../../threads/thread-streams.ts';
+import type { Log, LogFacts } from '../../base/log/log.ts';
+import { ThreadStreams } from '../../engine/threads/thread-streams.ts';
 import { adminActions } from './core/admin-actions.ts';
 import { BlobStreams } from './core/blob-streams.ts';
 import type { FileThreadCalls, MemberThreadCalls } from './core/core-calls.ts';
@@ -50,6 +50,7 @@ const served: FileThreadCalls = {
       members: await calls.remote.members(false),
       without,
     }),
+  writeTrouble: async (mustTry) => (await keeper.whenOpen()).life.shelf.writeTrouble(mustTry),
   shutDown: () => doors.shutDown(),
 };
 

@@ -1,7 +1,8 @@
 /** The flags of the file store and its two protocols. */
-import type { Configured } from '../../contract/capability.ts';
-import { type FlagReader, works } from '../../flags/flag-table.ts';
-import { booleanOf, countOf, invalid, listOf, optionalUrlsOf } from '../../flags/flag-values.ts';
+
+import { type FlagReader, works } from '../../base/flags/flag-table.ts';
+import { booleanOf, countOf, invalid, listOf, optionalUrlsOf } from '../../base/flags/flag-values.ts';
+import type { Configured } from '../../host/contract/capability.ts';
 import type { FileSettings } from './doors/door-config.ts';
 
 export const FILE_FLAGS = {

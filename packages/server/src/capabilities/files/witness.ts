@@ -6,9 +6,9 @@ import { IDENTITY } from '@synod/coordination/files/blobs/blob-shelf.ts';
 import type { StoreView } from '@synod/coordination/files/blobs/disk-watch.ts';
 import { haveLastCopy, isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
-import { refuseOwnData } from '../../contract/witness.ts';
-import { groupDirectory } from '../../groups/group-directory.ts';
-import type { GroupState } from '../../groups/groups-api.ts';
+import { groupDirectory } from '../../engine/groups/group-directory.ts';
+import type { GroupState } from '../../engine/groups/groups-api.ts';
+import { refuseOwnData } from '../../host/contract/witness.ts';
 import type { BasicHost, Protocol } from '../../host/host.ts';
 import { BLOBS, GROUP } from './backup/blob-record.ts';
 

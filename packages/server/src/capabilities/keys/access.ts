@@ -10,7 +10,7 @@ import type { Caller } from '@synod/coordination';
 import type { AccessLevel } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { takesTokens } from '../../host/own-calls.ts';
-import type { Tokens } from '../../tokens/tokens.ts';
+import type { Tokens } from '../../host/tokens/tokens.ts';
 import { ETCD_ERRORS } from './calls/error-table.ts';
 import type { EtcdContext } from './calls/etcd-context.ts';
 import { ANYBODY, type Identity, INVALID, identify, tokenOf } from './calls/identity.ts';

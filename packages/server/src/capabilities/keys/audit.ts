@@ -4,10 +4,16 @@ import { ProtobufReader } from '@synod/client/protobuf/reader.ts';
 import { CALLS, RPC, type Rpc } from '@synod/client/rpc.ts';
 import { escaped } from '@synod/dashboard/text/byte-text.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
+import {
+  type Audit,
+  type AuditEntry,
+  type AuditOutcome,
+  namesIn,
+  SIGN_IN,
+} from '../../base/log/audit-entry.ts';
+import { AUDIT_NAME_LENGTH_MAX } from '../../base/log/limits.ts';
 import { parseJsonInput } from '../../host/json-input.ts';
 import type { OwnCalls } from '../../host/own-calls.ts';
-import { type Audit, type AuditEntry, type AuditOutcome, namesIn, SIGN_IN } from '../../log/audit-entry.ts';
-import { AUDIT_NAME_LENGTH_MAX } from '../../log/limits.ts';
 import { ETCD_ERRORS } from './calls/error-table.ts';
 import { tryDecodeWith } from './calls/etcd-context.ts';
 import type { RpcTable, UnaryCall } from './calls/rpc.ts';

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Capability } from '../../contract/capability.ts';
+import type { Capability } from '../../host/contract/capability.ts';
 
 export const keys: Capability<object> = {
   name: 'keys',

@@ -14,11 +14,11 @@ import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
 import { type Admission, ListeningPorts } from '@synod/network/tls/listening-ports.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
+import { REFUSAL_LOG_INTERVAL_MS } from '../../base/log/limits.ts';
+import { RefusalLog } from '../../base/log/refusal-log.ts';
 import { certificateUser } from '../../host/http/certificate-user.ts';
 import type { HttpHandler } from '../../host/http/http-routes.ts';
 import { type ClientTls, tlsOfPort } from '../../host/port-tls.ts';
-import { REFUSAL_LOG_INTERVAL_MS } from '../../log/limits.ts';
-import { RefusalLog } from '../../log/refusal-log.ts';
 import { ETCD_ERRORS } from './calls/error-table.ts';
 import { rateOf } from './request-rate.ts';
 

@@ -2,8 +2,8 @@
 
 import type { PieceQueue } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
-import type { PasswordHasher } from '../../passwords/password-hasher.ts';
-import type { Tokens } from '../../tokens/tokens.ts';
+import type { PasswordHasher } from '../../base/passwords/password-hasher.ts';
+import type { Tokens } from '../../host/tokens/tokens.ts';
 import { guarded } from './access.ts';
 import { EtcdContext, type EtcdOptions } from './calls/etcd-context.ts';
 import type { RpcTable, ServedMethod } from './calls/rpc.ts';

@@ -64,6 +64,7 @@ export function health({ service, observer, query, request, response }: ProbeReq
   }
   const isSerializable = query.get('serializable') === 'true';
   if (!isSerializable && !service.hasLeader) tell('RAFT NO LEADER');
+  else if (!isSerializable && service.isStalled) tell('WRITES TIME OUT');
   else
     read(service, !isSerializable, (trouble) => tell(trouble === undefined ? '' : `RANGE ERROR:${trouble}`));
 }

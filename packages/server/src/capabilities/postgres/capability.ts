@@ -1,5 +1,5 @@
 /** A real PostgreSQL, whose WAL goes through a replicated log. */
-import type { Capability } from '../../contract/capability.ts';
+import type { Capability } from '../../host/contract/capability.ts';
 import { devDatabaseUrl } from './commands/dev-password.ts';
 import { configurePostgres, POSTGRES_FLAGS } from './flags.ts';
 import type { PostgresSettings } from './settings/settings.ts';

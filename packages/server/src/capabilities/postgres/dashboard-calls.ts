@@ -1,10 +1,10 @@
 /** This member's PostgreSQL, as its metrics describe it. The dashboard never connects to the database, which has users of its own. */
 
 import type { DatabaseVitals } from '@synod/dashboard/glance/glance.ts';
-import type { DashboardPart } from '../../contract/capability.ts';
-import { metricRows } from '../../dashboard/history/load-history.ts';
+import type { MetricFamilies } from '../../base/metrics/families.ts';
+import type { DashboardPart } from '../../host/contract/capability.ts';
 import type { Host } from '../../host/host.ts';
-import type { MetricFamilies } from '../../metrics/families.ts';
+import { metricRows } from '../../services/dashboard/history/load-history.ts';
 
 export function dashboardPart({ metrics }: Host): DashboardPart {
   return { optionalView: 'postgres', vitals: async () => ({ database: await databaseVitals(metrics) }) };

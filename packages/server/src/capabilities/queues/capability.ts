@@ -1,8 +1,8 @@
 /** Durable queues and topics, for clients of Amazon SQS and SNS and for Synod's own. */
 
-import { commandsOf } from '../../cli/client/client-command.ts';
-import type { Capability } from '../../contract/capability.ts';
-import { signingVariables } from '../../contract/managed.ts';
+import type { Capability } from '../../host/contract/capability.ts';
+import { signingVariables } from '../../host/contract/managed.ts';
+import { commandsOf } from '../../terminal/commands/client-command.ts';
 import { configureQueues, QUEUE_FLAGS } from './flags.ts';
 import type { SqsSettings } from './model/settings.ts';
 

@@ -9,14 +9,14 @@ import type {
 import type { DescribedTopic } from '@synod/client/topic-messages.ts';
 import type { ShownJob, ShownMessage, ShownPage, ShownTrouble } from '@synod/dashboard/api/application.ts';
 import { counted, durationText } from '@synod/dashboard/text/quantities.ts';
-import type { DashboardPart } from '../../contract/capability.ts';
-import { editsOf } from '../../dashboard/calls/allowed-actions.ts';
-import { INNER_ROWS_MAX, OLD_MESSAGE_MS, ROWS_MAX, TROUBLES_MAX } from '../../dashboard/calls/limits.ts';
-import { actionsOf, type OwnAction } from '../../dashboard/calls/own-action.ts';
-import type { PageCall, PageCallTable } from '../../dashboard/calls/page-call.ts';
-import { PageRefusal } from '../../dashboard/calls/page-refusal.ts';
-import { firstRows, shortened } from '../../dashboard/calls/shown-values.ts';
+import type { DashboardPart } from '../../host/contract/capability.ts';
 import type { Host } from '../../host/host.ts';
+import { editsOf } from '../../host/page-calls/allowed-actions.ts';
+import { INNER_ROWS_MAX, OLD_MESSAGE_MS, ROWS_MAX, TROUBLES_MAX } from '../../host/page-calls/limits.ts';
+import { actionsOf, type OwnAction } from '../../host/page-calls/own-action.ts';
+import type { PageCall, PageCallTable } from '../../host/page-calls/page-call.ts';
+import { PageRefusal } from '../../host/page-calls/page-refusal.ts';
+import { firstRows, shortened } from '../../host/page-calls/shown-values.ts';
 
 /** A dead-letter queue that many queues share has pages without a job of this one. A call reads on through so many. */
 const EMPTY_PAGES_MAX = 20;

@@ -1,9 +1,9 @@
 /** The flags of queues. */
 
 import { QUEUE_GROUPS_MAX } from '@synod/coordination/queues/limits.ts';
-import type { Configured } from '../../contract/capability.ts';
-import { type FlagReader, works } from '../../flags/flag-table.ts';
-import { booleanOf, countOf, invalid, optionalUrlsOf } from '../../flags/flag-values.ts';
+import { type FlagReader, works } from '../../base/flags/flag-table.ts';
+import { booleanOf, countOf, invalid, optionalUrlsOf } from '../../base/flags/flag-values.ts';
+import type { Configured } from '../../host/contract/capability.ts';
 import type { SqsSettings } from './model/settings.ts';
 
 export const QUEUE_FLAGS = {

@@ -6,10 +6,10 @@
 
 import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
 import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
-import { HostHolds } from '../../backup/taking/backup-holds.ts';
-import type { BackupShare, BackupUnderWay } from '../../contract/backup.ts';
-import type { RunningCapability } from '../../contract/capability.ts';
+import type { BackupShare, BackupUnderWay } from '../../host/contract/backup.ts';
+import type { RunningCapability } from '../../host/contract/capability.ts';
 import type { BasicHost } from '../../host/host.ts';
+import { HostHolds } from '../../services/backup/taking/backup-holds.ts';
 import { QUEUE_AUDIT_RULES } from './model/audit-rules.ts';
 import { GROUP_ZERO_STREAM, QUESTION_STREAM } from './model/limits.ts';
 import type { SqsSettings } from './model/settings.ts';

@@ -4,11 +4,11 @@
  */
 import { present } from '@synod/coordination/state/present.ts';
 import { QUEUE_GROUP_MODULES } from '@synod/coordination/topics/topics-module.ts';
-import { BackupProblem } from '../../backup/backup-problem.ts';
-import type { HostHolds } from '../../backup/taking/backup-holds.ts';
-import { catchUpWith } from '../../backup/taking/store-part.ts';
-import type { BackupShare, BackupUnderWay, CapturedPart } from '../../contract/backup.ts';
+import type { BackupShare, BackupUnderWay, CapturedPart } from '../../host/contract/backup.ts';
 import type { BasicHost } from '../../host/host.ts';
+import { BackupProblem } from '../../services/backup/backup-problem.ts';
+import type { HostHolds } from '../../services/backup/taking/backup-holds.ts';
+import { catchUpWith } from '../../services/backup/taking/store-part.ts';
 import type { QueueBroker } from './broker/broker.ts';
 import { groupNumberIn } from './model/queue-names.ts';
 
@@ -47,7 +47,7 @@ export class SpreadBackup implements BackupShare {
   /** A member that this one does not reach has no hold, so the marks of the groups are compared as well. */
   async prepare(): Promise<string[]> {
     const { host } = this.parts;
-    const { capturePlaced } = await import('../../backup/taking/placed-part.ts');
+    const { capturePlaced } = await import('../../services/backup/taking/placed-part.ts');
     const hasQuorum = await catchUpWith(host.service);
     this.ownMarks = this.marksOfGroupZero();
     const names = this.groups().sort((one, other) => one.localeCompare(other));

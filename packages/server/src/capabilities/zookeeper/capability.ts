@@ -1,5 +1,5 @@
 /** Znodes, sessions and watches for clients of ZooKeeper. */
-import type { Capability } from '../../contract/capability.ts';
+import type { Capability } from '../../host/contract/capability.ts';
 import { configureZooKeeper, ZOOKEEPER_FLAGS } from './flags.ts';
 import type { ZooKeeperSettings } from './settings/settings.ts';
 

@@ -20,11 +20,11 @@ import {
   saslIdentities,
 } from '../../capabilities/zookeeper/rights/authentication.ts';
 import type { ZooKeeperSettings } from '../../capabilities/zookeeper/settings/settings.ts';
-import type { DashboardPart } from '../../contract/capability.ts';
-import { BRANCHES_MAX } from '../../dashboard/calls/limits.ts';
-import type { PageCall, PageCallTable } from '../../dashboard/calls/page-call.ts';
-import { PageRefusal } from '../../dashboard/calls/page-refusal.ts';
-import { byteString } from '../../dashboard/calls/shown-values.ts';
+import type { DashboardPart } from '../../host/contract/capability.ts';
+import { BRANCHES_MAX } from '../../host/page-calls/limits.ts';
+import type { PageCall, PageCallTable } from '../../host/page-calls/page-call.ts';
+import { PageRefusal } from '../../host/page-calls/page-refusal.ts';
+import { byteString } from '../../host/page-calls/shown-values.ts';
 
 export function dashboardPart(settings: ZooKeeperSettings | undefined): DashboardPart {
   const calls = {

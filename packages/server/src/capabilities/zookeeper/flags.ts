@@ -3,10 +3,10 @@
 import { resolve } from 'node:path';
 import { SASL_SUPER } from '@synod/coordination/tree/access-lists.ts';
 import { textOfFile } from '@synod/network/files/file-text.ts';
-import type { ConfigureContext, Configured } from '../../contract/capability.ts';
-import { refuse } from '../../flags/config-problem.ts';
-import { type FlagReader, type GivenValue, works } from '../../flags/flag-table.ts';
-import { booleanOf, countOf, invalid, listenUrlsOf } from '../../flags/flag-values.ts';
+import { refuse } from '../../base/flags/config-problem.ts';
+import { type FlagReader, type GivenValue, works } from '../../base/flags/flag-table.ts';
+import { booleanOf, countOf, invalid, listenUrlsOf } from '../../base/flags/flag-values.ts';
+import type { ConfigureContext, Configured } from '../../host/contract/capability.ts';
 import type { LoginOptions } from './rights/login-users.ts';
 import { jaasPasswords } from './settings/jaas-file.ts';
 import { propertiesOf } from './settings/properties.ts';

@@ -1,5 +1,5 @@
 /** ZooKeeper in a namespace. It has the member's limits and timeouts, and none of its logins. */
-import type { ServeNamespace } from '../../contract/namespace.ts';
+import type { ServeNamespace } from '../../host/contract/namespace.ts';
 import { defaultSettings } from './flags.ts';
 import type { ZooKeeperSettings } from './settings/settings.ts';
 import { ZooKeeper } from './zookeeper.ts';

@@ -7,8 +7,8 @@ import { callOwn } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { HEALTH_CALLS } from '../../health/declared-calls.ts';
 import type { HealthQuestion } from '../../host/health.ts';
+import { HEALTH_CALLS } from '../../services/health/declared-calls.ts';
 
 /** Signing in goes through the log, which takes several round trips between the members. */
 export const SLOW_NETWORK_GRACE_MS = 45_000;

@@ -1,7 +1,7 @@
 /** Tells whoever gives out rights that they limit nobody yet. */
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { RPC } from '@synod/client/rpc.ts';
-import type { CommandContext } from './client-command.ts';
+import type { CommandContext } from '../../terminal/commands/client-command.ts';
 
 export async function warnIfAuthIsOff({
   client,

@@ -3,10 +3,10 @@ import type { TlsOptions } from '@synod/client/dial.ts';
 import { type Endpoint, parseEndpoint } from '@synod/client/endpoint.ts';
 import type { EtcdClientOptions } from '@synod/client/etcd-client.ts';
 import { type Dns, findServices, urlOf } from '@synod/network/dns/dns.ts';
-import { EXIT_BAD_CONNECTION, EXIT_FAILED } from '../process/exit-codes.ts';
-import type { Terminal } from '../process/terminal.ts';
-import { badArguments, CommandFailure } from './command-failure.ts';
-import type { GlobalValues } from './global-flags.ts';
+import { badArguments, CommandFailure } from '../../terminal/commands/command-failure.ts';
+import type { GlobalValues } from '../../terminal/commands/global-flags.ts';
+import { EXIT_BAD_CONNECTION, EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
+import type { Terminal } from '../../terminal/process/terminal.ts';
 
 /** @throws CommandFailure */
 export async function clientOptions(
@@ -95,6 +95,6 @@ async function tlsOf(globals: GlobalValues): Promise<TlsOptions> {
       isVerified,
       isDefault: !globals['insecure-transport'],
     };
-  const { readCertificateFiles } = await import('./certificate-files.ts');
+  const { readCertificateFiles } = await import('../../terminal/commands/certificate-files.ts');
   return { ...readCertificateFiles({ cacert, cert, key }), isVerified, isDefault: true };
 }

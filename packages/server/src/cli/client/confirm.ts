@@ -1,7 +1,8 @@
 /** Asks before a command does what cannot be undone. */
-import { EXIT_FAILED } from '../process/exit-codes.ts';
-import type { Terminal } from '../process/terminal.ts';
-import { CommandFailure } from './command-failure.ts';
+
+import { CommandFailure } from '../../terminal/commands/command-failure.ts';
+import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
+import type { Terminal } from '../../terminal/process/terminal.ts';
 import { inputLines } from './input-lines.ts';
 
 /** @throws CommandFailure unless the answer is yes */

@@ -1,6 +1,6 @@
 /** The flags of commands that also talk to a second cluster. */
-import { booleanFlag, type FlagValues, textFlag } from './flags.ts';
-import type { GlobalValues } from './global-flags.ts';
+import { booleanFlag, type FlagValues, textFlag } from '../../terminal/commands/flags.ts';
+import type { GlobalValues } from '../../terminal/commands/global-flags.ts';
 
 export const DESTINATION_FLAGS = {
   'dest-cacert': textFlag('like --cacert, for the destination'),

@@ -3,9 +3,9 @@ import { CallFailure } from '@synod/client/call-failure.ts';
 import type { Endpoint } from '@synod/client/endpoint.ts';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import { RPC } from '@synod/client/rpc.ts';
+import { callFailureText } from '../../terminal/commands/command-failure.ts';
+import { booleanFlag } from '../../terminal/commands/flags.ts';
 import { endpointsOf } from './client-options.ts';
-import { callFailureText } from './command-failure.ts';
-import { booleanFlag } from './flags.ts';
 
 export const CLUSTER_FLAG = {
   cluster: booleanFlag('ask all members of the cluster, not only those of --endpoints'),

@@ -1,8 +1,9 @@
 /** Writes the help of client commands from their tables of flags. */
-import { definitions, paragraph } from '../process/help-layout.ts';
-import type { ClientCommand } from './client-command.ts';
-import type { Flag, Flags } from './flags.ts';
-import { GLOBAL_FLAGS } from './global-flags.ts';
+
+import type { ClientCommand } from '../../terminal/commands/client-command.ts';
+import type { Flag, Flags } from '../../terminal/commands/flags.ts';
+import { GLOBAL_FLAGS } from '../../terminal/commands/global-flags.ts';
+import { definitions, paragraph } from '../../terminal/process/help-layout.ts';
 import { goDuration } from './writers/go-formats.ts';
 
 const NAME_COLUMNS = 38;

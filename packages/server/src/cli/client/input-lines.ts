@@ -1,8 +1,8 @@
 /** Reads standard input line by line. Accepts UTF-8, and UTF-16 as Windows shells write it. */
 import { TextDecoder } from 'node:util';
 import { encodingOf } from '@synod/network/files/file-text.ts';
-import { EXIT_INVALID_INPUT } from '../process/exit-codes.ts';
-import { CommandFailure } from './command-failure.ts';
+import { CommandFailure } from '../../terminal/commands/command-failure.ts';
+import { EXIT_INVALID_INPUT } from '../../terminal/process/exit-codes.ts';
 
 /**
  * Yields lines without their line ends. Yields a last line without a line feed too, unless it is empty.

@@ -3,10 +3,10 @@
 import type { DeleteRangeRequest, PutRequest, RangeRequest } from '@synod/client/etcd-messages.ts';
 import { rangeOf } from '@synod/client/key-range.ts';
 import { type LeaseId, leaseId, NO_LEASE } from '@synod/coordination/state/values.ts';
-import { EXIT_BAD_FEATURE } from '../process/exit-codes.ts';
+import { badArguments, CommandFailure } from '../../terminal/commands/command-failure.ts';
+import { booleanFlag, type FlagValues, numberFlag, textFlag } from '../../terminal/commands/flags.ts';
+import { EXIT_BAD_FEATURE } from '../../terminal/process/exit-codes.ts';
 import { bytesOf } from './argument-bytes.ts';
-import { badArguments, CommandFailure } from './command-failure.ts';
-import { booleanFlag, type FlagValues, numberFlag, textFlag } from './flags.ts';
 
 /** Indexes are etcd's enum values. */
 const ORDERS = ['NONE', 'ASCEND', 'DESCEND'] as const;

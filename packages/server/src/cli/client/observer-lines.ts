@@ -6,7 +6,7 @@ import {
   summaryText,
   TALLY_FIGURES,
 } from '@synod/dashboard/glance/observer-tree.ts';
-import { printable } from '../process/help-layout.ts';
+import { printable } from '../../terminal/process/help-layout.ts';
 
 export function observerLines(
   summary: ObserverSummary | undefined,

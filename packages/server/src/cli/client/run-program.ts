@@ -1,7 +1,7 @@
 /** Runs the user's command of `lock` and `watch`, with the standard streams of this process. */
 import { spawn } from 'node:child_process';
-import { EXIT_FAILED } from '../process/exit-codes.ts';
-import { CommandFailure } from './command-failure.ts';
+import { CommandFailure } from '../../terminal/commands/command-failure.ts';
+import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 
 /** Shells report a signal as this base plus its number. */
 const SIGNAL_EXIT_BASE = 128;

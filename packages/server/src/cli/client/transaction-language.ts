@@ -2,10 +2,10 @@
 import { type Compare, MESSAGES, type RequestOperation } from '@synod/client/etcd-messages.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { type LeaseId, NO_LEASE } from '@synod/coordination/state/values.ts';
-import { EXIT_INVALID_INPUT } from '../process/exit-codes.ts';
+import { CommandFailure } from '../../terminal/commands/command-failure.ts';
+import { FlagProblem, type Flags, flagValues, readFlags } from '../../terminal/commands/flags.ts';
+import { EXIT_INVALID_INPUT } from '../../terminal/process/exit-codes.ts';
 import { bytesOf, LONE_BYTES } from './argument-bytes.ts';
-import { CommandFailure } from './command-failure.ts';
-import { FlagProblem, type Flags, flagValues, readFlags } from './flags.ts';
 import {
   DEL_FLAGS,
   deleteRequestOf,

@@ -1,7 +1,7 @@
 /** Waits while this process holds a lease: for some work, a signal to stop, or the loss of the lease. */
 import type { LeaseSession } from '@synod/client/lease-session.ts';
-import { EXIT_FAILED } from '../process/exit-codes.ts';
-import { CommandFailure } from './command-failure.ts';
+import { CommandFailure } from '../../terminal/commands/command-failure.ts';
+import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 
 /**
  * Resolves when the work is done or `stop` is aborted. Without work, only `stop` ends the wait.

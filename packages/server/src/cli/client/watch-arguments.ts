@@ -2,9 +2,9 @@
 
 import type { WatchCreateRequest } from '@synod/client/etcd-messages.ts';
 import { rangeOf } from '@synod/client/key-range.ts';
+import { badArguments } from '../../terminal/commands/command-failure.ts';
+import { booleanFlag, type FlagValues, numberFlag } from '../../terminal/commands/flags.ts';
 import { bytesOf } from './argument-bytes.ts';
-import { badArguments } from './command-failure.ts';
-import { booleanFlag, type FlagValues, numberFlag } from './flags.ts';
 
 export const WATCH_FLAGS = {
   prefix: booleanFlag('all keys that start with <key>'),

@@ -5,7 +5,7 @@ import {
   type DescribedCommand,
   type DescribedFlag,
   groupsOf,
-} from './command-line-description.ts';
+} from '../../terminal/commands/command-line-description.ts';
 
 export function fishScript(line: CommandLineDescription): string {
   const { commands, globalFlags, others } = line;

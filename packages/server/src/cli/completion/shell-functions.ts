@@ -6,7 +6,7 @@ import {
   type DescribedFlag,
   firstWordsOf,
   groupsOf,
-} from './command-line-description.ts';
+} from '../../terminal/commands/command-line-description.ts';
 
 export function bashScript(line: CommandLineDescription): string {
   return `# Completion of synod for bash: source <(synod completion bash)

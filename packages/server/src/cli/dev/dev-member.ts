@@ -2,8 +2,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { READY_MESSAGE, REMOVED_MESSAGE } from '../process/notify-parent.ts';
-import { MEMBER_RUNTIME, missingFlags } from '../process/runtime-settings.ts';
+import { READY_MESSAGE, REMOVED_MESSAGE } from '../../terminal/process/notify-parent.ts';
+import { MEMBER_RUNTIME, missingFlags } from '../../terminal/process/runtime-settings.ts';
 import { type LogLine, mayBeReason, readLogLine } from './log-line.ts';
 
 export interface DevMemberEvents {

@@ -9,7 +9,7 @@ import { readIdentityFile } from '../../member/identity-file.ts';
 import { StartFailure } from '../../member/start-failure.ts';
 import { takePlaces } from '../../member/take-places.ts';
 import type { TakenDirectories } from '../../member/taken-directories.ts';
-import { EXIT_FAILED, EXIT_USAGE } from '../process/exit-codes.ts';
+import { EXIT_FAILED, EXIT_USAGE } from '../../terminal/process/exit-codes.ts';
 import { type DevMemberSpec, type DevOptions, votersIn } from './dev-options.ts';
 
 export interface DevObstacle {
@@ -70,7 +70,7 @@ async function otherOptions(specs: readonly DevMemberSpec[], dataDir: string): P
     if (urls.length === 0 || isLone || textOf(urls) === wanted) continue;
     // Loaded only here: reading a journal needs most of a member's code.
     const { hasRecords } = await import('../../member/taken-part.ts');
-    const { NodeDisk } = await import('../../storage/node-disk.ts');
+    const { NodeDisk } = await import('../../engine/storage/node-disk.ts');
     if (!hasRecords(new NodeDisk(directory))) continue;
     // The first member's peer port is the base port plus one.
     const basePort = Math.min(...urls.map(portOf)) - 1;

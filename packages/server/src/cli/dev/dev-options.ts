@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import type { ProtocolName } from '@synod/consensus';
-import type { DevPort } from '../../contract/capability.ts';
+import type { DevPort } from '../../host/contract/capability.ts';
 import { chosenCapabilities } from './dev-ports.ts';
 
 export interface DevOptions {

@@ -2,7 +2,7 @@
 
 import { styleText } from 'node:util';
 import { counted } from '@synod/dashboard/text/quantities.ts';
-import { type LineOutput, openLineOutput } from '../../log/line-output.ts';
+import { type LineOutput, openLineOutput } from '../../base/log/line-output.ts';
 import { type DevMemberSpec, votersIn } from './dev-options.ts';
 import type { LogLine } from './log-line.ts';
 

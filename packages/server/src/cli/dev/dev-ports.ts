@@ -1,6 +1,6 @@
 /** The capabilities and ports that `synod dev --with` chooses. */
 import { CAPABILITIES } from '../../capabilities/list.ts';
-import type { DevPort, DevSupport } from '../../contract/capability.ts';
+import type { DevPort, DevSupport } from '../../host/contract/capability.ts';
 
 export const DEV_CHOICES: readonly string[] = CAPABILITIES.flatMap(({ name, dev }) => [
   name,

@@ -1,9 +1,9 @@
 /** `synod dev`: runs a cluster on this machine, and restarts its members, until Ctrl-C. */
 
-import { EXIT_FAILED, EXIT_OK } from '../process/exit-codes.ts';
-import { tellSystemd } from '../process/notify-parent.ts';
-import { sayOnStderr } from '../process/say-on-stderr.ts';
-import { stopAsked } from '../process/stop-asked.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../terminal/process/exit-codes.ts';
+import { tellSystemd } from '../../terminal/process/notify-parent.ts';
+import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
+import { stopAsked } from '../../terminal/process/stop-asked.ts';
 import { accessKeyFlags } from './dev-access-keys.ts';
 import { withDashboard } from './dev-dashboard.ts';
 import { DevMember, type MemberEnd, RestartDelays } from './dev-member.ts';

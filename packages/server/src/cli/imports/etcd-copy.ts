@@ -7,10 +7,8 @@ import { callOwn } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { ResumingWatcher } from '@synod/client/watcher.ts';
 import { NO_LEASE } from '@synod/coordination/state/values.ts';
-import { IMPORT_CALLS } from '../../imports/serve-imports.ts';
-import type { CopiedKey } from '../../imports/take-keys.ts';
-import type { Finding, Findings } from './findings.ts';
-import type { ImportOptions } from './import-options.ts';
+import type { Finding, Findings } from '../../services/imports/copying/findings.ts';
+import type { ImportOptions } from '../../services/imports/copying/import-options.ts';
 import {
   changesTo,
   type KeyChanges,
@@ -18,8 +16,10 @@ import {
   type KeyTarget,
   printOf,
   sendChanges,
-} from './key-copy.ts';
-import type { Copy } from './run-import.ts';
+} from '../../services/imports/copying/key-copy.ts';
+import type { Copy } from '../../services/imports/copying/run-import.ts';
+import { IMPORT_CALLS } from '../../services/imports/serve-imports.ts';
+import type { CopiedKey } from '../../services/imports/take-keys.ts';
 
 export interface EtcdCopyParts {
   readonly source: EtcdClient;

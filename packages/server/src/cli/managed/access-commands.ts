@@ -3,12 +3,12 @@ import { lstatSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { TOKEN_ROLES } from '@synod/coordination/setup/setup-module.ts';
 import { isDirectory, mayWriteIn, writeWhole } from '@synod/network/files/durable-files.ts';
-import { pathWithHome } from '../../flags/home-path.ts';
-import { TOKEN_TTL_MS } from '../../managed/limits.ts';
-import { clientCommand } from '../client/client-command.ts';
-import { badArguments } from '../client/command-failure.ts';
-import { booleanFlag, durationFlag, textFlag } from '../client/flags.ts';
-import { columns, firstWord, report } from '../client/own-commands.ts';
+import { pathWithHome } from '../../base/flags/home-path.ts';
+import { TOKEN_TTL_MS } from '../../member/managed/limits.ts';
+import { clientCommand } from '../../terminal/commands/client-command.ts';
+import { badArguments } from '../../terminal/commands/command-failure.ts';
+import { booleanFlag, durationFlag, textFlag } from '../../terminal/commands/flags.ts';
+import { columns, firstWord, report } from '../../terminal/commands/own-commands.ts';
 import { callCluster } from './cluster-call.ts';
 
 export const tokenCreate = clientCommand({

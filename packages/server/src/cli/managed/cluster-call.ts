@@ -2,14 +2,14 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
-import type { InputOf, OutputOf } from '@synod/client/own-calls.ts';
+import type { ActionInput, ActionOutput } from '@synod/client/own-calls.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import type { clusterActions } from '../../managed/cluster-calls.ts';
-import { CLUSTER_CALLS } from '../../managed/declared-calls.ts';
-import type { CommandContext } from '../client/client-command.ts';
-import { CommandFailure } from '../client/command-failure.ts';
-import { callService, type OwnContext, report } from '../client/own-commands.ts';
-import { EXIT_FAILED } from '../process/exit-codes.ts';
+import type { clusterActions } from '../../member/managed/cluster-calls.ts';
+import { CLUSTER_CALLS } from '../../member/managed/declared-calls.ts';
+import type { CommandContext } from '../../terminal/commands/client-command.ts';
+import { CommandFailure } from '../../terminal/commands/command-failure.ts';
+import { callService, type OwnContext, report } from '../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 
 type Actions = ReturnType<typeof clusterActions>;
 type Context = OwnContext & Pick<CommandContext, 'terminal'>;
@@ -21,8 +21,8 @@ const STANDSTILL_MS_MAX = 90_000;
 export async function callCluster<Action extends keyof Actions>(
   context: OwnContext,
   action: Action,
-  input = {} as InputOf<Actions[Action]>,
-): Promise<OutputOf<Actions[Action]>> {
+  input = {} as ActionInput<Actions[Action]>,
+): Promise<ActionOutput<Actions[Action]>> {
   try {
     return await callService(context, CLUSTER_CALLS, action, input);
   } catch (error) {

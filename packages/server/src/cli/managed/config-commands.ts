@@ -1,7 +1,7 @@
 /** `synod config`, `enable`, `disable` and `authority`: what all members of a managed cluster share. */
-import { clientCommand } from '../client/client-command.ts';
-import { badArguments } from '../client/command-failure.ts';
-import { columns, firstWord, type OwnContext, report } from '../client/own-commands.ts';
+import { clientCommand } from '../../terminal/commands/client-command.ts';
+import { badArguments } from '../../terminal/commands/command-failure.ts';
+import { columns, firstWord, type OwnContext, report } from '../../terminal/commands/own-commands.ts';
 import { callCluster, changeCluster } from './cluster-call.ts';
 
 const NO_WORDS = { min: 0, max: 0 };

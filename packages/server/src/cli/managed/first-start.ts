@@ -6,23 +6,28 @@ import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts'
 import { mayWriteIn } from '@synod/network/files/durable-files.ts';
 import { addressTowards } from '@synod/network/sockets/address-towards.ts';
 import { hostOf } from '@synod/network/sockets/socket-url.ts';
+import { refuse } from '../../base/flags/config-problem.ts';
 import { CAPABILITIES } from '../../capabilities/list.ts';
-import { passphrasesIn } from '../../config/passphrase-file.ts';
-import { Values } from '../../config/values.ts';
-import { refuse } from '../../flags/config-problem.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
-import { newTokenAdvice, parseJoinToken } from '../../joining/join-token.ts';
-import { callWithToken } from '../../joining/token-call.ts';
-import { newAuthority } from '../../managed/authority.ts';
-import { checkSetting, FIRST_SETTINGS, SETTING_NAMES, switched } from '../../managed/cluster-settings.ts';
-import { JOIN_CALLS } from '../../managed/declared-calls.ts';
-import { equipMachine, isLoopbackHost, managedConfig } from '../../managed/managed-config.ts';
-import { MemberHome } from '../../managed/member-home.ts';
-import { observerHome, refuseNewerCluster } from '../../managed/observer-home.ts';
+import { passphrasesIn } from '../../member/config/passphrase-file.ts';
+import { Values } from '../../member/config/values.ts';
 import { hasIdentityFile } from '../../member/identity-file.ts';
+import { newAuthority } from '../../member/managed/authority.ts';
+import {
+  checkSetting,
+  FIRST_SETTINGS,
+  SETTING_NAMES,
+  switched,
+} from '../../member/managed/cluster-settings.ts';
+import { JOIN_CALLS } from '../../member/managed/declared-calls.ts';
+import { equipMachine, isLoopbackHost, managedConfig } from '../../member/managed/managed-config.ts';
+import { MemberHome } from '../../member/managed/member-home.ts';
+import { observerHome, refuseNewerCluster } from '../../member/managed/observer-home.ts';
 import { tryAddresses } from '../../member/take-places.ts';
 import { takeDirectories } from '../../member/taken-directories.ts';
-import { sayOnStderr } from '../process/say-on-stderr.ts';
+import { newTokenAdvice, parseJoinToken } from '../../services/joining/join-token.ts';
+import { callWithToken } from '../../services/joining/token-call.ts';
+import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
 import type { ManagedLine } from './managed-line.ts';
 import { placeOf } from './member-place.ts';
 

@@ -1,8 +1,8 @@
 /** The options of `synod init` and `synod join`, and their place in the help. main.ts runs both itself. */
 import type { Command } from 'commander';
+import { usualDirectory } from '../../base/flags/home-path.ts';
 import { CAPABILITIES } from '../../capabilities/list.ts';
-import { usualDirectory } from '../../flags/home-path.ts';
-import { LIVE_SETTINGS } from '../../managed/cluster-settings.ts';
+import { LIVE_SETTINGS } from '../../member/managed/cluster-settings.ts';
 
 const PLACE_OPTIONS = {
   address: ['host', 'how other machines reach this one (default: its IP address)'],

@@ -1,12 +1,12 @@
 /** Reads the command lines of `synod init` and `synod join`: their own options, and any flag of `synod start`. */
 import { resolve } from 'node:path';
-import { closestWord } from '../../config/closest-word.ts';
-import { type ConfigSources, givenConfig } from '../../config/config-sources.ts';
-import { flagNamed, isBoolean } from '../../config/flags.ts';
-import { closestFlag } from '../../config/given-flags.ts';
-import { refuse } from '../../flags/config-problem.ts';
-import { pathWithHome, usualDirectory } from '../../flags/home-path.ts';
-import type { ManagedStart } from '../../managed/managed-config.ts';
+import { refuse } from '../../base/flags/config-problem.ts';
+import { pathWithHome, usualDirectory } from '../../base/flags/home-path.ts';
+import { closestWord } from '../../member/config/closest-word.ts';
+import { type ConfigSources, givenConfig } from '../../member/config/config-sources.ts';
+import { flagNamed, isBoolean } from '../../member/config/flags.ts';
+import { closestFlag } from '../../member/config/given-flags.ts';
+import type { ManagedStart } from '../../member/managed/managed-config.ts';
 import { MANAGED_OPTIONS, type ManagedCommand } from './managed-help.ts';
 
 export interface ManagedLine extends ManagedStart {

@@ -1,10 +1,10 @@
 /** Finds the name, the address and the ports of a managed member. All throw ConfigFailure. */
 import { defaultHost, knownInterfaces } from '@synod/network/sockets/default-host.ts';
-import { refuse } from '../../flags/config-problem.ts';
-import { countOf, invalid } from '../../flags/flag-values.ts';
-import { isHost } from '../../managed/cluster-settings.ts';
-import { PORT_COUNT } from '../../managed/limits.ts';
-import type { MemberPlace } from '../../managed/member-home.ts';
+import { refuse } from '../../base/flags/config-problem.ts';
+import { countOf, invalid } from '../../base/flags/flag-values.ts';
+import { isHost } from '../../member/managed/cluster-settings.ts';
+import { PORT_COUNT } from '../../member/managed/limits.ts';
+import type { MemberPlace } from '../../member/managed/member-home.ts';
 import type { ManagedLine } from './managed-line.ts';
 
 const BASE_PORT = 2379;

@@ -1,15 +1,15 @@
 /** `synod init --restore`: fills the data directory from a backup, and finds the setup and the protocol that the new cluster goes on with. */
 import type { ProtocolName } from '@synod/consensus';
 import { type ClusterSetup, setupIn } from '@synod/coordination/setup/setup-module.ts';
-import { BackupRepository } from '../../backup/repository/repository.ts';
-import { openTarget } from '../../backup/targets/open-target.ts';
-import { passphrasesIn } from '../../config/passphrase-file.ts';
-import { Values } from '../../config/values.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
-import { canOpen } from '../../managed/authority.ts';
-import { switched } from '../../managed/cluster-settings.ts';
+import { passphrasesIn } from '../../member/config/passphrase-file.ts';
+import { Values } from '../../member/config/values.ts';
+import { canOpen } from '../../member/managed/authority.ts';
+import { switched } from '../../member/managed/cluster-settings.ts';
 import { restoreCluster } from '../../member/restore-cluster.ts';
 import { openBackend } from '../../member/storage.ts';
+import { BackupRepository } from '../../services/backup/repository/repository.ts';
+import { openTarget } from '../../services/backup/targets/open-target.ts';
 import { backupToRestore, progressOn, warnOfGaps } from '../client/backup/backup-command.ts';
 import type { ManagedLine } from './managed-line.ts';
 

@@ -1,14 +1,14 @@
 /** `synod init` and `synod join`: make a managed member's directory at the first start, and run the member. */
 
 import { MEMBER_CALLER } from '@synod/coordination';
-import { BackupProblem } from '../../backup/backup-problem.ts';
-import { ConfigFailure, refuse } from '../../flags/config-problem.ts';
+import { ConfigFailure, refuse } from '../../base/flags/config-problem.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
-import { JoinRefusal, parseJoinToken } from '../../joining/join-token.ts';
-import { capabilitiesIn, LIVE_SETTINGS } from '../../managed/cluster-settings.ts';
-import { shellWord } from '../../managed/credentials.ts';
-import { SLOW_JOIN_MS, TOKEN_TTL_MS } from '../../managed/limits.ts';
+import { readIdentityFile } from '../../member/identity-file.ts';
+import { capabilitiesIn, LIVE_SETTINGS } from '../../member/managed/cluster-settings.ts';
+import { shellWord } from '../../member/managed/credentials.ts';
+import { JOIN_CALLS } from '../../member/managed/declared-calls.ts';
+import { SLOW_JOIN_MS, TOKEN_TTL_MS } from '../../member/managed/limits.ts';
 import {
   conflictsOf,
   DASHBOARD_OFFSET,
@@ -17,16 +17,18 @@ import {
   isLoopbackHost,
   managedConfig,
   peerUrlOf,
-} from '../../managed/managed-config.ts';
-import { MemberHome } from '../../managed/member-home.ts';
-import { renewObserverHome } from '../../managed/observer-home.ts';
-import { createToken } from '../../managed/token-calls.ts';
-import { readIdentityFile } from '../../member/identity-file.ts';
+} from '../../member/managed/managed-config.ts';
+import { MemberHome } from '../../member/managed/member-home.ts';
+import { renewObserverHome } from '../../member/managed/observer-home.ts';
+import { createToken } from '../../member/managed/token-calls.ts';
 import { StartFailure } from '../../member/start-failure.ts';
+import { BackupProblem } from '../../services/backup/backup-problem.ts';
+import { JoinRefusal, parseJoinToken } from '../../services/joining/join-token.ts';
+import { callWithToken } from '../../services/joining/token-call.ts';
+import { EXIT_FAILED, EXIT_USAGE } from '../../terminal/process/exit-codes.ts';
+import { noteStart, refuseRootInOthers } from '../../terminal/process/last-start.ts';
+import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
 import { processSources, runMember } from '../member/run-member.ts';
-import { EXIT_FAILED, EXIT_USAGE } from '../process/exit-codes.ts';
-import { noteStart, refuseRootInOthers } from '../process/last-start.ts';
-import { sayOnStderr } from '../process/say-on-stderr.ts';
 import { correctSettings, foundCluster, joinCluster, settingsOf } from './first-start.ts';
 import type { ManagedCommand } from './managed-help.ts';
 import { type ManagedLine, readManagedLine } from './managed-line.ts';
@@ -51,7 +53,7 @@ export async function runManaged(command: ManagedCommand, givenArguments: readon
     process.exit(error instanceof ConfigFailure ? EXIT_USAGE : EXIT_FAILED);
   });
   await runMember(config, warnings, async (log, tuning) => {
-    const { ManagedMember } = await import('../../managed/managed-member.ts');
+    const { ManagedMember } = await import('../../member/managed/managed-member.ts');
     const member = new ManagedMember({ home, given: line, log, tuning });
     await member.start();
     const flags = [...line.flags]
@@ -59,8 +61,8 @@ export async function runManaged(command: ManagedCommand, givenArguments: readon
       .map(([name, { text }]) => `--${name}=${text}`);
     noteStart(home.directory, { command: 'join', flags }, log.warn);
     const hint = config.observe
-      ? `not ready yet. Unless it copies data, check that a majority runs at ${config.observe.urls}. If an authority was retired while this observer was away, run \`synod join\` with a new token`
-      : `not ready yet. Unless it copies data, check that a majority runs, and reaches this member at ${config.advertisePeerUrls}`;
+      ? `not ready yet. Unless it copies data, check that a majority runs at ${config.observe.urls}. If the members have moved or an authority was retired while this observer was away, run \`synod join\` with a new token`
+      : `not ready yet. Unless it copies data, check that a majority runs, and reaches this member at ${config.advertisePeerUrls}. If all addresses have changed, run \`synod join\` with a new token, --address and --update-peer-urls`;
     const slow = setTimeout(() => log.warn(hint), SLOW_JOIN_MS).unref();
     void member.ready.then(async () => {
       clearTimeout(slow);
@@ -85,7 +87,7 @@ async function prepare(
     await renewObserverHome(existing, parseJoinToken(line.token, 'observer'), warn);
   const home = existing ?? (await (command === 'init' ? foundCluster : joinCluster)(line));
   const { settings } = home.record.setup;
-  if (existing !== undefined && line.flags.has('update-peer-urls')) move(home, line);
+  if (existing !== undefined && line.flags.has('update-peer-urls')) await move(home, line);
   const zone = line.flags.get('zone')?.text;
   if (zone !== undefined) home.record = { ...home.record, zone };
   const namespacePortOffset = line.flags.get('namespace-port-offset')?.text;
@@ -96,10 +98,22 @@ async function prepare(
   return { line, home, config };
 }
 
-function move(home: MemberHome, line: ManagedLine): void {
+/** A token tells a member where the others have moved. */
+async function move(home: MemberHome, line: ManagedLine): Promise<void> {
   const place = placeOf(line, home.record);
-  const firstStart = { ...home.record.firstStart, 'initial-cluster': `${place.name}=${peerUrlOf(place)}` };
-  home.record = { ...home.record, ...place, firstStart };
+  home.record = { ...home.record, ...place };
+  if (home.record.observes) return;
+  const token = line.token === undefined ? undefined : parseJoinToken(line.token, 'voter');
+  const { peers = [] } =
+    token === undefined ? {} : (await callWithToken(token, JOIN_CALLS, 'show', {})).output;
+  const others = peers.filter(({ name }) => name !== place.name && name !== '');
+  const members = [{ name: place.name, peerUrls: [peerUrlOf(place)] }, ...others].flatMap(
+    ({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`),
+  );
+  home.record = {
+    ...home.record,
+    firstStart: { ...home.record.firstStart, 'initial-cluster': members.join() },
+  };
 }
 
 /** Refuses a line that describes another member, and warns of options that count only at the first start. */
@@ -113,7 +127,7 @@ function checkLaterStart(
   if (name !== record.name) refuse(`${has}. Leave --name out, or give another --data-dir.`);
   if ((address !== record.address || basePort !== record.basePort) && !line.flags.has('update-peer-urls'))
     refuse(
-      `${has}. For another member, give another --data-dir. To move this one, see "Change an address" in docs/operate/cluster.md.`,
+      `${has}. For another member, give another --data-dir. To move this one, add --update-peer-urls: see "Change an address" in docs/operate/cluster.md.`,
     );
   const clusterId = record.clusterId ?? readIdentityFile(directory)?.clusterId;
   const token = line.token === undefined ? undefined : parseJoinToken(line.token, 'voter', 'observer');
@@ -153,7 +167,9 @@ async function nextSteps(
       `It is an observer, without a vote. It serves ${served.join(', ')}, from https://${hostAndPort(address, basePort)} on.`,
     );
   } else if (host.service.status().isLearner)
-    steps.push('It is a spare: it works like the others, without a vote, and can take the place of a voter.');
+    steps.push(
+      'It is a spare: it serves clients, holds copies, and can take the place of a voter. It votes only in the namespaces and groups of queues that are placed on it. While the voters run, everything is served without the spares.',
+    );
   else if (command === 'join') steps.push('It is a voter.');
   if (command === 'init' && (await membersOf(host.service)).length === 1) {
     const token = await createToken(

@@ -2,11 +2,11 @@
 
 import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { ConfigFailure, refuse } from '../../flags/config-problem.ts';
-import { pathWithHome, usualDirectory } from '../../flags/home-path.ts';
-import { EXIT_FAILED, EXIT_OK } from '../process/exit-codes.ts';
-import { type LastStart, lastStartIn } from '../process/last-start.ts';
-import { sayOnStderr } from '../process/say-on-stderr.ts';
+import { ConfigFailure, refuse } from '../../base/flags/config-problem.ts';
+import { pathWithHome, usualDirectory } from '../../base/flags/home-path.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../terminal/process/exit-codes.ts';
+import { type LastStart, lastStartIn } from '../../terminal/process/last-start.ts';
+import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
 
 interface ServiceOptions {
   readonly dataDir?: string;

@@ -3,19 +3,23 @@ import { executionAsyncResource } from 'node:async_hooks';
 import { readFileSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { defaultHost } from '@synod/network/sockets/default-host.ts';
-import type { ConfigSources } from '../../config/config-sources.ts';
+import type { Log } from '../../base/log/log.ts';
+import { openLog } from '../../base/log/open-log.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
-import type { Log } from '../../log/log.ts';
-import { openLog } from '../../log/open-log.ts';
+import type { ConfigSources } from '../../member/config/config-sources.ts';
 import { hasIdentityFile } from '../../member/identity-file.ts';
 import type { MemberTuning, RunningMember } from '../../member/running-member.ts';
 import { ConfigurationFault, StartFailure } from '../../member/start-failure.ts';
-import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../process/exit-codes.ts';
-import { READY_MESSAGE, REMOVED_MESSAGE, tellSystemd } from '../process/notify-parent.ts';
-import { sayOnStderr } from '../process/say-on-stderr.ts';
-import { stopAsked } from '../process/stop-asked.ts';
+import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../../terminal/process/exit-codes.ts';
+import { READY_MESSAGE, REMOVED_MESSAGE, tellSystemd } from '../../terminal/process/notify-parent.ts';
+import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
+import { stopAsked } from '../../terminal/process/stop-asked.ts';
 
 type StartedMember = Pick<RunningMember, 'ready' | 'failed' | 'removed' | 'stop'>;
+
+/** Longer than all hand-overs together. */
+const STOP_MS_MAX = 45_000;
+const LAST_LINE_MS = 500;
 
 /** If a full collection finds none of the objects that `nextTick` makes, V8 forgets their shape, and makes all later ones slowly. */
 const keptTicks: object[] = [];
@@ -91,8 +95,17 @@ export async function runMember(
   const why = await Promise.race([stopped, member.removed]);
   if (why !== undefined) log.error(why);
   tellSystemd('STOPPING=1', log.warn);
+  setTimeout(() => giveUpStopping(log), STOP_MS_MAX);
   await member.stop();
   process.exit(EXIT_OK);
+}
+
+/** `process.exit` would wait for the thread that hangs. */
+function giveUpStopping(log: Log): void {
+  log.error(
+    `has not stopped within ${STOP_MS_MAX / 1000} s, and ends at once. Nothing acknowledged is lost. Check its disk`,
+  );
+  setTimeout(() => process.kill(process.pid, 'SIGKILL'), LAST_LINE_MS);
 }
 
 function openLogOrEnd(config: MemberConfig): Log {

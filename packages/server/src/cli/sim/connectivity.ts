@@ -10,8 +10,8 @@ import {
   RuleBroken,
   surveyConnectivity,
 } from '@synod/simulator';
-import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../process/exit-codes.ts';
-import { ProgressLine } from '../process/progress-line.ts';
+import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../../terminal/process/exit-codes.ts';
+import { ProgressLine } from '../../terminal/process/progress-line.ts';
 import { readSimOptions, SimOptionProblem, type SimOptions } from './options.ts';
 
 interface Graphs {

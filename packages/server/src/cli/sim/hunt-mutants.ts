@@ -1,6 +1,6 @@
 /** `synod sim --mutants`: for each planted bug, the first seed that finds it and the time that took. */
 import { WORLD_NAMES, WORLDS } from '@synod/simulator';
-import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK } from '../process/exit-codes.ts';
+import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK } from '../../terminal/process/exit-codes.ts';
 
 import type { SimOptions, SimPlan } from './options.ts';
 import { type Interruption, runTasks } from './run-tasks.ts';

@@ -1,6 +1,6 @@
 /** `synod sim --compare`: measures both protocols and prints the figures as Markdown tables or as JSON. */
 import { type MeasurementTable, tableAsText } from '@synod/simulator';
-import { EXIT_INTERRUPTED, EXIT_OK } from '../process/exit-codes.ts';
+import { EXIT_INTERRUPTED, EXIT_OK } from '../../terminal/process/exit-codes.ts';
 
 import type { SimOptions, SimPlan } from './options.ts';
 import { type Interruption, runTasks } from './run-tasks.ts';

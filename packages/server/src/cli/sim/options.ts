@@ -15,7 +15,7 @@ import {
   WORLDS,
   type WorldName,
 } from '@synod/simulator';
-import { closestWord } from '../../config/closest-word.ts';
+import { closestWord } from '../../member/config/closest-word.ts';
 
 /** The options as they stand on the command line. */
 export interface SimOptions {

@@ -1,7 +1,7 @@
 /** Runs the worlds of `synod sim --seeds` until all have passed, one fails, the time is over, or the user stops it. */
 import type { SeedReport, SideBySideReport, WorldName } from '@synod/simulator';
-import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK } from '../process/exit-codes.ts';
-import { ProgressLine } from '../process/progress-line.ts';
+import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK } from '../../terminal/process/exit-codes.ts';
+import { ProgressLine } from '../../terminal/process/progress-line.ts';
 import type { SimOptions, SimPlan } from './options.ts';
 import { reportFailure } from './report-failure.ts';
 import { type Interruption, runTasks } from './run-tasks.ts';

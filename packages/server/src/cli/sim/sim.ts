@@ -1,6 +1,6 @@
 /** `synod sim`: reads the options, then runs seeds, hunts planted bugs or measures both protocols. */
-import { EXIT_INTERRUPTED, EXIT_USAGE } from '../process/exit-codes.ts';
-import { stopAsked } from '../process/stop-asked.ts';
+import { EXIT_INTERRUPTED, EXIT_USAGE } from '../../terminal/process/exit-codes.ts';
+import { stopAsked } from '../../terminal/process/stop-asked.ts';
 import { simConnectivity } from './connectivity.ts';
 import { huntMutants } from './hunt-mutants.ts';
 import { measureTables } from './measure-tables.ts';

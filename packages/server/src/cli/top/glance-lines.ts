@@ -5,8 +5,8 @@ import { diagnose } from '@synod/dashboard/glance/diagnosis.ts';
 import { type ClusterGlance, roleOf } from '@synod/dashboard/glance/glance.ts';
 import { clusterFigures, MEMBER_FIGURES } from '@synod/dashboard/glance/glance-figures.ts';
 import { countText, decimalText, UNKNOWN } from '@synod/dashboard/text/quantities.ts';
+import { alignedRows, printable } from '../../terminal/process/help-layout.ts';
 import { observerLines } from '../client/observer-lines.ts';
-import { alignedRows, printable } from '../process/help-layout.ts';
 
 const TONE_STYLES = { good: 'green', warn: 'yellow', bad: 'red' } as const;
 const ROLE_STYLES = {

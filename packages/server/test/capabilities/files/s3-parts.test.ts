@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { signingKey } from '../../../src/access-keys/signature-v4.ts';
 import { parseXml } from '../../../src/capabilities/files/exchange/xml-reader.ts';
 import { expiryOf, readLifecycleRules } from '../../../src/capabilities/files/s3/rules/lifecycle-rules.ts';
 import { algorithmNamed, checksumOfParts } from '../../../src/capabilities/files/s3/wire/checksums.ts';
 import { ChunkSignatures } from '../../../src/capabilities/files/s3/wire/chunk-signatures.ts';
 import { ChunkedBody } from '../../../src/capabilities/files/s3/wire/chunked-body.ts';
+import { signingKey } from '../../../src/services/access-keys/signature-v4.ts';
 
 const DAY_MS = 86_400_000;
 

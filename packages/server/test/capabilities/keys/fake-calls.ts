@@ -1,12 +1,12 @@
 /** The etcd protocol over a fake service, with calls that record their responses. */
 import assert from 'node:assert/strict';
 import { type TableMessage, tableDecode, tableEncode } from '@synod/client/test/wire/table-codec.ts';
+import { readPeerUrls } from '../../../src/base/flags/urls.ts';
+import { PasswordHasher } from '../../../src/base/passwords/password-hasher.ts';
 import type { EtcdOptions } from '../../../src/capabilities/keys/calls/etcd-context.ts';
 import { ETCD_DEFAULTS } from '../../../src/capabilities/keys/calls/limits.ts';
 import type { StreamCall, StreamListener, UnaryCall } from '../../../src/capabilities/keys/calls/rpc.ts';
 import { type EtcdCalls, etcdCalls, type IdentityChecks } from '../../../src/capabilities/keys/etcd-calls.ts';
-import { readPeerUrls } from '../../../src/flags/urls.ts';
-import { PasswordHasher } from '../../../src/passwords/password-hasher.ts';
 import { FakeService } from './fake-service.ts';
 
 export const OPTIONS: EtcdOptions = {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Caller } from '@synod/coordination';
 import { type Identity, identify } from '../../../src/capabilities/keys/calls/identity.ts';
 import type { CallMetadata } from '../../../src/capabilities/keys/calls/rpc.ts';
-import type { Tokens } from '../../../src/tokens/tokens.ts';
+import type { Tokens } from '../../../src/host/tokens/tokens.ts';
 
 function called(headers: Readonly<Record<string, string>>, peerCommonName?: string): CallMetadata {
   return { metadata: (name) => headers[name], peerCommonName };

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { type TableMessage, tableDecode } from '@synod/client/test/wire/table-codec.ts';
 import { revision } from '@synod/coordination';
 import type { StateBackup } from '@synod/coordination/service/service-api.ts';
-import { parseHead } from '../../../src/backup/backup-format.ts';
+import { parseHead } from '../../../src/services/backup/backup-format.ts';
 import { type OpenStream, open, type Setup, setUp } from './fake-calls.ts';
 
 const NO_FIELDS = new Uint8Array(0);

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { selfSigned } from '@synod/network/test/tls/self-signed.ts';
-import { readCertificateFiles } from '../../../src/cli/client/certificate-files.ts';
+import { readCertificateFiles } from '../../../src/terminal/commands/certificate-files.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'synod-certificates-'));
 after(() => rmSync(directory, { recursive: true }));

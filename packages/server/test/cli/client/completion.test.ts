@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { before, test } from 'node:test';
+import { describeCommandLine } from '../../../src/cli/describe-command-line.ts';
 import {
   COMPLETION_SHELLS,
   type CompletionShell,
-} from '../../../src/cli/completion/command-line-description.ts';
-import { describeCommandLine } from '../../../src/cli/describe-command-line.ts';
+} from '../../../src/terminal/commands/command-line-description.ts';
 import { run } from './recorded-terminal.ts';
 
 const scripts = new Map<CompletionShell, string>();

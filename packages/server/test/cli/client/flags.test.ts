@@ -10,8 +10,8 @@ import {
   readFlags,
   textFlag,
   wordsBesideFlags,
-} from '../../../src/cli/client/flags.ts';
-import { readEnvironment } from '../../../src/cli/client/global-flags.ts';
+} from '../../../src/terminal/commands/flags.ts';
+import { readEnvironment } from '../../../src/terminal/commands/global-flags.ts';
 
 const FLAGS = {
   prefix: booleanFlag(''),

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
-import type { Terminal } from '../../../src/cli/process/terminal.ts';
 import { runClientCommand } from '../../../src/cli/run-client-command.ts';
+import type { Terminal } from '../../../src/terminal/process/terminal.ts';
 
 /** Ends a command that waits for ever, such as `health --wait`, so that its test can show the output. */
 const COMMAND_MS_MAX = 100_000;

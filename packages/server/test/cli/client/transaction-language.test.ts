@@ -1,8 +1,8 @@
 /** Parsing of the lines of `txn`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CommandFailure } from '../../../src/cli/client/command-failure.ts';
 import { parseComparison, parseOperation, wordsOf } from '../../../src/cli/client/transaction-language.ts';
+import { CommandFailure } from '../../../src/terminal/commands/command-failure.ts';
 
 test('parses comparisons with every target and operator', () => {
   const cases: readonly (readonly [line: string, expected: object])[] = [

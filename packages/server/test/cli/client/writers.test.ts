@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { leaseId } from '@synod/coordination';
 import { fieldsWriter } from '../../../src/cli/client/writers/fields.ts';
 import { jsonWriter } from '../../../src/cli/client/writers/json.ts';
-import type { Results, Writer } from '../../../src/cli/client/writers/results.ts';
 import { simpleWriter } from '../../../src/cli/client/writers/simple.ts';
 import { tableWriter } from '../../../src/cli/client/writers/table.ts';
+import type { Results, Writer } from '../../../src/terminal/commands/results.ts';
 
 const header = {
   cluster_id: 'babc9795b64f03e3',

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
-import { refuse } from '../../../flags/config-problem.ts';
+import { refuse } from '../../../base/flags/config-problem.ts';
 import { fromJson, toJson } from '../calls/json.ts';
 import type { NameChanges } from '../hosts/host-messages.ts';
 import type { HostRegistration } from './registrations.ts';

@@ -4,9 +4,9 @@ import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { makeDirectory, mayWriteIn } from '@synod/network/files/durable-files.ts';
 import { addressTowards } from '@synod/network/sockets/address-towards.ts';
-import { refuse } from '../../../flags/config-problem.ts';
-import { type JoinToken, parseJoinToken } from '../../../joining/join-token.ts';
-import type { Log } from '../../../log/log.ts';
+import { refuse } from '../../../base/flags/config-problem.ts';
+import type { Log } from '../../../base/log/log.ts';
+import { type JoinToken, parseJoinToken } from '../../../services/joining/join-token.ts';
 import { AGENT_CALLS, type AgentEnrolment, type HostDescription } from '../hosts/host-messages.ts';
 import type { AgentCredential, AgentDirectory } from './agent-directory.ts';
 
@@ -58,7 +58,7 @@ async function enrol(
 ): Promise<Identity> {
   const { directory, meta } = given;
   if (!mayWriteIn(directory.path)) refuse(`cannot write to ${directory.path}: choose another --data-dir`);
-  const { callWithToken } = await import('../../../joining/token-call.ts');
+  const { callWithToken } = await import('../../../services/joining/token-call.ts');
   const address = await ownAddress(given, token.endpoints);
   const secret = randomUUID();
   const { authorities, output } = await callWithToken(token, AGENT_CALLS, 'enrol', {

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDirectory } from '@synod/network/files/durable-files.ts';
 import { firstForeignLine, textOfFile } from '@synod/network/files/file-text.ts';
-import { refuse } from '../../../flags/config-problem.ts';
+import { refuse } from '../../../base/flags/config-problem.ts';
 import { ConsulError } from '../calls/consul-error.ts';
 import { plainName } from '../calls/json.ts';
 import { type HclBlock, type HclEntry, type HclValue, ProblemInLine, parseConfig } from './config-syntax.ts';

@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Http1Connections } from '@synod/network/http1/connections.ts';
-import { refuse } from '../../../flags/config-problem.ts';
+import { refuse } from '../../../base/flags/config-problem.ts';
+import type { Log } from '../../../base/log/log.ts';
 import type { Listener } from '../../../host/listeners.ts';
-import type { Log } from '../../../log/log.ts';
 import type { TargetRules } from '../checks/target-rules.ts';
 import type { DnsConfig } from '../dns/consul-dns.ts';
 import { answerFrom } from '../dns/dns-answers.ts';

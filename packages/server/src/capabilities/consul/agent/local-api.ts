@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { plain } from '@synod/coordination/state/plain-name.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { hostnameOf } from '@synod/network/http1/web-access.ts';
-import { parseDuration } from '../../../go-values/durations.ts';
+import { parseDuration } from '../../../base/go-values/durations.ts';
 import { type ArrivingBodies, receiveWholeBody } from '../../../host/http/whole-body.ts';
 import { badRequest, ConsulError, permissionDenied } from '../calls/consul-error.ts';
 import { bodyAsJson, toJson } from '../calls/json.ts';

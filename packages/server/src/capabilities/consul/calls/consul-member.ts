@@ -2,8 +2,8 @@
 
 import type { ObserverFacts } from '@synod/coordination/observers/observers-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { Log } from '../../../base/log/log.ts';
 import type { Follow } from '../../../host/service-calls.ts';
-import type { Log } from '../../../log/log.ts';
 import type { OutputPace } from '../checks/check-output.ts';
 
 export interface ConsulMember {

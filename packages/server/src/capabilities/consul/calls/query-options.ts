@@ -1,5 +1,5 @@
 /** The parameters that every read takes: how fresh the answer must be, and which index a blocking read waits for. */
-import { parseDuration } from '../../../go-values/durations.ts';
+import { parseDuration } from '../../../base/go-values/durations.ts';
 import { badRequest } from './consul-error.ts';
 import { WAIT_DEFAULT_MS, WAIT_MAX_MS } from './limits.ts';
 

@@ -1,7 +1,7 @@
 /** Reads a check as clients register it at an agent. */
 
 import type { CatalogueCheck, CheckRun, CheckStatus } from '@synod/coordination';
-import { parseDuration } from '../../../go-values/durations.ts';
+import { parseDuration } from '../../../base/go-values/durations.ts';
 import { badRequest } from '../calls/consul-error.ts';
 import { decodeFailed, type JsonFields } from '../calls/json.ts';
 import {

@@ -1,6 +1,6 @@
 /** The options and help of `synod agent`. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { pathWithHome, usualDirectory } from '../../../flags/home-path.ts';
+import { pathWithHome, usualDirectory } from '../../../base/flags/home-path.ts';
 import { DNS_FLAGS } from '../dns/dns-flags.ts';
 import type { AgentCommandOptions } from './run-agent.ts';
 
@@ -56,7 +56,7 @@ export function addAgent(program: Command): void {
     .addHelpText('after', HELP_END)
     .action(async (token: string | undefined, options: AgentCommandOptions) => {
       // V8 would take more memory for young objects than the whole agent needs.
-      const { restartWith } = await import('../../../cli/process/runtime-settings.ts');
+      const { restartWith } = await import('../../../terminal/process/runtime-settings.ts');
       restartWith({ flags: ['--max-semi-space-size=1'], environment: {} });
       const { runAgent } = await import('./run-agent.ts');
       // Signal handlers and the connections of clients would keep the process alive.

@@ -4,8 +4,8 @@
  */
 import { hash } from 'node:crypto';
 import { NODE_ALIVE } from '@synod/coordination/sessions/node-checks.ts';
-import type { Finding, Findings } from '../../../cli/imports/findings.ts';
-import type { ImportRules } from '../../../cli/imports/import-options.ts';
+import type { Finding, Findings } from '../../../services/imports/copying/findings.ts';
+import type { ImportRules } from '../../../services/imports/copying/import-options.ts';
 import { JsonFields } from '../calls/json.ts';
 import { externalCheck, externalNode, externalService } from '../catalogue/external-records.ts';
 import type { ConsulHttp } from './consul-http.ts';

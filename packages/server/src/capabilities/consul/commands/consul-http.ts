@@ -1,9 +1,9 @@
 /** Requests to Consul's HTTP API, for commands. Knows no command. */
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { CommandFailure } from '../../../cli/client/command-failure.ts';
-import type { DialedPlace, ToolDialer } from '../../../cli/imports/tool-dialer.ts';
-import { EXIT_FAILED, EXIT_USAGE } from '../../../cli/process/exit-codes.ts';
+import type { DialedPlace, ToolDialer } from '../../../services/imports/copying/tool-dialer.ts';
+import { CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { EXIT_FAILED, EXIT_USAGE } from '../../../terminal/process/exit-codes.ts';
 import { fromJson, toJson } from '../calls/json.ts';
 
 /** How long a server may be silent. */

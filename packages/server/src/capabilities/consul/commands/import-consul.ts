@@ -1,10 +1,15 @@
 /** `synod import-consul`: makes the KV and the catalogue of a cluster that serves Consul's clients equal to those of a running Consul. */
-import type { Finding, Findings } from '../../../cli/imports/findings.ts';
-import type { ImportOptions, Side } from '../../../cli/imports/import-options.ts';
-import { changesTo, type KeyPrints, printOf, sendChanges } from '../../../cli/imports/key-copy.ts';
-import { type Copy, runImport, sourceNumberOf } from '../../../cli/imports/run-import.ts';
-import { ToolDialer } from '../../../cli/imports/tool-dialer.ts';
-import type { CopiedKey, KeysAnswer, KeysRequest } from '../../../imports/take-keys.ts';
+import type { Finding, Findings } from '../../../services/imports/copying/findings.ts';
+import type { ImportOptions, Side } from '../../../services/imports/copying/import-options.ts';
+import {
+  changesTo,
+  type KeyPrints,
+  printOf,
+  sendChanges,
+} from '../../../services/imports/copying/key-copy.ts';
+import { type Copy, runImport, sourceNumberOf } from '../../../services/imports/copying/run-import.ts';
+import { ToolDialer } from '../../../services/imports/copying/tool-dialer.ts';
+import type { CopiedKey, KeysAnswer, KeysRequest } from '../../../services/imports/take-keys.ts';
 import { flagsOf } from '../calls/unsigned.ts';
 import type { KvPair } from '../kv/kv-pair.ts';
 import { importCatalogue } from './catalogue-import.ts';

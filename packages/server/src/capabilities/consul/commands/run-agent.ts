@@ -3,11 +3,11 @@
 import { readFileSync } from 'node:fs';
 import { textOfFile } from '@synod/network/files/file-text.ts';
 import { portOf } from '@synod/network/sockets/socket-url.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../../cli/process/exit-codes.ts';
-import { noteStart, refuseRootInOthers } from '../../../cli/process/last-start.ts';
-import { tellSystemd } from '../../../cli/process/notify-parent.ts';
-import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
-import { openLog } from '../../../log/open-log.ts';
+import { openLog } from '../../../base/log/open-log.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
+import { noteStart, refuseRootInOthers } from '../../../terminal/process/last-start.ts';
+import { tellSystemd } from '../../../terminal/process/notify-parent.ts';
+import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import { AgentDirectory } from '../agent/agent-directory.ts';
 import { identify } from '../agent/agent-identity.ts';
 import { readAgentFiles } from '../agent/config-files.ts';

@@ -1,10 +1,10 @@
 /** `synod services` and `synod check-health`: what the catalogue says about services, for people and for scripts. */
 
-import { CommandFailure } from '../../../cli/client/command-failure.ts';
-import { type TlsFiles, ToolDialer } from '../../../cli/imports/tool-dialer.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../../cli/process/exit-codes.ts';
-import { alignedText } from '../../../cli/process/help-layout.ts';
-import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
+import { type TlsFiles, ToolDialer } from '../../../services/imports/copying/tool-dialer.ts';
+import { CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
+import { alignedText } from '../../../terminal/process/help-layout.ts';
+import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import { ConsulHttp, consulPlaceOf } from './consul-http.ts';
 
 export interface ServicesOptions extends TlsFiles {

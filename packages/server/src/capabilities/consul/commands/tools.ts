@@ -1,7 +1,7 @@
 /** The options and help of the commands that talk to Consul's HTTP API. */
 
 import { type Command, Option } from 'commander';
-import { addImportOptions, addTlsOptions } from '../../../cli/imports/import-options.ts';
+import { addImportOptions, addTlsOptions } from '../../../services/imports/copying/import-options.ts';
 import { addAgent } from './agent-options.ts';
 import type { ImportConsulOptions } from './import-consul.ts';
 import type { ServicesOptions } from './services.ts';

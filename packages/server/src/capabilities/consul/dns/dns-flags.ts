@@ -1,10 +1,10 @@
 /** The flags of the member's DNS server. */
 
 import { isIP } from 'node:net';
-import { refuse } from '../../../flags/config-problem.ts';
-import { type FlagReader, type GivenValue, works } from '../../../flags/flag-table.ts';
-import { booleanOf, countOf, durationMsOf, listOf } from '../../../flags/flag-values.ts';
-import { parseDuration } from '../../../go-values/durations.ts';
+import { refuse } from '../../../base/flags/config-problem.ts';
+import { type FlagReader, type GivenValue, works } from '../../../base/flags/flag-table.ts';
+import { booleanOf, countOf, durationMsOf, listOf } from '../../../base/flags/flag-values.ts';
+import { parseDuration } from '../../../base/go-values/durations.ts';
 import type { DnsConfig } from './consul-dns.ts';
 
 export const DNS_FLAGS = {

@@ -14,7 +14,7 @@ import { STATUS } from '@synod/network/grpc/status.ts';
 import type { Host } from '../../../host/host.ts';
 import { type OwnCall, OwnCallError } from '../../../host/own-calls.ts';
 import { submit } from '../../../host/service-calls.ts';
-import { admitByToken } from '../../../joining/token-check.ts';
+import { admitByToken } from '../../../services/joining/token-check.ts';
 import { permissionsOf } from '../acl/rule-spans.ts';
 import { accessorOf, userOfToken } from '../acl/token-users.ts';
 import { readModule, served } from '../calls/consul-call.ts';

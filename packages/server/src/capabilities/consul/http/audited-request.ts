@@ -1,8 +1,14 @@
 /** The line of one request in the audit log. */
 import type { IncomingMessage } from 'node:http';
 import type { Caller } from '@synod/coordination';
+import {
+  type Audit,
+  type AuditOutcome,
+  namesIn,
+  outcomeOfHttp,
+  SIGN_IN,
+} from '../../../base/log/audit-entry.ts';
 import { parseJsonValue } from '../../../host/json-input.ts';
-import { type Audit, type AuditOutcome, namesIn, outcomeOfHttp, SIGN_IN } from '../../../log/audit-entry.ts';
 import type { ConsulAnswer } from '../calls/answer.ts';
 import { ConsulError } from '../calls/consul-error.ts';
 import type { ConsulRoute } from '../calls/route.ts';

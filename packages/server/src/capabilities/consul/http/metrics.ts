@@ -3,9 +3,9 @@
 import { type Catalogue, catalogueModule, plain } from '@synod/coordination';
 import type { Sessions } from '@synod/coordination/sessions/sessions.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
+import { Distribution, Distributions, doubling, type Labels } from '../../../base/metrics/distribution.ts';
+import type { MetricFamilies } from '../../../base/metrics/families.ts';
 import type { Host } from '../../../host/host.ts';
-import { Distribution, Distributions, doubling, type Labels } from '../../../metrics/distribution.ts';
-import type { MetricFamilies } from '../../../metrics/families.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 
 /** An eighth of a millisecond to eight seconds. */

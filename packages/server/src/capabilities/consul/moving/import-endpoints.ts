@@ -14,7 +14,7 @@ import {
   type KeysAnswer,
   type KeysToTake,
   takeKeys,
-} from '../../../imports/take-keys.ts';
+} from '../../../services/imports/take-keys.ts';
 import { type ConsulAnswer, json } from '../calls/answer.ts';
 import { type ConsulCall, readModule } from '../calls/consul-call.ts';
 import { badRequest, ConsulError } from '../calls/consul-error.ts';

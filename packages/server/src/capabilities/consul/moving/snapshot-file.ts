@@ -5,7 +5,12 @@
  */
 import { createHash, hash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ARCHIVE_END, archiveEntry, archivePieces, BACKUP_OWNER } from '../../../backup/backup-archive.ts';
+import {
+  ARCHIVE_END,
+  archiveEntry,
+  archivePieces,
+  BACKUP_OWNER,
+} from '../../../services/backup/backup-archive.ts';
 import { ConsulError } from '../calls/consul-error.ts';
 import { JsonFields } from '../calls/json.ts';
 import { bytesHead, packed, Unpacker } from './message-pack.ts';

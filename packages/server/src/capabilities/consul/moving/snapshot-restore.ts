@@ -18,7 +18,7 @@ import type { ImportedRecord } from '@synod/coordination/imports/imports-module.
 import { IMPORTED_NUMBER_MAX } from '@synod/coordination/limits.ts';
 import { NODE_ALIVE } from '@synod/coordination/sessions/node-checks.ts';
 import type { MemberConfig } from '../../../host/member-config.ts';
-import type { DatedImport } from '../../../imports/take-keys.ts';
+import type { DatedImport } from '../../../services/imports/take-keys.ts';
 import { type ConsulAnswer, empty } from '../calls/answer.ts';
 import { type ConsulCall, readModule } from '../calls/consul-call.ts';
 import { ConsulError } from '../calls/consul-error.ts';

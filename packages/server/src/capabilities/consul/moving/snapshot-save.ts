@@ -9,7 +9,7 @@ import type { Catalogue } from '@synod/coordination/catalogue/catalogue.ts';
 import type { StateBackup } from '@synod/coordination/service/service-api.ts';
 import { NODE_ALIVE } from '@synod/coordination/sessions/node-checks.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
-import { BackupWriter } from '../../../backup/backup-format.ts';
+import { BackupWriter } from '../../../services/backup/backup-format.ts';
 import type { ConsulAnswer } from '../calls/answer.ts';
 import { type ConsulCall, promised, readModule } from '../calls/consul-call.ts';
 import { JsonFields } from '../calls/json.ts';

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { type NewSession, sessionId } from '@synod/coordination';
 import { NODE_ALIVE } from '@synod/coordination/sessions/node-checks.ts';
-import { parseDuration } from '../../../go-values/durations.ts';
+import { parseDuration } from '../../../base/go-values/durations.ts';
 import { ConsulError } from '../calls/consul-error.ts';
 import { decodeFailed, type JsonFields } from '../calls/json.ts';
 import {

@@ -4,9 +4,9 @@ import { type AccessKey, accessKeysModule } from '@synod/coordination/access-key
 import { type Permission, ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
-import { isSameSecret, openSecret } from '../../../access-keys/secret-seal.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { isServiceFailure, read } from '../../../host/service-calls.ts';
+import { isSameSecret, openSecret } from '../../../services/access-keys/secret-seal.ts';
 
 /** Who a client says that it is. */
 export type AccountClaim =

@@ -8,11 +8,16 @@ import type { SizedBlob } from '@synod/coordination/files/blobs/keeper-ports.ts'
 import { blobInRow } from '@synod/coordination/files/state/file-tables.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { ImageReader } from '@synod/coordination/machine/image.ts';
-import type { HostHolds } from '../../../backup/taking/backup-holds.ts';
-import { catchUpWith, isStopped, storeObstacle, storePart } from '../../../backup/taking/store-part.ts';
-import type { BackupShare, BackupUnderWay, CapturedPart, PartRun } from '../../../contract/backup.ts';
-import type { GroupState, StoredState } from '../../../groups/groups-api.ts';
+import type { GroupState, StoredState } from '../../../engine/groups/groups-api.ts';
+import type { BackupShare, BackupUnderWay, CapturedPart, PartRun } from '../../../host/contract/backup.ts';
 import type { BasicHost } from '../../../host/host.ts';
+import type { HostHolds } from '../../../services/backup/taking/backup-holds.ts';
+import {
+  catchUpWith,
+  isStopped,
+  storeObstacle,
+  storePart,
+} from '../../../services/backup/taking/store-part.ts';
 import type { BlobStreams } from '../core/blob-streams.ts';
 import { BlobList } from './blob-list.ts';
 import { BLOB_FORMAT, BLOBS, encodeBlobHead, GROUP } from './blob-record.ts';

@@ -10,7 +10,7 @@ import type { SizedBlob } from '@synod/coordination/files/blobs/keeper-ports.ts'
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { RestoredLedger, restoredHolders } from '@synod/coordination/files/state/restored-ledger.ts';
 import { replaceFile, syncPath } from '@synod/network/files/durable-files.ts';
-import type { RestoredPart, RestoreSite } from '../../../contract/backup.ts';
+import type { RestoredPart, RestoreSite } from '../../../host/contract/backup.ts';
 import { BLOB_FORMAT, BLOB_HEAD_BYTES, BLOBS, decodeBlobHead } from './blob-record.ts';
 
 /** Small blobs are written and synced together, up to these limits. */

@@ -1,14 +1,14 @@
 /** What the `synod files` commands share: their calls, and how they read paths and moments. */
 
-import type { InputOf, OutputOf } from '@synod/client/own-calls.ts';
+import type { ActionInput, ActionOutput } from '@synod/client/own-calls.ts';
 import type { FilePlace, PastMoment, TrashedName } from '@synod/coordination/files/model/file-values.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import { parseDuration } from '../../../base/go-values/durations.ts';
 import type { AdminEntry, FileAdminActions } from '../../../capabilities/files/core/admin-actions.ts';
-import { badArguments, CommandFailure } from '../../../cli/client/command-failure.ts';
-import { textFlag } from '../../../cli/client/flags.ts';
-import { callService, type OwnContext } from '../../../cli/client/own-commands.ts';
-import { EXIT_FAILED } from '../../../cli/process/exit-codes.ts';
-import { parseDuration } from '../../../go-values/durations.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { textFlag } from '../../../terminal/commands/flags.ts';
+import { callService, type OwnContext } from '../../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED } from '../../../terminal/process/exit-codes.ts';
 import { FILE_CALLS } from '../core/declared-calls.ts';
 
 export const REMOTE = 'files:';
@@ -19,8 +19,8 @@ export const AT_FLAG = textFlag(
 export function callFiles<Action extends keyof FileAdminActions>(
   context: OwnContext,
   action: Action,
-  input: InputOf<FileAdminActions[Action]>,
-): Promise<OutputOf<FileAdminActions[Action]>> {
+  input: ActionInput<FileAdminActions[Action]>,
+): Promise<ActionOutput<FileAdminActions[Action]>> {
   return callService(context, FILE_CALLS, action, input);
 }
 

@@ -8,8 +8,8 @@ import { assert } from '@synod/consensus';
 import type { CopyFiles } from '@synod/coordination/files/model/file-changes.ts';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
 import { KEY_BYTES_MAX } from '@synod/coordination/files/model/limits.ts';
-import type { CommandContext } from '../../../cli/client/client-command.ts';
-import type { OwnContext } from '../../../cli/client/own-commands.ts';
+import type { CommandContext } from '../../../terminal/commands/client-command.ts';
+import type { OwnContext } from '../../../terminal/commands/own-commands.ts';
 import { callFiles, entriesOf, type FoundPath } from './file-calls.ts';
 import { keyText } from './file-texts.ts';
 

@@ -4,11 +4,11 @@ import { basename, join } from 'node:path';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { type CommandContext, clientCommand } from '../../../cli/client/client-command.ts';
-import { badArguments, CommandFailure } from '../../../cli/client/command-failure.ts';
-import { booleanFlag, textFlag } from '../../../cli/client/flags.ts';
-import { firstWord, type OwnContext, report } from '../../../cli/client/own-commands.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../../cli/process/exit-codes.ts';
+import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import { firstWord, type OwnContext, report } from '../../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import {
   AT_FLAG,
   asFolder,

@@ -1,11 +1,11 @@
 /** `synod files ls|rm|bucket|snapshot|empty-trash|purge|health`. */
 import { DAY_MS } from '@synod/coordination/files/model/limits.ts';
 import type { FilesHealth } from '../../../capabilities/files/core/health-report.ts';
-import { clientCommand } from '../../../cli/client/client-command.ts';
-import { badArguments } from '../../../cli/client/command-failure.ts';
-import { booleanFlag, textFlag } from '../../../cli/client/flags.ts';
-import { columns, firstWord, type OwnContext, report } from '../../../cli/client/own-commands.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../../cli/process/exit-codes.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import { columns, firstWord, type OwnContext, report } from '../../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import {
   AT_FLAG,
   callFiles,

@@ -7,7 +7,7 @@ import { memberId } from '@synod/consensus';
 import type { BlobAnswer, BlobRequest } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { readDirectly } from '@synod/network/sockets/direct-io.ts';
-import type { MemberStreams } from '../../../groups/groups-api.ts';
+import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import { type BlobFrame, readFrame, writeFrame } from './blob-frames.ts';
 import { JobSlots } from './job-slots.ts';
 import { freeBytesNow } from './thread-calls.ts';

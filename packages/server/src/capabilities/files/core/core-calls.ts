@@ -10,9 +10,9 @@ import type {
   KeeperPorts,
 } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.ts';
-import type { MemberStreams } from '../../../groups/groups-api.ts';
+import type { Log, LogFacts } from '../../../base/log/log.ts';
+import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import type { HealthFinding } from '../../../host/health.ts';
-import type { Log, LogFacts } from '../../../log/log.ts';
 import type { OpenDoors } from '../api/door-api.ts';
 
 export interface KeeperReport {
@@ -26,6 +26,7 @@ export interface MemberThreadCalls extends FileStatePort, Required<Pick<KeeperPo
   members(isLinearizable: boolean): Promise<readonly MemberFacts[]>;
   reaches(member: string): boolean;
   drained(): string[];
+  spares(): Promise<string[]>;
   isLeader(): boolean;
   isHeld(): boolean;
   /** Whether the group's store has reached its quota. */
@@ -46,5 +47,7 @@ export interface FileThreadCalls {
   view(): Promise<StoreView>;
   /** @param without ids of members */
   findings(without: readonly string[]): Promise<HealthFinding[]>;
+  /** See `BlobShelf.writeTrouble`. */
+  writeTrouble(mustTry: boolean): Promise<string | undefined>;
   shutDown(): Promise<void>;
 }

@@ -8,10 +8,10 @@ import type { BucketEvent, EventBacklog, EventBatch } from '@synod/coordination/
 import { ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { WAITING_EVENTS_MAX } from '@synod/coordination/files/model/limits.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { HostHolds } from '../../../backup/taking/backup-holds.ts';
 import { failure, type HealthFinding, warning } from '../../../host/health.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';
+import { HostHolds } from '../../../services/backup/taking/backup-holds.ts';
 
 const HELD_POLL_MS = 50;
 /** Besides, each new event begins a round. */

@@ -3,8 +3,8 @@ import { type FileHandle, mkdir, open, readdir, rename, stat, statfs, unlink } f
 import { dirname, join } from 'node:path';
 import type { BlobDisk } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
-import { UncachedWriter } from '../../../disk/uncached-writer.ts';
-import { floorOf, spaceIn } from '../../../disk/volume-space.ts';
+import { UncachedWriter } from '../../../base/disk/uncached-writer.ts';
+import { floorOf, spaceIn } from '../../../base/disk/volume-space.ts';
 import { JobSlots } from './job-slots.ts';
 
 /** All threads of a process share one pool for files. Even of Node's four threads, these leave one for the journals. */

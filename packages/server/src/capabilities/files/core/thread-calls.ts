@@ -1,7 +1,7 @@
 /** Calls between the member's thread and the file store's. */
 import type { MessagePort } from 'node:worker_threads';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
-import { CallChannel } from '../../../threads/call-channel.ts';
+import { CallChannel } from '../../../engine/threads/call-channel.ts';
 
 export class ThreadCalls<Calls> extends CallChannel<Calls> {
   private readonly moving: ArrayBuffer[];

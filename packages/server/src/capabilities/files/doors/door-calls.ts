@@ -1,6 +1,7 @@
 /** What the doors call in the member's thread: accounts, metrics, the audit log, and what S3 asks. */
+
+import type { Audit } from '../../../base/log/audit-entry.ts';
 import type { BasicHost } from '../../../host/host.ts';
-import type { Audit } from '../../../log/audit-entry.ts';
 import { AccountLookup, type AccountSource } from '../access/account-lookup.ts';
 import type { S3MemberCalls } from '../api/door-api.ts';
 import type { DoorConfig } from './door-config.ts';

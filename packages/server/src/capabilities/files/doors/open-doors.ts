@@ -1,9 +1,9 @@
 /** Listens for clients of S3 and WebDAV in the thread of the file store. */
 
 import { openFilesLimit } from '@synod/network/sockets/connection-budget.ts';
+import { outcomeOfHttp, SIGN_IN } from '../../../base/log/audit-entry.ts';
 import type { HttpHandler } from '../../../host/http/http-routes.ts';
 import { Listeners } from '../../../host/listeners.ts';
-import { outcomeOfHttp, SIGN_IN } from '../../../log/audit-entry.ts';
 import { DoorAdmission } from '../access/admission.ts';
 import type { DoorHost, OpenDoors } from '../api/door-api.ts';
 import { type Door, DoorExchange } from '../exchange/door-exchange.ts';

@@ -11,7 +11,7 @@ import { CallerService } from '@synod/coordination/recipes/caller-service.ts';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { OwnCalls } from '../../../host/own-calls.ts';
-import { LocalTokens } from '../../../tokens/local-tokens.ts';
+import { LocalTokens } from '../../../host/tokens/local-tokens.ts';
 import { ResponseHeaders } from '../messages/response-header.ts';
 import { ETCD_ERRORS, type EtcdErrorCode, wireErrorOf } from './error-table.ts';
 import { type EtcdObserver, UNOBSERVED } from './etcd-observer.ts';

@@ -4,7 +4,7 @@
  */
 import type { Caller } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
-import type { TokenOwner, Tokens } from '../../../tokens/tokens.ts';
+import type { TokenOwner, Tokens } from '../../../host/tokens/tokens.ts';
 import type { CallMetadata } from './rpc.ts';
 
 export interface Identity {

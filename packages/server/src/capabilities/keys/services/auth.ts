@@ -11,9 +11,9 @@ import {
   ROOT,
 } from '@synod/coordination';
 import type { AuthKnown, ServiceFailure } from '@synod/coordination/service/service-api.ts';
-import { PASSWORD_BYTES_MAX } from '../../../passwords/limits.ts';
-import type { PasswordHasher } from '../../../passwords/password-hasher.ts';
-import type { Tokens } from '../../../tokens/tokens.ts';
+import { PASSWORD_BYTES_MAX } from '../../../base/passwords/limits.ts';
+import type { PasswordHasher } from '../../../base/passwords/password-hasher.ts';
+import type { Tokens } from '../../../host/tokens/tokens.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { ServedMethod, UnaryCall } from '../calls/rpc.ts';
 import { spanOf } from '../messages/key-request.ts';

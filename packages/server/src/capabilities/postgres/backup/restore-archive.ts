@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { logIndex, MalformedBytes } from '@synod/consensus';
-import type { RestoredPart, RestoreSite } from '../../../contract/backup.ts';
+import type { RestoredPart, RestoreSite } from '../../../host/contract/backup.ts';
 import { WalArchive } from '../log/archive.ts';
 import { ArchiveImageReader } from '../log/archive-image.ts';
 import { databaseOf, EMPTY_STATE } from '../log/log-state.ts';

@@ -3,7 +3,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
+import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import { BUNDLE_PACKAGE, BUNDLE_VERSION, bundleCache, findBundle, linkLibraries } from '../server/bundle.ts';
 import { findPrograms, installedPrograms, type ProgramChoice } from '../server/programs.ts';
 import { BUNDLED } from '../settings/settings.ts';

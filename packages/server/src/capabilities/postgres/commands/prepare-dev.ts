@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDirectory, writeWhole } from '@synod/network/files/durable-files.ts';
-import { groupDirectory } from '../../../groups/group-directory.ts';
+import { groupDirectory } from '../../../engine/groups/group-directory.ts';
 import { installedPrograms } from '../server/programs.ts';
 import { BUNDLED, GROUP_NAME } from '../settings/settings.ts';
 import { devHostsFile, devPasswordFile } from './dev-password.ts';

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { groupDirectory } from '../../../groups/group-directory.ts';
+import { groupDirectory } from '../../../engine/groups/group-directory.ts';
 import { SOCKET } from '../server/server-directory.ts';
 import { MEMBER_SESSION } from '../server/server-process.ts';
 import { GROUP_NAME } from '../settings/settings.ts';

@@ -1,5 +1,5 @@
 /** `synod postgres status` and `synod postgres hand-over`. */
-import { alignedText } from '../../../cli/process/help-layout.ts';
+import { alignedText } from '../../../terminal/process/help-layout.ts';
 import type { OperatorRequest, PostgresStatus } from '../proxy/operator-requests.ts';
 import { connectAsOperator, type DatabaseUrlOption, databaseUrl } from './database-url.ts';
 

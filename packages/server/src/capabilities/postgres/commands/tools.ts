@@ -1,7 +1,7 @@
 /** The commands below `synod postgres`, with their flags and help. A command's code is loaded only when it runs. */
 import { type Command, Option } from 'commander';
-import { EXIT_FAILED, EXIT_OK } from '../../../cli/process/exit-codes.ts';
-import { sayOnStderr } from '../../../cli/process/say-on-stderr.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
+import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 
 const URL_HELP = `
 The URL has the form postgres://USER:PASSWORD@HOST:PORT/DATABASE, and may name several hosts with

@@ -1,6 +1,6 @@
 /** Opens PostgreSQL's group with its archive, in the same way at a member with a server and at a witness. */
 import { join } from 'node:path';
-import type { GroupLog, GroupLogOptions, Groups } from '../../../groups/groups-api.ts';
+import type { GroupLog, GroupLogOptions, Groups } from '../../../engine/groups/groups-api.ts';
 import { LOG_TRIMMING, SLOW_DISK_MS, THRIFTY_INTERVAL_MS } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import { type ArchiveEvents, WalArchive } from './archive.ts';

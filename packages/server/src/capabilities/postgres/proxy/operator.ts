@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type MemberId, memberId } from '@synod/consensus';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { present } from '@synod/coordination/state/present.ts';
-import { type Audit, namesIn, SIGN_IN } from '../../../log/audit-entry.ts';
+import { type Audit, namesIn, SIGN_IN } from '../../../base/log/audit-entry.ts';
 import { continuedImage, resumeLsn, wholeImage } from '../log/archive-image.ts';
 import { foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { lsnText } from '../log/positions.ts';

@@ -1,7 +1,7 @@
 /** What members ask each other about PostgreSQL. Each request has a stream of its own, and gets JSON or an error. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
-import type { MemberStreams } from '../../../groups/groups-api.ts';
+import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import type { ArchivePosition } from '../log/archive-image.ts';
 import type { BaseCopy } from '../log/log-state.ts';
 import type { MovedSession } from '../moving/session-state.ts';

@@ -25,6 +25,7 @@ import { SqlFailure, type StartupRequest } from '../wire/messages.ts';
 import { provenSecret } from '../wire/scram.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
+import { LoginWatch } from './login-watch.ts';
 import type { SqlSessionRequest } from './peers.ts';
 import { QuorumWatch } from './quorum-watch.ts';
 import type { RoleParts } from './role-parts.ts';
@@ -35,6 +36,7 @@ import { WriteBrake } from './write-brake.ts';
 export class Primary {
   readonly reign: Reign;
   readonly quorum: QuorumWatch;
+  readonly logins = new LoginWatch();
   private readonly parts: RoleParts;
   private readonly server: ServerProcess;
   private readonly gate: AnswerGate;
@@ -112,12 +114,14 @@ export class Primary {
    * The same connection looks for new subscriptions.
    */
   private watchAdmission(nowMs: number): void {
-    const { admission } = this;
+    const { admission, logins } = this;
+    logins.check(nowMs);
     if (nowMs - admission.answeredAtMs > STALL_MS) throw new Error('PostgreSQL takes no connections');
     if (nowMs - admission.triedAtMs < ADMISSION_CHECK_MS) return;
     admission.triedAtMs = nowMs;
-    const answered = (): void => {
+    const answered = (refusal?: SqlFailure): void => {
       admission.answeredAtMs = performance.now();
+      logins.saw(refusal, admission.answeredAtMs);
     };
     this.server
       .withConnection((connection) => {
@@ -125,7 +129,7 @@ export class Primary {
         return connection.query(HASTY_SUBSCRIPTIONS);
       })
       .then((rows) => makeSubscriptionsWait(this.server, rows, this.parts.log))
-      .catch((error) => (error instanceof SqlFailure ? answered() : undefined));
+      .catch((error) => (error instanceof SqlFailure ? answered(error) : undefined));
   }
 
   /** The server does not sync, so it would not notice a disk that loses writes. */

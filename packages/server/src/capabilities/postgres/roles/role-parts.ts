@@ -1,10 +1,10 @@
 /** What all roles of a member's PostgreSQL work with. */
 
 import type { MemberId } from '@synod/consensus';
-import type { HostDisk } from '../../../disk/disk-api.ts';
-import type { GroupLog } from '../../../groups/groups-api.ts';
+import type { HostDisk } from '../../../base/disk/disk-api.ts';
+import type { Log } from '../../../base/log/log.ts';
+import type { GroupLog } from '../../../engine/groups/groups-api.ts';
 import type { BasicHost } from '../../../host/host.ts';
-import type { Log } from '../../../log/log.ts';
 import type { WalArchive } from '../log/archive.ts';
 import type { ReignPorts } from '../replication/reign.ts';
 import type { VacuumHolds } from '../replication/vacuum-holds.ts';

@@ -23,6 +23,7 @@ import {
   RETRY_LAST_MS,
   SIGN_OF_LIFE_MS,
   STALL_MS,
+  STANDBY_LOGIN_MS,
   TAKEOVER_LAG_BYTES_MAX,
   WATCH_MS,
 } from '../settings/limits.ts';
@@ -30,6 +31,7 @@ import { inTime } from '../waiting/changes.ts';
 import { type CopyPurpose, DiskKeeper } from './disk-keeper.ts';
 import { finishFounding, found, hasRestored } from './founding.ts';
 import { LinkWatch } from './link-watch.ts';
+import { LoginWatch } from './login-watch.ts';
 import type { PostgresReport } from './peers.ts';
 import { Primary } from './primary.ts';
 import { recoverPrimary, skipTransactionIds } from './recovery.ts';
@@ -95,7 +97,7 @@ export class Supervisor {
     const { role, isStopping, disk, parts } = this;
     const stall = reigns(role) ? this.stall.problem : undefined;
     const lsn = this.primary?.reign.acceptedLsn ?? this.standby?.feed.replayedLsn ?? 0;
-    const problem = stall ?? this.problem ?? disk.ownShortage;
+    const problem = stall ?? this.problem ?? this.primary?.logins.problem ?? disk.ownShortage;
     const { version, features, extras } = parts.directory.programs;
     const isClose = parts.archive.state.endLsn - lsn < TAKEOVER_LAG_BYTES_MAX;
     const isWilling = !isStopping && !parts.isDrained();
@@ -300,9 +302,17 @@ export class Supervisor {
     this.problem = undefined;
     this.become('standby');
     log.info('PostgreSQL is a standby');
+    const logins = new LoginWatch();
+    let loginDueMs = performance.now() + STANDBY_LOGIN_MS;
     while (!stopped.aborted) {
       standby.check();
-      this.problem = standby.replayProblem();
+      logins.check(performance.now());
+      if (performance.now() > loginDueMs) {
+        loginDueMs = performance.now() + STANDBY_LOGIN_MS;
+        const saw = (error: unknown): void => logins.saw(error, performance.now());
+        standby.server.withConnection(async () => {}).then(saw, saw);
+      }
+      this.problem = standby.replayProblem() ?? logins.problem;
       await this.disk.measure();
       const reign = await this.claim('promoting');
       if (reign !== undefined) return reign;

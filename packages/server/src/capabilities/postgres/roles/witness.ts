@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import type { MemberId } from '@synod/consensus';
 import { syncPath } from '@synod/network/files/durable-files.ts';
-import { NEAR_FACTOR } from '../../../disk/limits.ts';
+import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
 import { newBaseName } from '../log/archive-image.ts';
 import type { BaseCopy } from '../log/log-state.ts';
 import { catchUp } from '../replication/reign.ts';

@@ -2,7 +2,7 @@
  * Stops a primary's writes at the floor of free disk. New transactions are read-only, and running ones are cancelled. A user
  * may still ask for READ WRITE, because DROP and TRUNCATE need it. Those write little WAL, so only much WAL is stopped.
  */
-import { AMPLE_BYTES } from '../../../disk/limits.ts';
+import { AMPLE_BYTES } from '../../../base/disk/limits.ts';
 import { SEGMENT_BYTES } from '../log/positions.ts';
 import type { AnswerGate } from '../replication/gate.ts';
 import type { Rewrites } from '../replication/gated-stream.ts';

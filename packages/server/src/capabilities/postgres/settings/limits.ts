@@ -95,6 +95,8 @@ export const QUORUM_CHECK_MS = 100;
 export const STALL_MS = 30_000;
 /** How often a member checks that its primary takes new connections. */
 export const ADMISSION_CHECK_MS = 5_000;
+/** How often the member tries a login at a standby. */
+export const STANDBY_LOGIN_MS = 15_000;
 /** A bulk load can hold up the journal for seconds. A leader steps down only after this time. */
 export const SLOW_DISK_MS = 10_000;
 /** A hand-over waits this long for open transactions. */

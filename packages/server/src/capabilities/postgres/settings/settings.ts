@@ -52,6 +52,8 @@ export const DEFAULT_PARAMETERS: ServerParameters = {
   timezone: 'UTC',
   default_text_search_config: 'pg_catalog.english',
   log_checkpoints: 'off',
+  // systemd-logind empties /dev/shm of a user who logs out, and PostgreSQL then refuses every login.
+  dynamic_shared_memory_type: 'mmap',
   // What a standby has not replayed adds to the time of a fail-over.
   max_standby_streaming_delay: '1s',
 };

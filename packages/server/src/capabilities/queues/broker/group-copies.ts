@@ -3,7 +3,7 @@ import { type MemberId, memberId } from '@synod/consensus';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { QUEUE_GROUP_MODULES } from '@synod/coordination/topics/topics-module.ts';
-import type { PlacedGroup, ServedCopy } from '../../../groups/groups-api.ts';
+import type { PlacedGroup, ServedCopy } from '../../../engine/groups/groups-api.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { clockOf } from '../../../host/service-calls.ts';
 import { groupNameOf, groupNumberIn } from '../model/queue-names.ts';

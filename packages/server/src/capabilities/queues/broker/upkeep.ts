@@ -5,8 +5,8 @@
 
 import { present } from '@synod/coordination/state/present.ts';
 import type { Timer } from '@synod/network/timers/timer-clock.ts';
-import type { HostHolds } from '../../../backup/taking/backup-holds.ts';
-import type { Log } from '../../../log/log.ts';
+import type { Log } from '../../../base/log/log.ts';
+import type { HostHolds } from '../../../services/backup/taking/backup-holds.ts';
 import { activeTask, type DefinedQueue, inletsOf } from '../model/queue-definition.ts';
 import { SqsError } from '../model/sqs-error.ts';
 import type { QueueBroker } from './broker.ts';

@@ -1,7 +1,7 @@
 /** What the commands for queues share: calls of actions at a member, and texts that are safe to print. */
 import { randomUUID } from 'node:crypto';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
-import { checkFormat, type OwnContext } from '../../../cli/client/own-commands.ts';
+import { checkFormat, type OwnContext } from '../../../terminal/commands/own-commands.ts';
 
 /** A member answers within this time even if it has to found a group first. */
 const FOUNDING_MS = 5_000;

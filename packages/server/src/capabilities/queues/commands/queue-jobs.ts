@@ -1,11 +1,11 @@
 /** `synod queue job|failed|retry|remove|pause|resume|limit`. */
 
 import type { AnsweredJob } from '@synod/client/queue-messages.ts';
-import { type ClientCommand, clientCommand } from '../../../cli/client/client-command.ts';
-import { badArguments, CommandFailure } from '../../../cli/client/command-failure.ts';
-import { booleanFlag, durationFlag, numberFlag } from '../../../cli/client/flags.ts';
-import { columns, firstWord, type OwnContext, report } from '../../../cli/client/own-commands.ts';
-import { EXIT_FAILED } from '../../../cli/process/exit-codes.ts';
+import { type ClientCommand, clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, durationFlag, numberFlag } from '../../../terminal/commands/flags.ts';
+import { columns, firstWord, type OwnContext, report } from '../../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED } from '../../../terminal/process/exit-codes.ts';
 import { callQueues, oneLine } from './queue-call.ts';
 
 const NAME = 'the name of a queue';

@@ -3,11 +3,11 @@
 import { buffer } from 'node:stream/consumers';
 import { ALL_ATTRIBUTES, type AnsweredMessage, sendInput } from '@synod/client/queue-messages.ts';
 import { textOfFile } from '@synod/network/files/file-text.ts';
-import { clientCommand } from '../../../cli/client/client-command.ts';
-import { badArguments } from '../../../cli/client/command-failure.ts';
-import { booleanFlag, durationFlag, numberFlag, textFlag } from '../../../cli/client/flags.ts';
-import { columns, firstWord, report } from '../../../cli/client/own-commands.ts';
-import { EXIT_OK } from '../../../cli/process/exit-codes.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, durationFlag, numberFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import { columns, firstWord, report } from '../../../terminal/commands/own-commands.ts';
+import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { callQueues, oneLine } from './queue-call.ts';
 
 /** Characters of a body in a column. */

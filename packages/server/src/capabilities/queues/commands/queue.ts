@@ -6,11 +6,11 @@ import {
   type ClientCommand,
   type CommandContext,
   clientCommand,
-} from '../../../cli/client/client-command.ts';
-import { badArguments, CommandFailure } from '../../../cli/client/command-failure.ts';
-import { booleanFlag, numberFlag, textFlag } from '../../../cli/client/flags.ts';
-import { columns, firstWord, report } from '../../../cli/client/own-commands.ts';
-import { EXIT_FAILED } from '../../../cli/process/exit-codes.ts';
+} from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, numberFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import { columns, firstWord, report } from '../../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED } from '../../../terminal/process/exit-codes.ts';
 import { callQueues } from './queue-call.ts';
 
 const NAME = 'the name of a queue';

@@ -8,10 +8,10 @@ import {
   topicInput,
 } from '@synod/client/topic-messages.ts';
 import { textOfFile } from '@synod/network/files/file-text.ts';
-import { clientCommand } from '../../../cli/client/client-command.ts';
-import { badArguments } from '../../../cli/client/command-failure.ts';
-import { booleanFlag, numberFlag, textFlag } from '../../../cli/client/flags.ts';
-import { columns, firstWord, type OwnContext, report } from '../../../cli/client/own-commands.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, numberFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import { columns, firstWord, type OwnContext, report } from '../../../terminal/commands/own-commands.ts';
 import { callQueues } from './queue-call.ts';
 
 const NAME = 'the name of a topic';

@@ -1,5 +1,11 @@
 /** The line of one request in the audit log. */
-import { type Audit, type AuditEntry, namesIn, outcomeOfHttp, SIGN_IN } from '../../../log/audit-entry.ts';
+import {
+  type Audit,
+  type AuditEntry,
+  namesIn,
+  outcomeOfHttp,
+  SIGN_IN,
+} from '../../../base/log/audit-entry.ts';
 import { QUEUE_AUDIT_RULES } from '../model/audit-rules.ts';
 import type { SqsError, SqsErrorName } from '../model/sqs-error.ts';
 import type { WireForm } from './wire-form.ts';

@@ -1,7 +1,7 @@
 /** Carries all questions of this member to a host on one stream, and the hang-ups of their clients (H8). */
 import type { Socket } from 'node:net';
 import type { MemberId } from '@synod/consensus';
-import type { MemberStreams } from '../../../groups/groups-api.ts';
+import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
 import { ANSWER_MS_MAX, OPEN_QUESTIONS_MAX, SILENCE_CHECK_MS, UNSENT_BYTES_MAX } from '../model/limits.ts';
 import type { SqsErrorName } from '../model/sqs-error.ts';

@@ -1,6 +1,6 @@
 /** One call of an action of topics, and the rights of its caller. */
 import { keyOfTopic } from '@synod/coordination/auth/guarded-names.ts';
-import type { Counts } from '../../../metrics/distribution.ts';
+import type { Counts } from '../../../base/metrics/distribution.ts';
 import type { ActionCall, QueueCaller, QueueRight } from '../actions/action-call.ts';
 import { SqsError } from '../model/sqs-error.ts';
 import { topicNameIn } from './topic-names.ts';

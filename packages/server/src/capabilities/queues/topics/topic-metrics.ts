@@ -1,6 +1,6 @@
 /** The metrics of topics. A member counts the messages that were published through it. */
-import { Counts, type Labels } from '../../../metrics/distribution.ts';
-import type { MetricFamilies } from '../../../metrics/families.ts';
+import { Counts, type Labels } from '../../../base/metrics/distribution.ts';
+import type { MetricFamilies } from '../../../base/metrics/families.ts';
 import type { QueueMember } from '../actions/action-call.ts';
 import type { DefinedTopic, TopicRegistry } from './topic-registry.ts';
 

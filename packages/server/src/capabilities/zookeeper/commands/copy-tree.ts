@@ -1,9 +1,9 @@
 /** The import of a tree: walks over both sides, or over the paths that a watch has named. znode-copy.ts treats each znode. */
 import { QUOTAS } from '@synod/coordination/tree/quotas.ts';
 import { parentEnd, ROOT } from '@synod/coordination/tree/znode-paths.ts';
-import type { Findings } from '../../../cli/imports/findings.ts';
-import type { ImportOptions } from '../../../cli/imports/import-options.ts';
-import type { Copy } from '../../../cli/imports/run-import.ts';
+import type { Findings } from '../../../services/imports/copying/findings.ts';
+import type { ImportOptions } from '../../../services/imports/copying/import-options.ts';
+import type { Copy } from '../../../services/imports/copying/run-import.ts';
 import { ERROR } from '../records/error-codes.ts';
 import { OPCODE } from '../records/opcodes.ts';
 import { REPLIES, REQUESTS } from '../records/records.ts';

@@ -1,10 +1,10 @@
 /** `synod import-znodes`: makes the znodes of a cluster that serves ZooKeeper's protocol equal to those of a running ensemble. */
 import { randomBytes } from 'node:crypto';
-import { CommandFailure } from '../../../cli/client/command-failure.ts';
-import type { ImportOptions, Side } from '../../../cli/imports/import-options.ts';
-import { runImport, sourceNumberOf } from '../../../cli/imports/run-import.ts';
-import { ToolDialer } from '../../../cli/imports/tool-dialer.ts';
-import { EXIT_USAGE } from '../../../cli/process/exit-codes.ts';
+import type { ImportOptions, Side } from '../../../services/imports/copying/import-options.ts';
+import { runImport, sourceNumberOf } from '../../../services/imports/copying/run-import.ts';
+import { ToolDialer } from '../../../services/imports/copying/tool-dialer.ts';
+import { CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { EXIT_USAGE } from '../../../terminal/process/exit-codes.ts';
 import { TreeCopy } from './copy-tree.ts';
 import { ZooKeeperClient } from './zookeeper-client.ts';
 

@@ -1,6 +1,6 @@
 /** The options and help of `synod import-znodes`. */
 import type { Command } from 'commander';
-import { addImportOptions } from '../../../cli/imports/import-options.ts';
+import { addImportOptions } from '../../../services/imports/copying/import-options.ts';
 import type { ImportZnodesOptions } from './import-znodes.ts';
 
 const IMPORT_ZNODES_HELP_END = `

@@ -13,8 +13,8 @@ import {
   PERMISSION,
   type ZnodeStat,
 } from '@synod/coordination/tree/znode.ts';
-import { type Finding, type Findings, STILL_CHANGING } from '../../../cli/imports/findings.ts';
-import type { ImportRules } from '../../../cli/imports/import-options.ts';
+import { type Finding, type Findings, STILL_CHANGING } from '../../../services/imports/copying/findings.ts';
+import type { ImportRules } from '../../../services/imports/copying/import-options.ts';
 import { ERROR } from '../records/error-codes.ts';
 import { codeOfRefusal, type ZooKeeperClient } from './zookeeper-client.ts';
 

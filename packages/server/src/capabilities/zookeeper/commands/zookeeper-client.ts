@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import type { ZnodeImport } from '@synod/coordination/tree/tree-commands.ts';
 import { type Acl, NO_SESSION, type ZnodeStat } from '@synod/coordination/tree/znode.ts';
-import { ToolDialer } from '../../../cli/imports/tool-dialer.ts';
+import { ToolDialer } from '../../../services/imports/copying/tool-dialer.ts';
 import { FrameSplitter } from '../connection/frame-splitter.ts';
 import { ERROR } from '../records/error-codes.ts';
 import { type Format, framed, JuteReader, type JuteWriter, type ValueOf } from '../records/jute.ts';

@@ -3,7 +3,7 @@ import { hostname, release, type } from 'node:os';
 import type { MemberFacts } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { TreeReading } from '@synod/coordination/tree/tree-reading.ts';
-import { limitOf, openFileCount } from '../../../metrics/process-metrics.ts';
+import { limitOf, openFileCount } from '../../../base/metrics/process-metrics.ts';
 import type { ClientConnection } from '../connection/client-connection.ts';
 import type { Requester } from '../requests/requester.ts';
 import type { TreeAccess } from '../requests/tree-access.ts';

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import type { TreeCommand, ZnodeOutcome } from '@synod/coordination/tree/tree-commands.ts';
 import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
 import type { ZkIdentity } from '@synod/coordination/tree/znode.ts';
-import type { AuditEntry, AuditOutcome } from '../../../log/audit-entry.ts';
+import type { AuditEntry, AuditOutcome } from '../../../base/log/audit-entry.ts';
 import { KNOWN_FAILURES, outcomesOf } from './request-handler.ts';
 import type { TreeAnswer, TreeRequests } from './tree-access.ts';
 

@@ -1,6 +1,6 @@
 /** What one connection has proven about its client, and whether that is enough. Knows no socket and no session. */
 import type { ZkIdentity } from '@synod/coordination/tree/znode.ts';
-import { isSameSecret } from '../../../access-keys/secret-seal.ts';
+import { isSameSecret } from '../../../services/access-keys/secret-seal.ts';
 import { ERROR } from '../records/error-codes.ts';
 import type { AuthPacket } from '../records/records.ts';
 import {

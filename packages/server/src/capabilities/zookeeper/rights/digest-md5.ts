@@ -1,6 +1,6 @@
 /** The messages of SASL's mechanism DIGEST-MD5 (RFC 2831) for both sides. As in ZooKeeper, it only authenticates. Knows no user. */
 import { hash, randomBytes } from 'node:crypto';
-import { isSameSecret } from '../../../access-keys/secret-seal.ts';
+import { isSameSecret } from '../../../services/access-keys/secret-seal.ts';
 
 /** The fields of a message. Values are bytes as latin1 strings. */
 type Directives = Readonly<Record<string, string>>;

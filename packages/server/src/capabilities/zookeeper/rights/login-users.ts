@@ -4,8 +4,8 @@ import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
 import { SASL_SUPER } from '@synod/coordination/tree/access-lists.ts';
-import { openSecret } from '../../../access-keys/secret-seal.ts';
 import type { Host } from '../../../host/host.ts';
+import { openSecret } from '../../../services/access-keys/secret-seal.ts';
 
 export interface LoginOptions {
   /** Secret. The passwords of the JAAS file, by user. */

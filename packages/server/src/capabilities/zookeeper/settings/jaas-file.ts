@@ -1,5 +1,5 @@
 /** Reads the users in a file of Java's JAAS. Errors name lines and never quote them, because they hold passwords. */
-import { refuse } from '../../../flags/config-problem.ts';
+import { refuse } from '../../../base/flags/config-problem.ts';
 
 /** Java has no comments with `#` here, but people write them. */
 const TOKEN =

@@ -1,20 +1,20 @@
 /** What the commands `synod backup` share: their target, their progress and their errors. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { BackupProblem } from '../../../backup/backup-problem.ts';
-import type { BackupManifest, BackupSummary } from '../../../backup/repository/manifest.ts';
-import { listBackups } from '../../../backup/repository/prune.ts';
-import { BackupRepository } from '../../../backup/repository/repository.ts';
-import { openTarget } from '../../../backup/targets/open-target.ts';
-import { passphrasesIn } from '../../../config/passphrase-file.ts';
-import { ConfigFailure } from '../../../flags/config-problem.ts';
+import { ConfigFailure } from '../../../base/flags/config-problem.ts';
+import { passphrasesIn } from '../../../member/config/passphrase-file.ts';
 import { StartFailure } from '../../../member/start-failure.ts';
-import { EXIT_FAILED } from '../../process/exit-codes.ts';
-import type { Terminal } from '../../process/terminal.ts';
-import type { CommandContext } from '../client-command.ts';
-import { badArguments, CommandFailure } from '../command-failure.ts';
-import { textFlag } from '../flags.ts';
-import { checkFormat, firstWord } from '../own-commands.ts';
+import { BackupProblem } from '../../../services/backup/backup-problem.ts';
+import type { BackupManifest, BackupSummary } from '../../../services/backup/repository/manifest.ts';
+import { listBackups } from '../../../services/backup/repository/prune.ts';
+import { BackupRepository } from '../../../services/backup/repository/repository.ts';
+import { openTarget } from '../../../services/backup/targets/open-target.ts';
+import type { CommandContext } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { textFlag } from '../../../terminal/commands/flags.ts';
+import { checkFormat, firstWord } from '../../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED } from '../../../terminal/process/exit-codes.ts';
+import type { Terminal } from '../../../terminal/process/terminal.ts';
 
 export const KEY_FLAG = { 'backup-key-file': textFlag('file with the key of an encrypted target') };
 

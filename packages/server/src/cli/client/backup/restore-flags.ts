@@ -1,11 +1,11 @@
 /** The flags of the commands that restore, which describe a member of the new cluster. */
 import { resolve } from 'node:path';
-import { FLAGS } from '../../../config/flags.ts';
-import { foundedCluster } from '../../../config/initial-cluster.ts';
-import { urlsOf } from '../../../flags/flag-values.ts';
+import { urlsOf } from '../../../base/flags/flag-values.ts';
+import { FLAGS } from '../../../member/config/flags.ts';
+import { foundedCluster } from '../../../member/config/initial-cluster.ts';
 import type { RestoredMember } from '../../../member/restore-backup.ts';
-import { badArguments } from '../command-failure.ts';
-import { booleanFlag, type FlagValues, numberFlag, textFlag } from '../flags.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, type FlagValues, numberFlag, textFlag } from '../../../terminal/commands/flags.ts';
 
 const PROTOCOLS = ['raft', 'paxos'] as const;
 

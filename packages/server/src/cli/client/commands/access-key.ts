@@ -1,8 +1,8 @@
 /** `synod access-key add|list|delete`. */
-import { ACCESS_KEY_CALLS } from '../../../access-keys/declared-calls.ts';
+import { ACCESS_KEY_CALLS } from '../../../services/access-keys/declared-calls.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { callService, columns, firstWord, report } from '../../../terminal/commands/own-commands.ts';
 import { warnIfAuthIsOff } from '../auth-notice.ts';
-import { clientCommand } from '../client-command.ts';
-import { callService, columns, firstWord, report } from '../own-commands.ts';
 
 export const accessKeyAdd = clientCommand({
   usage: '<user>',

@@ -1,9 +1,9 @@
 /** `synod alarm list|disarm`. */
 import { ALARM_DEACTIVATE, ALARM_GET, type AlarmMember } from '@synod/client/etcd-messages.ts';
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments } from '../command-failure.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 
 export const alarmList = clientCommand({
   usage: '',

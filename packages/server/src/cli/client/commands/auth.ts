@@ -2,9 +2,9 @@
 import { CallFailure } from '@synod/client/call-failure.ts';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments } from '../command-failure.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 
 const ROOT_WITHOUT_ROLE = 'etcdserver: root user does not have root role';
 const ROLE_EXISTS = 'etcdserver: role name already exists';

@@ -1,12 +1,12 @@
 /** `synod backup restore`: creates the data directory of a new cluster's member from a backup. Needs no server. */
 
-import { summaryOf } from '../../../backup/repository/manifest.ts';
 import { restoreCluster } from '../../../member/restore-cluster.ts';
+import { summaryOf } from '../../../services/backup/repository/manifest.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { booleanFlag } from '../../../terminal/commands/flags.ts';
+import { report } from '../../../terminal/commands/own-commands.ts';
 import { backupToRestore, KEY_FLAG, warnOfGaps, withRepository } from '../backup/backup-command.ts';
 import { RESTORE_FLAGS, restoredMemberOf } from '../backup/restore-flags.ts';
-import { clientCommand } from '../client-command.ts';
-import { booleanFlag } from '../flags.ts';
-import { report } from '../own-commands.ts';
 import { BACKUP_FLAG } from './backup.ts';
 
 export const backupRestore = clientCommand({

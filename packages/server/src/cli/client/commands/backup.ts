@@ -1,18 +1,18 @@
 /** `synod backup list|verify|prune`. They need no server. */
-import { listBackups, type Pruned, prune } from '../../../backup/repository/prune.ts';
+import { listBackups, type Pruned, prune } from '../../../services/backup/repository/prune.ts';
 import {
   type BackupRetention,
   expiredOf,
   parseRetention,
   RETENTION_FORM,
-} from '../../../backup/repository/retention.ts';
-import { verifyBackup } from '../../../backup/repository/verify-backup.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
+} from '../../../services/backup/repository/retention.ts';
+import { verifyBackup } from '../../../services/backup/repository/verify-backup.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import { columns, report } from '../../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { KEY_FLAG, withRepository } from '../backup/backup-command.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments } from '../command-failure.ts';
-import { booleanFlag, textFlag } from '../flags.ts';
-import { columns, report } from '../own-commands.ts';
 import { sizeText } from '../writers/go-formats.ts';
 
 export const KEEP_FLAG = { keep: textFlag('which backups to keep, such as 7 or last=3,daily=7; empty: all') };

@@ -1,9 +1,9 @@
 /** `synod compaction`. */
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments, CommandFailure } from '../command-failure.ts';
-import { booleanFlag } from '../flags.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag } from '../../../terminal/commands/flags.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 
 export const compaction = clientCommand({
   usage: '[options] <revision>',

@@ -1,8 +1,9 @@
 /** `synod completion`. */
-import { COMPLETION_SHELLS } from '../../completion/command-line-description.ts';
-import { EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments } from '../command-failure.ts';
+
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { COMPLETION_SHELLS } from '../../../terminal/commands/command-line-description.ts';
+import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 
 export const completion = clientCommand({
   usage: 'bash|zsh|fish',

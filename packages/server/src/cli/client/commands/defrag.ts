@@ -1,7 +1,7 @@
 /** `synod defrag`. */
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { askOne, CLUSTER_FLAG, endpointsToAsk } from '../every-endpoint.ts';
 import { goDuration } from '../writers/go-formats.ts';
 

@@ -1,7 +1,7 @@
 /** `synod del`. */
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { DEL_FLAGS, deleteRequestOf } from '../key-requests.ts';
 
 export const del = clientCommand({

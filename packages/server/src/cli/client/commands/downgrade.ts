@@ -1,8 +1,8 @@
 /** `synod downgrade validate|enable|cancel`. */
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_OK } from '../../process/exit-codes.ts';
-import { type CommandContext, clientCommand } from '../client-command.ts';
-import { badArguments } from '../command-failure.ts';
+import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 
 export const downgradeValidate = clientCommand({
   usage: '<version>',

@@ -3,11 +3,11 @@ import { leaders } from '@synod/client/leader-observer.ts';
 import { LeaseSession } from '@synod/client/lease-session.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { enqueue, prefixRange, untilFirst } from '@synod/client/turn.ts';
-import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK } from '../../process/exit-codes.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag } from '../../../terminal/commands/flags.ts';
+import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { bytesOf } from '../argument-bytes.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments, CommandFailure } from '../command-failure.ts';
-import { booleanFlag } from '../flags.ts';
 import { untilStopped } from '../until-stopped.ts';
 
 /** The default of etcd's sessions. */

@@ -5,14 +5,14 @@ import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import { ALARM_GET, ALARM_NAMES } from '@synod/client/etcd-messages.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
-import { printable } from '../../process/help-layout.ts';
-import type { Terminal } from '../../process/terminal.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { numberFlag } from '../../../terminal/commands/flags.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
+import { printable } from '../../../terminal/process/help-layout.ts';
+import type { Terminal } from '../../../terminal/process/terminal.ts';
 import { askHealth } from '../ask-health.ts';
-import { clientCommand } from '../client-command.ts';
-import { CommandFailure } from '../command-failure.ts';
 import { type Asked, askEach, CLUSTER_FLAG, endpointsToAsk } from '../every-endpoint.ts';
-import { numberFlag } from '../flags.ts';
 
 export const endpointHealth = clientCommand({
   usage: '[options]',

@@ -2,10 +2,10 @@
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import type { RangeRequest, RangeResponse } from '@synod/client/etcd-messages.ts';
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments } from '../command-failure.ts';
-import { booleanFlag } from '../flags.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag } from '../../../terminal/commands/flags.ts';
+import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { GET_FLAGS, rangeRequestOf } from '../key-requests.ts';
 
 export const get = clientCommand({

@@ -4,13 +4,19 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { type GroupList, groupStateText, type ListedHost } from '@synod/dashboard/glance/group-list.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { GROUP_CALLS } from '../../../control/declared-calls.ts';
-import { EXIT_FAILED } from '../../process/exit-codes.ts';
-import { printable } from '../../process/help-layout.ts';
-import { type CommandContext, clientCommand } from '../client-command.ts';
-import { badArguments, CommandFailure } from '../command-failure.ts';
-import { booleanFlag, textFlag } from '../flags.ts';
-import { callService, columns, firstWord, type OwnContext, report } from '../own-commands.ts';
+import { GROUP_CALLS } from '../../../services/control/declared-calls.ts';
+import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import {
+  callService,
+  columns,
+  firstWord,
+  type OwnContext,
+  report,
+} from '../../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED } from '../../../terminal/process/exit-codes.ts';
+import { printable } from '../../../terminal/process/help-layout.ts';
 
 const POLL_MS = 500;
 /** A wait outlasts these, because the moves go on while members restart. */

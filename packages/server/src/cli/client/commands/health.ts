@@ -7,14 +7,20 @@ import { leaderReasons, networkFigures } from '@synod/dashboard/glance/network-f
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { counted, countText, durationText, listText, UNKNOWN } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
-import { printable } from '../../process/help-layout.ts';
+import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, durationFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import {
+  checkFormat,
+  columns,
+  firstWord,
+  type OwnContext,
+  report,
+} from '../../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
+import { printable } from '../../../terminal/process/help-layout.ts';
 import { askHealth, SLOW_NETWORK_GRACE_MS } from '../ask-health.ts';
-import { type CommandContext, clientCommand } from '../client-command.ts';
-import { badArguments, CommandFailure } from '../command-failure.ts';
-import { booleanFlag, durationFlag, textFlag } from '../flags.ts';
 import { observerLines } from '../observer-lines.ts';
-import { checkFormat, columns, firstWord, type OwnContext, report } from '../own-commands.ts';
 
 const PAUSE_MS = 1_000;
 /** `--wait` outlasts these, because members restart meanwhile. */
@@ -114,9 +120,19 @@ function linesOf(context: OwnContext, verdict: HealthVerdict): string[] {
       `  ${remedy}`,
     ]),
     ...(rows.length === 0 ? [] : ['', ...layOut(['Group', 'Leader', 'Voting', 'Lag'], rows)]),
+    ...spareLines(verdict),
     ...networkLines(context, verdict),
     ...observerLines(verdict.observers, layOut),
   ];
+}
+
+function spareLines({ members = [] }: HealthVerdict): string[] {
+  const lines = members.flatMap(({ name, spareVotesIn: groups }) =>
+    groups === undefined
+      ? []
+      : `${name} is a spare, and votes in ${groups.length === 0 ? 'no group' : listText(groups)}.`,
+  );
+  return lines.length === 0 ? [] : ['', ...lines];
 }
 
 function networkLines(context: OwnContext, verdict: HealthVerdict): string[] {

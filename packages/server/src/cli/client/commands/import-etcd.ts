@@ -1,15 +1,15 @@
 /** `synod import-etcd`. */
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { rangeOf } from '@synod/client/key-range.ts';
+import { IMPORT_HELP } from '../../../services/imports/copying/import-options.ts';
+import { runImport, sourceNumberOf } from '../../../services/imports/copying/run-import.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
 import { EtcdCopy } from '../../imports/etcd-copy.ts';
-import { IMPORT_HELP } from '../../imports/import-options.ts';
-import { runImport, sourceNumberOf } from '../../imports/run-import.ts';
 import { bytesOf } from '../argument-bytes.ts';
-import { clientCommand } from '../client-command.ts';
 import { clientOptions } from '../client-options.ts';
-import { badArguments } from '../command-failure.ts';
 import { DESTINATION_FLAGS, destinationOf } from '../destination-flags.ts';
-import { booleanFlag, textFlag } from '../flags.ts';
 
 export const importEtcd = clientCommand({
   usage: '[options] <destination>',

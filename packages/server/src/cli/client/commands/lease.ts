@@ -4,10 +4,15 @@ import { CallFailure } from '@synod/client/call-failure.ts';
 import { leaseRenewals } from '@synod/client/lease-session.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import type { LeaseId } from '@synod/coordination/state/values.ts';
-import { EXIT_BAD_CONNECTION, EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments, CommandFailure } from '../command-failure.ts';
-import { booleanFlag } from '../flags.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag } from '../../../terminal/commands/flags.ts';
+import {
+  EXIT_BAD_CONNECTION,
+  EXIT_FAILED,
+  EXIT_INTERRUPTED,
+  EXIT_OK,
+} from '../../../terminal/process/exit-codes.ts';
 import { leaseIdOf } from '../key-requests.ts';
 import { hexLease } from '../writers/go-formats.ts';
 

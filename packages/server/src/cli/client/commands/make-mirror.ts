@@ -2,13 +2,13 @@
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { rangeOf } from '@synod/client/key-range.ts';
 import { mirror } from '@synod/client/mirror.ts';
-import { EXIT_INTERRUPTED } from '../../process/exit-codes.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, numberFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import { EXIT_INTERRUPTED } from '../../../terminal/process/exit-codes.ts';
 import { bytesOf } from '../argument-bytes.ts';
-import { clientCommand } from '../client-command.ts';
 import { clientOptions } from '../client-options.ts';
-import { badArguments } from '../command-failure.ts';
 import { DESTINATION_FLAGS, destinationOf } from '../destination-flags.ts';
-import { booleanFlag, numberFlag, textFlag } from '../flags.ts';
 
 const REPORT_INTERVAL_MS = 30_000;
 

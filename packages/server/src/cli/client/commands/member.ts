@@ -1,10 +1,10 @@
 /** `synod member list|add|remove|update|promote`. */
 import type { MemberAddResponse } from '@synod/client/etcd-messages.ts';
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments, CommandFailure } from '../command-failure.ts';
-import { booleanFlag, textFlag } from '../flags.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { isSerializable } from '../key-requests.ts';
 
 export const memberList = clientCommand({

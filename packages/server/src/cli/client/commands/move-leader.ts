@@ -1,8 +1,8 @@
 /** `synod move-leader`. */
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments } from '../command-failure.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { askOne } from '../every-endpoint.ts';
 import { memberIdOf } from './member.ts';
 

@@ -1,15 +1,15 @@
 /** `synod namespace restore`: brings one namespace from a backup of a cluster into a running cluster. */
 
-import { BackupProblem } from '../../../backup/backup-problem.ts';
-import type { BackupManifest, StoredPart } from '../../../backup/repository/manifest.ts';
-import { NAMESPACE_CALLS } from '../../../namespaces/declared-calls.ts';
-import { PIECE_BYTES_MAX, PIECE_WAIT_MS } from '../../../namespaces/limits.ts';
-import { NAMESPACES, type NamespaceFacts } from '../../../namespaces/namespace-backup.ts';
+import { BackupProblem } from '../../../services/backup/backup-problem.ts';
+import type { BackupManifest, StoredPart } from '../../../services/backup/repository/manifest.ts';
+import { NAMESPACE_CALLS } from '../../../services/namespaces/declared-calls.ts';
+import { PIECE_BYTES_MAX, PIECE_WAIT_MS } from '../../../services/namespaces/limits.ts';
+import { NAMESPACES, type NamespaceFacts } from '../../../services/namespaces/namespace-backup.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { textFlag } from '../../../terminal/commands/flags.ts';
+import { callService, firstWord } from '../../../terminal/commands/own-commands.ts';
 import { backupToRestore, KEY_FLAG, warnOfGaps, withRepository } from '../backup/backup-command.ts';
 import { RESTORE_FLAGS, revisionChangeOf } from '../backup/restore-flags.ts';
-import { clientCommand } from '../client-command.ts';
-import { textFlag } from '../flags.ts';
-import { callService, firstWord } from '../own-commands.ts';
 import { BACKUP_FLAG } from './backup.ts';
 import { NO_AUTH_FLAG, reportServing, SETTING_FLAGS, settingsOf } from './namespace.ts';
 

@@ -4,19 +4,25 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ListedNamespace, NAMESPACE_FIGURES } from '@synod/dashboard/glance/namespace-list.ts';
 import { onlyLineOf } from '@synod/network/files/file-text.ts';
+import { bytesOfSize } from '../../../base/flags/flag-values.ts';
 import { CAPABILITIES } from '../../../capabilities/list.ts';
-import { bytesOfSize } from '../../../flags/flag-values.ts';
-import { shellWord } from '../../../managed/credentials.ts';
-import { NAMESPACE_CALLS } from '../../../namespaces/declared-calls.ts';
-import type { NamespaceChanged } from '../../../namespaces/namespace-calls.ts';
-import { protocolsOf } from '../../../namespaces/protocols.ts';
-import { EXIT_FAILED } from '../../process/exit-codes.ts';
-import { printable } from '../../process/help-layout.ts';
-import { type CommandContext, clientCommand } from '../client-command.ts';
-import { badArguments, CommandFailure } from '../command-failure.ts';
+import { shellWord } from '../../../member/managed/credentials.ts';
+import { NAMESPACE_CALLS } from '../../../services/namespaces/declared-calls.ts';
+import type { NamespaceChanged } from '../../../services/namespaces/namespace-calls.ts';
+import { protocolsOf } from '../../../services/namespaces/protocols.ts';
+import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, type FlagValues, textFlag } from '../../../terminal/commands/flags.ts';
+import {
+  callService,
+  columns,
+  firstWord,
+  type OwnContext,
+  report,
+} from '../../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED } from '../../../terminal/process/exit-codes.ts';
+import { printable } from '../../../terminal/process/help-layout.ts';
 import { confirm } from '../confirm.ts';
-import { booleanFlag, type FlagValues, textFlag } from '../flags.ts';
-import { callService, columns, firstWord, type OwnContext, report } from '../own-commands.ts';
 
 const PROTOCOLS = protocolsOf(CAPABILITIES);
 const [DEFAULT_PROTOCOL = ''] = PROTOCOLS.keys();

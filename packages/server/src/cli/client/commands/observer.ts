@@ -1,10 +1,10 @@
 /** `synod observer list|remove`. */
 
 import { type ListedObserver, OBSERVER_FIGURES } from '@synod/dashboard/glance/observer-tree.ts';
-import { OBSERVER_CALLS } from '../../../health/declared-calls.ts';
-import { printable } from '../../process/help-layout.ts';
-import { clientCommand } from '../client-command.ts';
-import { callService, columns, firstWord, report } from '../own-commands.ts';
+import { OBSERVER_CALLS } from '../../../services/health/declared-calls.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { callService, columns, firstWord, report } from '../../../terminal/commands/own-commands.ts';
+import { printable } from '../../../terminal/process/help-layout.ts';
 
 const FIGURES: Readonly<Record<string, (observer: ListedObserver) => string>> = {
   ...OBSERVER_FIGURES,

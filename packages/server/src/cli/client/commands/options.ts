@@ -1,6 +1,7 @@
 /** `synod options`. */
-import { EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
+
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 
 export const options = clientCommand({
   usage: '',

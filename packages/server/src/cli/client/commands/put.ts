@@ -1,7 +1,7 @@
 /** `synod put`. */
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { PUT_FLAGS, putRequestOf } from '../key-requests.ts';
 
 export const put = clientCommand({

@@ -16,14 +16,14 @@ import {
   summaryOf,
 } from '@synod/coordination/control/recovery/recovery-plan.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { RECOVER_CALLS } from '../../../control/declared-calls.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
-import { type CommandContext, clientCommand } from '../client-command.ts';
-import { badArguments, CommandFailure } from '../command-failure.ts';
+import { RECOVER_CALLS } from '../../../services/control/declared-calls.ts';
+import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import { checkFormat, columns, report } from '../../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { confirm } from '../confirm.ts';
 import { askEach } from '../every-endpoint.ts';
-import { booleanFlag, textFlag } from '../flags.ts';
-import { checkFormat, columns, report } from '../own-commands.ts';
 
 const POLL_MS = 250;
 /** How long a member that seems lost gets to answer. */

@@ -3,12 +3,12 @@
 import { PERMISSION_NAMES } from '@synod/client/etcd-messages.ts';
 import { rangeOf, TO_THE_END } from '@synod/client/key-range.ts';
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_OK } from '../../process/exit-codes.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag } from '../../../terminal/commands/flags.ts';
+import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { bytesOf } from '../argument-bytes.ts';
 import { warnIfAuthIsOff } from '../auth-notice.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments } from '../command-failure.ts';
-import { booleanFlag } from '../flags.ts';
 
 export const roleAdd = clientCommand({
   usage: '<role>',

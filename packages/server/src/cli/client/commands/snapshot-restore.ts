@@ -1,15 +1,16 @@
 /** `synod snapshot restore`: creates the data directory of a new cluster's member from a backup. Needs no server. */
-import { BackupFile } from '../../../backup/backup-file.ts';
-import { BackupProblem } from '../../../backup/backup-problem.ts';
-import { ConfigFailure } from '../../../flags/config-problem.ts';
-import { pathWithHome } from '../../../flags/home-path.ts';
+
+import { ConfigFailure } from '../../../base/flags/config-problem.ts';
+import { pathWithHome } from '../../../base/flags/home-path.ts';
 import { restoreBackup } from '../../../member/restore-backup.ts';
 import { StartFailure } from '../../../member/start-failure.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
+import { BackupFile } from '../../../services/backup/backup-file.ts';
+import { BackupProblem } from '../../../services/backup/backup-problem.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag } from '../../../terminal/commands/flags.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { RESTORE_FLAGS, restoredMemberOf } from '../backup/restore-flags.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments, CommandFailure } from '../command-failure.ts';
-import { booleanFlag } from '../flags.ts';
 
 export const snapshotRestore = clientCommand({
   usage: '<file> [options]',

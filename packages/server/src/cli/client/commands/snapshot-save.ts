@@ -9,12 +9,12 @@ import { callOwn } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { streamedAnswers } from '@synod/client/streamed-answers.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { BACKUP_CALLS } from '../../../backup/taking/declared-calls.ts';
-import { pathWithHome } from '../../../flags/home-path.ts';
-import { EXIT_ABORTED, EXIT_OK } from '../../process/exit-codes.ts';
-import type { Terminal } from '../../process/terminal.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments, CommandFailure, callFailureText } from '../command-failure.ts';
+import { pathWithHome } from '../../../base/flags/home-path.ts';
+import { BACKUP_CALLS } from '../../../services/backup/taking/declared-calls.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure, callFailureText } from '../../../terminal/commands/command-failure.ts';
+import { EXIT_ABORTED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
+import type { Terminal } from '../../../terminal/process/terminal.ts';
 import { sizeText } from '../writers/go-formats.ts';
 
 const OWNER_ONLY = 0o600;

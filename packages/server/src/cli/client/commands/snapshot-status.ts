@@ -1,14 +1,14 @@
 /** `synod snapshot status`: checks a backup file and describes it. Needs no server. */
 import { MalformedBytes } from '@synod/consensus';
 import { BackupImage } from '@synod/coordination';
-import { BackupFile } from '../../../backup/backup-file.ts';
-import { BACKUP_VERSION } from '../../../backup/backup-format.ts';
-import { BackupProblem } from '../../../backup/backup-problem.ts';
-import { pathWithHome } from '../../../flags/home-path.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
-import type { Terminal } from '../../process/terminal.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments, CommandFailure } from '../command-failure.ts';
+import { pathWithHome } from '../../../base/flags/home-path.ts';
+import { BackupFile } from '../../../services/backup/backup-file.ts';
+import { BACKUP_VERSION } from '../../../services/backup/backup-format.ts';
+import { BackupProblem } from '../../../services/backup/backup-problem.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
+import type { Terminal } from '../../../terminal/process/terminal.ts';
 
 export const snapshotStatus = clientCommand({
   usage: '<file>',

@@ -1,14 +1,14 @@
 /** `synod top`. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { diagnose } from '@synod/dashboard/glance/diagnosis.ts';
-import { EXIT_FAILED, EXIT_OK } from '../../process/exit-codes.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, durationFlag } from '../../../terminal/commands/flags.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { FullScreen } from '../../top/full-screen.ts';
 import { glanceLines } from '../../top/glance-lines.ts';
 import { GlanceReader } from '../../top/glance-reader.ts';
 import { SLOW_NETWORK_GRACE_MS } from '../ask-health.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments } from '../command-failure.ts';
-import { booleanFlag, durationFlag } from '../flags.ts';
 
 const INTERVAL_MS = { least: 100, most: 3_600_000 };
 /** Rates need two readings. The second follows after this time at the latest. */

@@ -1,9 +1,9 @@
 /** `synod txn`. */
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_INVALID_INPUT, EXIT_OK } from '../../process/exit-codes.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments, CommandFailure } from '../command-failure.ts';
-import { booleanFlag } from '../flags.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag } from '../../../terminal/commands/flags.ts';
+import { EXIT_INVALID_INPUT, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { inputLines } from '../input-lines.ts';
 import { parseComparison, parseOperation } from '../transaction-language.ts';
 

@@ -1,11 +1,11 @@
 /** `synod user add|get|list|delete|passwd|grant-role|revoke-role`. */
 import { RPC } from '@synod/client/rpc.ts';
-import { EXIT_OK } from '../../process/exit-codes.ts';
-import type { Terminal } from '../../process/terminal.ts';
+import { clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
+import type { Terminal } from '../../../terminal/process/terminal.ts';
 import { warnIfAuthIsOff } from '../auth-notice.ts';
-import { clientCommand } from '../client-command.ts';
-import { badArguments } from '../command-failure.ts';
-import { booleanFlag, textFlag } from '../flags.ts';
 import { inputLines } from '../input-lines.ts';
 
 const INTERACTIVE = booleanFlag('ask for the password twice; with =false, read one line of standard input', {

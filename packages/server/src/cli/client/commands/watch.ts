@@ -1,16 +1,16 @@
 /** `synod watch`. */
 import { EVENT_DELETE, type Event, type WatchResponse } from '@synod/client/etcd-messages.ts';
 import { ResumingWatcher } from '@synod/client/watcher.ts';
+import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
+import { CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { booleanFlag, FlagProblem, flagValues, readFlags } from '../../../terminal/commands/flags.ts';
 import {
   EXIT_ABORTED,
   EXIT_FAILED,
   EXIT_INTERRUPTED,
   EXIT_INVALID_INPUT,
   EXIT_OK,
-} from '../../process/exit-codes.ts';
-import { type CommandContext, clientCommand } from '../client-command.ts';
-import { CommandFailure } from '../command-failure.ts';
-import { booleanFlag, FlagProblem, flagValues, readFlags } from '../flags.ts';
+} from '../../../terminal/process/exit-codes.ts';
 import { inputLines } from '../input-lines.ts';
 import { runProgram } from '../run-program.ts';
 import { wordsOf } from '../transaction-language.ts';

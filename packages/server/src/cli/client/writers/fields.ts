@@ -7,8 +7,15 @@ import {
   type Member,
   PERMISSION_NAMES,
 } from '@synod/client/etcd-messages.ts';
+import {
+  hexId,
+  NO_HEADER,
+  type Results,
+  utf8,
+  type Writer,
+  type WriterOptions,
+} from '../../../terminal/commands/results.ts';
 import { decimalLease, goDuration, goQuote, hexLease } from './go-formats.ts';
-import { hexId, NO_HEADER, type Results, utf8, type Writer, type WriterOptions } from './results.ts';
 
 /** A blank line ends each block in lists of members, endpoints and alarms. */
 export const fieldsWriter: Writer = mapped({

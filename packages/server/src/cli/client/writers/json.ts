@@ -2,8 +2,8 @@
 import { type HeaderOnly, MESSAGES } from '@synod/client/etcd-messages.ts';
 import type { Field, MessageType } from '@synod/client/protobuf/message-type.ts';
 import { RPC } from '@synod/client/rpc.ts';
+import { hexId, utf8, type WholeWriter, type WriterOptions } from '../../../terminal/commands/results.ts';
 import { decimalLease, goDuration } from './go-formats.ts';
-import { hexId, utf8, type WholeWriter, type WriterOptions } from './results.ts';
 
 const HEADER = MESSAGES.type('etcdserverpb.ResponseHeader');
 const EVENT = MESSAGES.type('mvccpb.Event');

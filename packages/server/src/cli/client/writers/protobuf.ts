@@ -2,7 +2,7 @@
 import type { PartialMessage } from '@synod/client/protobuf/message-type.ts';
 import { ProtobufWriter } from '@synod/client/protobuf/writer.ts';
 import { RPC, type Rpc } from '@synod/client/rpc.ts';
-import type { Writer } from './results.ts';
+import type { Writer } from '../../../terminal/commands/results.ts';
 
 export const protobufWriter: Writer = {
   range: ({ response }) => encoded(RPC.range, response),

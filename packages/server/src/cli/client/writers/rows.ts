@@ -1,7 +1,7 @@
 /** Rows for members, endpoints and backups, which `-w simple` and `-w table` share. */
 import type { Member } from '@synod/client/etcd-messages.ts';
+import { hexId, NO_HEADER, type Results } from '../../../terminal/commands/results.ts';
 import { sizeText } from './go-formats.ts';
-import { hexId, NO_HEADER, type Results } from './results.ts';
 
 export const MEMBER_TITLES = ['ID', 'Status', 'Name', 'Peer Addrs', 'Client Addrs', 'Is Learner'];
 

@@ -9,8 +9,15 @@ import {
   type RolePermission,
 } from '@synod/client/etcd-messages.ts';
 import { prefixEnd } from '@synod/client/key-range.ts';
+import {
+  hexId,
+  NO_HEADER,
+  type Results,
+  utf8,
+  type WholeWriter,
+  type WriterOptions,
+} from '../../../terminal/commands/results.ts';
 import { goDuration, hexLease, shownBytes } from './go-formats.ts';
-import { hexId, NO_HEADER, type Results, utf8, type WholeWriter, type WriterOptions } from './results.ts';
 import { hashRows, memberRows, snapshotRow, statusRows } from './rows.ts';
 
 export const simpleWriter: WholeWriter = {

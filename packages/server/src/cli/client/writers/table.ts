@@ -1,7 +1,7 @@
 /** `-w table`, for members, endpoints and backups. */
-import { boxTable } from '../box-table.ts';
+import { boxTable } from '../../../terminal/commands/box-table.ts';
+import { utf8, type Writer } from '../../../terminal/commands/results.ts';
 import { goDuration } from './go-formats.ts';
-import { utf8, type Writer } from './results.ts';
 import {
   HASH_TITLES,
   hashRows,

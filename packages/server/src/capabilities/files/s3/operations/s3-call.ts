@@ -10,7 +10,7 @@ import {
   type StoredFile,
 } from '@synod/coordination/files/model/file-values.ts';
 import { WEB_SINCE } from '@synod/coordination/files/model/limits.ts';
-import type { RemoteCalls } from '../../../../threads/call-channel.ts';
+import type { RemoteCalls } from '../../../../engine/threads/call-channel.ts';
 import type { DoorAdmission } from '../../access/admission.ts';
 import type { S3MemberCalls } from '../../api/door-api.ts';
 import type { ViewedPlace } from '../../exchange/bucket-view.ts';

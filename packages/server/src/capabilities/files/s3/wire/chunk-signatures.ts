@@ -1,6 +1,6 @@
 /** The signatures within a streamed body. Each covers one chunk and the signature before it. */
 import { hash, timingSafeEqual } from 'node:crypto';
-import { hmac, type RequestSignature } from '../../../../access-keys/signature-v4.ts';
+import { hmac, type RequestSignature } from '../../../../services/access-keys/signature-v4.ts';
 import { S3Error } from './s3-error.ts';
 
 const NO_HEADERS = hash('sha256', '');

@@ -2,8 +2,8 @@
 import type { OutgoingHttpHeaders } from 'node:http';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
 import { KEY_BYTES_MAX } from '@synod/coordination/files/model/limits.ts';
-import { uriEncode } from '../../../../access-keys/signature-v4.ts';
 import { requestTarget } from '../../../../host/http/request-target.ts';
+import { uriEncode } from '../../../../services/access-keys/signature-v4.ts';
 import { type ViewedPlace, viewedPlace } from '../../exchange/bucket-view.ts';
 import type { DoorExchange } from '../../exchange/door-exchange.ts';
 import { toXml, XML_DECLARATION, XML_HEADERS, type XmlContent } from '../../exchange/xml-writer.ts';

@@ -2,14 +2,19 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import type { AccessKey } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { present } from '@synod/coordination/state/present.ts';
-import { openSecret } from '../../../../access-keys/secret-seal.ts';
+import { requestTarget } from '../../../../host/http/request-target.ts';
+import { openSecret } from '../../../../services/access-keys/secret-seal.ts';
 import {
   SignatureCheck,
   type SignatureRefusal,
   sealedRefusal,
-} from '../../../../access-keys/signature-check.ts';
-import { hmac, readSignature, type SignedRequest, signingKey } from '../../../../access-keys/signature-v4.ts';
-import { requestTarget } from '../../../../host/http/request-target.ts';
+} from '../../../../services/access-keys/signature-check.ts';
+import {
+  hmac,
+  readSignature,
+  type SignedRequest,
+  signingKey,
+} from '../../../../services/access-keys/signature-v4.ts';
 import type { DoorAdmission, DoorVisitor } from '../../access/admission.ts';
 import { DoorRefusal } from '../../exchange/door-refusal.ts';
 import { ChunkSignatures } from './chunk-signatures.ts';

@@ -1,0 +1,89 @@
+/**
+ * The connections made by peers: finds the ones that frames can be sent on, and counts the traffic of all, including
+ * closed ones.
+ */
+
+import type { LinkKind } from '@synod/consensus';
+import { CloneWatch } from './clone-watch.ts';
+import { isOfObserver } from './handshake.ts';
+import type { IncomingLink } from './incoming-link.ts';
+
+export interface LinkTraffic {
+  readonly sent: number;
+  readonly received: number;
+}
+
+const NO_TRAFFIC: LinkTraffic = { sent: 0, received: 0 };
+
+export class IncomingLinks implements Iterable<IncomingLink> {
+  readonly cloneWatch = new CloneWatch();
+  private readonly links = new Set<IncomingLink>();
+  /** Traffic of closed links, by peer. */
+  private readonly past = new Map<string, LinkTraffic>();
+
+  [Symbol.iterator](): Iterator<IncomingLink> {
+    return this.links.values();
+  }
+
+  add(link: IncomingLink): void {
+    this.links.add(link);
+  }
+
+  forget(link: IncomingLink): void {
+    this.links.delete(link);
+    if (link.hello === undefined || isOfObserver(link.hello)) return;
+    const { from } = link.hello;
+    this.past.set(from, sum(this.past.get(from) ?? NO_TRAFFIC, link));
+  }
+
+  /** The ids of the observers that have connected. */
+  get observers(): string[] {
+    return [...this.links].flatMap(({ hello }) =>
+      hello?.kind === 'prompt' && isOfObserver(hello) ? hello.from : [],
+    );
+  }
+
+  /** Links without a hello yet. */
+  get strangers(): number {
+    let count = 0;
+    for (const { hello } of this.links) if (hello === undefined) count++;
+    return count;
+  }
+
+  /**
+   * Closes older connections of a peer that connects again. The peer has given them up, even if that is not noticeable
+   * yet.
+   */
+  replaceOlder(link: IncomingLink): void {
+    const { from, kind, life } = link.hello!;
+    for (const other of this.links) {
+      if (other === link || other.hello?.from !== from || other.hello.kind !== kind) continue;
+      if (kind === 'prompt' && !isOfObserver(link.hello))
+        this.cloneWatch.replaced(
+          from,
+          { address: other.address, life: other.hello.life },
+          { address: link.address, life },
+          performance.now(),
+        );
+      other.destroy();
+    }
+  }
+
+  /** A link from this peer on which frames can be sent to it, or undefined. */
+  openLinkFrom(peer: string, kind: LinkKind): IncomingLink | undefined {
+    for (const link of this.links)
+      if (link.openSinceMs !== undefined && link.hello!.from === peer && link.hello!.kind === kind)
+        return link;
+    return undefined;
+  }
+
+  trafficOf(peer: string): LinkTraffic {
+    let traffic = this.past.get(peer) ?? NO_TRAFFIC;
+    for (const link of this.links) if (link.hello?.from === peer) traffic = sum(traffic, link);
+    return traffic;
+  }
+}
+
+function sum({ sent, received }: LinkTraffic, { bytesSent, bytesReceived }: IncomingLink): LinkTraffic {
+  return { sent: sent + bytesSent, received: received + bytesReceived };
+}

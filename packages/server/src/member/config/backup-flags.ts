@@ -1,0 +1,47 @@
+/** The settings of scheduled backups. */
+
+import { resolve } from 'node:path';
+import { durationMsOf, invalid } from '../../base/flags/flag-values.ts';
+import type { BackupPlan, BackupSettings } from '../../host/member-config.ts';
+import { BackupProblem } from '../../services/backup/backup-problem.ts';
+import { parseRetention, RETENTION_FORM } from '../../services/backup/repository/retention.ts';
+import { s3Place } from '../../services/backup/targets/s3-place.ts';
+import type { ConfigSources } from './config-sources.ts';
+import { passphrasesIn } from './passphrase-file.ts';
+import type { Values } from './values.ts';
+
+const INTERVAL_MS_MIN = 1_000;
+const UNSCHEDULED_AGE_MS_MAX = 7 * 24 * 3_600_000;
+
+export function backupSettings(values: Values, sources: ConfigSources): BackupSettings {
+  const schedule = values.of('backup-target').text === '' ? undefined : backupPlan(values, sources);
+  const age = values.of('backup-warning-age');
+  const usualMs = schedule === undefined ? UNSCHEDULED_AGE_MS_MAX : 2 * schedule.intervalMs;
+  return { schedule, ageMsMax: age.text === '' ? usualMs : durationMsOf(age) || undefined };
+}
+
+function backupPlan(values: Values, sources: ConfigSources): BackupPlan {
+  const target = values.of('backup-target');
+  const interval = values.of('backup-interval');
+  const keep = values.of('backup-keep');
+  const variables = Object.fromEntries(
+    Object.entries(sources.environment).filter(([name]) => name.startsWith('AWS_')),
+  );
+  let isDirectory: boolean;
+  try {
+    isDirectory = s3Place(target.text, variables) === undefined;
+  } catch (error) {
+    if (!(error instanceof BackupProblem)) throw error;
+    invalid(target, error.message);
+  }
+  const intervalMs = durationMsOf(interval);
+  if (intervalMs < INTERVAL_MS_MIN) invalid(interval, 'it must be at least 1s');
+  if (parseRetention(keep.text) === undefined) invalid(keep, `it must be ${RETENTION_FORM}`);
+  return {
+    target: isDirectory ? resolve(sources.workingDirectory, target.text) : target.text,
+    variables,
+    intervalMs,
+    retention: keep.text,
+    passphrases: passphrasesIn(values.of('backup-key-file'), sources),
+  };
+}

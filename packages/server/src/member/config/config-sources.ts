@@ -1,0 +1,52 @@
+/** Combines the sources of a configuration. A file replaces all others; a flag overrides the environment. */
+
+import { refuse } from '../../base/flags/config-problem.ts';
+import type { GivenValue } from '../../base/flags/flag-table.ts';
+import { pathWithHome } from '../../base/flags/home-path.ts';
+import { flagsOfFile } from './file-flags.ts';
+import { flagsOfArguments, flagsOfEnvironment, type GivenFlags } from './given-flags.ts';
+
+export interface ConfigSources {
+  /** The arguments after `synod start`. */
+  readonly arguments: readonly string[];
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** @throws Error if the file cannot be read */
+  readonly readFile: (path: string) => string | Uint8Array;
+  readonly workingDirectory: string;
+  /** True if a member has used this data directory before. Default: never. */
+  readonly hasData?: (dataDirectory: string) => boolean;
+  /** This machine's address as others reach it; undefined if unknown. */
+  readonly defaultHost?: () => string | undefined;
+  /** The founding members from DNS, in the form of --initial-cluster. Set by `readDiscoveredConfig`. */
+  readonly discoveredCluster?: GivenValue;
+  /** According to DNS, --initial-cluster lists this member's advertised address under another host name. */
+  readonly isListedByAddress?: boolean;
+}
+
+export interface GivenConfig {
+  readonly flags: GivenFlags;
+  readonly isFromFile: boolean;
+}
+
+/** @throws ConfigFailure */
+export function givenConfig(sources: ConfigSources, warn: (message: string) => void): GivenConfig {
+  const fromArguments = flagsOfArguments(sources.arguments);
+  const file = fromArguments.get('config-file')?.text || sources.environment['ETCD_CONFIG_FILE'] || '';
+  if (file === '') {
+    const fromEnvironment = flagsOfEnvironment(sources.environment, warn);
+    return { flags: new Map([...fromEnvironment, ...fromArguments]), isFromFile: false };
+  }
+  const ignored = [...fromArguments.values(), ...flagsOfEnvironment(sources.environment, () => {}).values()]
+    .map(({ origin }) => origin)
+    .filter((origin) => !/^(--?config-file|ETCD_CONFIG_FILE)$/.test(origin));
+  if (ignored.length > 0) warn(`${file} is the whole configuration: ignored ${ignored.join(', ')}`);
+  return { flags: flagsOfFile(contentOf(file, sources), file, warn), isFromFile: true };
+}
+
+function contentOf(file: string, { readFile }: ConfigSources): string | Uint8Array {
+  try {
+    return readFile(pathWithHome(file));
+  } catch (error) {
+    refuse(`cannot read the configuration file ${file}: ${(error as Error).message}`);
+  }
+}

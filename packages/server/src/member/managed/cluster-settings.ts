@@ -1,0 +1,162 @@
+/** Which settings a managed cluster replicates: most flags of `synod start`, the capabilities that are on, and those for certificates and autopilot. */
+
+import { isIP } from 'node:net';
+import { isAbsolute } from 'node:path';
+import type { AutopilotSettings } from '@synod/coordination/control/managed/autopilot.ts';
+import type { LiveSetting } from '@synod/coordination/control/managed/rolling-settings.ts';
+import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
+import { refuse } from '../../base/flags/config-problem.ts';
+import { type FlagKind, type GivenValue, works } from '../../base/flags/flag-table.ts';
+import { booleanOf, durationMsOf, invalid, listOf, wholeNumberOf } from '../../base/flags/flag-values.ts';
+import { CAPABILITIES } from '../../capabilities/list.ts';
+import type { Capability } from '../../host/contract/capability.ts';
+import { closestWord } from '../config/closest-word.ts';
+import { FLAGS, type FlagName, type StartFlag } from '../config/flags.ts';
+import {
+  AUTHORITY_WARNING_MS,
+  CERTIFICATE_LIFETIME_MS_MIN,
+  DEAD_AFTER_MS_MIN,
+  VOTERS_MAX,
+} from './limits.ts';
+
+const CERTIFICATE_SETTINGS = {
+  'certificate-lifetime': works(
+    'duration',
+    '720h',
+    'how long a member’s certificate lasts; it is renewed after half',
+  ),
+  'certificate-hosts': works(
+    'list',
+    '',
+    'further names and addresses in the certificates, such as a load balancer’s',
+  ),
+};
+
+export const AUTOPILOT_SETTINGS = {
+  voters: works('count', '', 'how many members vote; further ones become spares (default: all vote)'),
+  autopilot: works('boolean', 'true', 'let spares take the places of dead voters (default: true)'),
+  'autopilot-dead-after': works(
+    'duration',
+    '5m',
+    'a member that is silent for this long is dead (default: 5m)',
+  ),
+};
+
+export const LIVE_SETTINGS = { ...CERTIFICATE_SETTINGS, ...AUTOPILOT_SETTINGS } satisfies Record<
+  LiveSetting,
+  unknown
+>;
+
+/** Flags that a managed member sets itself, or that would undo its security. */
+export const RESERVED_FLAGS =
+  /^((peer-)?((client-)?(cert|key)-file|trusted-ca-file|client-cert-auth|auto-tls)|access-key-file|discovery-.*|initial-cluster-(state|token))$/;
+/** Flags that describe one machine or one start. */
+const OWN_FLAGS =
+  /^(name|zone|witness|observe|leader-rank|namespace-port-offset|consensus|initial-cluster|force-new-cluster|give-up-groups|log.*|(peer|client)-.*|(?!backup-).*-(urls|dir|file|bin|user|node-meta))$/;
+/** Members have different working directories, so a path in these must be absolute. */
+const PATH_SETTINGS: Readonly<Record<string, RegExp>> = {
+  'backup-target': /^(\w+:\/\/|$)/,
+  'backup-key-file': /^(cluster\.key|)$/,
+  'audit-log': /^(stdout|stderr|)$/,
+};
+
+const READERS: Partial<Record<FlagKind, (given: GivenValue) => unknown>> = {
+  boolean: booleanOf,
+  count: wholeNumberOf,
+  duration: durationMsOf,
+};
+
+export const SETTING_NAMES: readonly string[] = [
+  ...Object.keys(LIVE_SETTINGS),
+  ...Object.entries<StartFlag>(FLAGS)
+    .filter(([name, { status }]) => status === 'works' && !RESERVED_FLAGS.test(name) && !OWN_FLAGS.test(name))
+    .map(([name]) => name),
+];
+
+/** The settings of a new cluster. Without compaction, history would fill the store. */
+export const FIRST_SETTINGS: ClusterSettings = {
+  with: CAPABILITIES.filter(({ managed }) => managed?.isOnByDefault)
+    .map(({ name }) => name)
+    .join(),
+  'auto-compaction-retention': '24h',
+};
+
+/** Checks the name, and what a member's own configuration would not. @throws ConfigFailure */
+export function checkSetting(name: string, text: string): void {
+  if (name === 'with') refuse('capabilities are switched with `synod enable` and `synod disable`');
+  if (RESERVED_FLAGS.test(name)) refuse(`a managed cluster takes care of ${name} itself`);
+  if (Object.hasOwn(FLAGS, name) && OWN_FLAGS.test(name))
+    refuse(`${name} belongs to one member: start that member with --${name}`);
+  if (!SETTING_NAMES.includes(name)) {
+    const close = closestWord(name, SETTING_NAMES);
+    refuse(
+      `there is no setting ${JSON.stringify(name)}. ${close === undefined ? 'See `synod start --help`.' : `Did you mean ${close}?`}`,
+    );
+  }
+  if (PATH_SETTINGS[name]?.test(text) === false && !isAbsolute(text))
+    invalid({ text, origin: name }, 'all members use it, so the path must be absolute');
+  // A member reads some flags only together with others.
+  const flag: StartFlag | undefined = FLAGS[name as FlagName];
+  if (flag?.status === 'works' && text !== '') READERS[flag.kind]?.({ text, origin: name });
+  certificateSettings({ [name]: text });
+  autopilotSettings({ [name]: text });
+}
+
+function liveSetting(settings: ClusterSettings, name: keyof typeof LIVE_SETTINGS): GivenValue {
+  return { text: settings[name] || LIVE_SETTINGS[name].default, origin: name };
+}
+
+/** @throws ConfigFailure */
+export function autopilotSettings(settings: ClusterSettings): AutopilotSettings {
+  const [count, silence] = [liveSetting(settings, 'voters'), liveSetting(settings, 'autopilot-dead-after')];
+  const voters = count.text === '' ? undefined : wholeNumberOf(count);
+  if (voters !== undefined && (voters < 1 || voters > VOTERS_MAX))
+    invalid(count, `it must be from 1 to ${VOTERS_MAX}. Most clusters need 3 or 5`);
+  const deadAfterMs = durationMsOf(silence);
+  if (deadAfterMs < DEAD_AFTER_MS_MIN)
+    invalid(silence, 'it must be at least 5s, and should be longer than a reboot');
+  return { isOn: booleanOf(liveSetting(settings, 'autopilot')), voters, deadAfterMs };
+}
+
+/** @throws ConfigFailure */
+export function certificateSettings(settings: ClusterSettings): { lifetimeMs: number; hosts: string[] } {
+  const given = (name: keyof typeof CERTIFICATE_SETTINGS) => liveSetting(settings, name);
+  const lifetimeMs = durationMsOf(given('certificate-lifetime'));
+  if (lifetimeMs < CERTIFICATE_LIFETIME_MS_MIN || lifetimeMs > AUTHORITY_WARNING_MS)
+    invalid(given('certificate-lifetime'), 'it must be from 10s to 8760h');
+  const hosts = listOf(given('certificate-hosts'))
+    .map((host) => host.trim())
+    .filter((host) => host !== '');
+  if (!hosts.every((host) => isHost(host.replace(/^\*\./, ''))))
+    invalid(given('certificate-hosts'), 'it must list host names or IP addresses, without scheme and port');
+  return { lifetimeMs, hosts };
+}
+
+export function isHost(text: string): boolean {
+  return isIP(text) === 0 ? /^([\w-]+\.)*[\w-]*[a-z][\w-]*$/i.test(text) : !text.includes('%');
+}
+
+export function capabilitiesIn(settings: ClusterSettings): Capability[] {
+  const names = settings['with']?.split(',') ?? [];
+  return CAPABILITIES.filter(({ name }) => names.includes(name));
+}
+
+/** @throws ConfigFailure */
+export function switched(
+  settings: ClusterSettings,
+  names: readonly string[],
+  isOn: boolean,
+): ClusterSettings {
+  const known = CAPABILITIES.map(({ name }) => name);
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    refuse(`there is no capability ${JSON.stringify(unknown)}. There are ${known.join(', ')}`);
+  const before = capabilitiesIn(settings);
+  const after = CAPABILITIES.filter((one) => (names.includes(one.name) ? isOn : before.includes(one)));
+  const kept = before.find((one) => !after.includes(one) && one.managed?.isPermanent);
+  if (kept !== undefined)
+    refuse(
+      `${kept.name} cannot be switched off, because its data would be missing from backups and new members`,
+    );
+  return { ...settings, with: after.map(({ name }) => name).join() };
+}

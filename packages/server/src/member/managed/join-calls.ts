@@ -1,0 +1,97 @@
+/** A member's answers to `synod join`. `show` changes nothing, so the new machine can check itself before it enters. */
+
+import { hash } from 'node:crypto';
+import type { ProtocolName } from '@synod/consensus';
+import { MEMBER_CALLER, type MemberFacts } from '@synod/coordination';
+import { admit } from '@synod/coordination/control/managed/admission.ts';
+import type { MemberControl } from '@synod/coordination/control/member-control.ts';
+import { ENDED_LIFE } from '@synod/coordination/observers/observers-module.ts';
+import { type ClusterSetup, setupModule } from '@synod/coordination/setup/setup-module.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { urlsOf } from '../../base/flags/flag-values.ts';
+import { membersOf } from '../../host/health.ts';
+import type { Host } from '../../host/host.ts';
+import { answered, type OwnCall, OwnCallError, textIn } from '../../host/own-calls.ts';
+import { read } from '../../host/service-calls.ts';
+import { forgetIfAbsent, isAbsent } from '../../services/health/observer-list.ts';
+import { admitByToken } from '../../services/joining/token-check.ts';
+
+export interface JoinOffer {
+  readonly consensus: ProtocolName;
+  readonly clusterVersion: number;
+  readonly setup: ClusterSetup;
+  /** Undefined: the member runs an earlier release. */
+  readonly peers?: readonly Pick<MemberFacts, 'name' | 'peerUrls'>[];
+}
+
+export interface JoinWelcome extends JoinOffer {
+  readonly passphrases: readonly string[];
+  /** For `--initial-cluster`. */
+  readonly members: string;
+}
+
+export interface ObserverWelcome extends JoinOffer {
+  readonly passphrases: readonly string[];
+  readonly peerUrls: readonly string[];
+}
+
+export function joinActions(host: Host, control: MemberControl) {
+  return {
+    show: (_: object, call: OwnCall) => admitByToken(host, call, 'voter').then(() => offerOf(host)),
+    enter: (_: Record<'name' | 'peerUrls', string>, call: OwnCall) => welcomeMember(host, control, call),
+    observe: (_: { readonly name: string }, call: OwnCall) => welcomeObserver(host, call),
+  };
+}
+
+async function welcomeMember(host: Host, control: MemberControl, call: OwnCall): Promise<JoinWelcome> {
+  await admitByToken(host, call, 'voter');
+  const name = textIn(call, 'name');
+  const peerUrls = urlsOf({ text: textIn(call, 'peerUrls'), origin: 'peerUrls' });
+  const idAt = (count: number): string =>
+    hash('sha256', `${host.service.clusterId} ${count} ${name}`).slice(0, 16);
+  await takeNameFromObserver(host, name);
+  const id = await admit(control, { name, peerUrls, idAt });
+  const members = (await membersOf(host.service))
+    .flatMap((member) => member.peerUrls.map((url) => `${member.id === id ? name : member.id}=${url}`))
+    .join();
+  return { ...(await offerOf(host)), passphrases: host.config.accessKeyPassphrases, members };
+}
+
+/** The observer enrols itself later. Without a name, the call only renews what it knows of the cluster. */
+async function welcomeObserver(host: Host, call: OwnCall): Promise<ObserverWelcome> {
+  await admitByToken(host, call, 'observer');
+  const name = textIn(call, 'name');
+  const members = await membersOf(host.service);
+  if (name !== '' && members.some((member) => member.name === name))
+    throw refusal(`a member has the name ${name}. Give this machine another --name, or remove that member.`);
+  // A dead observer keeps its name for some seconds, so the caller tries again.
+  const holder = host.observers.roster.named(name);
+  if (holder !== undefined && holder.life !== ENDED_LIFE && !(await isAbsent(host, holder)))
+    throw new OwnCallError(
+      STATUS.unavailable,
+      `the observer ${name} still runs. Stop it, or give this machine another --name.`,
+    );
+  return {
+    ...(await offerOf(host)),
+    passphrases: host.config.accessKeyPassphrases,
+    peerUrls: members.flatMap(({ peerUrls }) => peerUrls),
+  };
+}
+
+async function takeNameFromObserver(host: Host, name: string): Promise<void> {
+  const holder = host.observers.roster.named(name);
+  if (holder !== undefined && !(await forgetIfAbsent(host, holder, MEMBER_CALLER)))
+    throw refusal(
+      `the observer ${name} may still run. Give this machine another --name, or stop that observer, and wait until \`synod observer list\` calls it absent.`,
+    );
+}
+
+async function offerOf(host: Host): Promise<JoinOffer> {
+  const setup = answered(await read(host.service, setupModule, false, (state) => state.setup!));
+  const peers = (await membersOf(host.service)).map(({ name, peerUrls }) => ({ name, peerUrls }));
+  return { consensus: host.config.protocol, clusterVersion: host.clusterVersion(), setup, peers };
+}
+
+function refusal(text: string): OwnCallError {
+  return new OwnCallError(STATUS.failedPrecondition, text);
+}

@@ -1,0 +1,175 @@
+/** The configuration of a managed member: what follows from its place, then the cluster's settings, then its own flags. */
+import { createHmac } from 'node:crypto';
+import { isIPv6 } from 'node:net';
+import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
+import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
+import { knownInterfaces } from '@synod/network/sockets/default-host.ts';
+import { refuse } from '../../base/flags/config-problem.ts';
+import type { GivenValue } from '../../base/flags/flag-table.ts';
+import { booleanOf } from '../../base/flags/flag-values.ts';
+import { CAPABILITIES } from '../../capabilities/list.ts';
+import { type HealthFinding, warning } from '../../host/health.ts';
+import type { MemberConfig } from '../../host/member-config.ts';
+import type { ConfigSources } from '../config/config-sources.ts';
+import { type FlagName, flagNamed } from '../config/flags.ts';
+import type { GivenFlags } from '../config/given-flags.ts';
+import { configOfFlags } from '../config/read-config.ts';
+import { Values } from '../config/values.ts';
+import { capabilitiesIn, RESERVED_FLAGS } from './cluster-settings.ts';
+import type { MemberHome, MemberPlace } from './member-home.ts';
+
+/** What the operator gave to one start. */
+export interface ManagedStart {
+  readonly flags: GivenFlags;
+  readonly sources: ConfigSources;
+  /** An observer inside an application has none of the usual ports, and adapts its configuration with this. */
+  readonly embed?: (config: MemberConfig) => MemberConfig;
+}
+
+export const PEER_OFFSET = 1;
+export const DASHBOARD_OFFSET = 5;
+
+/** Reads no file of the home, so it also works before there is one. @throws ConfigFailure */
+export function managedConfig(
+  home: MemberHome,
+  settings: ClusterSettings,
+  { flags: own, sources, embed }: ManagedStart,
+  warn: (message: string) => void = () => {},
+): MemberConfig {
+  const isWitness = booleanOf(new Values(own).of('witness'));
+  const { consensus, observes, zone = '', namespacePortOffset = '0' } = home.record;
+  if (own.has('observe') && observes === undefined)
+    refuse(
+      'a managed cluster makes observers by tokens. Leave --observe out, and join with one of `synod token create --role observer`.',
+    );
+  if (isWitness && observes !== undefined)
+    refuse('a witness votes, and an observer does not. Leave --witness out, or join with a voter’s token.');
+  if ((own.get('consensus')?.text ?? consensus) !== consensus)
+    refuse(`the cluster runs ${consensus}. Leave --consensus out.`);
+  const secrets = new Map([[home.files.clusterKey, home.passphrases.join('\n')]]);
+  const flags = new Map<FlagName, GivenValue>();
+  const add = (texts: Readonly<Record<string, string>>, prefix = '--'): void => {
+    for (const [name, text] of Object.entries(texts))
+      if (flagNamed(name) === name) flags.set(name as FlagName, { text, origin: prefix + name });
+  };
+  add({ ...memberFlags(home), zone, 'namespace-port-offset': namespacePortOffset });
+  if (!embed)
+    add({
+      'listen-peer-urls': listenUrl(home, PEER_OFFSET),
+      'initial-advertise-peer-urls': peerUrlOf(home.record),
+    });
+  if (!isWitness && !embed) add(clientFlags(home, settings));
+  // Also for those that are off, because an own flag may open their ports.
+  for (const { name, managed } of CAPABILITIES) {
+    const secretFile = `${home.files.clusterKey}#${name}`;
+    secrets.set(secretFile, lastingSecret(home.passphrases, name, ROOT));
+    add(managed?.flags?.(secretFile) ?? {});
+  }
+  add(isWitness || observes ? { ...settings, 'backup-target': '' } : settings, 'the setting ');
+  for (const [name, given] of own) {
+    // An observer enrols with its addresses at every start.
+    if (observes && name === 'update-peer-urls') continue;
+    if (RESERVED_FLAGS.test(name))
+      refuse(
+        `${given.origin} conflicts with a managed cluster, which takes care of that itself. Leave it out.`,
+      );
+    // Agents and files of credentials rely on the usual ports, so these stay open.
+    const usual = name.startsWith('listen-') ? flags.get(name)?.text : undefined;
+    flags.set(
+      name,
+      usual === undefined || usual === given.text ? given : { ...given, text: `${usual},${given.text}` },
+    );
+  }
+  if (flags.get('backup-key-file')?.text === 'cluster.key') add({ 'backup-key-file': home.files.clusterKey });
+  const readFile = (path: string) => secrets.get(path) ?? sources.readFile(path);
+  const config = configOfFlags({ flags, isFromFile: false }, { ...sources, readFile }, warn);
+  return embed?.(config) ?? config;
+}
+
+/** Checks what the capabilities need on this machine, and installs what they can. Rejects with ConfigFailure. */
+export async function equipMachine({ capabilities }: MemberConfig): Promise<void> {
+  for (const { name, managed } of CAPABILITIES)
+    if (name in capabilities)
+      await managed?.equip?.(capabilities[name]).catch(({ message }: Error) => refuse(message));
+}
+
+/** The member's own flags that override a setting of the cluster. */
+export function conflictsOf(own: GivenFlags, settings: ClusterSettings): HealthFinding[] {
+  return [...own]
+    .filter(([name, { text }]) => (settings[name] ?? text) !== text)
+    .map(([name, { text, origin }]) =>
+      warning(
+        `It runs with ${origin}=${text}, which conflicts with the cluster’s setting ${settings[name]}.`,
+        `Start it without ${origin}, or run \`synod config set ${name} VALUE\`.`,
+      ),
+    );
+}
+
+/** The same at every member, and after a restore. */
+export function lastingSecret(passphrases: readonly string[], capability: string, user: string): string {
+  return createHmac('sha256', passphrases.at(-1)!)
+    .update(`synod secret of ${capability} for ${user}`)
+    .digest('hex')
+    .slice(0, 32);
+}
+
+export function peerUrlOf({ address, basePort }: MemberPlace): string {
+  return `https://${hostAndPort(address, basePort + PEER_OFFSET)}`;
+}
+
+export function hostAndPort(host: string, port: number): string {
+  return `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+}
+
+export function isLoopbackHost(host: string): boolean {
+  return /^(localhost|127\.[\d.]+|::1)$/.test(host);
+}
+
+function memberFlags(home: MemberHome): Record<string, string> {
+  const { files, record } = home;
+  return {
+    ...(record.observes ? { observe: record.observes.join() } : record.firstStart),
+    name: record.name,
+    consensus: record.consensus,
+    'data-dir': home.directory,
+    'access-key-file': files.clusterKey,
+    'peer-cert-file': files.members.own,
+    'peer-key-file': files.members.own,
+    'peer-trusted-ca-file': files.members.authority,
+    'peer-client-cert-auth': 'true',
+    // Members sign their own certificates, so this check would stop only a member with two networks.
+    'peer-skip-client-san-verification': 'true',
+    'cert-file': files.clients.own,
+    'key-file': files.clients.own,
+    'trusted-ca-file': files.clients.authority,
+    'client-cert-auth': 'true',
+    'client-cert-ports': CAPABILITIES.flatMap(({ clientCertificates = {} }) =>
+      Object.entries(clientCertificates),
+    )
+      .flatMap(([port, habit]) => (habit === 'usual' ? `${port}:optional` : []))
+      .join(),
+  };
+}
+
+function clientFlags(home: MemberHome, settings: ClusterSettings): Record<string, string> {
+  const { address, basePort, observes } = home.record;
+  const ports = capabilitiesIn(settings)
+    .filter(({ isServedByObservers }) => isServedByObservers || !observes)
+    .flatMap(({ dev }) => dev.ports);
+  return {
+    'listen-client-urls': listenUrl(home, 0),
+    'advertise-client-urls': `https://${hostAndPort(address, basePort)}`,
+    'listen-dashboard-urls': listenUrl(home, DASHBOARD_OFFSET),
+    ...Object.fromEntries(ports.map(({ flag, offset, scheme }) => [flag, listenUrl(home, offset, scheme)])),
+  };
+}
+
+/** A host name, or the address of a router in front, may lead to any address of this machine. */
+function listenUrl({ record: { address, basePort } }: MemberHome, offset: number, scheme = 'https'): string {
+  const isOwn =
+    isLoopbackHost(address) ||
+    Object.values(knownInterfaces())
+      .flat()
+      .some((one) => one?.address === address);
+  return `${scheme}://${hostAndPort(isOwn ? address : isIPv6(address) ? '::' : '0.0.0.0', basePort + offset)}`;
+}

@@ -1,0 +1,269 @@
+/**
+ * Runs a member of a managed cluster, and keeps it in step with the cluster's setup: it renews the certificates, writes
+ * `admin.env`, asks for its vote, and restarts within its process when the settings change.
+ */
+
+import type { Duplex } from 'node:stream';
+import { isDeepStrictEqual } from 'node:util';
+import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
+import { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
+import type { MemberControl } from '@synod/coordination/control/member-control.ts';
+import { Tasks } from '@synod/coordination/control/task.ts';
+import {
+  type ClusterSettings,
+  type ClusterSetup,
+  setupModule,
+} from '@synod/coordination/setup/setup-module.ts';
+import { sendText } from '@synod/network/http1/text-answers.ts';
+import { ConfigFailure } from '../../base/flags/config-problem.ts';
+import type { Log } from '../../base/log/log.ts';
+import { NODE_RUNTIME } from '../../base/runtime/runtime.ts';
+import { degraded, type HealthFinding, membersOf, warning } from '../../host/health.ts';
+import type { Host } from '../../host/host.ts';
+import { answered } from '../../host/own-calls.ts';
+import { read } from '../../host/service-calls.ts';
+import { AUTHORITY_PATH, pinOf } from '../../services/joining/join-token.ts';
+import type { MemberTuning, RunningMember } from '../running-member.ts';
+import { StartFailure } from '../start-failure.ts';
+import { startMember } from '../start-member.ts';
+import { tryAddresses } from '../take-places.ts';
+import { takeDirectories } from '../taken-directories.ts';
+import { expiryOf } from './authority.ts';
+import { autopilotSettings } from './cluster-settings.ts';
+import { clientUrlsOf, credentialsText } from './credentials.ts';
+import { AUTHORITY_WARNING_MS, UPKEEP_MS } from './limits.ts';
+import { conflictsOf, equipMachine, type ManagedStart, managedConfig } from './managed-config.ts';
+import { type MemberHome, writeIfChanged } from './member-home.ts';
+import { OwnCertificates } from './own-certificates.ts';
+import { type ManagedRole, takeRole } from './roles.ts';
+import { adminKey, secureCluster } from './root-account.ts';
+
+export interface ManagedMemberParts {
+  readonly home: MemberHome;
+  readonly given: ManagedStart;
+  readonly log: Log;
+  readonly tuning: MemberTuning;
+}
+
+const REJOIN = 'move its data directory away, and run `synod join` with a new token.';
+
+export class ManagedMember {
+  private readonly parts: ManagedMemberParts;
+  private readonly certificates: OwnCertificates;
+  private readonly readiness = Promise.withResolvers<void>();
+  private readonly failure = Promise.withResolvers<string>();
+  private readonly removal = Promise.withResolvers<string>();
+  /** Resolves when the member serves as a voter, a spare or an observer, and has written `admin.env`. */
+  readonly ready = this.readiness.promise;
+  readonly failed = this.failure.promise;
+  readonly removed = this.removal.promise;
+  /** Of the latest start. Defined once the member is ready. */
+  host!: Host;
+  private member!: RunningMember;
+  private control!: MemberControl;
+  private role!: ManagedRole;
+  private readonly settings: RollingSettings;
+  private readonly tasks: Tasks;
+  private isServing = false;
+  private restarting: Promise<unknown> | undefined;
+
+  constructor(parts: ManagedMemberParts) {
+    const { home, log } = parts;
+    this.parts = parts;
+    this.certificates = new OwnCertificates(home);
+    this.tasks = new Tasks(NODE_RUNTIME, log);
+    this.settings = new RollingSettings({
+      log,
+      recorded: () => home.record.setup,
+      record: (setup) => this.adopt(setup),
+      tryOut: (settings) => this.tryOut(settings),
+      restart: (settings) => {
+        const restarting = this.restart(settings);
+        this.restarting = restarting.catch(({ message }: Error) => this.failure.resolve(message));
+        return restarting;
+      },
+      isServing: () => this.isServing,
+      describe: () => ({
+        version: this.certificates.setup!.version,
+        pin: pinOf(this.certificates.setup!.clients.trusted[0]!),
+        conflicts: this.conflicts().map(({ problem, remedy }) => `${problem} ${remedy}`),
+      }),
+    });
+  }
+
+  /** @throws StartFailure (as a rejection) */
+  async start(): Promise<void> {
+    const { home, log } = this.parts;
+    const lock = takeDirectories({ dataDirectory: home.directory });
+    try {
+      home.update({});
+      this.certificates.renewIfDue();
+    } catch (error) {
+      throw new StartFailure(`its certificates could not be made: ${(error as Error).message}`);
+    } finally {
+      lock.release();
+    }
+    await this.startWith(home.record.setup.settings);
+    this.tasks.repeat('renew its certificates', UPKEEP_MS, () => {
+      if (this.certificates.renewIfDue()) log.info('renewed its certificates');
+    });
+    this.tasks.repeat('follow the setup of the cluster', UPKEEP_MS, () => this.isServing && this.follow());
+    this.tasks.repeat('run autopilot', UPKEEP_MS, () => this.isServing && this.role.steer());
+  }
+
+  /** As `RunningMember.connect`. */
+  connect(): Duplex {
+    return this.member.connect();
+  }
+
+  async stop(): Promise<void> {
+    this.tasks.isStopped = true;
+    await this.restarting;
+    await this.member.stop();
+  }
+
+  private async startWith(settings: ClusterSettings): Promise<void> {
+    const { home, given, log, tuning } = this.parts;
+    const config = managedConfig(home, settings, given);
+    const forceNewCluster = config.forceNewCluster && this.member === undefined;
+    const isTryingSettings = settings !== home.record.setup.settings;
+    this.member = await startMember({ ...config, forceNewCluster, isTryingSettings, isManaged: true }, log, {
+      ...tuning,
+      onHost: (host, control) => this.attach(host, control),
+      beforeServing: () => secureCluster(this.host, home.record.setup),
+    });
+    void this.member.removed.then(() =>
+      this.removal.resolve(
+        `this member has been removed from the cluster, by an operator or by autopilot after a long silence. To let it in again, ${REJOIN}`,
+      ),
+    );
+    void this.member.failed.then((reason) =>
+      this.failure.resolve(
+        reason.includes('synod member add') ? `${reason} In a managed cluster, instead ${REJOIN}` : reason,
+      ),
+    );
+  }
+
+  /** For each start, also that after a repair. */
+  private attach(host: Host, control: MemberControl): void {
+    const { home } = this.parts;
+    this.host = host;
+    this.control = control;
+    this.role = takeRole({ host, control, home, settings: () => autopilotSettings(this.newestSettings) });
+    this.settings.attach(control.ports);
+    this.isServing = false;
+    void host.serving.then(() => {
+      this.isServing = true;
+    });
+    host.routes.add({
+      method: 'GET',
+      path: AUTHORITY_PATH,
+      handler: (_, response) => sendText(response, 200, home.record.setup.clients.trusted.join('')),
+    });
+    host.checks.ofMember.push(() => [...this.findings()]);
+  }
+
+  private async follow(): Promise<void> {
+    const { host, role } = this;
+    if (!role.knowsSetup()) return this.readiness.resolve();
+    const setup = answered(await read(host.service, setupModule, false, (state) => state.setup!));
+    const { embed } = this.parts.given;
+    // An application's reads must not pause, so its observer takes new settings at its next start.
+    if (embed && setup !== this.settings.seen) this.adopt(setup);
+    this.settings.see(setup);
+    if (!(await role.takePlace())) return;
+    if (embed || (await this.writeAdminFile(setup))) this.readiness.resolve();
+    await this.settings.follow(
+      this.control,
+      async (version) => (await role.isTurnToRestart(version)) && !this.tasks.isStopped,
+    );
+  }
+
+  private adopt(setup: ClusterSetup): void {
+    const { home } = this.parts;
+    if (home.record.isFounding) home.update({ isFounding: false });
+    if (!isDeepStrictEqual(setup, home.record.setup)) home.update({ setup });
+  }
+
+  /** Resolves to false while root has no key. */
+  private async writeAdminFile(setup: ClusterSetup): Promise<boolean> {
+    const { home } = this.parts;
+    const { service } = this.host;
+    const key = await adminKey(this.host);
+    if (key === undefined) return false;
+    const text = credentialsText({
+      user: ROOT,
+      keyId: key.id,
+      secret: key.secret,
+      authorityFile: home.files.clients.authority,
+      setup,
+      clientUrls: clientUrlsOf(await membersOf(service), service.memberId),
+      passphrases: home.passphrases,
+    });
+    writeIfChanged(home.files.admin, text);
+    return true;
+  }
+
+  /** See `SettingsPorts`. */
+  private async restart(settings: ClusterSettings): Promise<string | undefined> {
+    const { home, log, given } = this.parts;
+    this.isServing = false;
+    await this.member.stop();
+    try {
+      await equipMachine(managedConfig(home, settings, given));
+      await this.startWith(settings);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof StartFailure || error instanceof ConfigFailure)) throw error;
+      log.error(`keeps its former settings, because it cannot start with the new ones: ${error.message}`);
+      await this.startWith(home.record.setup.settings);
+      return error.message;
+    }
+  }
+
+  private async tryOut(settings: ClusterSettings): Promise<void> {
+    const config = managedConfig(this.parts.home, settings, this.parts.given);
+    const open = this.host.config.listenExtraUrls ?? [];
+    await tryAddresses([], config.listenExtraUrls?.filter((url) => !open.includes(url)) ?? []);
+    await equipMachine(config);
+  }
+
+  private get newestSettings(): ClusterSettings {
+    return (this.settings.seen ?? this.parts.home.record.setup).settings;
+  }
+
+  private conflicts(): HealthFinding[] {
+    return conflictsOf(this.parts.given.flags, this.newestSettings);
+  }
+
+  private *findings(): Generator<HealthFinding> {
+    const { failure, takesBack, isBehind } = this.settings;
+    yield* this.conflicts();
+    if (this.isServing && !this.host.service.authEnabled)
+      yield warning(
+        'Authentication is off, so anyone who reaches it can read all data and join.',
+        'Run `synod auth enable`.',
+      );
+    for (const [task, reason] of this.tasks.troubles)
+      yield degraded(`It cannot ${task}: ${reason}.`, 'Remove the cause. It tries again by itself.');
+    if (this.host.service.isLearner)
+      yield degraded('It has joined, and does not vote yet.', '`synod health --wait` waits for it.');
+    if (failure !== undefined)
+      yield degraded(
+        `It cannot start with the cluster’s settings: ${failure}`,
+        'Correct them with `synod config set`, or mend the machine and restart the member.',
+      );
+    else if (takesBack !== undefined)
+      yield warning(
+        `It has taken the last change of settings back, because it could not start with it: ${takesBack.failure}`,
+        'Choose another value, or mend the machine. Then run `synod config set` again.',
+      );
+    else if (isBehind) yield degraded('It has not taken the new settings yet.', this.role.restartText);
+    const expiry = expiryOf(this.parts.home.record.setup.clients.trusted[0]!);
+    if (expiry.getTime() < Date.now() + AUTHORITY_WARNING_MS)
+      yield warning(
+        `Its authority expires at ${expiry.toISOString()}.`,
+        'Run `synod authority rotate`, and give the applications new credentials.',
+      );
+  }
+}

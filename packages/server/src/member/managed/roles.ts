@@ -1,0 +1,79 @@
+/** What a member and an observer of a managed cluster do differently. One role is chosen for each start. */
+import { isDeepStrictEqual } from 'node:util';
+import { isSpare } from '@synod/coordination';
+import { askForRole } from '@synod/coordination/control/managed/admission.ts';
+import { Autopilot, type AutopilotSettings } from '@synod/coordination/control/managed/autopilot.ts';
+import { isObserversTurn, isTurnToRestart } from '@synod/coordination/control/managed/restart-turn.ts';
+import { MANAGED, TRIAL_MS } from '@synod/coordination/control/managed/standings.ts';
+import type { MemberControl } from '@synod/coordination/control/member-control.ts';
+import { membersOf } from '../../host/health.ts';
+import type { Host } from '../../host/host.ts';
+import type { OwnCall } from '../../host/own-calls.ts';
+import { AutopilotDesk } from './autopilot-desk.ts';
+import { clusterActions } from './cluster-calls.ts';
+import { CLUSTER_CALLS, JOIN_CALLS } from './declared-calls.ts';
+import { joinActions } from './join-calls.ts';
+import type { MemberHome } from './member-home.ts';
+
+export interface ManagedRole {
+  /** False: its state may have an older setup than a token has brought. */
+  knowsSetup(): boolean;
+  /** Resolves to whether it has its place in the cluster. Call it often, and never twice at once. */
+  takePlace(): Promise<boolean>;
+  steer(): Promise<void>;
+  isTurnToRestart(version: number): Promise<boolean>;
+  /** Tells when it takes new settings. */
+  readonly restartText: string;
+}
+
+interface RoleParts {
+  readonly host: Host;
+  readonly control: MemberControl;
+  readonly home: MemberHome;
+  readonly settings: () => AutopilotSettings;
+}
+
+export function takeRole(parts: RoleParts): ManagedRole {
+  return parts.home.record.observes === undefined ? memberRole(parts) : observerRole(parts);
+}
+
+function memberRole({ host, control, home, settings }: RoleParts): ManagedRole {
+  const { ports } = control;
+  const spareCount = (): number => ports.cluster.machine.directory.list().filter(isSpare).length;
+  const { observe } = new AutopilotDesk(host, settings, spareCount);
+  const autopilot = new Autopilot({ ...control, settings, observe });
+  host.calls.serve(CLUSTER_CALLS, () => clusterActions({ host, ports, home }));
+  host.calls.serve(JOIN_CALLS, () => joinActions(host, control));
+  return {
+    knowsSetup: () => true,
+    async takePlace() {
+      if (host.service.isLearner) await askForRole(ports, settings().voters);
+      return !host.service.isLearner;
+    },
+    steer: () => autopilot.steer(),
+    isTurnToRestart: () => isTurnToRestart(control),
+    restartText:
+      'It restarts as soon as the others can do without it, unless the settings have failed at one of them.',
+  };
+}
+
+function observerRole({ host, control, home }: RoleParts): ManagedRole {
+  const { uplink } = host.health;
+  const passUp = (call: OwnCall) => uplink.call(call, TRIAL_MS);
+  host.calls.passOn(CLUSTER_CALLS, passUp);
+  host.calls.passOn(JOIN_CALLS, passUp);
+  return {
+    knowsSetup: () => host.observers.isEnrolled,
+    // A repair begins with these URLs, and the members of the first start may all be gone by then.
+    async takePlace() {
+      const observes = (await membersOf(host.service)).flatMap(({ peerUrls }) => peerUrls);
+      if (observes.length > 0 && !isDeepStrictEqual(observes, home.record.observes))
+        home.update({ observes });
+      return true;
+    },
+    steer: async () => {},
+    isTurnToRestart: (version) =>
+      isObserversTurn(control.ports, version, () => uplink.ask(MANAGED.standings, {})),
+    restartText: 'Observers restart in turns, within three minutes after the members.',
+  };
+}

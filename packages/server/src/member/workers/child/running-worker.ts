@@ -1,0 +1,281 @@
+/** A worker from its start to its stop: gives its capabilities a host, and runs their groups under the member's id. */
+
+import { flushCompileCache } from 'node:module';
+import { memberId } from '@synod/consensus';
+import { DEFAULT_LEADER_RANK } from '@synod/coordination';
+import { DiskFloor } from '../../../base/disk/disk-floor.ts';
+import type { Log, LogFacts } from '../../../base/log/log.ts';
+import { MetricFamilies } from '../../../base/metrics/families.ts';
+import { addProcessMetrics } from '../../../base/metrics/process-metrics.ts';
+import { CAPABILITIES } from '../../../capabilities/list.ts';
+import { HostedGroups } from '../../../engine/groups/hosted-groups.ts';
+import type { CallChannel, LocalCalls } from '../../../engine/threads/call-channel.ts';
+import type { RunningCapability } from '../../../host/contract/capability.ts';
+import { HealthChecks } from '../../../host/health.ts';
+import type { BasicHost, Protocol } from '../../../host/host.ts';
+import { Listeners } from '../../../host/listeners.ts';
+import { follower } from '../../../host/service-calls.ts';
+import { serveImages } from '../../../services/backup/taking/member-backups.ts';
+import { findingsOf } from '../../../services/health/own-findings.ts';
+import { Namespaces } from '../../../services/namespaces/namespaces.ts';
+import { protocolsOf } from '../../../services/namespaces/protocols.ts';
+import { watchAssertions } from '../../assertion-watch.ts';
+import { CLOCK } from '../../clock.ts';
+import { handOver } from '../../hand-over.ts';
+import { groupSurroundings } from '../../host-groups.ts';
+import type { MemberIdentity } from '../../identity-file.ts';
+import { passwordHasher, sharedSettings } from '../../member-settings.ts';
+import { PeerBook } from '../../peer-book.ts';
+import { cannotListen } from '../../take-places.ts';
+import type { ParentCalls, WorkerCalls, WorkerPhase, WorkerStart } from '../worker-calls.ts';
+import { ClusterMirror } from './cluster-mirror.ts';
+import { backupCalls } from './worker-backups.ts';
+import { WorkerOwnCalls, WorkerQuestions, WorkerRoutes } from './worker-host.ts';
+import { WorkerStreams, WorkerTransport } from './worker-links.ts';
+
+/** The member hears of a worker's copies this often, and within a tick when one opens or closes. */
+const TELL_MS = 1_000;
+
+export class RunningWorker {
+  readonly cluster: ClusterMirror;
+  readonly streams: WorkerStreams;
+  hasStopped = false;
+  private readonly start: WorkerStart;
+  private readonly parent: CallChannel<ParentCalls>;
+  private readonly transport: WorkerTransport;
+  private readonly disk: DiskFloor;
+  private readonly groups: HostedGroups;
+  private readonly members: WorkerQuestions;
+  private readonly calls: WorkerOwnCalls;
+  private readonly routes: WorkerRoutes;
+  private readonly host: BasicHost;
+  private readonly capabilities = new Map<string, RunningCapability>();
+  private readonly namespaces: Namespaces;
+  /** The groups of its namespaces. */
+  private readonly kept: Set<string>;
+  private readonly serving = Promise.withResolvers<void>();
+  private readonly stopped = new AbortController();
+  private readonly timer: NodeJS.Timeout;
+  private told = { outline: '', atMs: 0 };
+
+  constructor(start: WorkerStart, parent: CallChannel<ParentCalls>, failed: (reason: string) => void) {
+    const { config, electionTicks, journalSegmentBytes } = start;
+    const identity = start.identity as MemberIdentity;
+    const id = memberId(identity.memberId);
+    const logAt = (level: keyof Log) => (message: string, facts?: LogFacts) =>
+      parent.tell.log(level, message, plain(facts));
+    const log: Log = {
+      debug: logAt('debug'),
+      info: logAt('info'),
+      warn: logAt('warn'),
+      error: logAt('error'),
+    };
+    this.start = start;
+    this.parent = parent;
+    const founders = identity.founders.map((founder) => ({ ...founder, clientUrls: [], isLearner: false }));
+    const rank = config.leaderRank ?? DEFAULT_LEADER_RANK;
+    const mirror = {
+      id,
+      clusterId: identity.clusterId,
+      founders,
+      rank,
+      tickMs: config.heartbeatMs,
+      parent: parent.remote,
+    };
+    this.cluster = new ClusterMirror(mirror, start.rows, start.facts);
+    this.transport = new WorkerTransport(parent, () => this.cluster.facts.peers);
+    this.streams = new WorkerStreams(id, config.peerTls, parent, this.transport);
+    this.members = new WorkerQuestions(parent);
+    this.calls = new WorkerOwnCalls(parent, () => this.host.service);
+    this.routes = new WorkerRoutes(parent);
+    this.disk = this.openDiskFloor();
+    const { cluster, transport, disk, members } = this;
+    const peers = new PeerBook({
+      self: id,
+      directory: cluster.machine.directory,
+      acquaintances: identity.acquaintances,
+    });
+    const owner = {
+      config,
+      identity,
+      electionTicks,
+      tuning: journalSegmentBytes ? { journalSegmentBytes } : {},
+    };
+    const settings = sharedSettings(owner, disk, () =>
+      Array.from(cluster.facts.peers.keys(), (peer) => ({ peer, connectedSinceMs: 0 })),
+    );
+    this.groups = new HostedGroups(
+      groupSurroundings({
+        ...owner,
+        cluster,
+        settings,
+        peers,
+        log,
+        disk,
+        transport,
+        members,
+        onMalformed() {},
+        damaged: ({ part, message, group }) => parent.tell.damaged(part, message, group),
+      }),
+    );
+    this.host = this.makeHost(log, failed);
+    watchAssertions(this.host, this.stopped.signal);
+    this.kept = new Set(start.namespaces);
+    this.namespaces = this.openNamespaces();
+    this.timer = setInterval(() => CLOCK.defer(() => this.tick()), config.heartbeatMs);
+  }
+
+  served(): LocalCalls<Omit<WorkerCalls, 'start'>> {
+    const { cluster, groups, capabilities, host } = this;
+    return {
+      enter: (phase) => this.enter(phase),
+      facts: (facts) => cluster.learn(facts),
+      keepNamespace: (group) => {
+        this.kept.add(group);
+        this.namespaces.review();
+      },
+      row: (row) => cluster.write(row),
+      allRows: (rows) => cluster.replaceRows(rows),
+      frame: (group, from, lane, bytes) => void groups.receive(group, from, lane, bytes),
+      linkBroke: (peer) => groups.peerUnreachable(peer),
+      peerLost: (peer) => this.streams.destroyAllOf(peer),
+      diskFigures: (from, bytes) => this.disk.hear(from, bytes),
+      copies: () => groups.copies(),
+      catchUp: (name) => groups.catchUp(name),
+      sumAt: (name, index) => groups.sumAt(name, index),
+      tryWrite: (name) => groups.tryWrite(name),
+      handOver: (name, to) => groups.handOver(name, to),
+      question: (name, input) => this.members.answer(name, input),
+      ownCall: (id, call) => this.calls.answer(id, call),
+      hangUp: (id) => this.calls.hangUp(id),
+      route: (path) => this.routes.answer(path),
+      ownFindings: (triesWrites) => findingsOf(host.checks.ofMember, triesWrites),
+      health: (name, without) => capabilities.get(name)?.health?.(without) ?? [],
+      metrics: () => host.metrics.collect(),
+      beforeBackup: (name) => capabilities.get(name)?.beforeBackup?.(),
+      ...backupCalls((name) => capabilities.get(name)),
+    };
+  }
+
+  private async enter(phase: WorkerPhase): Promise<void> {
+    const { host, groups } = this;
+    if (phase === 'prepare') await this.load();
+    const running: Protocol[] = [...this.capabilities.values(), this.namespaces];
+    if (phase === 'prepare' || phase === 'listen') {
+      for (const one of running) await one[phase]?.();
+      this.parent.tell.listens(host.listeners.ports);
+    } else if (phase === 'serve') {
+      // Node writes the cache only on exit, which a killed process never reaches.
+      flushCompileCache();
+      this.serving.resolve();
+      for (const one of running) one.serve?.();
+    } else if (phase === 'begin') await groups.begin();
+    else if (phase === 'handOver') {
+      await Promise.all(running.map((one) => one.handOver?.()));
+      await Promise.all(groups.replicas.map((replica) => handOver(replica, host.links, host.reaches)));
+    } else if (phase === 'shutDown') {
+      host.listeners.shutDown();
+      await Promise.all(running.map((one) => one.shutDown?.()));
+    } else await this.stop(running);
+  }
+
+  private openNamespaces(): Namespaces {
+    const { host, cluster, start } = this;
+    serveImages(host);
+    const keeps = (group: string): boolean => this.kept.has(group);
+    return new Namespaces({
+      host,
+      protocols: protocolsOf(CAPABILITIES),
+      cluster: cluster.machine,
+      webTokenKeys: start.webTokenKeys,
+      keeps,
+    });
+  }
+
+  private async load(): Promise<void> {
+    const { config, capabilities } = this.start;
+    for (const { name, load, inWorker } of CAPABILITIES)
+      if (inWorker !== undefined && capabilities.includes(name))
+        this.capabilities.set(name, (await load(config.capabilities[name]))(this.host));
+  }
+
+  private async stop(running: readonly Protocol[]): Promise<void> {
+    this.stopped.abort();
+    this.host.listeners.close();
+    await Promise.all(running.map((one) => one.stop()));
+    clearInterval(this.timer);
+    await this.groups.close();
+    await this.disk.close();
+    await this.host.passwords.stop();
+    this.hasStopped = true;
+  }
+
+  private tick(): void {
+    const { groups } = this;
+    if (!this.stopped.signal.aborted) this.disk.tick();
+    groups.tick();
+    const { outline } = groups;
+    if (outline === this.told.outline && performance.now() < this.told.atMs + TELL_MS) return;
+    this.told = { outline, atMs: performance.now() };
+    this.parent.tell.copies(groups.copies());
+  }
+
+  /** It only decides on this worker's writes. The member logs, tells the others, and keeps the reserve. */
+  private openDiskFloor(): DiskFloor {
+    const { name, dataDirectory, journalDirectory, diskFloorBytes } = this.start.config;
+    const silent = (): void => {};
+    return new DiskFloor({
+      name,
+      directories: journalDirectory === undefined ? [dataDirectory] : [dataDirectory, journalDirectory],
+      floorBytes: diskFloorBytes,
+      log: { debug: silent, info: silent, warn: silent, error: silent },
+      tell: silent,
+      watchedToo: (directory, group) => void this.parent.remote.watchDisk(directory, group).catch(silent),
+    });
+  }
+
+  private makeHost(log: Log, failed: (reason: string) => void): BasicHost {
+    const { cluster, transport, parent } = this;
+    const { config } = this.start;
+    const { service, machine } = cluster;
+    const metrics = new MetricFamilies();
+    addProcessMetrics(metrics);
+    return {
+      config,
+      process: 'worker',
+      service,
+      follow: follower(service, this.stopped.signal),
+      clusterVersion: () => machine.clusterVersion,
+      serving: this.serving.promise,
+      listeners: new Listeners({
+        log,
+        tls: config.clientTls,
+        limits: config,
+        explain: (urls, error) => cannotListen('clients', urls, error),
+      }),
+      links: cluster.voterReports,
+      reaches: (member) => member === service.memberId || transport.reaches(memberId(member)),
+      groups: this.groups,
+      streams: this.streams,
+      members: this.members,
+      checks: new HealthChecks(),
+      health: { diskTrouble: () => cluster.facts.diskTrouble },
+      log,
+      audit: config.auditLog === undefined ? undefined : parent.tell.audit,
+      disk: this.disk,
+      metrics,
+      routes: this.routes,
+      calls: this.calls,
+      passwords: passwordHasher(config, machine),
+      failed,
+      rangeAnswered() {},
+    };
+  }
+}
+
+/** As the log would write them. A function among them could not be cloned. */
+function plain(facts: LogFacts | undefined): LogFacts | undefined {
+  return (
+    facts && JSON.parse(JSON.stringify(facts, (_, value) => (typeof value === 'bigint' ? `${value}` : value)))
+  );
+}

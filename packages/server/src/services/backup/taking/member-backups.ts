@@ -1,0 +1,140 @@
+/** Backups in a running member: its calls, history, health, metrics and schedule. The rest loads at the first backup. */
+
+import { setTimeout as delay } from 'node:timers/promises';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { crashOnBug } from '../../../base/runtime/runtime.ts';
+import type { RunningCapability } from '../../../host/contract/capability.ts';
+import type { BasicHost, Host, Protocol } from '../../../host/host.ts';
+import { OwnCallError } from '../../../host/own-calls.ts';
+import type { BackupSummary } from '../repository/manifest.ts';
+import { backupFindings } from './backup-findings.ts';
+import { BackupHistory, lastWhole } from './backup-history.ts';
+import { BackupSchedule } from './backup-schedule.ts';
+import type { BackupSessions } from './backup-sessions.ts';
+import { BACKUP_CALLS, type MemberBackupActions } from './declared-calls.ts';
+import { HISTORY_EXCHANGE_MS, IMAGE_STREAM, PREPARE_POLL_MS } from './limits.ts';
+import { SESSION, type SessionCall } from './session-question.ts';
+
+const TEXT_LENGTH_MAX = 2_000;
+
+/** Gives this process's copies of groups to the backups of any member. */
+export function serveImages(host: BasicHost): void {
+  host.streams.serve(IMAGE_STREAM, (stream) => {
+    import('./placed-part.ts').then(({ giveImage }) => giveImage(host, stream)).catch(() => stream.destroy());
+  });
+}
+
+export class MemberBackups implements Protocol {
+  private readonly host: Host;
+  private readonly capabilities: ReadonlyMap<string, RunningCapability>;
+  private readonly history: BackupHistory;
+  private readonly schedule: BackupSchedule | undefined;
+  private sessions: Promise<BackupSessions> | undefined;
+  private preparing: Promise<unknown> = Promise.resolve();
+  private timer: NodeJS.Timeout | undefined;
+  private isStopped = false;
+
+  constructor(host: Host, capabilities: ReadonlyMap<string, RunningCapability>) {
+    const { backups } = host.config;
+    const history = new BackupHistory(host);
+    this.host = host;
+    this.capabilities = capabilities;
+    this.history = history;
+    this.schedule =
+      backups.schedule &&
+      new BackupSchedule(host, backups.schedule, history, (action, input) => this.act(action, input));
+    host.calls.serveAll(BACKUP_CALLS, ({ action, input }) =>
+      this.act(action, input as object).catch((error: Error) => {
+        crashOnBug(error);
+        throw new OwnCallError(STATUS.failedPrecondition, error.message);
+      }),
+    );
+    host.members.serve(SESSION, async (call) => (await this.load()).answer(call));
+    serveImages(host);
+    host.checks.ofCluster.push(() =>
+      backupFindings(history.events, backups, Date.now(), host.config.isManaged),
+    );
+    host.metrics.gauge(
+      'synod_backup_last_success_timestamp_seconds',
+      'When the newest whole backup of the cluster was begun; 0: there was none.',
+      () => (lastWhole(history.events)?.atMs ?? 0) / 1000,
+    );
+    host.metrics.counter(
+      'synod_backup_failures_total',
+      'Scheduled backups that failed at this member.',
+      () => this.schedule?.failures ?? 0,
+    );
+  }
+
+  async listen(): Promise<void> {}
+
+  serve(): void {
+    if (this.isStopped) return;
+    void this.history.exchange();
+    this.timer = setInterval(() => this.history.exchange(), HISTORY_EXCHANGE_MS).unref();
+    this.schedule?.begin();
+  }
+
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    clearInterval(this.timer);
+    await this.schedule?.stop();
+    (await this.sessions)?.stop();
+    await this.history.close();
+  }
+
+  private async act(action: string, input: object): Promise<object> {
+    switch (action as keyof MemberBackupActions) {
+      case 'prepare':
+        return { isReady: await this.isPrepared('isAgain' in input && input.isAgain === true) };
+      case 'begin':
+      case 'next':
+      case 'renew':
+      case 'end':
+        return await (await this.load()).call({ ...input, action } as SessionCall);
+      case 'record':
+        await this.record(input as { summary: BackupSummary; target: string });
+        return {};
+      case 'history': {
+        const { target, intervalMs } = this.host.config.backups.schedule ?? {};
+        return { ...(await this.history.exchange()), target, intervalMs };
+      }
+      case 'groups':
+        return { groups: this.host.groups.list().map(({ name }) => name) };
+    }
+  }
+
+  private isPrepared(isAgain: boolean): Promise<boolean> {
+    if (!isAgain)
+      this.preparing = Promise.all([...this.capabilities.values()].map((one) => one.beforeBackup?.()));
+    return Promise.race([this.preparing.then(() => true), delay(PREPARE_POLL_MS, false, { ref: false })]);
+  }
+
+  private async record({ summary, target }: { summary?: BackupSummary; target: string }): Promise<void> {
+    if (summary?.clusterId !== this.host.service.clusterId)
+      throw new Error('the backup is of another cluster');
+    const { id, takenAtMs: atMs, member, bytes, writtenBytes, gaps } = summary;
+    const isText = (text: unknown) => typeof text === 'string' && text.length <= TEXT_LENGTH_MAX;
+    const isCount = (count: number) => Number.isSafeInteger(count) && count >= 0;
+    const isTime = !Number.isNaN(new Date(atMs).getTime());
+    if (
+      ![id, member, target, ...gaps].every(isText) ||
+      ![atMs, bytes, writtenBytes].every(isCount) ||
+      !isTime
+    )
+      throw new Error('this is no summary of a backup');
+    const problem = gaps.length === 0 ? undefined : `it lacks ${gaps.join('; ')}`.slice(0, TEXT_LENGTH_MAX);
+    const isScheduled = summary.isScheduled === true;
+    await this.history.add({ id, atMs, target, member, isScheduled, problem, bytes, writtenBytes });
+    this.host.log.info('a backup is complete', { id, target, bytes, 'written-bytes': writtenBytes });
+  }
+
+  private async load(): Promise<BackupSessions> {
+    this.sessions ??= import('./backup-sessions.ts').then(
+      ({ BackupSessions }) => new BackupSessions(this.host, this.capabilities),
+    );
+    const sessions = await this.sessions;
+    if (this.isStopped) throw new Error(`${this.host.config.name} is stopping. Ask another member`);
+    return sessions;
+  }
+}

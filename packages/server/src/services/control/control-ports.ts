@@ -1,0 +1,54 @@
+/** The ports of the code that operates the cluster, on Node. */
+
+import { memberId } from '@synod/consensus';
+import type { CoordinationMember } from '@synod/coordination';
+import type { MemberCopies } from '@synod/coordination/control/copy-facts.ts';
+import type { ControlPorts } from '@synod/coordination/control/ports.ts';
+import type { DiskFloor } from '../../base/disk/disk-floor.ts';
+import { NEAR_FACTOR } from '../../base/disk/limits.ts';
+import { releaseVersion } from '../../base/release/release-version.ts';
+import { NODE_RUNTIME } from '../../base/runtime/runtime.ts';
+import type { PeerTransport } from '../../engine/transport/peer-transport.ts';
+import type { Host } from '../../host/host.ts';
+
+export interface ControlParts {
+  readonly host: Host;
+  readonly cluster: CoordinationMember;
+  readonly copies: MemberCopies;
+  readonly transport: PeerTransport;
+  readonly disk: DiskFloor;
+  readonly capabilityNames: () => string[];
+}
+
+export function controlPorts({
+  host,
+  cluster,
+  copies,
+  transport,
+  disk,
+  capabilityNames,
+}: ControlParts): ControlPorts {
+  const { config, members, log, reaches } = host;
+  return {
+    ...NODE_RUNTIME,
+    cluster,
+    copies,
+    members,
+    log,
+    reaches,
+    zone: config.zone,
+    isWitness: config.isWitness === true,
+    tickMs: config.heartbeatMs,
+    electionTimeoutMs: config.electionTimeoutMs,
+    roundTripMs: (member) => transport.roundTrip(memberId(member))?.smoothedMs,
+    isDiskNearFloor: () =>
+      disk.ownFigures.some(({ freeBytes, floorBytes }) => freeBytes < NEAR_FACTOR * floorBytes),
+    describe: async (triesWrites) => ({
+      release: releaseVersion(),
+      capabilities: config.isWitness ? [] : capabilityNames(),
+      flags: config.sharedFlags ?? {},
+      findings: await (await import('../health/own-findings.ts')).ownFindings(host, triesWrites),
+      refusals: transport.recentRefusals,
+    }),
+  };
+}

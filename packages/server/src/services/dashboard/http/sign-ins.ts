@@ -1,0 +1,150 @@
+/**
+ * Who is signed in at this member. Sign-ins are not in the log, unlike the tokens of clients: an operator must be able to sign in
+ * and learn why there is no leader. A sign-in ends when its user is deleted or gets another password.
+ */
+
+import { hash, randomBytes } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import { authModule } from '@synod/coordination/auth/auth-module.ts';
+import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
+import type { Host } from '../../../host/host.ts';
+import { certificateUser } from '../../../host/http/certificate-user.ts';
+import {
+  PASSWORDS_AT_ONCE_MAX,
+  SIGN_IN_IDLE_MS,
+  SIGN_IN_LIFE_MS,
+  SIGN_INS_PER_USER_MAX,
+  WRONG_PASSWORD_PAUSE_MS,
+  WRONG_PASSWORDS_MAX,
+} from '../../../host/page-calls/limits.ts';
+import { PageRefusal, refusalFor } from '../../../host/page-calls/page-refusal.ts';
+import { Visitor, type VisitorStanding } from '../../../host/page-calls/visitor.ts';
+import { isServiceFailure, read } from '../../../host/service-calls.ts';
+
+/** Not `Authorization`, which a proxy in front of the dashboard may use for its own sign-in. */
+const TOKEN_HEADER = 'synod-token';
+
+interface SignIn {
+  readonly name: string;
+  /** Whether the password or the login key is still valid. */
+  readonly holds: (auth: AuthState) => boolean;
+  readonly beganMs: number;
+  usedMs: number;
+}
+
+function hasHash(name: string, passwordHash: string | undefined): SignIn['holds'] {
+  return (auth) => auth.user(name)?.passwordHash === passwordHash;
+}
+
+export class SignIns {
+  private readonly host: Pick<Host, 'service' | 'passwords' | 'log'>;
+  private readonly commonNameIsUser: boolean;
+  private readonly nowMs: () => number;
+  /** By token, oldest first. */
+  private readonly open = new Map<string, SignIn>();
+  /** Recent tries that failed or still run, by a hash of address and name. */
+  private readonly tries = new Map<string, { readonly count: number; readonly lastMs: number }>();
+  private comparing = 0;
+
+  constructor(
+    host: SignIns['host'],
+    commonNameIsUser: boolean,
+    nowMs: () => number = () => performance.now(),
+  ) {
+    this.host = host;
+    this.commonNameIsUser = commonNameIsUser;
+    this.nowMs = nowMs;
+  }
+
+  /** @returns a token */
+  async begin({
+    name,
+    password,
+    address,
+  }: Readonly<Record<'name' | 'password' | 'address', string>>): Promise<string> {
+    if (!this.host.service.authEnabled)
+      throw new PageRefusal(400, 'Authentication is disabled. Reload the page.');
+    const passwordHash = (await this.accounts()).user(name)?.passwordHash;
+    const source = hash('sha256', `${address} ${name}`);
+    this.forgetExpired();
+    this.admitTry(source);
+    const isLoginSecret = (): boolean => this.host.passwords.isLoginSecret(name, password);
+    const hasKey = isLoginSecret();
+    if (!hasKey && (!(await this.matches(password, passwordHash)) || passwordHash === undefined)) {
+      this.host.log.warn('a sign-in to the dashboard failed', { 'remote-addr': address });
+      throw new PageRefusal(403, 'The name or the password is wrong.');
+    }
+    this.tries.delete(source);
+    const own = [...this.open].filter(([, signIn]) => signIn.name === name);
+    if (own.length >= SIGN_INS_PER_USER_MAX) this.open.delete(own[0]![0]);
+    const token = randomBytes(32).toString('base64url');
+    const holds = hasKey ? isLoginSecret : hasHash(name, passwordHash);
+    this.open.set(token, { name, holds, beganMs: this.nowMs(), usedMs: this.nowMs() });
+    return token;
+  }
+
+  end(request: IncomingMessage): void {
+    this.open.delete(String(request.headers[TOKEN_HEADER]));
+  }
+
+  /** @throws PageRefusal (as a rejection) if the request needs a user and has none */
+  async visitorOf(request: IncomingMessage): Promise<Visitor> {
+    const { service } = this.host;
+    const auth = service.authEnabled ? await this.accounts() : undefined;
+    const token = request.headers[TOKEN_HEADER];
+    const certified = this.commonNameIsUser ? certificateUser(request) : undefined;
+    const standing = (): VisitorStanding | undefined => {
+      if (!service.authEnabled) return undefined;
+      if (auth === undefined) throw refusalFor('userEmpty');
+      const name = token ? this.userOf(String(token), auth) : certified;
+      if (name === undefined || auth.user(name) === undefined) throw refusalFor('userEmpty');
+      return { caller: { kind: 'user', name, authRevision: auth.revision }, rights: auth.rights };
+    };
+    standing();
+    return new Visitor(standing);
+  }
+
+  private userOf(token: string, auth: AuthState): string | undefined {
+    const signIn = this.open.get(token);
+    if (signIn === undefined || this.hasExpired(signIn)) return undefined;
+    if (!signIn.holds(auth)) return undefined;
+    signIn.usedMs = this.nowMs();
+    return signIn.name;
+  }
+
+  private async accounts(): Promise<AuthState> {
+    const auth = await read(this.host.service, authModule, false, (state) => state);
+    if (isServiceFailure(auth)) throw refusalFor(auth.code);
+    return auth;
+  }
+
+  /** Counts a try before its outcome is known, so that tries at the same time count too. */
+  private admitTry(source: string): void {
+    const count = this.tries.get(source)?.count ?? 0;
+    if (count >= WRONG_PASSWORDS_MAX)
+      throw new PageRefusal(
+        429,
+        `Too many wrong passwords. Try again in ${WRONG_PASSWORD_PAUSE_MS / 1000} seconds.`,
+      );
+    if (this.comparing >= PASSWORDS_AT_ONCE_MAX) throw refusalFor('tooManyRequests');
+    this.tries.set(source, { count: count + 1, lastMs: this.nowMs() });
+  }
+
+  private async matches(password: string, passwordHash: string | undefined): Promise<boolean> {
+    this.comparing++;
+    const matches = await this.host.passwords.verify(password, passwordHash);
+    this.comparing--;
+    if (matches === undefined) throw refusalFor('tooManyRequests');
+    return matches;
+  }
+
+  private hasExpired({ beganMs, usedMs }: SignIn): boolean {
+    return this.nowMs() > Math.min(beganMs + SIGN_IN_LIFE_MS, usedMs + SIGN_IN_IDLE_MS);
+  }
+
+  private forgetExpired(): void {
+    for (const [token, signIn] of this.open) if (this.hasExpired(signIn)) this.open.delete(token);
+    for (const [source, { lastMs }] of this.tries)
+      if (this.nowMs() > lastMs + WRONG_PASSWORD_PAUSE_MS) this.tries.delete(source);
+  }
+}

@@ -1,0 +1,175 @@
+/** The SDK's schedules with their runs, below any prefix. A visitor sees those whose keys they may all read. */
+import { randomUUID } from 'node:crypto';
+import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import {
+  isAskedFor,
+  readScheduleKey,
+  runRequest,
+  type StoredRun,
+  stateOfRun,
+} from '@synod/client/schedule-keys.ts';
+import { type Command, type CommandResult, type Key, key, putCommand } from '@synod/coordination';
+import type { Keyspace } from '@synod/coordination/keyspace/keyspace.ts';
+import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
+import type { ShownRun, ShownSchedule, ShownTrouble } from '@synod/dashboard/api/application.ts';
+import type { ShownRows } from '@synod/dashboard/api/calls.ts';
+import { escaped } from '@synod/dashboard/text/byte-text.ts';
+import {
+  INNER_ROWS_MAX,
+  ITEMS_PER_TURN,
+  ROWS_MAX,
+  TROUBLES_MAX,
+  UNATTENDED_MS,
+} from '../../../host/page-calls/limits.ts';
+import type { PageCall } from '../../../host/page-calls/page-call.ts';
+import { PageRefusal, resultOf } from '../../../host/page-calls/page-refusal.ts';
+import { firstRows, shortened, spanOfPrefix } from '../../../host/page-calls/shown-values.ts';
+import { nextDueMs } from './schedule-due.ts';
+
+/** The search through all keys rests so many times as long as it worked. */
+const SEARCH_REST_FACTOR = 200;
+/** After this time a call answers with the schedules of the previous search. */
+const SEARCH_WAIT_MS = 2_000;
+const RUN_STATES: readonly unknown[] = ['running', 'done', 'failed', 'missed', 'interrupted'];
+
+export class ScheduleViews {
+  /** Those of all visitors. */
+  private bases: readonly string[] = [];
+  private searching: Promise<void> | undefined;
+  private restsUntilMs = 0;
+
+  async list(call: PageCall): Promise<ShownRows<ShownSchedule>> {
+    const filter = call.fields.bytes('filter');
+    const bases = (await this.visibleBases(call)).filter((base) => base.includes(filter));
+    return { rows: await readSchedules(call, bases.slice(0, ROWS_MAX)), total: bases.length };
+  }
+
+  async troubles(call: PageCall): Promise<ShownRows<ShownTrouble>> {
+    const schedules = await readSchedules(call, await this.visibleBases(call));
+    return firstRows(schedules.flatMap(troublesOfSchedule), TROUBLES_MAX);
+  }
+
+  private async visibleBases(call: PageCall): Promise<string[]> {
+    if (performance.now() >= this.restsUntilMs)
+      this.searching ??= this.search(call).finally(() => {
+        this.searching = undefined;
+      });
+    if (this.searching)
+      await Promise.race([this.searching, delay(SEARCH_WAIT_MS, undefined, { ref: false })]);
+    return this.bases.filter((base) => call.visitor.mayReadAll(spanOfPrefix(base)));
+  }
+
+  /** No list of prefixes exists, so it looks at the name of every key. */
+  private async search(call: PageCall): Promise<void> {
+    const all = spanOfPrefix('');
+    const bases: string[] = [];
+    const lookFrom = (from: Key) => (keyspace: Keyspace) => {
+      let count = 0;
+      for (const name of keyspace.keysOf({ from, to: all.to })) {
+        if (count++ === ITEMS_PER_TURN) return name;
+        const found = name.endsWith('/decided') ? readScheduleKey(name) : undefined;
+        if (found?.part === 'decided') bases.push(found.base);
+      }
+      return undefined;
+    };
+    for (let from: Key | undefined = all.from; from !== undefined; await nextTurn())
+      from = await call.read(keyspaceModule, lookFrom(from));
+    this.bases = bases;
+    this.restsUntilMs = performance.now() + SEARCH_REST_FACTOR * call.workMs;
+  }
+}
+
+async function readSchedules(call: PageCall, bases: readonly string[]): Promise<ShownSchedule[]> {
+  const schedules: ShownSchedule[] = [];
+  for (const base of bases) {
+    schedules.push(...(await call.read(keyspaceModule, (keyspace) => scheduleAt(keyspace, base))));
+    await nextTurn();
+  }
+  return schedules;
+}
+
+function scheduleAt(keyspace: Keyspace, base: string): ShownSchedule[] {
+  const textOf = (part: string): string | undefined => {
+    const record = keyspace.recordOf(key(base + part));
+    return record && Buffer.from(record.value).toString();
+  };
+  const timesOf = (folder: string): string[] =>
+    Array.from(keyspace.keysOf(spanOfPrefix(base + folder)), (name) => name.slice((base + folder).length));
+  const decided = textOf('decided');
+  if (decided === undefined) return [];
+  const times = [...new Set([...timesOf('runs/'), ...timesOf('owed/')])].sort().slice(-INNER_ROWS_MAX);
+  const runs = times
+    .reverse()
+    .flatMap((time) => shownRun(time, textOf(`runs/${time}`), textOf(`running/${time}`) !== undefined));
+  const pattern = shortened(textOf('pattern') ?? '');
+  const knownMs = Math.max(Date.parse(decided) || 0, Date.parse(textOf('since') ?? '') || 0);
+  const dueMs = nextDueMs(pattern, knownMs);
+  const owedMs = Math.min(
+    dueMs ?? Infinity,
+    ...runs.flatMap((run) => (run.state === 'waiting' ? run.dueMs : [])),
+  );
+  const isUnattended = owedMs < Date.now() - UNATTENDED_MS && timesOf('running/').length === 0;
+  const { prefix, name } = readScheduleKey(Buffer.from(`${base}decided`, 'latin1').toString())!;
+  return [{ base, name: prefix + name, pattern, nextDueMs: dueMs, isUnattended, runs }];
+}
+
+/** Any client may have written the value. What is no run is left out. */
+function shownRun(time: string, stored: string | undefined, isAlive: boolean): ShownRun[] {
+  const due = new Date(time);
+  if (Number.isNaN(due.getTime())) return [];
+  const known = { dueMs: due.getTime(), isAskedFor: isAskedFor(due) };
+  if (stored === undefined) return [{ ...known, state: 'waiting' }];
+  try {
+    const run: StoredRun = JSON.parse(stored);
+    if (!RUN_STATES.includes(run.state)) return [];
+    const tookMs = Date.parse(run.endedAt ?? '') - Date.parse(run.startedAt ?? '');
+    return [
+      {
+        ...known,
+        state: stateOfRun(run, isAlive),
+        attempt: Number(run.attempt) || 1,
+        host: shortened(String(run.host ?? '')),
+        reason: shortened(String(run.reason ?? '')),
+        tookMs: tookMs >= 0 ? tookMs : undefined,
+      },
+    ];
+  } catch {
+    return [];
+  }
+}
+
+function troublesOfSchedule({ base, name, isUnattended, runs }: ShownSchedule): ShownTrouble[] {
+  const place = { filter: escaped(base) };
+  if (isUnattended) {
+    const advice = 'Start its application. If the schedule is no longer used, delete its keys.';
+    return [{ tone: 'bad', fact: `No process runs the schedule ${name}.`, advice, place }];
+  }
+  const last = runs.find(({ state }) => state === 'done' || state === 'failed' || state === 'interrupted');
+  if (last === undefined || last.state === 'done') return [];
+  const fact = `The last run of the schedule ${name} ${last.state === 'failed' ? 'failed' : 'was interrupted'}.`;
+  return [{ tone: 'warn', fact, advice: 'Its runs show why.', place }];
+}
+
+export async function askForRun({ service, visitor, fields }: PageCall): Promise<Record<string, never>> {
+  const base = fields.bytes('base');
+  const request = runRequest(base, Date.now(), randomUUID());
+  const compare = (name: string, result: 'equal' | 'greater') =>
+    ({ span: { from: key(name), to: undefined }, target: 'modRevision', result, number: 0 }) as const;
+  const command: Command = {
+    module: 'keyspace',
+    kind: 'transaction',
+    compares: [
+      compare(request.existing, 'greater'),
+      ...request.missing.map((name) => compare(name, 'equal')),
+    ],
+    success: [putCommand(key(request.key), Buffer.from(request.value))],
+    failure: [],
+  };
+  if (readScheduleKey(request.existing)?.base !== base)
+    throw new PageRefusal(400, 'The field base must begin the keys of a schedule.');
+  const result = await resultOf<CommandResult>((completion) =>
+    service.submit(command, completion, visitor.caller),
+  );
+  if ('succeeded' in result && result.succeeded) return {};
+  throw new PageRefusal(409, 'The schedule is gone, or a run was asked for at the same moment.');
+}

@@ -1,0 +1,179 @@
+/** Whether each group is served, and would be without some members. */
+
+import { majoritySize } from '@synod/consensus';
+import {
+  type GroupFailure,
+  groupFailure,
+  type StoreFailure,
+  storeFailures,
+} from '@synod/coordination/control/departure-rules.ts';
+import { FIRST_GROUP } from '@synod/coordination/control/member-report.ts';
+import type { SurveyedGroup } from '@synod/coordination/control/survey.ts';
+import { among, idsOf, isOutOfUse, type Survey, spareOf } from '@synod/coordination/control/survey.ts';
+import { namespaceOfGroup } from '@synod/coordination/namespaces/group-name.ts';
+import { counted, listText, percentText } from '@synod/dashboard/text/quantities.ts';
+import { degraded, failure, type HealthFinding, warning } from '../../host/health.ts';
+
+const QUOTA_SHARE_MAX = 0.8;
+const SERVE_AGAIN = 'If you need it, start all members with the flags of its capability.';
+const RECOVER = 'If they are lost for good, run `synod recover`.';
+
+/** @param without ids */
+export function groupFindings(survey: Survey, without: readonly string[]): HealthFinding[] {
+  const troubled = survey.groups.flatMap((group) => {
+    const failing = groupFailure(survey, group, without);
+    const finding = failing
+      ? ofGroupFailure(failing, survey, without)
+      : isOutOfUse(survey, group)
+        ? warning('there is data that no member serves.', SERVE_AGAIN)
+        : ofCopies(survey, group);
+    return finding === undefined ? [] : { name: group.name, finding };
+  });
+  // A member that is down has the same effect on most groups.
+  const alike = [...Map.groupBy(troubled, ({ finding }) => JSON.stringify(finding)).values()];
+  return [
+    ...alike.map((groups) => {
+      const { finding } = groups[0]!;
+      return { ...finding, problem: `In ${groupsText(groups)}, ${finding.problem}` };
+    }),
+    ...survey.groups.flatMap((group) => [
+      ...storeFailures(survey, group).map((failing) => ofStoreFailure(failing, survey)),
+      ...storeWarnings(survey, group),
+    ]),
+  ];
+}
+
+/** Such as `groups 0 and files`. */
+export function groupsText(groups: readonly { readonly name: string }[]): string {
+  return `${groups.length === 1 ? 'group' : 'groups'} ${listText(groups.map(({ name }) => name))}`;
+}
+
+/** Its problem continues the words "In group NAME,". */
+export function ofGroupFailure(
+  failing: GroupFailure,
+  survey: Survey,
+  without: readonly string[],
+): HealthFinding {
+  const { group } = failing;
+  if (failing.kind === 'notServed') return whyNotServed(survey, group);
+  if (failing.kind === 'tooFewHolders')
+    return failure(
+      `no member serves the data, and too few would have it without ${survey.namesOf(without)}.`,
+      SERVE_AGAIN,
+    );
+  const { voters } = failing;
+  const left = group.current.filter(({ id }) => !without.includes(id));
+  const awaited = (group.placement?.target ?? survey.voters).filter(
+    (id) => !without.includes(id) && !(voters.includes(id) && idsOf(left).includes(id)),
+  );
+  return failure(
+    `no majority would be left without ${survey.namesOf(without)}: ${among(left, voters).length} of ${counted(voters.length, 'voter')} would run and keep up.`,
+    awaited.length > 0
+      ? `First ${survey.namesOf(awaited)} must run, vote and keep up: \`synod health --wait\` waits for that.`
+      : 'Leave more members running, or add one first.',
+  );
+}
+
+/** A host that is only down has a finding of its own. */
+function ofCopies(
+  survey: Survey,
+  { placement, copies = 0, voterSets }: SurveyedGroup,
+): HealthFinding | undefined {
+  const remedy = '`synod health --wait` waits for that. If it lasts, see `synod group list`.';
+  const removed = placement?.holders.filter((id) => !idsOf(survey.listed).includes(id)) ?? [];
+  if (removed.length > 0)
+    return degraded(`the copy of ${survey.namesOf(removed)} has not been replaced yet.`, remedy);
+  const voting = Math.min(...voterSets.map(({ length }) => length));
+  return voting < copies
+    ? degraded(`only ${voting} of ${copies} copies have been made so far.`, remedy)
+    : undefined;
+}
+
+function whyNotServed(
+  survey: Survey,
+  { name, voterSets, hosts, isStuck, newest }: SurveyedGroup,
+): HealthFinding {
+  if (isStuck)
+    return failure(
+      `writes fail: the leader ${survey.nameOf(newest!.leader!)} hears a majority, but gets no entry committed.`,
+      'Look for a network that drops large packets (compare the MTU along the way), and for disks that hang.',
+    );
+  const open = survey.members.filter(({ id, state, report }) =>
+    state === 'older'
+      ? hosts.includes(id)
+      : report !== undefined &&
+        (name in report.replicas || (report.opening.includes(name) && !(name in report.faults))),
+  );
+  const short = voterSets.find((voters) => among(open, voters).length < majoritySize(voters.length));
+  if (short !== undefined) {
+    const missing = short.filter((id) => !idsOf(open).includes(id));
+    const areRunning = among(survey.members, missing).some(({ state }) => state === 'reporting');
+    const names = survey.namesOf(missing);
+    return failure(
+      `there is no leader: an election needs ${majoritySize(short.length)} of ${counted(short.length, 'voter')}, and ${names} ${missing.length === 1 ? 'is' : 'are'} missing.`,
+      areRunning
+        ? `See the findings on ${names}. ${RECOVER}`
+        : `Start ${names}, or repair the network. Behind a broken network, the other side may still have a leader. ${RECOVER}`,
+    );
+  }
+  if (spareOf(open, voterSets) < 0)
+    return failure(
+      'there is no leader: the members run, but cannot reach each other.',
+      `Check the firewall and the peer certificates for ${listText(open.flatMap(({ peerUrls }) => peerUrls))}.`,
+    );
+  return failure(
+    'there is no leader that answers in time.',
+    'An election takes some seconds. If it lasts, look for slow disks, lost packets and overloaded machines, or raise `--election-timeout`.',
+  );
+}
+
+export function ofStoreFailure(failing: StoreFailure, survey: Survey): HealthFinding {
+  const { name } = failing.group;
+  if (failing.kind === 'storesDiffer')
+    return failure(
+      `The stores of group ${name} differ, and no majority agrees on one.`,
+      `Start the members that are down. Or choose a wrong member by the hashes in the log, stop it, and run \`synod rebuild --group ${name}\` there.`,
+    );
+  const who = survey.nameOf(failing.alarm.member);
+  if (failing.alarm.kind === 'noSpace') return ofFullStore(name, who);
+  const namespace = namespaceOfGroup(name);
+  return failure(
+    `Alarm CORRUPT: the data of ${who} differs from that of the others, so writes fail.`,
+    namespace === undefined
+      ? `Stop ${who}, run \`synod rebuild\` on its data directory, start it, and run \`synod alarm disarm\`.`
+      : `Stop ${who}, run \`synod rebuild --group ${name}\` there, start it, and run \`synod alarm disarm\` at the port of the namespace ${namespace}.`,
+  );
+}
+
+function* storeWarnings(survey: Survey, { name, newest }: SurveyedGroup): Generator<HealthFinding> {
+  const alarms = newest?.store?.alarms ?? [];
+  for (const { member, kind } of alarms)
+    if (kind === 'noSpace' && namespaceOfGroup(name) !== undefined)
+      yield { ...ofFullStore(name, survey.nameOf(member)), severity: 'warning' };
+  for (const { id, report } of survey.listed) {
+    const { usedBytes = 0, quotaBytes = 0 } = report?.replicas[name]?.store ?? {};
+    if (
+      quotaBytes > 0 &&
+      usedBytes > QUOTA_SHARE_MAX * quotaBytes &&
+      !alarms.some(({ member }) => member === id)
+    )
+      yield warning(
+        `The store of group ${name} is at ${percentText(usedBytes / quotaBytes)} of its quota at ${survey.nameOf(id)}.`,
+        howToFree(name),
+      );
+  }
+}
+
+function ofFullStore(group: string, member: string): HealthFinding {
+  return failure(
+    `Alarm NOSPACE: the store of group ${group} is full at ${member}, so writes fail.`,
+    howToFree(group) + (group === FIRST_GROUP ? ' If the alarm stays, run `synod alarm disarm`.' : ''),
+  );
+}
+
+function howToFree(group: string): string {
+  const namespace = namespaceOfGroup(group);
+  if (namespace !== undefined)
+    return `Delete data through its port, or run \`synod namespace set ${namespace} --quota\`.`;
+  return `${group === FIRST_GROUP ? 'Delete keys and run `synod compaction`' : 'Delete data'}, or raise \`--quota-backend-bytes\`.`;
+}

@@ -1,0 +1,25 @@
+/** The code that operates a cluster keeps its rules under faults, and its planted bugs are found (docs/internals/simulator.md). */
+import { testWorld } from '../world-tests.ts';
+
+testWorld({
+  name: 'operations',
+  rules: 'HE1 to HE3, RC1 to RC8, MC5, MC6, MC9, GR5, H10 and W8',
+  cases: ['recoveries', 'destroyed', 'interrupted'],
+  shortSeeds: [2, 6],
+  longSeeds: 60,
+  knownSeeds: {
+    'stuck-leader-stays': 15,
+    'health-trusts-heartbeats': 13,
+    'without-sees-group-0-only': 37,
+    'zones-of-group-0-only': 1,
+    'spares-take-majority': 11,
+    'removes-unasked': 6,
+    'restarts-unannounced': 62,
+    'replaces-unasked': 8,
+    'bad-setting-stays': 4,
+    'listens-to-lost': 2,
+    'crash-forgets-orders': 14,
+    'former-host-keeps-log': 2,
+  },
+  foundBy: { 'former-host-keeps-log': 'assertion' },
+});
