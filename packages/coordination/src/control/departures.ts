@@ -31,11 +31,11 @@ export interface ObstacleWords {
 
 export class Departures implements OtherGroups {
   private readonly ports: ControlPorts;
-  private readonly words: ObstacleWords;
+  private readonly words: () => Promise<ObstacleWords>;
   /** By member: when group 0 was first ready to let it go. */
   private readonly leavingSinceMs = new Map<string, number>();
 
-  constructor(ports: ControlPorts, words: ObstacleWords) {
+  constructor(ports: ControlPorts, words: () => Promise<ObstacleWords>) {
     this.ports = ports;
     this.words = words;
     ports.members.serve(GROUP_WORKS, (group) => ports.copies.catchUp(group));
@@ -55,7 +55,8 @@ export class Departures implements OtherGroups {
   /** Resolves to sentences on why these members must not be replaced now. */
   async objectToReplacement(members: readonly string[]): Promise<string[]> {
     const supposed = await this.suppose(members);
-    return obstaclesToReplacement(supposed).map((failure) => this.words.ofFailure(failure, supposed));
+    const words = await this.words();
+    return obstaclesToReplacement(supposed).map((failure) => words.ofFailure(failure, supposed));
   }
 
   objectToRemoval(member: string, done: (objection: string | undefined) => void): void {
@@ -126,7 +127,7 @@ export class Departures implements OtherGroups {
       const survey = await takeSurvey(ports);
       const obstacle = obstacleToRemoval(survey, member);
       if (obstacle === undefined) return undefined;
-      if (ports.nowMs() > endMs) return this.words.ofRemoval(obstacle, survey, member);
+      if (ports.nowMs() > endMs) return (await this.words()).ofRemoval(obstacle, survey, member);
     }
   }
 

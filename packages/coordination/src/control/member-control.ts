@@ -13,7 +13,7 @@ export interface MemberControl {
 }
 
 /** Answers the other members' questions from now on. */
-export function openControl(ports: ControlPorts, words: ObstacleWords): MemberControl {
+export function openControl(ports: ControlPorts, words: () => Promise<ObstacleWords>): MemberControl {
   new Reporter(ports);
   return { ports, departures: new Departures(ports, words), placer: new Placer(ports) };
 }

@@ -163,7 +163,7 @@ export class MembershipSteps {
       progress.every(
         (one) => one.id !== id || (one.recentlyActive && (one.matchIndex > 0 || commitIndex === 0)),
       );
-    // As long as too few of the wanted voters answer for a quorum, all current voters stay.
+    // H11: as long as too few of the wanted voters answer for a quorum, all current voters stay.
     const isEnough = voters.filter(answers).length >= majoritySize(ids(({ isLearner }) => !isLearner).length);
     // A replaced voter stays until its replacement may vote. Otherwise quorums would shrink meanwhile: of two voters,
     // Multi-Paxos needs only one to accept a write.

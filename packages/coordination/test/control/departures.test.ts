@@ -53,7 +53,9 @@ function cluster({ findings = [] as object[], reaches = RUNNING, returnsAtLast =
   const words = { ofFailure: ({ finding }: { finding: { problem: string } }) => finding.problem } as never;
   return {
     seen,
-    control: { ports, departures: new Departures(ports, words) } as never as Parameters<typeof removeDead>[0],
+    control: { ports, departures: new Departures(ports, async () => words) } as never as Parameters<
+      typeof removeDead
+    >[0],
   };
 }
 

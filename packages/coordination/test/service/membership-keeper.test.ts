@@ -180,3 +180,15 @@ test('only a leader changes the membership, with everything committed applied an
   machine.appliedIndex = 100 as never;
   assert.equal(ticks(), 'ab:');
 });
+
+test('H11 a voter stays while too few of the others answer to be a majority without it', () => {
+  const { command, ticks, stands } = keeperUnderTest('abcde');
+  command({ kind: 'remove', id: id('e') });
+  // A new leader of Multi-Paxos takes everybody for active.
+  stands({ progress: [follower('b', 100), follower('c', 0), follower('d', 100, false), follower('e', 100)] });
+  assert.equal(ticks(), undefined);
+  stands({
+    progress: [follower('b', 100), follower('c', 100), follower('d', 100, false), follower('e', 100)],
+  });
+  assert.equal(ticks(), 'abcd:');
+});

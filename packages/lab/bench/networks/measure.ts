@@ -48,7 +48,7 @@ await sleep(NETWORKS.calmMs);
 const firstLeader = await cluster.leader();
 let leader = cluster.members.indexOf(firstLeader);
 const followers = PLACES.filter((place) => place !== leader) as [number, number];
-const scene: Scene = { network, leader, followers, slowSyncs };
+const scene: Scene = { network, leader, followers, slowSyncs, putLarge: (place) => put('large', place) };
 const terms = new Set([(await statusOf(firstLeader)).term]);
 const clients = new Map<string, GrpcClient>();
 const puts = { small: { sent: 0, succeeded: 0 }, large: { sent: 0, succeeded: 0 } };

@@ -23,6 +23,8 @@ export interface Link {
   readonly loss?: number;
   /** For each direction. */
   readonly bitsPerSecond?: number;
+  /** Larger packets are dropped without a word, as with a wrong MTU. */
+  readonly packetBytesMax?: number;
 }
 
 export const machineAt = (place: number) => ({
@@ -66,11 +68,15 @@ export class Network {
   }
 
   /** Sets both directions between each of `some` and each of `others`. */
-  set({ roundTripMs = 0, loss = 0, bitsPerSecond = 0 }: Link, some = PLACES, others = PLACES): void {
+  set(
+    { roundTripMs = 0, loss = 0, bitsPerSecond = 0, packetBytesMax = 0 }: Link,
+    some = PLACES,
+    others = PLACES,
+  ): void {
     for (const one of some)
       for (const other of others)
         for (const direction of [`${one} ${other}`, `${other} ${one}`])
-          this.router.write(`${direction} ${roundTripMs / 2} ${loss} ${bitsPerSecond}\n`);
+          this.router.write(`${direction} ${roundTripMs / 2} ${loss} ${bitsPerSecond} ${packetBytesMax}\n`);
   }
 
   /** Resets the connections between members, as a firewall does that has lost its table. */

@@ -7,6 +7,8 @@ export interface Scene {
   readonly network: Network;
   readonly leader: number;
   readonly followers: readonly [number, number];
+  /** Sends one put of 1 MiB, which is not counted. */
+  putLarge(place: number): void;
   slowSyncs(places: readonly number[], delayMs: number): void;
 }
 
@@ -52,6 +54,15 @@ export const ROWS: Readonly<Record<string, Row>> = {
   far: {
     title: 'the leader 80 ms from the others',
     begin: ({ network, leader, followers }) => network.set({ roundTripMs: 80 }, [leader], followers),
+    writers: ({ followers }) => followers,
+    hasBadLeader: true,
+  },
+  mtu: {
+    title: 'the leader drops large packets',
+    begin({ network, leader, followers, putLarge }) {
+      network.set({ packetBytesMax: 1_200 }, [leader], followers);
+      putLarge(leader);
+    },
     writers: ({ followers }) => followers,
     hasBadLeader: true,
   },

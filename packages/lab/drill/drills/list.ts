@@ -11,6 +11,7 @@ import {
   MANAGED_LOSE_TWO,
   MANAGED_REPLACE,
   MANAGED_RESIZE,
+  MANAGED_UPGRADE,
 } from './managed.ts';
 import { GROW_AND_SHRINK, REPLACE_ALL, replace, UPGRADE } from './members.ts';
 import { SCALE } from './scale.ts';
@@ -32,6 +33,7 @@ export const DRILLS: Readonly<Record<string, Drill>> = {
   'lose-site-of-two': LOSE_SITE_OF_TWO,
   'managed-replace': MANAGED_REPLACE,
   'managed-resize': MANAGED_RESIZE,
+  'managed-upgrade': MANAGED_UPGRADE,
   'managed-fill-disk': { ...FILL_DISK, init },
   'managed-lose-two': MANAGED_LOSE_TWO,
   'managed-lose-all': MANAGED_LOSE_ALL,

@@ -1,4 +1,5 @@
 /** The drills of docs/operate/cluster.md that found a cluster, and lose or add machines. */
+
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
@@ -38,6 +39,21 @@ export const MANAGED_RESIZE: Drill = {
     for (const on of site.machines.slice(site.founders.length)) await joinEmpty(on, operator);
     await site.verify();
     await removeFounders(site, operator);
+  },
+};
+
+export const MANAGED_UPGRADE: Drill = {
+  release: 'c667c1f9',
+  init,
+  async run(site, operator) {
+    const steps = new Section('members', 'Upgrade').block('ln -sfn');
+    for (const on of site.founders) {
+      await operator.follow(steps, { on, as: 'm1' });
+      // Members of both releases take turns to restart.
+      if (on === site.founders[0])
+        await operator.follow(new Section('cluster', 'Settings').block('config set').slice(0, 1), { on });
+      await site.verify();
+    }
   },
 };
 

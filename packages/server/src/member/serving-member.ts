@@ -49,7 +49,6 @@ import { controlPorts } from '../services/control/control-ports.ts';
 import { GROUP_CALLS, RECOVER_CALLS, recoverActions } from '../services/control/declared-calls.ts';
 import { OBSERVER_CALLS } from '../services/health/declared-calls.ts';
 import { HealthDesk } from '../services/health/health-desk.ts';
-import { OBSTACLE_WORDS } from '../services/health/obstacle-words.ts';
 import { serveImports } from '../services/imports/serve-imports.ts';
 import { NAMESPACES } from '../services/namespaces/namespace-backup.ts';
 import { NamespaceDesk } from '../services/namespaces/namespace-desk.ts';
@@ -171,7 +170,10 @@ export class ServingMember {
       disk: this.disk,
       capabilityNames: () => [...this.capabilities.keys()],
     });
-    this.control = openControl(ports, OBSTACLE_WORDS);
+    this.control = openControl(
+      ports,
+      async () => (await import('../services/health/obstacle-words.ts')).OBSTACLE_WORDS,
+    );
     host.checks.ofMember.push(
       () => diskFindings(this.disk.ownFigures),
       () => this.cloneFindings(),

@@ -97,6 +97,25 @@ const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]]
     /^degraded In group q, only 2 of 3 copies/,
   ],
   [ALL, 'm1'],
+  [
+    surveyOf([{}, { q: { store: { usedBytes: 0, quotaBytes: 0, alarms: [], committingMs: 31_000 } } }, {}]),
+    '',
+    /^degraded m2 has not finished a write to the store of group q/,
+  ],
+  [
+    surveyOf([{ q: { isStuck: true } }, {}, {}]),
+    '',
+    /^failure In group q, writes fail: the leader m1 .* MTU/,
+  ],
+  [
+    surveyOf([
+      { report: { reaches: ['m1', 'm2'], refusals: { m3: 'its certificate has expired' } } },
+      reaching('m1', 'm2'),
+      DOWN,
+    ]),
+    '',
+    /^degraded m3 answers at .* m1 gets no link to it: its certificate has expired.* clock/,
+  ],
   [surveyOf([...inZones('a a b b'), WITNESS]), 'm1 m2'],
   [surveyOf([{}, {}, WITNESS]), ''],
   [

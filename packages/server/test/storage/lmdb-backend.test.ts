@@ -168,3 +168,15 @@ test('open views are counted, and each reports once how long it was open', async
   await backend.close();
   rmSync(directory, { recursive: true });
 });
+
+test('more stores than may write at once all commit, also those that are closed while they wait', async (context) => {
+  const directories = Array.from({ length: 12 }, () => mkdtempSync(join(tmpdir(), 'synod-lmdb-')));
+  context.after(() => directories.map((directory) => rmSync(directory, { recursive: true })));
+  const backends = directories.map((directory) => new LmdbBackend({ directory }));
+  const commits = backends.map((backend) => {
+    backend.put(TABLE.revisions, Uint8Array.of(1), Uint8Array.of(2));
+    return new Promise((resolve) => backend.commit(resolve));
+  });
+  await Promise.all(backends.map((backend) => backend.close()));
+  assert.deepEqual(await Promise.all(commits), Array(12).fill(undefined));
+});

@@ -139,7 +139,7 @@ export class HostingMember extends SimulatedMember {
       questionsAt: (id) => this.reached(id)?.questions,
       watch: time.watch,
     });
-    const control: MemberControl = openControl(this.portsOf(life, this.questions, parts), WORDS);
+    const control: MemberControl = openControl(this.portsOf(life, this.questions, parts), async () => WORDS);
     this.control = control;
     this.dropped = new DroppedGroups(parts.machine);
     return life;

@@ -76,3 +76,14 @@ test('a member has the last copy of a blob if its other holders do not answer', 
   assert.equal(isAtSecond(view([0, 1], { isReachable: false })), true);
   assert.equal(isAtSecond(view([0], { isReachable: false })), false);
 });
+
+test('H10: each blob gets and keeps a copy at a member that is no spare', () => {
+  const withSpares = (given: StoreView): StoreView => ({
+    ...given,
+    disks: given.disks.map((disk) => ({ ...disk, isSpare: disk.number > 0 })),
+  });
+  assert.deepEqual(steps(withSpares(view([1, 2, 3]))), ['planCopies 0']);
+  assert.deepEqual(steps(withSpares(view([0, 1, 2, 3], { freeBytes: 100 }))), ['dropCopies 3']);
+  assert.deepEqual(steps(withSpares(view([0, 1, 2], { freeBytes: 100 }))), []);
+  assert.deepEqual(steps(withSpares(view([0, 1, 2, 3], { isReachable: false }))), []);
+});

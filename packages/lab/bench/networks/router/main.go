@@ -3,9 +3,9 @@
 // The arguments name the devices. The n-th, from 0, leads to the IPv4 address that ends in n+1.
 // The router prints a line when they exist. Each line of its input sets one direction:
 //
-//	FROM TO DELAY_MS LOSS BITS_PER_SECOND
+//	FROM TO DELAY_MS LOSS BITS_PER_SECOND PACKET_BYTES_MAX
 //
-// LOSS is a share from 0 to 1. A rate of 0 means no limit. The router ends with its input.
+// LOSS is a share from 0 to 1. A rate or size of 0 means no limit. The router ends with its input.
 package main
 
 import (
@@ -38,6 +38,7 @@ type direction struct {
 	sync.Mutex
 	delay               time.Duration
 	loss, bitsPerSecond float64
+	packetBytesMax      int
 	// The time at which the last queued packet has left.
 	freeAt  time.Time
 	packets chan packet
@@ -46,6 +47,9 @@ type direction struct {
 func (d *direction) accept(bytes []byte) {
 	d.Lock()
 	defer d.Unlock()
+	if d.packetBytesMax > 0 && len(bytes) > d.packetBytesMax {
+		return
+	}
 	departure := time.Now()
 	if d.bitsPerSecond > 0 {
 		wait := max(0, d.freeAt.Sub(departure))
@@ -120,9 +124,9 @@ func main() {
 	}
 	fmt.Println("ready")
 	for {
-		var from, to, delayMs int
+		var from, to, delayMs, packetBytesMax int
 		var loss, bitsPerSecond float64
-		_, err := fmt.Scanln(&from, &to, &delayMs, &loss, &bitsPerSecond)
+		_, err := fmt.Scanln(&from, &to, &delayMs, &loss, &bitsPerSecond, &packetBytesMax)
 		if err == io.EOF {
 			return
 		}
@@ -130,6 +134,7 @@ func main() {
 		d := &directions[from][to]
 		d.Lock()
 		d.delay, d.loss, d.bitsPerSecond = time.Duration(delayMs)*time.Millisecond, loss, bitsPerSecond
+		d.packetBytesMax = packetBytesMax
 		d.Unlock()
 	}
 }

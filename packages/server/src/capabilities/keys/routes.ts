@@ -10,8 +10,7 @@ import type { MetricsPage } from '../../base/metrics/metrics-page.ts';
 import type { HttpRoute, RouteHandler } from '../../host/http/http-routes.ts';
 import { type EtcdObserver, UNOBSERVED } from './calls/etcd-observer.ts';
 import type { RpcTable } from './calls/rpc.ts';
-import { type GatewayObserver, JsonGateway } from './gateway/gateway.ts';
-import { openApiDocument } from './openapi.ts';
+import type { GatewayObserver, JsonGateway } from './gateway/gateway.ts';
 import { health, PROBES, type ProbeRequest, probe } from './probes.ts';
 
 export interface RouteOptions {
@@ -39,10 +38,16 @@ export function etcdRoutes(service: CoordinationService, options: RouteOptions):
   return options.jsonGateway ? [...routes, ...gatewayRoutes(options)] : routes;
 }
 
+/** The gateway loads at its first request. */
 function gatewayRoutes(options: RouteOptions): readonly HttpRoute[] {
-  const gateway = new JsonGateway(options);
-  const serve: RouteHandler = (request, response, { path }) =>
-    gateway.serve(path.replace(/^\/v3beta\//, '/v3/'), request, response);
+  let gateway: Promise<JsonGateway> | undefined;
+  const serve: RouteHandler = (request, response, { path }) => {
+    gateway ??= import('./gateway/gateway.ts').then((loaded) => new loaded.JsonGateway(options));
+    gateway.then(
+      (loaded) => request.destroyed || loaded.serve(path.replace(/^\/v3beta\//, '/v3/'), request, response),
+      ({ message }: Error) => sendText(response, 500, `the JSON gateway cannot be loaded: ${message}\n`),
+    );
+  };
   return [
     { path: '/v3/', handler: serve },
     // Clients of etcd 3.3 use this path.
@@ -137,5 +142,5 @@ function sendVariables(
 
 function sendOpenApi(version: string, request: IncomingMessage, response: ServerResponse): void {
   if (refusesMethod(request, response)) return;
-  sendJson(response, openApiDocument(version));
+  void import('./openapi.ts').then(({ openApiDocument }) => sendJson(response, openApiDocument(version)));
 }

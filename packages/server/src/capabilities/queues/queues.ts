@@ -13,9 +13,7 @@ import { HostHolds } from '../../services/backup/taking/backup-holds.ts';
 import { QUEUE_AUDIT_RULES } from './model/audit-rules.ts';
 import { GROUP_ZERO_STREAM, QUESTION_STREAM } from './model/limits.ts';
 import type { SqsSettings } from './model/settings.ts';
-import { QueueBackup } from './queue-backup.ts';
 import type { QueueServer } from './queue-server.ts';
-import { foundedGroups, SpreadBackup } from './spread-backup.ts';
 
 export class QueuesOnDemand implements RunningCapability {
   private readonly host: BasicHost;
@@ -58,7 +56,11 @@ export class QueuesOnDemand implements RunningCapability {
     });
   }
 
-  backup(underWay: BackupUnderWay): BackupShare {
+  async backup(underWay: BackupUnderWay): Promise<BackupShare> {
+    const [{ QueueBackup }, { foundedGroups, SpreadBackup }] = await Promise.all([
+      import('./queue-backup.ts'),
+      import('./spread-backup.ts'),
+    ]);
     const { host, letters } = this;
     const parts = { host, letters, broker: () => this.server?.broker };
     const self = host.service.memberId;

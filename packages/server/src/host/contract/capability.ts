@@ -98,7 +98,7 @@ export interface RunningCapability extends Protocol {
   /** Work that makes the next backups smaller. It may take long, and never rejects. */
   beforeBackup?(): Promise<void>;
   /** For data outside group 0. A backup is refused while the cluster has a group that no capability gives. */
-  backup?(underWay: BackupUnderWay): BackupShare;
+  backup?(underWay: BackupUnderWay): BackupShare | Promise<BackupShare>;
 }
 
 /** What `synod dev --with NAME` does. */

@@ -162,6 +162,6 @@ test('while auth is enabled, only root may use the commands', async () => {
   for (const line of ['user add root:secret', 'user add ann:secret', 'auth enable'])
     assert.equal((await synod(line)).code, 0);
   await fails('ls', /root|user name/);
-  await fails('ls --user ann:secret', /role root/);
+  await fails('ls --user ann:secret', /root role/);
   await files('ls --user root:secret');
 });

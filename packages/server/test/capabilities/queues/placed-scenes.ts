@@ -252,6 +252,9 @@ export const UPKEEP: Record<string, Scene> = {
       assert.equal((await backUp(outsider, target)).member, outsider.config.name);
       // The planted bug: the members ignore the hold.
       const bug = context.mock.getter(BackupHolds.prototype, 'isHeld', () => false);
+      const unasserted = context.mock.method(BackupHolds.prototype, 'counted', (work: () => unknown) =>
+        work(),
+      );
       const begin = { action: 'begin', allowsGaps: false, fallback: 'nothing' };
       const ask = (call: object) =>
         spread
@@ -270,6 +273,7 @@ export const UPKEEP: Record<string, Scene> = {
         /messages may have moved/,
       );
       bug.mock.restore();
+      unasserted.mock.restore();
     } finally {
       isMoving = false;
       await Promise.all(loads);

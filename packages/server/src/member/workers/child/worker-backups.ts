@@ -9,7 +9,7 @@ import { CAPTURE_POLL_MS, MOMENT_WAIT_MS } from '../../../services/backup/taking
 import type { BackupReply, WorkerCalls } from '../worker-calls.ts';
 
 interface OpenShare {
-  readonly share: BackupShare | undefined;
+  readonly share: BackupShare | Promise<BackupShare> | undefined;
   readonly ending: AbortController;
   readonly lacks: [what: string, remedy: string][];
   parts: readonly CapturedPart[];
@@ -31,15 +31,15 @@ export function backupCalls(
     return { output: await work(open), lacks: open.lacks.splice(0) };
   };
   return {
-    backupGroups(id, capability, takesStored) {
+    async backupGroups(id, capability, takesStored) {
       const open = shares.get(id) ?? openShare(capabilityOf(capability), takesStored);
       shares.set(id, open);
-      return open.share?.groups() ?? [];
+      return (await open.share)?.groups() ?? [];
     },
-    backupStep: (id, step) => reply(id, async ({ share }) => (await share?.[step]?.()) ?? []),
+    backupStep: (id, step) => reply(id, async ({ share }) => (await (await share)?.[step]?.()) ?? []),
     backupCapture: (id, groups) =>
       reply(id, async (open) => {
-        open.parts = open.share === undefined ? [] : await capture(open.share, groups);
+        open.parts = open.share === undefined ? [] : await capture(await open.share, groups);
         return open.parts.map(({ name, facts, estimatedBytes, chunkBytes }) => ({
           name,
           facts,

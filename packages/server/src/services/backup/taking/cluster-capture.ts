@@ -55,8 +55,9 @@ export class ClusterCapture implements BackupUnderWay {
   ): Promise<Omit<BegunBackup, 'session' | 'keptFree'>> {
     const { service, config } = this.host;
     const takenAtMs = Date.now();
-    const shares: Shares = [...capabilities].flatMap(([name, capability]) =>
-      capability.backup === undefined ? [] : [[name, capability.backup(this)] as const],
+    const sharing = [...capabilities].filter(([, { backup }]) => backup !== undefined);
+    const shares: Shares = await Promise.all(
+      sharing.map(async ([name, capability]) => [name, await capability.backup!(this)] as const),
     );
     const catchingUp = catchUpWith(service);
     if (!this.takesStored) await this.untilOpen(shares, catchingUp);

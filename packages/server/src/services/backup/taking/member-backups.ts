@@ -7,7 +7,6 @@ import type { RunningCapability } from '../../../host/contract/capability.ts';
 import type { BasicHost, Host, Protocol } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';
 import type { BackupSummary } from '../repository/manifest.ts';
-import { backupFindings } from './backup-findings.ts';
 import { BackupHistory, lastWhole } from './backup-history.ts';
 import { BackupSchedule } from './backup-schedule.ts';
 import type { BackupSessions } from './backup-sessions.ts';
@@ -51,8 +50,13 @@ export class MemberBackups implements Protocol {
     );
     host.members.serve(SESSION, async (call) => (await this.load()).answer(call));
     serveImages(host);
-    host.checks.ofCluster.push(() =>
-      backupFindings(history.events, backups, Date.now(), host.config.isManaged),
+    host.checks.ofCluster.push(async () =>
+      (await import('./backup-findings.ts')).backupFindings(
+        history.events,
+        backups,
+        Date.now(),
+        host.config.isManaged,
+      ),
     );
     host.metrics.gauge(
       'synod_backup_last_success_timestamp_seconds',
