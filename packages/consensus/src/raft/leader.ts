@@ -164,10 +164,9 @@ function receiveHeartbeatResponse(
   const progress = leader.progress.get(from);
   if (progress === undefined || from === state.id) return;
   progress.quietTicks = 0;
-  if (message.readRound > progress.confirmedRound) {
-    progress.confirmedRound = message.readRound;
-    confirmReadRounds(state, leader);
-  }
+  if (message.readRound > progress.confirmedRound) progress.confirmedRound = message.readRound;
+  // Also without news: after a change of members, the answers so far may be a quorum.
+  confirmReadRounds(state, leader);
   if (progress.silent) {
     progress.silent = false;
     // Appends or their answers may be lost. The answer to this append tells what the follower really has.

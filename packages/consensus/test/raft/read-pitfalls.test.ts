@@ -1,8 +1,10 @@
 /** Pitfalls of linearizable reads (Raft §8), one test each. See docs/internals/spec/raft.md for the list. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Effect } from '../../src/core/effects.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
+import { idOf } from '../harness/member-names.ts';
 import { acknowledge, append, at, term } from './made-messages.ts';
 import { coreWith, give, hear, makeDurable, makeLeader, messagesOf } from './single-core.ts';
 
@@ -69,4 +71,21 @@ test('pitfall 21 R12 reads fail at the leader and at followers when the leader c
   const other = hear(follower, 3, { kind: 'heartbeat', term: term(2), commitIndex: at(0), readRound: 0 });
   assert.ok(other.some((effect) => effect.kind === 'readFailed' && effect.tokens[0] === 1));
   assert.deepEqual(hear(follower, 2, { ...request, kind: 'readResponse', readIndex: at(1) }), []);
+});
+
+test('R21 a round that lacked a quorum of the former members is confirmed after a change of members', () => {
+  const core = coreWith({ voters: [1, 2, 3, 4, 5] });
+  const commit = (index: number): void => {
+    makeDurable(core);
+    for (const member of [2, 3]) hear(core, member, acknowledge(1, index));
+  };
+  const answerRound = () => hear(core, 2, { kind: 'heartbeatResponse', term: term(1), readRound: 1 });
+  makeLeader(core);
+  commit(1);
+  give(core, { kind: 'read', token: 1 });
+  assert.deepEqual(answerRound(), []);
+  give(core, { kind: 'changeMembership', change: { voters: [1, 2, 3].map(idOf), learners: [] } });
+  commit(2);
+  commit(3);
+  assert.deepEqual(answerRound(), [{ kind: 'readable', tokens: [1], index: 1 }]);
 });

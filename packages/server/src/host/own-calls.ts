@@ -166,7 +166,9 @@ export class OwnCalls {
     this.declare(service);
     this.forward(service.name, async (call) => {
       await this.admit(service as OwnService, call);
-      return await answer(call);
+      return await answer(
+        typeof call.input === 'object' && call.input !== null ? call : { ...call, input: {} },
+      );
     });
   }
 
@@ -246,8 +248,6 @@ export class OwnCalls {
         STATUS.permissionDenied,
         'permission denied: this needs the root role. In a managed cluster, source the admin.env of a member',
       );
-    if (typeof call.input !== 'object' || call.input === null)
-      throw new OwnCallError(STATUS.invalidArgument, 'the input of a call is an object');
     for (const [name, kind] of Object.entries(needs)) (kind === 'text' ? textIn : textsIn)(call, name);
   }
 }

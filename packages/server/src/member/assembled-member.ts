@@ -26,7 +26,11 @@ import type { Log } from '../base/log/log.ts';
 import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
 import { forgetAwaitedState, isStateAwaited } from '../engine/storage/replaced-state.ts';
 import type { ClusterFacts } from '../engine/transport/cluster-question.ts';
-import { PeerTransport } from '../engine/transport/peer-transport.ts';
+import {
+  PeerTransport,
+  type PeerTransportOptions,
+  type TransportObserver,
+} from '../engine/transport/peer-transport.ts';
 import { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { WebTokenKeys } from '../host/tokens/web-token-kind.ts';
@@ -61,6 +65,13 @@ interface MemberParts {
   readonly tuning: MemberTuning;
   readonly history: RepairHistory;
 }
+
+/** How a member or an observer treats its peers. */
+type PeerTerms = Pick<
+  PeerTransportOptions,
+  'standing' | 'knownLife' | 'clusterFacts' | 'grantRepair' | 'onReceive'
+> &
+  Pick<TransportObserver, 'refused'>;
 
 export class AssembledMember implements MemberLife {
   private readonly config: MemberConfig;
@@ -161,7 +172,9 @@ export class AssembledMember implements MemberLife {
   private makeTransport(): PeerTransport {
     const { config, identity, log, metrics, tuning, peers } = this;
     const observer = transportObserver(log, (peer) => this.peers.nameOf(peer), metrics.peers);
+    const { refused, ...terms } = this.observing ? this.observerTerms(observer) : this.memberTerms(observer);
     return new PeerTransport({
+      ...terms,
       ...(config.peerTls === undefined ? {} : { tls: config.peerTls }),
       id: this.id,
       clusterId: identity.clusterId,
@@ -171,20 +184,13 @@ export class AssembledMember implements MemberLife {
       },
       ownUrls: config.advertisePeerUrls,
       timing: { silentAfterMs: config.electionTimeoutMs },
-      standing: (peer) => (this.observing ? 'member' : this.peers.standing(peer)),
       onIntroduced: (peer, urls) => {
         if (this.peers.introduce(peer, urls)) this.transport.setPeers(this.peers.addresses());
       },
-      clusterFacts: () => this.clusterFacts(),
-      grantRepair: (request) =>
-        this.serving === undefined || this.observing ? undefined : grantRepair(this.serving.control, request),
-      onReceive: (from, lane, bytes, group) => this.receive(from, lane, bytes, group),
       // A peer may open a group before this member knows of it.
       hostsGroup: () => true,
       onUnreachable: (peer) => (this.serving ?? this.awaiting)?.peerUnreachable(peer),
       takesPeers: () => (this.serving ?? this.awaiting) !== undefined,
-      knownLife: (peer) =>
-        this.observing ? undefined : (this.machine.latestIncarnation(peer) ?? this.awaiting?.lives.get(peer)),
       onDisowned: (reason) => this.disowned(reason),
       onRemoved: () =>
         this.announceRemoval(
@@ -195,11 +201,7 @@ export class AssembledMember implements MemberLife {
       },
       observer: {
         ...observer,
-        refused: (peer, reason) => {
-          // Advice on founding a cluster is of no use to an observer.
-          if (this.observing) observer.refused(peer, reason.replace(/;.*--initial-cluster.*/, ''));
-          else if (!this.peers.isReplaced(peer)) observer.refused(peer, reason);
-        },
+        refused,
         connected: (peer) => {
           observer.connected(peer);
           this.oldCopyCheck?.connected(toMemberId(peer));
@@ -208,16 +210,42 @@ export class AssembledMember implements MemberLife {
     });
   }
 
+  private memberTerms(observer: TransportObserver): PeerTerms {
+    return {
+      standing: (peer) => this.peers.standing(peer),
+      knownLife: (peer) => this.machine.latestIncarnation(peer) ?? this.awaiting?.lives.get(peer),
+      clusterFacts: () => this.clusterFacts(),
+      grantRepair: (request) => this.serving && grantRepair(this.serving.control, request),
+      onReceive: (from, ...frame) =>
+        this.transport.guests.has(from) ? this.receiveInTree(from, ...frame) : this.receive(from, ...frame),
+      refused: (peer, reason) => {
+        if (!this.peers.isReplaced(peer)) observer.refused(peer, reason);
+      },
+    };
+  }
+
+  /** An observer judges no peer, and tells no one about the cluster. */
+  private observerTerms(observer: TransportObserver): PeerTerms {
+    return {
+      standing: () => 'member',
+      knownLife: () => undefined,
+      clusterFacts: () => undefined,
+      onReceive: (...message) => this.receiveInTree(...message),
+      // Advice on founding a cluster is of no use to it.
+      refused: (peer, reason) => observer.refused(peer, reason.replace(/;.*--initial-cluster.*/, '')),
+    };
+  }
+
+  /** No vote passes between an observer and its parent, so neither checks the other's past. */
+  private receiveInTree(from: MemberId, lane: Lane, bytes: Uint8Array, group: GroupNumber): void {
+    if (this.isDamaged) return;
+    if (group === GROUP_ZERO) this.serving?.member.receive(from, lane, bytes);
+    else if (group === DISK_GROUP) this.serving?.disk.hear(from, bytes);
+  }
+
   private receive(from: MemberId, lane: Lane, bytes: Uint8Array, group: GroupNumber): void {
     const { oldCopyCheck } = this;
-    if (this.isDamaged) return;
-    // No vote passes between an observer and its parent, so neither checks the other's past.
-    if (this.observing !== undefined || this.transport.guests.has(from)) {
-      if (group === GROUP_ZERO) this.serving?.member.receive(from, lane, bytes);
-      else if (group === DISK_GROUP) this.serving?.disk.hear(from, bytes);
-      return;
-    }
-    if (oldCopyCheck === undefined || this.recovery.ignores(from, group)) return;
+    if (this.isDamaged || oldCopyCheck === undefined || this.recovery.ignores(from, group)) return;
     if (group === REPORTS_GROUP) {
       oldCopyCheck.receive(from, bytes);
       return;
@@ -474,7 +502,7 @@ export class AssembledMember implements MemberLife {
   }
 
   private clusterFacts(): ClusterFacts | undefined {
-    if (this.serving === undefined || this.observing) return undefined;
+    if (this.serving === undefined) return undefined;
     const { clusterId, founders } = this.identity;
     return {
       clusterId,

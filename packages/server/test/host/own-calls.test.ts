@@ -38,6 +38,6 @@ test('an undeclared action and an input without its fields reach no handler', as
   const call = callsOf(true);
   await assert.rejects(call('constructor', {}), /the actions of toy are open, closed/);
   await assert.rejects(call('closed', { name: 1 }), /needs a text as `name`/);
-  await assert.rejects(call('open', null), /is an object/);
+  await assert.rejects(call('closed', null), /needs a text as `name`/);
   assert.deepEqual(await call('closed', { name: 'n' }), { name: 'n' });
 });

@@ -11,7 +11,7 @@ testWorld({
     'stuck-leader-stays': 15,
     'health-trusts-heartbeats': 13,
     'without-sees-group-0-only': 37,
-    'zones-of-group-0-only': 1,
+    'zones-of-group-0-only': 114,
     'spares-take-majority': 11,
     'removes-unasked': 6,
     'restarts-unannounced': 62,
