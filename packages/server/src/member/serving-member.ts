@@ -234,9 +234,9 @@ export class ServingMember {
 
   private cloneFindings(): HealthFinding[] {
     const { transport, peers } = this.parts;
-    return [...transport.clones].map(([id, addresses]) =>
+    return [...transport.clones].map(([id, places]) =>
       degraded(
-        `Two processes connect to it as ${peers.nameOf(id) ?? id}, from ${addresses.join(' and ')}. One has a copy of the other's data directory.`,
+        `Two processes connect to it as ${peers.nameOf(id) ?? id}, at ${places.join(' and ')}. One has a copy of the other's data directory.`,
         'Stop the copy at once, because two voters with one id can lose writes. Empty its data directory, and let it join as a new member.',
       ),
     );

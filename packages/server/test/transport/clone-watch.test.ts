@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CloneWatch } from '../../src/engine/transport/clone-watch.ts';
 
-/** Each word is the origin of a new link: a letter for its address, and a digit for its life. */
+/** Each word is the origin of a new link: a letter for its place, and a digit for its life. */
 function clonesAfter(words: string, askedMs = 0): unknown {
   const watch = new CloneWatch();
-  const origins = words.split(' ').map(([address, life]) => ({ address: address!, life: Number(life) }));
-  for (const [at, origin] of origins.slice(1).entries()) watch.replaced('m', origins[at]!, origin, 0);
+  for (const [place, life] of words.split(' '))
+    watch.connected('m', { place: place!, life: Number(life) }, 0);
   return watch.clones(askedMs).get('m');
 }
 

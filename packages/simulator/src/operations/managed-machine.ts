@@ -282,7 +282,7 @@ export class ManagedMachine extends PilotingMember {
       await Promise.race([askForRole(control!.ports, this.autopilotSettings.voters), ended]);
     else
       await Promise.race([
-        settings.follow(control!, () => Promise.race([isTurnToRestart(control!), ended])),
+        settings.follow(control!, (version) => Promise.race([isTurnToRestart(control!, version), ended])),
         ended,
       ]);
   }

@@ -13,11 +13,16 @@ const OBSERVER_TURN_MS = 5_000;
 const OBSERVER_TURNS_MAX = 30;
 
 /** The member must report `isRestarting` before it asks. Then at least one of two that ask at once sees the other. */
-export async function isTurnToRestart({ ports, departures }: MemberControl): Promise<boolean> {
+export async function isTurnToRestart(
+  { ports, departures }: MemberControl,
+  version: number,
+): Promise<boolean> {
   const self = ports.cluster.service.memberId;
   const members = await standingsOf(ports);
   if (members.some((one) => one.id !== self && !isPlainLearner(one) && one.standing?.isRestarting))
     return false;
+  // The settings may just have been taken back.
+  if (members.some(({ standing }) => (standing?.version ?? 0) > version)) return false;
   // Settings go no further once they have failed at a member that agreed to them.
   if (members.some(({ standing }) => standing?.failure !== undefined && !standing.wasAway)) return false;
   const voters = members.filter(({ isLearner }) => !isLearner);

@@ -178,7 +178,8 @@ export class BlobShelf {
       await this.disk.rename(aside, `${directory}/${name}`);
       this.writeFailure = undefined;
     } catch (error) {
-      if (error instanceof FileRefusal && error.code !== 'noSpace') this.writeFailure = error.message;
+      if (error instanceof FileRefusal && error.code !== 'noSpace')
+        this.writeFailure = error.subject || error.message;
       await this.measure().catch(ignoreRefusal);
       await this.disk.remove(aside).catch(ignoreRefusal);
       throw error;

@@ -68,7 +68,11 @@ export class FileStoreServer implements RunningCapability {
     this.holds = new HostHolds(host, 'hold-blobs');
     this.streams = new BlobStreams(host.streams);
     host.streams.lossListeners.add((lost) => void this.thread?.calls.remote.memberLost(lost).catch(() => {}));
-    serveBlobs(host.streams, async (request) => this.calls.remote.serve(this.calls.move(request)));
+    serveBlobs(host.streams, async (request) => {
+      // The other members may ask before this one listens.
+      if (this.thread === undefined) throw new FileRefusal('unavailable');
+      return await this.calls.remote.serve(this.calls.move(request));
+    });
     const member = this.memberCalls();
     this.events = new EventDelivery({
       host,

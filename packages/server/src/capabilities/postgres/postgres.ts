@@ -307,8 +307,9 @@ function databaseFindings({ primary, members }: PostgresStatus, without: readonl
   const remedy =
     "A start or a takeover needs some seconds, and a new copy longer. If it lasts, see `synod postgres status` and the member's log.";
   const left = members.filter(({ name }) => !without.includes(name));
-  const findings = left.flatMap(({ name, role, problem }) => {
-    if (problem !== undefined) return degraded(`PostgreSQL at ${name}: ${problem}.`, remedy);
+  const findings = left.flatMap(({ name, role, problem, failsLogins }) => {
+    if (problem !== undefined)
+      return (failsLogins ? failure : degraded)(`PostgreSQL at ${name}: ${problem}.`, remedy);
     return role === 'primary' || role === 'standby' || role === 'witness'
       ? []
       : degraded(`PostgreSQL at ${name} is ${role}.`, remedy);

@@ -59,7 +59,10 @@ export async function changeCluster(
     await delay(POLL_MS);
     // The only endpoint may be the member that restarts.
     const shown = await callCluster(context, 'show').catch(() => ({ members: [], version }));
-    for (const { id, name, standing } of shown.members) {
+    // After a change was taken back, the other members seem to have taken it.
+    const hasFailed = ({ standing }: (typeof before)[number]): number =>
+      Number(standing?.failure !== undefined);
+    for (const { id, name, standing } of shown.members.toSorted((a, b) => hasFailed(b) - hasFailed(a))) {
       if (standing === undefined || standing.version < version || standing.isRestarting) continue;
       if (standing.failure !== undefined) {
         const { names = [] } = input;

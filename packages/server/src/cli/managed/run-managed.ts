@@ -62,7 +62,7 @@ export async function runManaged(command: ManagedCommand, givenArguments: readon
     noteStart(home.directory, { command: 'join', flags }, log.warn);
     const hint = config.observe
       ? `not ready yet. Unless it copies data, check that a majority runs at ${config.observe.urls}. If the members have moved or an authority was retired while this observer was away, run \`synod join\` with a new token`
-      : `not ready yet. Unless it copies data, check that a majority runs, and reaches this member at ${config.advertisePeerUrls}. If all addresses have changed, run \`synod join\` with a new token, --address and --update-peer-urls`;
+      : `not ready yet. Unless it copies data, check that a majority runs, that it reaches this member at ${config.advertisePeerUrls}, and that no copy of this data directory runs elsewhere. If all addresses have changed, run \`synod join\` with a new token, --address and --update-peer-urls`;
     const slow = setTimeout(() => log.warn(hint), SLOW_JOIN_MS).unref();
     void member.ready.then(async () => {
       clearTimeout(slow);

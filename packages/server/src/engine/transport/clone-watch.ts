@@ -5,34 +5,30 @@
 import { RECENT_MS } from './limits.ts';
 
 export interface LinkOrigin {
-  readonly address: string;
+  /** Where the link comes from, and where its process says that it listens. */
+  readonly place: string;
   readonly life: number;
 }
 
 export class CloneWatch {
-  /** By peer: its last link that replaced an open one of another origin. */
-  private readonly last = new Map<
-    string,
-    { readonly from: LinkOrigin; readonly to: LinkOrigin; readonly atMs: number; readonly isReturn: boolean }
-  >();
+  /** By peer: the origins of its last three links, newest first. Those that repeat the one before are left out. */
+  private readonly origins = new Map<string, (LinkOrigin & { readonly atMs: number })[]>();
 
-  replaced(peer: string, from: LinkOrigin, to: LinkOrigin, nowMs: number): void {
-    if (isSame(from, to)) return;
-    const before = this.last.get(peer);
-    const isReturn = before !== undefined && nowMs - before.atMs < RECENT_MS && isSame(before.from, to);
-    this.last.set(peer, { from, to, atMs: nowMs, isReturn });
+  connected(peer: string, origin: LinkOrigin, nowMs: number): void {
+    const known = this.origins.get(peer) ?? [];
+    if (!isSame(origin, known[0])) this.origins.set(peer, [{ ...origin, atMs: nowMs }, ...known.slice(0, 2)]);
   }
 
-  /** By peer: the addresses of its processes. */
+  /** By peer: the places of its two processes. */
   clones(nowMs: number): Map<string, string[]> {
-    for (const [peer, { atMs }] of this.last) if (nowMs - atMs >= RECENT_MS) this.last.delete(peer);
-    const returned = [...this.last].filter(([, { isReturn }]) => isReturn);
-    return new Map(
-      returned.map(([peer, { from, to }]) => [peer, [...new Set([from.address, to.address])].sort()]),
-    );
+    const found = new Map<string, string[]>();
+    for (const [peer, [last, other, first]] of this.origins)
+      if (isSame(last!, first) && nowMs - other!.atMs < RECENT_MS)
+        found.set(peer, [...new Set([last!.place, other!.place])].sort());
+    return found;
   }
 }
 
-function isSame(one: LinkOrigin, other: LinkOrigin): boolean {
-  return one.address === other.address && one.life === other.life;
+function isSame(one: LinkOrigin, other: LinkOrigin | undefined): boolean {
+  return one.place === other?.place && one.life === other.life;
 }

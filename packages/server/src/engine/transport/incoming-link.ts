@@ -51,7 +51,7 @@ export interface IncomingLinkOwner {
   accepted(link: IncomingLink): void;
   received(from: string, frame: ReplicaFrame): void;
   /** The addresses at which the peer says it can be reached. */
-  introduced(from: string, urls: readonly string[]): void;
+  introduced(hello: Hello, urls: readonly string[], address: string): void;
   heardOfBacklog(from: string, bytes: Uint8Array): void;
   /** For the pings that this member sends on the link. */
   pingEvents(hello: Hello): PingEvents;
@@ -79,7 +79,7 @@ export class IncomingLink {
   private readonly timing: TransportTiming;
   private readonly owner: IncomingLinkOwner;
   /** Without the port, which a stranger could vary. */
-  readonly address: string;
+  private readonly address: string;
   private handshakeTimer: NodeJS.Timeout;
   /** From the accepted hello on. Each chunk from the peer starts it again. */
   private silenceTimer: NodeJS.Timeout | undefined;
@@ -279,7 +279,7 @@ export class IncomingLink {
   }
 
   private introduced({ urls, takesFrames, knowsAllLinks }: Introduction): void {
-    if (!isOfObserver(this.hello)) this.owner.introduced(this.hello!.from, urls);
+    if (!isOfObserver(this.hello)) this.owner.introduced(this.hello!, urls, this.address);
     this.takesFrames = takesFrames;
     if (knowsAllLinks) {
       this.queue.put('introduction', encodeIntroduction([]));

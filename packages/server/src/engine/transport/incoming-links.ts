@@ -2,9 +2,7 @@
  * The connections made by peers: finds the ones that frames can be sent on, and counts the traffic of all, including
  * closed ones.
  */
-
 import type { LinkKind } from '@synod/consensus';
-import { CloneWatch } from './clone-watch.ts';
 import { isOfObserver } from './handshake.ts';
 import type { IncomingLink } from './incoming-link.ts';
 
@@ -16,7 +14,6 @@ export interface LinkTraffic {
 const NO_TRAFFIC: LinkTraffic = { sent: 0, received: 0 };
 
 export class IncomingLinks implements Iterable<IncomingLink> {
-  readonly cloneWatch = new CloneWatch();
   private readonly links = new Set<IncomingLink>();
   /** Traffic of closed links, by peer. */
   private readonly past = new Map<string, LinkTraffic>();
@@ -55,18 +52,9 @@ export class IncomingLinks implements Iterable<IncomingLink> {
    * yet.
    */
   replaceOlder(link: IncomingLink): void {
-    const { from, kind, life } = link.hello!;
-    for (const other of this.links) {
-      if (other === link || other.hello?.from !== from || other.hello.kind !== kind) continue;
-      if (kind === 'prompt' && !isOfObserver(link.hello))
-        this.cloneWatch.replaced(
-          from,
-          { address: other.address, life: other.hello.life },
-          { address: link.address, life },
-          performance.now(),
-        );
-      other.destroy();
-    }
+    for (const other of this.links)
+      if (other !== link && other.hello?.from === link.hello!.from && other.hello.kind === link.hello!.kind)
+        other.destroy();
   }
 
   /** A link from this peer on which frames can be sent to it, or undefined. */

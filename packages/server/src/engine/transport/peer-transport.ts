@@ -24,6 +24,7 @@ import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { type ConnectionRefusal, RefusalLog } from '../../base/log/refusal-log.ts';
+import { CloneWatch } from './clone-watch.ts';
 import type { ClusterFacts } from './cluster-question.ts';
 import type { ReplicaFrame } from './frames.ts';
 import {
@@ -108,6 +109,7 @@ export class PeerTransport implements Transport {
   /** Observers that have connected by themselves. This member never connects to them, and they do not count among its peers. */
   guests: ReadonlySet<MemberId> = new Set();
   private readonly incoming = new IncomingLinks();
+  private readonly cloneWatch = new CloneWatch();
   /** Peers that accepted this member since it started. */
   private readonly welcomedBy = new Set<string>();
   /** Peers that can be reached now, as last reported to the observer. */
@@ -231,9 +233,9 @@ export class PeerTransport implements Transport {
     return Object.fromEntries(recent.map(([peer, { reason }]) => [peer, reason]));
   }
 
-  /** By peer: the addresses of the processes that lately connected in its name. */
+  /** By peer: the places of two processes that lately connected in its name. */
   get clones(): ReadonlyMap<string, readonly string[]> {
-    return this.incoming.cloneWatch.clones(performance.now());
+    return this.cloneWatch.clones(performance.now());
   }
 
   /** Also for guests. */
@@ -377,7 +379,15 @@ export class PeerTransport implements Transport {
         judge: (hello) => this.judge(hello),
         accepted: (link) => this.accepted(link),
         received: (from, frame) => this.received(from as MemberId, frame),
-        introduced: onIntroduced,
+        introduced: ({ from, kind, life }, urls, address) => {
+          onIntroduced(from, urls);
+          if (kind === 'prompt' && this.links.has(from as MemberId))
+            this.cloneWatch.connected(
+              from,
+              { place: `${urls.join()} (from ${address})`, life },
+              performance.now(),
+            );
+        },
         heardOfBacklog: (from, bytes) => this.links.get(from as MemberId)?.heardOfBacklog(bytes),
         pingEvents: (hello) => this.pingEvents(hello),
         opened: ({ hello }) => {

@@ -51,7 +51,7 @@ function memberRole({ host, control, home, settings }: RoleParts): ManagedRole {
       return !host.service.isLearner;
     },
     steer: () => autopilot.steer(),
-    isTurnToRestart: () => isTurnToRestart(control),
+    isTurnToRestart: (version) => isTurnToRestart(control, version),
     restartText:
       'It restarts as soon as the others can do without it, unless the settings have failed at one of them.',
   };

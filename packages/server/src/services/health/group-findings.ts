@@ -43,6 +43,15 @@ export function groupFindings(survey: Survey, without: readonly string[]): Healt
   ];
 }
 
+/** These are only warnings, because a tenant must not hold up the operator. But the verdict must not say that everything is served. */
+export function fullNamespaces({ groups }: Survey): string[] {
+  return groups.flatMap(({ name, newest }) => {
+    const namespace = namespaceOfGroup(name);
+    const isFull = namespace !== undefined && newest?.store?.alarms.some(({ kind }) => kind === 'noSpace');
+    return isFull ? `The namespace ${namespace} is at its quota, and takes no writes.` : [];
+  });
+}
+
 /** Such as `groups 0 and files`. */
 export function groupsText(groups: readonly { readonly name: string }[]): string {
   return `${groups.length === 1 ? 'group' : 'groups'} ${listText(groups.map(({ name }) => name))}`;
@@ -82,7 +91,12 @@ function ofCopies(
   const remedy = '`synod health --wait` waits for that. If it lasts, see `synod group list`.';
   const removed = placement?.holders.filter((id) => !idsOf(survey.listed).includes(id)) ?? [];
   if (removed.length > 0)
-    return degraded(`the copy of ${survey.namesOf(removed)} has not been replaced yet.`, remedy);
+    return degraded(
+      removed.length === 1
+        ? `the copy of ${survey.namesOf(removed)} has not been replaced yet.`
+        : `the copies of ${removed.length} removed members have not been replaced yet.`,
+      remedy,
+    );
   const voting = Math.min(...voterSets.map(({ length }) => length));
   return voting < copies
     ? degraded(`only ${voting} of ${copies} copies have been made so far.`, remedy)

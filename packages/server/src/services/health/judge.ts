@@ -19,7 +19,7 @@ import type { HealthQuestion } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { OwnCallError } from '../../host/own-calls.ts';
 import { lastBackupMs } from '../backup/taking/backup-history.ts';
-import { groupFindings } from './group-findings.ts';
+import { fullNamespaces, groupFindings } from './group-findings.ts';
 import { lagIn, memberFindings, reportedFindings } from './member-findings.ts';
 import { memberVerdicts } from './network-verdict.ts';
 import { lackOfParents, observerFindings } from './observer-findings.ts';
@@ -59,7 +59,10 @@ export async function judge(
     ...lackOfParents(host.observers.roster.list(), members.length),
     ...observerFindings(observers.filter(({ name }) => !withoutObservers.has(name))),
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
-  const caveats = ofCapabilities.filter(({ isCaveat }) => isCaveat).map(({ problem }) => problem);
+  const caveats = [
+    ...ofCapabilities.filter(({ isCaveat }) => isCaveat).map(({ problem }) => problem),
+    ...fullNamespaces(survey),
+  ];
   const sites = sitesIn(survey);
   const worst = findings[0]?.severity;
   const used = survey.groups.filter((group) => !isOutOfUse(survey, group));

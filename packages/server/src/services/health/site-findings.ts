@@ -50,7 +50,7 @@ export function spareFindings(survey: Survey): HealthFinding[] {
   return [
     warning(
       `Spares have the majority of ${groupsText(groups)}, which would stop without them.`,
-      'The copies move to voters that run, have room and are not drained. See `synod group list`, or raise the setting `voters`.',
+      'The copies move by themselves when enough voters run, have room and are not drained. See `synod group list`.',
     ),
   ];
 }
@@ -58,7 +58,7 @@ export function spareFindings(survey: Survey): HealthFinding[] {
 export function clockFindings(survey: Survey): HealthFinding[] {
   return wrongClocks(survey).map(({ member, aheadMs }) =>
     warning(
-      `The clock of ${survey.nameOf(member.id)} is ${durationText(Math.abs(aheadMs) / 1000)} ${aheadMs > 0 ? 'ahead of' : 'behind'} the others. Certificates, tokens, queues and backups go by it.`,
+      `The clock of ${survey.nameOf(member.id)} is ${durationText(Math.ceil(Math.abs(aheadMs) / 1000))} ${aheadMs > 0 ? 'ahead of' : 'behind'} the others. Certificates, tokens, queues and backups go by it.`,
       'Set the clocks of all machines by NTP.',
     ),
   );

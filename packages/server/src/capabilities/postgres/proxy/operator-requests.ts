@@ -31,7 +31,7 @@ export interface PostgresStatus {
 }
 
 export interface PostgresMemberStatus
-  extends Partial<Pick<PostgresReport, 'version' | 'build' | 'freeBytes' | 'problem'>> {
+  extends Partial<Pick<PostgresReport, 'version' | 'build' | 'freeBytes' | 'problem' | 'failsLogins'>> {
   readonly name: string;
   readonly role: PostgresReport['role'] | 'unreachable';
   /** WAL that a standby has not replayed. */

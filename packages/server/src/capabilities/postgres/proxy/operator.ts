@@ -95,7 +95,7 @@ export class OperatorDesk {
     const describe = async ([id, name]: [MemberId, string]): Promise<PostgresMemberStatus> => {
       const report = id === self ? supervisor.report() : await peers.report(id, QUESTION_MS);
       if (report === undefined) return { name, role: 'unreachable' };
-      const { role, version, build, freeBytes, problem, lsn } = report;
+      const { role, version, build, freeBytes, problem, failsLogins, lsn } = report;
       return {
         name,
         role,
@@ -103,6 +103,7 @@ export class OperatorDesk {
         build,
         freeBytes,
         problem,
+        ...(failsLogins && { failsLogins }),
         lagBytes: role === 'standby' ? Math.max(0, endLsn - lsn) : undefined,
       };
     };

@@ -59,6 +59,8 @@ export interface PostgresReport {
   readonly base?: BaseCopy | undefined;
   readonly freeBytes: number;
   readonly problem: string | undefined;
+  /** It is the primary, and takes no new sessions. */
+  readonly failsLogins?: boolean;
 }
 
 export class PostgresPeers {

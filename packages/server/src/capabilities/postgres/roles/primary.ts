@@ -36,7 +36,7 @@ import { WriteBrake } from './write-brake.ts';
 export class Primary {
   readonly reign: Reign;
   readonly quorum: QuorumWatch;
-  readonly logins = new LoginWatch();
+  private readonly logins = new LoginWatch();
   private readonly parts: RoleParts;
   private readonly server: ServerProcess;
   private readonly gate: AnswerGate;
@@ -87,6 +87,12 @@ export class Primary {
     });
     this.gate.hold(() => {});
     this.brake = new WriteBrake(parts, { server, reign, keeper, gate: this.gate });
+  }
+
+  /** Why new sessions fail, if they do. */
+  get loginProblem(): string | undefined {
+    const isSilent = performance.now() - this.admission.answeredAtMs > 2 * ADMISSION_CHECK_MS;
+    return isSilent ? 'it does not answer new connections' : this.logins.problem;
   }
 
   /** Call it regularly. @throws Error if the server has failed */

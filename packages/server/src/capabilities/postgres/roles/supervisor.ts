@@ -97,7 +97,8 @@ export class Supervisor {
     const { role, isStopping, disk, parts } = this;
     const stall = reigns(role) ? this.stall.problem : undefined;
     const lsn = this.primary?.reign.acceptedLsn ?? this.standby?.feed.replayedLsn ?? 0;
-    const problem = stall ?? this.problem ?? this.primary?.logins.problem ?? disk.ownShortage;
+    const loginProblem = this.successor === undefined && !isStopping ? this.primary?.loginProblem : undefined;
+    const problem = stall ?? this.problem ?? loginProblem ?? disk.ownShortage;
     const { version, features, extras } = parts.directory.programs;
     const isClose = parts.archive.state.endLsn - lsn < TAKEOVER_LAG_BYTES_MAX;
     const isWilling = !isStopping && !parts.isDrained();
@@ -112,6 +113,7 @@ export class Supervisor {
       base: parts.archive.content.base,
       freeBytes: disk.freeBytes,
       problem,
+      failsLogins: loginProblem !== undefined,
     };
   }
 

@@ -159,8 +159,6 @@ function headline({ isOk, without, findings, spare, caveats = [] }: HealthVerdic
       ? 'Failing: not everything is served.'
       : 'Degraded: everything is served, but a copy or a vote is missing.';
   const margin =
-    spare > 0
-      ? [`It survives the loss of ${counted(spare, 'member')}.`, ...caveats].join(' ')
-      : 'It stops if a voting member fails.';
-  return `Healthy: the cluster serves everything with all its copies. ${margin}`;
+    spare > 0 ? `It survives the loss of ${counted(spare, 'member')}.` : 'It stops if a voting member fails.';
+  return ['Healthy: the cluster serves everything with all its copies.', margin, ...caveats].join(' ');
 }
