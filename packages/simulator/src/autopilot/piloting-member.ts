@@ -1,4 +1,5 @@
 /** A member that runs the production autopilot, with a check of each step that it takes (O10). */
+
 import type { AutopilotStep } from '@synod/coordination/autopilot/autopilot-module.ts';
 import {
   type AutopilotGoal,
@@ -6,6 +7,8 @@ import {
   type SeenMember,
 } from '@synod/coordination/autopilot/planner.ts';
 import { Autopilot, type AutopilotSettings } from '@synod/coordination/control/managed/autopilot.ts';
+import type { ControlPorts } from '@synod/coordination/control/ports.ts';
+import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { require } from '../model/rule-broken.ts';
 import { HostingMember } from '../placement/hosting-member.ts';
 import type { AutopilotMutant } from './autopilot-mutants.ts';
@@ -14,6 +17,8 @@ const UPKEEP_MS = 100;
 
 export class PilotingMember extends HostingMember {
   goal: AutopilotGoal = { voters: undefined, deadAfterMs: 300_000 };
+  /** If defined, each step is given up at once, and reaches the log this much later. */
+  drawStepDelayMs: (() => number) | undefined;
 
   protected get autopilotSettings(): AutopilotSettings {
     return { ...this.goal, isOn: true };
@@ -24,6 +29,7 @@ export class PilotingMember extends HostingMember {
     const control = this.control!;
     const pilot = new Autopilot({
       ...control,
+      ports: this.delayingSteps(control.ports),
       settings: () => this.autopilotSettings,
       observe: (event) => {
         if (event.kind !== 'taking') return;
@@ -42,6 +48,17 @@ export class PilotingMember extends HostingMember {
       for (; ; await control.ports.sleep(UPKEEP_MS)) await pilot.steer();
     };
     control.ports.inBackground(steer());
+  }
+
+  private delayingSteps(ports: ControlPorts): ControlPorts {
+    const { drawStepDelayMs } = this;
+    if (drawStepDelayMs === undefined) return ports;
+    const submit: CoordinationService['submit'] = (command, completion, caller) => {
+      this.later(drawStepDelayMs(), () => this.life?.service.submit(command, { complete() {} }, caller));
+      completion.complete({ kind: 'serviceFailure', code: 'timeout' });
+    };
+    const service = Object.create(ports.cluster.service, { submit: { value: submit } });
+    return { ...ports, cluster: Object.create(ports.cluster, { service: { value: service } }) };
   }
 }
 

@@ -18,6 +18,7 @@ const ZONES = ['a', 'a', 'b', 'c'];
 /** The checkers keep members in masks of 32 bits. */
 const MACHINES_MAX = 30;
 const DESTROY_EVERY_MS = 10_000;
+const STEP_DELAY_MS_MAX = 5_000;
 const REST_MS = 20_000;
 
 export const autopilotWorld: WorldKind = {
@@ -46,6 +47,7 @@ export const autopilotWorld: WorldKind = {
       createMember: (...parts) => {
         const host = Object.assign(new PilotingMember(() => hosted, ...parts), {
           goal,
+          drawStepDelayMs: () => random.skewed(10, STEP_DELAY_MS_MAX),
           zone: random.pick(ZONES),
         });
         hosts.push(host);

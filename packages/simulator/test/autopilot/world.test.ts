@@ -5,12 +5,12 @@ testWorld({
   name: 'autopilot',
   rules: 'O10 and R21',
   cases: ['replace', 'exchange', 'drop', 'outdated'],
-  shortSeeds: [2, 9, 12],
+  shortSeeds: [2, 8],
   longSeeds: 100,
   knownSeeds: {
-    'swap-removes-first': 21,
-    'outdated-swap-counts': 56,
-    'swaps-during-outage': 20,
-    'swaps-for-laggard': 20,
+    'swap-removes-first': 8,
+    'outdated-swap-counts': 99,
+    'swaps-during-outage': 37,
+    'swaps-for-laggard': 15,
   },
 });

@@ -5,7 +5,7 @@ testWorld({
   name: 'operations',
   rules: 'HE1 to HE3, RC1 to RC8, MC5, MC6, MC9, GR5, H10 and W8',
   cases: ['recoveries', 'destroyed', 'interrupted'],
-  shortSeeds: [2, 6],
+  shortSeeds: [6, 19],
   longSeeds: 60,
   knownSeeds: {
     'stuck-leader-stays': 15,

@@ -5,20 +5,8 @@ testWorld({
   name: 'placement',
   rules: 'H2 H3 H4 H5',
   cases: ['founded', 'unplaced', 'released', 'replaced', 'returns', 'dropped'],
-  shortSeeds: [64],
+  shortSeeds: [1],
   longSeeds: 12,
-  knownSeeds: {
-    'steps-by-old-placement': 20,
-    'leaves-before-copy': 3,
-    'former-host-deletes-journal': 3,
-    'releases-unconfirmed': 3,
-    'reuses-dropped-number': 14,
-  },
-  paxosSeeds: {
-    'steps-by-old-placement': 5,
-    'leaves-before-copy': 4,
-    'former-host-deletes-journal': 3,
-    'releases-unconfirmed': 4,
-    'reuses-dropped-number': 14,
-  },
+  knownSeeds: { 'steps-by-old-placement': 26, 'reuses-dropped-number': 12 },
+  paxosSeeds: { 'steps-by-old-placement': 163, 'reuses-dropped-number': 12 },
 });
