@@ -37,7 +37,7 @@ export interface GroupKeeperParts {
 
 type Step =
   | { readonly kind: 'change'; readonly change: MembershipChange }
-  | { readonly kind: 'handOver'; readonly to: MemberId }
+  | { readonly kind: 'handOver'; readonly to: MemberId; readonly edition: number }
   | { readonly kind: 'release'; readonly edition: number };
 
 /** After this many election timeouts without a leader in group 0, a member gives up the lead of other groups. */
@@ -48,6 +48,8 @@ export class GroupKeeper {
   private readonly steps: MembershipSteps;
   private isBusy = false;
   private cutOffTicks = 0;
+  /** When this member last handed over because it is no host. */
+  private handedOver: { readonly edition: number; readonly epoch: number } | undefined;
 
   constructor(parts: GroupKeeperParts) {
     this.parts = parts;
@@ -85,8 +87,10 @@ export class GroupKeeper {
   private take(step: Step | undefined, status: ReplicaStatus): void {
     const { name, replica, submit } = this.parts;
     if (step?.kind === 'change') replica.changeMembership(step.change);
-    else if (step?.kind === 'handOver') replica.transferLeadership(step.to);
-    else if (step?.kind === 'release')
+    else if (step?.kind === 'handOver') {
+      this.handedOver = { edition: step.edition, epoch: status.epoch };
+      replica.transferLeadership(step.to);
+    } else if (step?.kind === 'release')
       // H4: the membership of a deposed leader may be that of an earlier move to the same hosts.
       this.after(replica, status, () => {
         this.isBusy = true;
@@ -121,12 +125,16 @@ export class GroupKeeper {
 
   private stepTo({ stage, edition, hosts, target }: Placement, status: ReplicaStatus): Step | undefined {
     const { membership, leader } = status;
+    const { handedOver } = this;
+    // A removed member gets no reports, so it cannot tell who would hand the lead back.
+    const cameBack =
+      handedOver !== undefined && handedOver.edition === edition && handedOver.epoch !== status.epoch;
     // A leader that removes itself would cause an election.
-    if (!hosts.includes(leader!)) {
+    if (!hosts.includes(leader!) && !cameBack) {
       const { voterReports } = this.parts.cluster;
       // A witness would hand the lead back before it could take a step.
       const to = voterReports.successor(status, (id) => hosts.includes(id) && voterReports.rankOf(id) !== 0);
-      if (to !== undefined) return { kind: 'handOver', to };
+      if (to !== undefined) return { kind: 'handOver', to, edition };
     }
     // A recovery retires the lost members before the planner has replaced them.
     const exists = (id: string): boolean => this.parts.cluster.machine.directory.standing(id) !== 'gone';

@@ -8,10 +8,11 @@ const id = (digit: string): string => digit.repeat(16);
 const [DRAINED, WITNESS, OLD, NEW] = [id('a'), id('b'), id('c'), id('d')];
 
 /** The drained leader's last step, while these followers answer. */
-function stepWith(followers: readonly string[]): unknown {
+function stepWith(followers: readonly string[], comesBack = false): unknown {
   const hosts = [WITNESS, OLD, NEW];
   const status = {
     role: 'leader',
+    epoch: 1,
     leader: DRAINED,
     lastIndex: 9,
     membership: { voters: [DRAINED, WITNESS, OLD], outgoingVoters: [], learners: [NEW] },
@@ -34,7 +35,10 @@ function stepWith(followers: readonly string[]): unknown {
     cluster: { machine, voterReports, replica: { read }, service: { hasLeader: true } },
     electionTimeoutTicks: 1,
   } as never);
-  for (let tick = 0; tick < 3; tick++) keeper.tick();
+  for (let tick = 0; tick < 3; tick++) {
+    keeper.tick();
+    if (comesBack) status.epoch += 2;
+  }
   return step;
 }
 
@@ -44,4 +48,8 @@ test('a former host hands over to a host that will keep the lead, and not to a w
 
 test('if only a witness could take the lead, a former host changes the voters itself', () => {
   assert.deepEqual(stepWith([WITNESS, NEW]), { voters: [WITNESS, OLD, NEW] });
+});
+
+test('a former host that gets the lead back changes the voters itself', () => {
+  assert.deepEqual(stepWith([WITNESS, OLD, NEW], true), { voters: [WITNESS, OLD, NEW] });
 });
