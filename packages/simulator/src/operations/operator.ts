@@ -18,6 +18,8 @@ const GROUPS_MAX = 4;
 const MACHINES_KEPT = 8;
 /** A command that is refused as unavailable is tried this often. */
 const TRIES_MAX = 8;
+/** A removal whose command was interrupted has taken effect or failed after this time. */
+const REMOVAL_MS_MAX = 15_000;
 const BURST_MAX = 100;
 
 type Newcomer = Parameters<OperatedCluster['addMachine']>[1];
@@ -229,6 +231,8 @@ export class Operator {
           life!.service.removeMember(id, { complete }, MEMBER_CALLER),
         ),
     );
+    // The answer of `--without` holds only while no other removal is under way.
+    if (result === undefined) await this.cluster.time.sleep(REMOVAL_MS_MAX);
     return result && 'kind' in result ? result.kind : undefined;
   }
 
