@@ -1,5 +1,5 @@
 /** Gathers the facts for each kind of departure. Whoever wants to do without a member asks here. Members are given by id. */
-import { allMembers, isVoter, majoritySize, memberId } from '@synod/consensus';
+import { allMembers, isVoter, majoritySize, memberId, type ReplicaStatus } from '@synod/consensus';
 import { type GroupRecord, groupsModule, hasOpened } from '../groups/groups-module.ts';
 import { type Placement, placementsModule } from '../groups/placements-module.ts';
 import type { OtherGroups } from '../service/member-changes.ts';
@@ -34,6 +34,8 @@ export class Departures implements OtherGroups {
   private readonly words: () => Promise<ObstacleWords>;
   /** By member: when group 0 was first ready to let it go. */
   private readonly leavingSinceMs = new Map<string, number>();
+  /** By a fact about a leaving member: the end of the log when it was first no longer shown. */
+  private readonly endedAt = new Map<string, number>();
 
   constructor(ports: ControlPorts, words: () => Promise<ObstacleWords>) {
     this.ports = ports;
@@ -95,7 +97,11 @@ export class Departures implements OtherGroups {
       const { status, needed } = copies.find(({ name }) => name === record.name) ?? {};
       if (needed?.includes(member)) return true;
       if (status === undefined) return nowMs() - sinceMs < UNSEEN_LEAVING_MS;
-      return status.changingMembership || allMembers(status.membership).includes(memberId(member));
+      return this.mayHold(
+        `${record.name} has ${member}`,
+        status,
+        allMembers(status.membership).includes(memberId(member)),
+      );
     });
   }
 
@@ -108,7 +114,12 @@ export class Departures implements OtherGroups {
       if (placement === undefined) {
         const status = copies.find(({ name }) => name === record.name)?.status;
         return (
-          status !== undefined && (status.changingMembership || isVoter(status.membership, memberId(member)))
+          status !== undefined &&
+          this.mayHold(
+            `${member} votes in ${record.name}`,
+            status,
+            isVoter(status.membership, memberId(member)),
+          )
         );
       }
       // A majority of the hosts replaces the copy. In the last stages of a move, the hosts may not be the voters yet.
@@ -119,6 +130,24 @@ export class Departures implements OtherGroups {
       return holders.includes(member) && !(areVoters && hasMajority(hosts) && hasMajority(target));
     };
     return this.hasLastCopy(member) || this.records.some(dependsOnVote);
+  }
+
+  /**
+   * Whether a fact about a group's membership may still hold. A follower of Raft shows the newest membership in its log, which a power
+   * cut may take back. So the fact holds until all that the follower had then is committed.
+   */
+  private mayHold(
+    fact: string,
+    { changingMembership, commitIndex, lastIndex }: ReplicaStatus,
+    isShown: boolean,
+  ): boolean {
+    if (isShown || changingMembership) {
+      this.endedAt.delete(fact);
+      return true;
+    }
+    const index = Math.min(this.endedAt.get(fact) ?? lastIndex, lastIndex);
+    this.endedAt.set(fact, index);
+    return commitIndex < index;
   }
 
   private async lastingObjection(member: string): Promise<string | undefined> {

@@ -108,3 +108,16 @@ test('MC6: a lack of disks for uploads keeps no dead member, because its replace
   await removeDead(control, MEMBERS[2]!);
   assert.equal(seen.deeds, 1);
 });
+
+test('GR3: a removed voter is needed until the membership without it is committed', () => {
+  const membership = { voters: ['a'], outgoingVoters: [], learners: [], learnersNext: [] };
+  const status = { membership, changingMembership: false, commitIndex: 4, lastIndex: 5 };
+  const machine = { state: () => ({ list: () => [{ name: 'files' }], of: () => undefined }) };
+  const copies = { copies: () => [{ name: 'files', status, lastCopiesAt: [] }] };
+  const ports = { cluster: { machine }, copies, members: { serve() {} } };
+  const departures = new Departures(ports as never, undefined as never);
+  assert.equal(departures.dependOn('000000000000000b'), true);
+  // A busy group always has entries that are not committed.
+  Object.assign(status, { commitIndex: 5, lastIndex: 9 });
+  assert.equal(departures.dependOn('000000000000000b'), false);
+});
