@@ -26,3 +26,20 @@ test('RC6 a group begins empty only if no lost founder has hosted it, or if it i
   assert.equal(outcome('xy', 'xy', {}, ['g']), 'givenUp');
   assert.equal(outcome('y', 'y', { problem: 'the journal is missing' }, ['g']), 'refused');
 });
+
+test('RC5 a second run does not begin a group that the first has begun at another survivor', () => {
+  const memberships = [{ voters: ['y'], outgoingVoters: [], learners: [], learnersNext: [] }];
+  const position = { epoch: 1, lastIndex: 1, lastEpoch: 1, memberships, epochStarts: [] };
+  const first = { name: '', number: 0, founders: ['y', 'z'], hosts: [], copy: {} };
+  const group = { name: 'g', number: 1, founders: ['x'], hosts: [], holders: ['x'], copy: {} };
+  const planWith = (...groupsOfY: object[]) =>
+    planRecovery(
+      [
+        { id: 'y', name: 'y', appliedIndex: 1, members: [], groups: [first, ...groupsOfY] },
+        { id: 'z', name: 'z', appliedIndex: 2, members: [], groups: [first, group] },
+      ] as never,
+      { rules: RAFT_SURVIVORS, givenUp: [] },
+    );
+  assert.equal(planWith({ ...group, copy: { position } }).groups[1]?.outcome, 'kept');
+  assert.match(planWith().obstacles.join(), /^y has not caught up/);
+});

@@ -86,9 +86,22 @@ export function planRecovery(reports: readonly SurvivorReport[], options: PlanOp
     groups,
     obstacles: [
       ...groups.flatMap(({ obstacle }) => obstacle ?? []),
+      ...laggardsIn(groups, reports).map(
+        (name) =>
+          `${name} has not caught up with group 0, and so cannot tell which data it has. Run synod recover again. If this stays, stop ${name}.`,
+      ),
       ...unknown.map((name) => `The cluster has no group ${name} to give up.`),
     ],
   };
+}
+
+/** RC5: a survivor reports only the groups that its state knows. After a restart it may still have their journals, even forced ones. */
+function laggardsIn(groups: readonly GroupPlan[], reports: readonly SurvivorReport[]): string[] {
+  // Without a quorum in group 0, nobody catches up.
+  const forced = groups[0]?.outcome === 'kept' ? groups.filter(isForced) : [];
+  const lacks = (report: SurvivorReport): boolean =>
+    forced.some(({ group }) => !report.groups.some(({ number }) => number === group.number));
+  return reports.filter(lacks).map(({ name }) => name);
 }
 
 /** What the operator agrees to. */
@@ -115,6 +128,12 @@ export function areQuorum(
   );
 }
 
+/** RC5: an earlier run has forced the group on this member, which is not yet recorded as its holder. */
+function isBegunBy(member: string, { position, awaitsState }: GroupCopy): boolean {
+  const membership = position?.memberships.at(-1);
+  return !awaitsState && membership !== undefined && allMembers(membership).join() === member;
+}
+
 function planGroup(
   group: ReportedGroup,
   reports: readonly SurvivorReport[],
@@ -126,6 +145,7 @@ function planGroup(
     ({ id }, at) =>
       found[at]!.isFormer ||
       (group.holders?.includes(id) === false &&
+        !isBegunBy(id, found[at]!) &&
         (holdersOf(group).includes(id) || found[at]!.position !== undefined)),
   );
   const copies = found.map((copy, at): GroupCopy => (former[at] ? {} : copy));
