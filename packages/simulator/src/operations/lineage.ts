@@ -25,7 +25,7 @@ export interface LineageParts {
   readonly title: string;
   readonly modules: StateModules;
   readonly founders: readonly MemberFacts[];
-  /** Whether a recovery has declared the machine at this place lost. What it applies no longer counts. */
+  /** Whether a recovery has declared the machine at this place lost, or its journal outdated. What it applies no longer counts. */
   readonly isLost: (place: number) => boolean;
   /** The rule that a conflict of entries breaks now. */
   readonly rule: () => string;

@@ -125,6 +125,11 @@ export class ManagedMachine extends PilotingMember {
     return state?.identity && state.log(state.identity);
   }
 
+  /** RC8. Until it restarts, it may replay entries that the group has given up. */
+  hasOutdatedJournal(name: string): boolean {
+    return this.recoveryFacts?.outdated?.some(({ group }) => group.name === name) === true;
+  }
+
   override start(): void {
     this.leaderRank = this.isWitness ? 0 : DEFAULT_LEADER_RANK;
     if (!this.isOff) super.start();

@@ -280,7 +280,7 @@ export class OperatedCluster implements ManagedWorld {
     return new Lineage({
       ...state,
       title,
-      isLost: (place) => this.hosts[place]!.isLost,
+      isLost: (place) => this.hosts[place]!.isLost || this.hosts[place]!.hasOutdatedJournal(title),
       rule: () => (this.hosts.some(hasReturned) ? 'RC3' : 'RC2'),
     });
   }
