@@ -31,7 +31,14 @@ test('RC5 a second run does not begin a group that the first has begun at anothe
   const memberships = [{ voters: ['y'], outgoingVoters: [], learners: [], learnersNext: [] }];
   const position = { epoch: 1, lastIndex: 1, lastEpoch: 1, memberships, epochStarts: [] };
   const first = { name: '', number: 0, founders: ['y', 'z'], hosts: [], copy: {} };
-  const group = { name: 'g', number: 1, founders: ['x'], hosts: [], holders: ['x'], copy: {} };
+  const group = {
+    name: 'g',
+    number: 1,
+    founders: ['x'],
+    hosts: [{ member: 'z', life: 1 }],
+    holders: ['x'],
+    copy: {},
+  };
   const planWith = (...groupsOfY: object[]) =>
     planRecovery(
       [
