@@ -13,7 +13,7 @@ testWorld({
     'without-sees-group-0-only': 37,
     'zones-of-group-0-only': 114,
     'spares-take-majority': 11,
-    'removes-unasked': 6,
+    'removes-unasked': 107,
     'restarts-unannounced': 62,
     'replaces-unasked': 8,
     'bad-setting-stays': 4,
