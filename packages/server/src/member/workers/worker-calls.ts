@@ -106,15 +106,7 @@ export type HandedSocket =
   /** Before its handshake of TLS. */
   | { readonly isSecure: true; readonly head: Uint8Array };
 
-export type WorkerPhase =
-  | 'prepare'
-  | 'listen'
-  | 'serve'
-  | 'begin'
-  | 'handOver'
-  | 'tryWrite'
-  | 'shutDown'
-  | 'stop';
+export type WorkerPhase = 'prepare' | 'listen' | 'serve' | 'begin' | 'handOver' | 'shutDown' | 'stop';
 
 /** What a backup has found missing during a call: see `BackupUnderWay.lacks`. */
 export interface BackupReply<Output> {

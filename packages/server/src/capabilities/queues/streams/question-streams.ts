@@ -66,9 +66,9 @@ export class QuestionStreams {
 }
 
 /** The host's end. It reads no questions while its answers wait for the connection. */
-export function answerQuestions<GroupQuestion>(
+export function answerQuestions<Question>(
   stream: Socket,
-  answer: (question: GroupQuestion, client: WaitingClient) => Promise<HostReply>,
+  answer: (question: Question, client: WaitingClient) => Promise<HostReply>,
 ): void {
   const clients = new Map<number, WaitingClient>();
   stream.on('drain', () => stream.resume());
@@ -79,7 +79,7 @@ export function answerQuestions<GroupQuestion>(
     if (kind !== 'question') return clients.get(number)?.hangUp();
     const client = new WaitingClient();
     clients.set(number, client);
-    void answer(body as GroupQuestion, client).then((reply) => {
+    void answer(body as Question, client).then((reply) => {
       clients.delete(number);
       sendFrame(stream, { kind: 'answer', number, body: reply });
       if (stream.writableNeedDrain) stream.pause();
