@@ -36,7 +36,7 @@ const ENTRIES = {
   synod: 'packages/server/src/synod.js',
   'backup-worker': 'packages/server/src/services/backup/taking/backup-worker.ts',
   'file-worker': 'packages/server/src/capabilities/files/file-worker.ts',
-  'member-worker': 'packages/server/src/member/workers/child/member-worker.ts',
+  'member-worker': 'packages/server/src/member-worker.ts',
   'sim-worker': 'packages/server/src/cli/sim/worker.ts',
   'password-worker': 'packages/server/src/base/passwords/password-worker.ts',
 };
@@ -45,7 +45,7 @@ const ENTRIES = {
 const PLACES: Readonly<Record<string, readonly [source: string, built: string]>> = {
   'dev-member.ts': ['../../synod.js', './synod.js'],
   'run-tasks.ts': ['./worker.ts', './sim-worker.js'],
-  'worker-process.ts': ['./child/member-worker.ts', './member-worker.js'],
+  'worker-process.ts': ['../../member-worker.ts', './member-worker.js'],
   'page-files.ts': ['../../../../../dashboard/', './dashboard/'],
   'release-version.ts': ['../../../package.json', '../package.json'],
 };

@@ -112,8 +112,8 @@ const SERVER_LAYERS = [
   'terminal',
   'host',
   'services',
-  'capabilities',
   'member',
+  'capabilities',
   'cli',
   'embedded',
   'replicated',
@@ -128,7 +128,7 @@ const WALLS: readonly Wall[] = [
   })),
   {
     folder: 'server/src/capabilities',
-    mustNotImport: [MEMBER, ...inServer('engine/storage', 'engine/transport')],
+    mustNotImport: [MEMBER, ...inServer('member', 'engine/storage', 'engine/transport')],
     because: 'a capability has of the member only what the host gives it',
   },
   {
@@ -430,7 +430,7 @@ test('files stay short', () => {
 
 /** Entry points of the package, its processes and their threads. Nothing imports them. */
 const ROOTS = new Set([
-  'packages/server/src/member/workers/child/member-worker.ts',
+  'packages/server/src/member-worker.ts',
   'packages/server/src/embedded/open-member.ts',
   'packages/server/src/replicated/replicate.ts',
   'packages/server/src/main.ts',

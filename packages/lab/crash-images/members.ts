@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ProtocolName } from '@synod/consensus';
 import type { Log } from '../../server/src/base/log/log.ts';
+import { CAPABILITIES } from '../../server/src/capabilities/list.ts';
 import type { MemberConfig } from '../../server/src/host/member-config.ts';
 import type { RunningMember } from '../../server/src/member/running-member.ts';
 import { startMember } from '../../server/src/member/start-member.ts';
@@ -37,7 +38,7 @@ export class Member {
   }
 
   async start(): Promise<void> {
-    const running = await startMember(this.config, NO_LOG, TUNING);
+    const running = await startMember(CAPABILITIES, this.config, NO_LOG, TUNING);
     this.life = { running, client: new EtcdClient(running.clientPorts[0]!) };
     const failure = await Promise.race([running.ready, running.failed]);
     if (failure !== undefined) throw new Error(failure);

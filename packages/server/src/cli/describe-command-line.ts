@@ -1,6 +1,8 @@
 /** Describes all commands of `synod` for shell completion, from the same tables that parse their command lines. */
+
 import type { Option } from 'commander';
-import { FLAGS, type StartFlag } from '../member/config/flags.ts';
+import { CAPABILITIES } from '../capabilities/list.ts';
+import { flagsWith, type StartFlag } from '../member/config/flags.ts';
 import {
   type CommandLineDescription,
   completionsOfFlag,
@@ -71,7 +73,7 @@ function programFlag(command: string, option: Option): DescribedFlag {
 
 /** Leaves out flags without effect. */
 function startFlags(): readonly DescribedFlag[] {
-  return Object.entries<StartFlag>(FLAGS).flatMap(([name, flag]) => {
+  return Object.entries<StartFlag>(flagsWith(CAPABILITIES)).flatMap(([name, flag]) => {
     if (flag.status !== 'works') return [];
     const value = flag.kind === 'boolean' ? undefined : completionsOfFlag(name, flag.choices);
     return [{ name, help: flag.help, value }];

@@ -1,5 +1,7 @@
 /** Writes `synod start --help` from the table of flags. */
-import { FLAGS, type StartFlag } from '../member/config/flags.ts';
+
+import { CAPABILITIES } from '../capabilities/list.ts';
+import { flagsWith, type StartFlag } from '../member/config/flags.ts';
 import { definitions, HELP_COLUMNS, paragraph } from '../terminal/process/help-layout.ts';
 
 const NAME_COLUMNS = 36;
@@ -8,7 +10,7 @@ export function startHelp(): string {
   const working: [name: string, meaning: string][] = [];
   const harmless: string[] = [];
   const older: string[] = [];
-  for (const [name, flag] of Object.entries<StartFlag>(FLAGS)) {
+  for (const [name, flag] of Object.entries<StartFlag>(flagsWith(CAPABILITIES))) {
     if (flag.status === 'older' || flag.status === 'gone') older.push(name);
     else if (flag.status === 'harmless') harmless.push(name);
     else working.push([`  --${name}`, `${flag.help}${defaultNote(flag.default)}`]);

@@ -1,6 +1,8 @@
 /** `synod start`: runs one member in this process. */
+
 import { existsSync } from 'node:fs';
 import { SYSTEM_DNS } from '@synod/network/dns/dns.ts';
+import { CAPABILITIES } from '../capabilities/list.ts';
 import { readDiscoveredConfig } from '../member/config/discovered-cluster.ts';
 import { homeFiles } from '../member/managed/member-home.ts';
 import { EXIT_USAGE } from '../terminal/process/exit-codes.ts';
@@ -30,6 +32,6 @@ export async function start(givenArguments: readonly string[]): Promise<void> {
     return await runManaged('join', [`--data-dir=${config.dataDirectory}`, ...givenArguments]);
   }
   await runMember(config, warnings, async (log, tuning) =>
-    (await import('../member/start-member.ts')).startMember(config, log, tuning),
+    (await import('../member/start-member.ts')).startMember(CAPABILITIES, config, log, tuning),
   );
 }

@@ -1,4 +1,5 @@
 /** What a member and an observer inside an application share. */
+
 import { readFileSync } from 'node:fs';
 import type { CloseOptions, Synod } from '@synod/sdk';
 import { checkMilliseconds, checkOptions, type OptionNames } from '@synod/sdk/argument-checks.ts';
@@ -7,6 +8,7 @@ import { checkPrefix, TIMEOUT_MS } from '@synod/sdk/connect-options.ts';
 import { SynodError } from '@synod/sdk/errors.ts';
 import type { Cancellable } from '@synod/sdk/requests.ts';
 import type { Log, LogFacts } from '../base/log/log.ts';
+import { CAPABILITIES } from '../capabilities/list.ts';
 import { hasIdentityFile } from '../member/identity-file.ts';
 import type { RunningMember } from '../member/running-member.ts';
 import { inOptions } from './library-error.ts';
@@ -62,6 +64,7 @@ export function checkEmbedding(
 
 export function sourcesOfFlags(flags: NonNullable<EmbeddingOptions['settings']>) {
   return {
+    capabilities: CAPABILITIES,
     arguments: Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`),
     // The environment belongs to the application.
     environment: {},

@@ -6,6 +6,7 @@
 import { InvalidError } from '@synod/sdk/errors.ts';
 import { orAborted } from '@synod/sdk/requests.ts';
 import { readUrl } from '../base/flags/urls.ts';
+import { CAPABILITIES } from '../capabilities/list.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { readConfig } from '../member/config/read-config.ts';
 import type { RunningMember } from '../member/running-member.ts';
@@ -69,7 +70,7 @@ export async function openMember(options: MemberOptions): Promise<EmbeddedMember
   });
   const refusing = new RefusingPeers(() => names.length, refused);
   const nameOf = (id: string): string => config.founders.find((founder) => founder.id === id)?.name ?? id;
-  const running = await started(config, logOf(options), {
+  const running = await started(CAPABILITIES, config, logOf(options), {
     otherNames: names.filter((other) => other !== name),
     onRefused: (peer, reason) => refusing.refused(nameOf(peer), reason),
     ...(signal === undefined ? {} : { stopping: signal }),

@@ -151,7 +151,7 @@ async function start(options: NamedOptions, directory: string): Promise<Running>
     if (!token) {
       const result = readConfig(sources);
       if (!result.ok) throw libraryError(result.problem, result.problem);
-      return await startMember(embed(result.config), log, tuning);
+      return await startMember(sources.capabilities, embed(result.config), log, tuning);
     }
     const given = { flags: givenConfig(sources, log.warn).flags, sources, embed };
     const member = new ManagedMember({ home: await homeOf(options, directory), given, log, tuning });

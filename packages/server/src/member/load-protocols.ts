@@ -1,7 +1,6 @@
 /** Loads the code of what a member serves. The code of a capability that is off is not loaded. */
 
-import { CAPABILITIES } from '../capabilities/list.ts';
-import type { RunningCapability } from '../host/contract/capability.ts';
+import type { Capability, RunningCapability } from '../host/contract/capability.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { type NamespaceProtocols, protocolsOf } from '../services/namespaces/protocols.ts';
@@ -18,12 +17,15 @@ export interface LoadedProtocols {
 }
 
 /** @throws ConfigurationFault (as a rejection) if the data directory is another server's */
-export async function loadProtocols(config: MemberConfig): Promise<LoadedProtocols> {
-  for (const capability of CAPABILITIES) {
+export async function loadProtocols(
+  offered: readonly Capability[],
+  config: MemberConfig,
+): Promise<LoadedProtocols> {
+  for (const capability of offered) {
     const refusal = capability.refuseDirectory?.(config.dataDirectory);
     if (refusal !== undefined) throw new ConfigurationFault(refusal);
   }
-  const served = CAPABILITIES.filter(({ isServedByObservers }) => isServedByObservers || !config.observe);
+  const served = offered.filter(({ isServedByObservers }) => isServedByObservers || !config.observe);
   const inWorkers = served.flatMap(({ name, inWorker }) =>
     inWorker && config.workers && config.capabilities[name] !== undefined ? name : [],
   );
@@ -37,10 +39,10 @@ export async function loadProtocols(config: MemberConfig): Promise<LoadedProtoco
   return {
     capabilities: (await Promise.all(loading)).flat(),
     inWorkers,
-    ofNamespaces: protocolsOf(CAPABILITIES),
+    ofNamespaces: protocolsOf(offered),
     WorkerPool: config.workers ? (await import('./workers/worker-pool.ts')).WorkerPool : undefined,
     dashboard:
       config.dashboard &&
-      (await import('../services/dashboard/dashboard.ts')).dashboard(config.dashboard, CAPABILITIES),
+      (await import('../services/dashboard/dashboard.ts')).dashboard(config.dashboard, offered),
   };
 }

@@ -13,9 +13,9 @@ import {
 } from '@synod/coordination';
 import { namespaceOfGroup } from '@synod/coordination/namespaces/group-name.ts';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
-import { CAPABILITIES } from '../capabilities/list.ts';
 import { groupDirectory, isGroupName } from '../engine/groups/group-directory.ts';
 import type { RestoredPart, RestoreSite, RowRewrite, RowSink } from '../host/contract/backup.ts';
+import type { Capability } from '../host/contract/capability.ts';
 import { BackupProblem } from '../services/backup/backup-problem.ts';
 import type { BackupManifest, StoredPart } from '../services/backup/repository/manifest.ts';
 import type { BackupRepository } from '../services/backup/repository/repository.ts';
@@ -24,6 +24,7 @@ import { createDataDirectory, fillStore, type RestoredMember } from './restore-b
 import { beginGroupJournal, fillGroupStore } from './restore-group.ts';
 
 export interface ClusterRestoration extends RestoredMember {
+  readonly capabilities: readonly Capability[];
   readonly repository: BackupRepository;
   readonly manifest: BackupManifest;
 }
@@ -49,7 +50,7 @@ export async function restoreCluster(given: ClusterRestoration): Promise<BackupF
     },
   });
   const [main, ...others] = manifest.parts;
-  const owners = [...CAPABILITIES, { name: NAMESPACES, restore: restoreNamespaces }];
+  const owners = [...given.capabilities, { name: NAMESPACES, restore: restoreNamespaces }];
   const unknown = others.find((part) => !owners.some(({ name }) => name === part.capability));
   if (unknown !== undefined)
     throw new BackupProblem(`the backup has ${unknown.name}, which needs a newer Synod`);

@@ -4,6 +4,7 @@ import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
 import type { Log } from '../base/log/log.ts';
 import { SlowRequests } from '../base/log/slow-requests.ts';
 import { MemberMetrics } from '../base/metrics/member-metrics.ts';
+import type { Capability } from '../host/contract/capability.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { AssembledMember } from './assembled-member.ts';
 import { ensureCertificate } from './automatic-certificate.ts';
@@ -19,8 +20,9 @@ import { ConfigurationFault } from './start-failure.ts';
 import { openStorage } from './storage.ts';
 import { takePlaces } from './take-places.ts';
 
-/** @throws StartFailure (as a rejection) */
+/** @param offered all capabilities of this release. The configuration says which are on. @throws StartFailure (as a rejection) */
 export async function startMember(
+  offered: readonly Capability[],
   config: MemberConfig,
   log: Log,
   tuning: MemberTuning = {},
@@ -30,20 +32,27 @@ export async function startMember(
     log,
     tuning,
     startLife: (history) =>
-      startLife(history.hasStarted ? { ...config, forceNewCluster: false } : config, log, tuning, history),
+      startLife(
+        offered,
+        history.hasStarted ? { ...config, forceNewCluster: false } : config,
+        log,
+        tuning,
+        history,
+      ),
   });
   await member.start();
   return member;
 }
 
 async function startLife(
+  offered: readonly Capability[],
   config: MemberConfig,
   log: Log,
   tuning: MemberTuning,
   history: RepairHistory,
 ): Promise<MemberLife> {
   // Before anything is written to the data directory.
-  const protocols = await loadProtocols(config);
+  const protocols = await loadProtocols(offered, config);
   let metrics: MemberMetrics | undefined;
   const storage = openStorage(
     config,

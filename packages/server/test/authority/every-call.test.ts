@@ -1,7 +1,9 @@
 /** Every call of every protocol answers every caller as docs/internals/spec/authority.md says. PostgreSQL's table is in the interop tests. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FLAGS } from '../../src/member/config/flags.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
+import { flagsWith } from '../../src/member/config/flags.ts';
 import { checkTable } from './authority-table.ts';
 import { consulSurface, dnsSurface } from './consul-requests.ts';
 import { dashboardSurface } from './dashboard-requests.ts';
@@ -11,6 +13,8 @@ import { GuardedMember } from './guarded-member.ts';
 import { peerSurface } from './peer-requests.ts';
 import { queueSurface, topicSurface } from './queue-requests.ts';
 import { wordSurface, zookeeperSurface } from './zookeeper-requests.ts';
+
+const FLAGS = flagsWith(CAPABILITIES);
 
 const member = new GuardedMember(['--audit-log=audit']);
 

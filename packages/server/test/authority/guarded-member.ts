@@ -15,6 +15,7 @@ import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-a
 import { until } from '@synod/network/test/until.ts';
 import type { AuditEntry } from '../../src/base/log/audit-entry.ts';
 import { jsonToProtobuf } from '../../src/capabilities/keys/gateway/json-to-protobuf.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { Host } from '../../src/host/host.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { readConfig } from '../../src/member/config/read-config.ts';
@@ -201,6 +202,7 @@ export class GuardedMember {
   private async start(flags: readonly string[]): Promise<void> {
     this.folder.write('password', PASSWORD);
     const result = readConfig({
+      capabilities: CAPABILITIES,
       arguments: [
         ...['client', 'peer', 'metrics', 'consul', 'dashboard', 'sqs', 's3', 'webdav'].map(
           (name) => `--listen-${name}-urls=https://127.0.0.1:0`,
@@ -232,7 +234,7 @@ export class GuardedMember {
     const { capabilities } = result.config;
     const zookeeper = { ...(capabilities['zookeeper'] as object), minSessionTimeoutMs: 1_000 };
     this.config = { ...result.config, capabilities: { ...capabilities, zookeeper } };
-    this.running = await startMember(this.config, logInto(this.log), {
+    this.running = await startMember(CAPABILITIES, this.config, logInto(this.log), {
       ...TEST_TUNING,
       onHost: (host) => this.observe(host),
     });

@@ -1,8 +1,10 @@
 /** Takes backups of test clusters with the command, and restores them into new ones. */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import { restoreCluster } from '../../src/member/restore-cluster.ts';
 import type { BackupSummary } from '../../src/services/backup/repository/manifest.ts';
 import { BackupRepository } from '../../src/services/backup/repository/repository.ts';
@@ -52,6 +54,7 @@ export async function restoredCluster(
   for (const { config } of cluster.members) {
     const { clusterId, founders, memberId, dataDirectory, journalDirectory, protocol } = config;
     await restoreCluster({
+      capabilities: CAPABILITIES,
       repository,
       manifest,
       dataDirectory,

@@ -1,8 +1,12 @@
 /** The commands of `synod` as processes: output and exit codes. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FLAGS } from '../../src/member/config/flags.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
+import { flagsWith } from '../../src/member/config/flags.ts';
 import { run } from './synod-process.ts';
+
+const FLAGS = flagsWith(CAPABILITIES);
 
 const done = { code: 0, stderr: '' };
 

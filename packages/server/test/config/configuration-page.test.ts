@@ -1,8 +1,12 @@
 /** docs/reference/configuration.md and the table of flags agree, and both contain every flag of etcd with its default. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { FLAGS, flagNamed, type StartFlag } from '../../src/member/config/flags.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
+import { flagNamed, flagsWith, type StartFlag } from '../../src/member/config/flags.ts';
+
+const FLAGS = flagsWith(CAPABILITIES);
 
 const page = readFileSync(new URL('../../../../docs/reference/configuration.md', import.meta.url), 'utf8');
 const flags = Object.entries<StartFlag>(FLAGS);
@@ -17,7 +21,7 @@ const ETCD_FLAGS = readFileSync(new URL('wire/etcd-flags.tsv', import.meta.url),
 test('accepts every flag of etcd', () => {
   assert.ok(ETCD_FLAGS.length > 100);
   assert.deepEqual(
-    ETCD_FLAGS.map(([name]) => name).filter((name) => flagNamed(name) === undefined),
+    ETCD_FLAGS.map(([name]) => name).filter((name) => flagNamed(FLAGS, name) === undefined),
     [],
   );
 });
@@ -31,7 +35,7 @@ const SPELLED_OUT: ReadonlyMap<string, string> = new Map([
 test('has etcd’s defaults', () => {
   const differing = ETCD_FLAGS.filter(([, text]) => text !== '')
     .map(([name, text]) => [name, SPELLED_OUT.get(name) ?? text] as const)
-    .filter(([name, text]) => FLAGS[flagNamed(name)!].default !== text)
+    .filter(([name, text]) => FLAGS[flagNamed(FLAGS, name)!].default !== text)
     .map(([name]) => name);
   assert.deepEqual(differing, []);
 });

@@ -1,7 +1,9 @@
 /** Founding members from DNS: all members must find the same cluster. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KnownDns, type KnownNames } from '@synod/network/test/dns/known-dns.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { readDiscoveredConfig } from '../../src/member/config/discovered-cluster.ts';
 
@@ -19,6 +21,7 @@ const THREE: KnownNames = {
 async function read(line: string, names: KnownNames, dns = new KnownDns(names)) {
   return await readDiscoveredConfig(
     {
+      capabilities: CAPABILITIES,
       arguments: line.split(' '),
       environment: {},
       readFile: () => assert.fail('no file is asked for'),

@@ -1,6 +1,8 @@
 /** Reads a configuration only from the values that a test gives. */
+
 import assert from 'node:assert/strict';
 import type { ConfigProblem } from '../../src/base/flags/config-problem.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { type ConfigResult, readConfig } from '../../src/member/config/read-config.ts';
 
@@ -15,6 +17,7 @@ export interface Given {
 
 export function read(line: string | readonly string[], given: Given = {}): ConfigResult {
   return readConfig({
+    capabilities: CAPABILITIES,
     arguments: typeof line === 'string' ? line.split(' ').filter((word) => word !== '') : line,
     environment: given.environment ?? {},
     readFile: (path) => {

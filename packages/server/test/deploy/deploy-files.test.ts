@@ -7,8 +7,10 @@ import { parseEnv } from 'node:util';
 import { parse, parseAllDocuments } from 'yaml';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
-import { FLAGS, flagNamed } from '../../src/member/config/flags.ts';
+import { flagNamed, flagsWith } from '../../src/member/config/flags.ts';
 import { readConfig } from '../../src/member/config/read-config.ts';
+
+const FLAGS = flagsWith(CAPABILITIES);
 
 const root = new URL('../../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, root), 'utf8');
@@ -26,6 +28,7 @@ const MANIFESTS = parseAllDocuments(textOf('deploy/kubernetes/synod.yaml')).map(
 /** Reads the configuration as a member does. It must not cause warnings. */
 function memberConfig(environment: Environment, givenArguments: readonly string[] = []): MemberConfig {
   const result = readConfig({
+    capabilities: CAPABILITIES,
     arguments: givenArguments,
     environment,
     readFile: () => 'x'.repeat(32),
@@ -85,7 +88,7 @@ test('every variable and flag of a member in deploy/ has an effect', () => {
     const flags = [...text.matchAll(/(?<![\w-])--([a-z][a-z0-9-]+)/g)].map(([, name]) => name!);
     for (const name of [...variables, ...flags.filter((flag) => flag !== 'eval')]) {
       count++;
-      const known = flagNamed(name);
+      const known = flagNamed(FLAGS, name);
       if (known === undefined || FLAGS[known].status !== 'works') offences.push(`${path}: ${name}`);
     }
   }

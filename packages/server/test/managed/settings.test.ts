@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { needsRestart } from '@synod/coordination/control/managed/rolling-settings.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import { checkSetting } from '../../src/member/managed/cluster-settings.ts';
 
 test('the settings of autopilot are checked, and restart no member', () => {
@@ -13,7 +14,7 @@ test('the settings of autopilot are checked, and restart no member', () => {
     ['autopilot', 'maybe'],
     ['autopilot-dead-after', '1s'],
   ] as const) {
-    assert.throws(() => checkSetting(name, text), new RegExp(name));
+    assert.throws(() => checkSetting(CAPABILITIES, name, text), new RegExp(name));
     assert.equal(needsRestart({}, { [name]: text }), false);
   }
 });

@@ -6,6 +6,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { foundedClusterId, founderId } from '../../src/member/config/initial-cluster.ts';
 import { StartFailure } from '../../src/member/start-failure.ts';
@@ -30,7 +31,7 @@ function alone(config: MemberConfig, url: string): MemberConfig {
 
 /** Starts a member until it serves, asks for a key and for the members' ids, and stops it. */
 async function told(ending: Ending, config: MemberConfig, lines = new RecordedEvents<string>()) {
-  const running = await startMember(config, logInto(lines), TEST_TUNING);
+  const running = await startMember(CAPABILITIES, config, logInto(lines), TEST_TUNING);
   // Even if it never serves.
   ending.after(() => running.stop());
   await running.ready;
@@ -61,7 +62,12 @@ for (const protocol of PROTOCOLS) {
         { listenClientHttpUrls: [taken] },
         { listenMetricsUrls: [taken], journalDirectory: `${config.dataDirectory}-wal` },
       ]) {
-        const attempt = startMember({ ...config, ...wrong }, logInto(new RecordedEvents()), TEST_TUNING);
+        const attempt = startMember(
+          CAPABILITIES,
+          { ...config, ...wrong },
+          logInto(new RecordedEvents()),
+          TEST_TUNING,
+        );
         await assert.rejects(attempt, StartFailure);
         assert.deepEqual(readdirSync(config.dataDirectory), []);
       }

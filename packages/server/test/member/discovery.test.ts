@@ -8,6 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { Relay } from '@synod/network/test/relay.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { foundedClusterId, founderId } from '../../src/member/config/initial-cluster.ts';
 import type { RunningMember } from '../../src/member/running-member.ts';
@@ -76,7 +77,7 @@ class Founder {
   /** Resolves when the member listens, which is after its founders are known. */
   async start(): Promise<RunningMember> {
     this.stopping = new AbortController();
-    this.running = startMember(this.config, logInto(this.lines), {
+    this.running = startMember(CAPABILITIES, this.config, logInto(this.lines), {
       ...TEST_TUNING,
       discoveryPaces: { retryFirstMs: 20, retryLastMs: 50 },
       stopping: this.stopping.signal,

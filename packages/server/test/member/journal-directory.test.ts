@@ -1,9 +1,11 @@
 /** `--wal-dir`: a separate directory for the journal, and every way to mix up the two directories. */
+
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import { OWNER_FILE, PLACE_FILE } from '../../src/engine/storage/journal-place.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { StartFailure } from '../../src/member/start-failure.ts';
@@ -22,7 +24,7 @@ async function configured(context: TestContext): Promise<MemberConfig & { journa
 
 /** Starts a member, runs a job with it, and stops it. */
 async function whileRunning(config: MemberConfig, act: (client: EtcdClient) => Promise<void>): Promise<void> {
-  const member = await startMember(config, logInto(new RecordedEvents()), TEST_TUNING);
+  const member = await startMember(CAPABILITIES, config, logInto(new RecordedEvents()), TEST_TUNING);
   const client = new EtcdClient(member.clientPorts[0]!);
   try {
     await member.ready;

@@ -1,4 +1,5 @@
 /** Each reason why a member cannot start has a clear error, and a failed start leaves nothing behind (M1, M2). */
+
 import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -7,6 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import { rebuild } from '../../src/cli/rebuild.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { StartFailure } from '../../src/member/start-failure.ts';
@@ -23,7 +25,7 @@ async function oneMember(test: TestContext) {
 /** The text with which a start fails, which must be a StartFailure. */
 async function failureOf(config: MemberConfig): Promise<string> {
   try {
-    const running = await startMember(config, logInto(new RecordedEvents()), TEST_TUNING);
+    const running = await startMember(CAPABILITIES, config, logInto(new RecordedEvents()), TEST_TUNING);
     await running.stop();
   } catch (error) {
     assert.ok(error instanceof StartFailure, `not a StartFailure: ${error}`);

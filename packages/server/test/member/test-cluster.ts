@@ -15,6 +15,7 @@ import type { Log } from '../../src/base/log/log.ts';
 import type { ConsulHttpSettings } from '../../src/capabilities/consul/consul.ts';
 import type { DnsConfig } from '../../src/capabilities/consul/dns/consul-dns.ts';
 import type { FileSettings } from '../../src/capabilities/files/doors/door-config.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { SqsSettings } from '../../src/capabilities/queues/model/settings.ts';
 import type { ZooKeeperSettings } from '../../src/capabilities/zookeeper/settings/settings.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
@@ -204,7 +205,7 @@ export class TestCluster {
     const { onHost } = this.options;
     const tuning = onHost === undefined ? paces : { ...paces, onHost };
     const log = logInto(member.lines);
-    const running = await startMember(member.config, log, tuning);
+    const running = await startMember(CAPABILITIES, member.config, log, tuning);
     member.running = running;
     const isThere = (): void => {
       if (member.running === running)

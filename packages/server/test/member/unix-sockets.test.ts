@@ -1,4 +1,5 @@
 /** Members that use Unix sockets for all addresses, in plaintext and over TLS, from the flags to a client's response. */
+
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { get } from 'node:http';
@@ -9,6 +10,7 @@ import { type TestContext, test } from 'node:test';
 import { RPC } from '@synod/client/rpc.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
+import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import type { RunningMember } from '../../src/member/running-member.ts';
 import { startMember } from '../../src/member/start-member.ts';
@@ -43,7 +45,7 @@ function configs(directory: string, scheme: 'unix' | 'unixs', more: readonly str
 
 async function started(context: TestContext, all: readonly MemberConfig[]): Promise<RunningMember[]> {
   const members = await Promise.all(
-    all.map((config) => startMember(config, logInto(new RecordedEvents()), TEST_TUNING)),
+    all.map((config) => startMember(CAPABILITIES, config, logInto(new RecordedEvents()), TEST_TUNING)),
   );
   context.after(() => Promise.all(members.map((member) => member.stop())));
   await Promise.all(members.map(({ ready }) => ready));

@@ -15,8 +15,8 @@ import { hasIdentityFile } from '../../member/identity-file.ts';
 import { newAuthority } from '../../member/managed/authority.ts';
 import {
   checkSetting,
-  FIRST_SETTINGS,
-  SETTING_NAMES,
+  firstSettings,
+  settingNames,
   switched,
 } from '../../member/managed/cluster-settings.ts';
 import { JOIN_CALLS } from '../../member/managed/declared-calls.ts';
@@ -47,7 +47,7 @@ export async function foundCluster(line: ManagedLine): Promise<MemberHome> {
     restoredFrom: options['restore'],
     setup: {
       version: 1,
-      settings: settingsOf(line, FIRST_SETTINGS),
+      settings: settingsOf(line, firstSettings(CAPABILITIES)),
       clients: newAuthority(passphrases),
       members: newAuthority(passphrases),
     },
@@ -71,7 +71,10 @@ export async function foundCluster(line: ManagedLine): Promise<MemberHome> {
 /** For a founder whose first start has failed. */
 export function correctSettings(home: MemberHome, line: ManagedLine): void {
   const { setup, restoredFrom } = home.record;
-  const settings = settingsOf(line, restoredFrom === undefined ? FIRST_SETTINGS : setup.settings);
+  const settings = settingsOf(
+    line,
+    restoredFrom === undefined ? firstSettings(CAPABILITIES) : setup.settings,
+  );
   home.record = { ...home.record, setup: { ...setup, settings } };
 }
 
@@ -111,9 +114,15 @@ export async function joinCluster(line: ManagedLine): Promise<MemberHome> {
 /** `base`, and over it what the line of `synod init` says. @throws ConfigFailure */
 export function settingsOf({ options, flags }: ManagedLine, base: ClusterSettings): ClusterSettings {
   const given = [...Object.entries(options), ...[...flags].map(([name, { text }]) => [name, text] as const)];
-  const shared = given.filter(([name]) => SETTING_NAMES.includes(name));
-  for (const [name, text] of shared) checkSetting(name, text);
-  return switched({ ...base, ...Object.fromEntries(shared) }, options['with']?.match(/[^\s,]+/g) ?? [], true);
+  const names = settingNames(CAPABILITIES);
+  const shared = given.filter(([name]) => names.includes(name));
+  for (const [name, text] of shared) checkSetting(CAPABILITIES, name, text);
+  return switched(
+    CAPABILITIES,
+    { ...base, ...Object.fromEntries(shared) },
+    options['with']?.match(/[^\s,]+/g) ?? [],
+    true,
+  );
 }
 
 function checkDirectory(directory: string): void {
@@ -132,7 +141,7 @@ async function checkMachine(home: MemberHome, line: ManagedLine): Promise<Member
     ...config.listenClientUrls,
     ...(config.listenExtraUrls ?? []),
   ]).catch(({ message }: Error) => refuse(`${message} --base-port moves all ports of a member.`));
-  await equipMachine(config);
+  await equipMachine(CAPABILITIES, config);
   return config;
 }
 

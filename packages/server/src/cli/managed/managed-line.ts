@@ -1,10 +1,11 @@
 /** Reads the command lines of `synod init` and `synod join`: their own options, and any flag of `synod start`. */
+
 import { resolve } from 'node:path';
 import { refuse } from '../../base/flags/config-problem.ts';
 import { pathWithHome, usualDirectory } from '../../base/flags/home-path.ts';
 import { closestWord } from '../../member/config/closest-word.ts';
 import { type ConfigSources, givenConfig } from '../../member/config/config-sources.ts';
-import { flagNamed, isBoolean } from '../../member/config/flags.ts';
+import { flagNamed, flagsWith, isBoolean, type KnownFlags } from '../../member/config/flags.ts';
 import { closestFlag } from '../../member/config/given-flags.ts';
 import type { ManagedStart } from '../../member/managed/managed-config.ts';
 import { MANAGED_OPTIONS, type ManagedCommand } from './managed-help.ts';
@@ -22,6 +23,7 @@ export function readManagedLine(
   sources: ConfigSources,
   warn: (message: string) => void,
 ): ManagedLine {
+  const known = flagsWith(sources.capabilities);
   const options: Record<string, string> = {};
   const startFlags: string[] = [];
   const words: string[] = [];
@@ -32,11 +34,11 @@ export function readManagedLine(
       words.push(word);
       continue;
     }
-    const flag = flagNamed(name);
-    if (flag === undefined) refuseUnlessOption(command, name);
+    const flag = flagNamed(known, name);
+    if (flag === undefined) refuseUnlessOption(command, known, name);
     const value =
       inline ??
-      (flag !== undefined && isBoolean(flag) ? 'true' : rest.shift()) ??
+      (flag !== undefined && isBoolean(known[flag]) ? 'true' : rest.shift()) ??
       refuse(`flag needs an argument: --${name}`);
     if (flag !== undefined) startFlags.push(`--${name}=${value}`);
     else options[name] = name === 'with' && name in options ? `${options[name]},${value}` : value;
@@ -56,13 +58,13 @@ export function readManagedLine(
   };
 }
 
-function refuseUnlessOption(command: ManagedCommand, name: string): void {
+function refuseUnlessOption(command: ManagedCommand, known: KnownFlags, name: string): void {
   if (Object.hasOwn(MANAGED_OPTIONS[command], name)) return;
   if (Object.hasOwn(MANAGED_OPTIONS.init, name))
     refuse(
       `--${name} is an option of synod init. A member that joins gets data and settings from its cluster.`,
     );
-  const close = closestWord(name, Object.keys(MANAGED_OPTIONS[command])) ?? closestFlag(name);
+  const close = closestWord(name, Object.keys(MANAGED_OPTIONS[command])) ?? closestFlag(known, name);
   refuse(
     `unknown flag --${name}.${close === undefined ? '' : ` Did you mean --${close}?`} See 'synod ${command} --help'.`,
   );

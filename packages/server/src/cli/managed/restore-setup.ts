@@ -1,6 +1,8 @@
 /** `synod init --restore`: fills the data directory from a backup, and finds the setup and the protocol that the new cluster goes on with. */
+
 import type { ProtocolName } from '@synod/consensus';
 import { type ClusterSetup, setupIn } from '@synod/coordination/setup/setup-module.ts';
+import { CAPABILITIES } from '../../capabilities/list.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
 import { passphrasesIn } from '../../member/config/passphrase-file.ts';
 import { Values } from '../../member/config/values.ts';
@@ -37,6 +39,7 @@ export async function restoreSetup(
   const interrupt = (): void => interruption.abort();
   process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
   await restoreCluster({
+    capabilities: CAPABILITIES,
     ...{ dataDirectory, journalDirectory, protocol, repository, manifest },
     cluster: { clusterId, founders, self: founders[0]! },
     change: REVISION_CHANGE,
@@ -56,7 +59,8 @@ export async function restoreSetup(
     );
   const withData = manifest.parts.slice(1).flatMap(({ capability }) => capability ?? []);
   // A restore for practice must not put the newest backups into the target of a cluster that still runs.
-  const { 'backup-target': _, ...settings } = stored?.settings ?? switched(fresh.settings, withData, true);
+  const { 'backup-target': _, ...settings } =
+    stored?.settings ?? switched(CAPABILITIES, fresh.settings, withData, true);
   const version = (stored?.version ?? 0) + 1;
   return { setup: { ...(isOpened ? stored : fresh), version, settings }, consensus: protocol };
 }

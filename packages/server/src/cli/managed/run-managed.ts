@@ -2,6 +2,7 @@
 
 import { MEMBER_CALLER } from '@synod/coordination';
 import { ConfigFailure, refuse } from '../../base/flags/config-problem.ts';
+import { CAPABILITIES } from '../../capabilities/list.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { readIdentityFile } from '../../member/identity-file.ts';
@@ -94,7 +95,7 @@ async function prepare(
   if (namespacePortOffset !== undefined) home.record = { ...home.record, namespacePortOffset };
   const config = managedConfig(home, settings, line, warn);
   for (const { problem, remedy } of conflictsOf(line.flags, settings)) warn(`${problem} ${remedy}`);
-  await equipMachine(config);
+  await equipMachine(CAPABILITIES, config);
   return { line, home, config };
 }
 
@@ -162,7 +163,9 @@ async function nextSteps(
     `${name} is ready, with TLS and authentication. The cluster has: ${setup.settings['with']?.replaceAll(',', ', ')}.`,
   ];
   if (record.observes) {
-    const served = capabilitiesIn(setup.settings).flatMap((one) => (one.isServedByObservers ? one.name : []));
+    const served = capabilitiesIn(CAPABILITIES, setup.settings).flatMap((one) =>
+      one.isServedByObservers ? one.name : [],
+    );
     steps.push(
       `It is an observer, without a vote. It serves ${served.join(', ')}, from https://${hostAndPort(address, basePort)} on.`,
     );

@@ -1,10 +1,12 @@
 /** Runs one member as this process: its log, its signals, and its exit code. */
+
 import { executionAsyncResource } from 'node:async_hooks';
 import { readFileSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { defaultHost } from '@synod/network/sockets/default-host.ts';
 import type { Log } from '../../base/log/log.ts';
 import { openLog } from '../../base/log/open-log.ts';
+import { CAPABILITIES } from '../../capabilities/list.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
 import type { ConfigSources } from '../../member/config/config-sources.ts';
 import { hasIdentityFile } from '../../member/identity-file.ts';
@@ -26,6 +28,7 @@ const keptTicks: object[] = [];
 
 export function processSources(givenArguments: readonly string[]): ConfigSources {
   return {
+    capabilities: CAPABILITIES,
     arguments: givenArguments,
     environment: process.env,
     readFile: (path) => readFileSync(path),

@@ -3,10 +3,14 @@
 import { refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
 import { pathWithHome } from '../../base/flags/home-path.ts';
+import type { Capability } from '../../host/contract/capability.ts';
 import { flagsOfFile } from './file-flags.ts';
+import { flagsWith } from './flags.ts';
 import { flagsOfArguments, flagsOfEnvironment, type GivenFlags } from './given-flags.ts';
 
 export interface ConfigSources {
+  /** All capabilities of this release. Each has flags of its own. */
+  readonly capabilities: readonly Capability[];
   /** The arguments after `synod start`. */
   readonly arguments: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -30,17 +34,21 @@ export interface GivenConfig {
 
 /** @throws ConfigFailure */
 export function givenConfig(sources: ConfigSources, warn: (message: string) => void): GivenConfig {
-  const fromArguments = flagsOfArguments(sources.arguments);
+  const known = flagsWith(sources.capabilities);
+  const fromArguments = flagsOfArguments(known, sources.arguments);
   const file = fromArguments.get('config-file')?.text || sources.environment['ETCD_CONFIG_FILE'] || '';
   if (file === '') {
-    const fromEnvironment = flagsOfEnvironment(sources.environment, warn);
+    const fromEnvironment = flagsOfEnvironment(known, sources.environment, warn);
     return { flags: new Map([...fromEnvironment, ...fromArguments]), isFromFile: false };
   }
-  const ignored = [...fromArguments.values(), ...flagsOfEnvironment(sources.environment, () => {}).values()]
+  const ignored = [
+    ...fromArguments.values(),
+    ...flagsOfEnvironment(known, sources.environment, () => {}).values(),
+  ]
     .map(({ origin }) => origin)
     .filter((origin) => !/^(--?config-file|ETCD_CONFIG_FILE)$/.test(origin));
   if (ignored.length > 0) warn(`${file} is the whole configuration: ignored ${ignored.join(', ')}`);
-  return { flags: flagsOfFile(contentOf(file, sources), file, warn), isFromFile: true };
+  return { flags: flagsOfFile(known, contentOf(file, sources), file, warn), isFromFile: true };
 }
 
 function contentOf(file: string, { readFile }: ConfigSources): string | Uint8Array {

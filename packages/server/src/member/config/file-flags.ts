@@ -10,7 +10,7 @@ import { refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
 import { parseWholeNumber } from '../../base/go-values/whole-numbers.ts';
 import { closestKey, flagInGroup, IGNORED, isGroup } from './file-groups.ts';
-import { FLAGS, type FlagName, flagNamed, isBoolean, type StartFlag } from './flags.ts';
+import { type FlagName, flagNamed, isBoolean, type KnownFlags, type StartFlag } from './flags.ts';
 import { closestFlag, type GivenFlags } from './given-flags.ts';
 
 /** Scalars stay text, since their meaning depends on the flag. */
@@ -26,15 +26,20 @@ interface Setting {
 }
 
 /** @param warn called for each ignored key, as in etcd */
-export function flagsOfFile(file: string | Uint8Array, path: string, warn: Warn): GivenFlags {
+export function flagsOfFile(
+  known: KnownFlags,
+  file: string | Uint8Array,
+  path: string,
+  warn: Warn,
+): GivenFlags {
   const values = new Map<FlagName, GivenValue>();
   const mistyped: string[] = [];
   for (const { key, group, value } of settingsOf(file, path, warn)) {
-    const name = group === undefined ? flagNamed(key) : flagInGroup(group, key);
+    const name = group === undefined ? flagNamed(known, key) : flagInGroup(group, key);
     const where = group === undefined ? path : `${group} of ${path}`;
     if (name === undefined) {
-      const meant = group === undefined ? closestFlag(key) : closestKey(group, key);
-      const hint = flagNamed(key) === undefined ? '' : ': it counts only if it is not indented';
+      const meant = group === undefined ? closestFlag(known, key) : closestKey(group, key);
+      const hint = flagNamed(known, key) === undefined ? '' : ': it counts only if it is not indented';
       if (meant === undefined) warn(`unknown key "${key}" in ${where} is ignored${hint}`);
       else mistyped.push(`unknown key "${key}" in ${where}. Did you mean ${meant}?`);
     } else if (name === 'config-file') refuse(`${path}: a configuration file cannot name another one`);
@@ -42,7 +47,11 @@ export function flagsOfFile(file: string | Uint8Array, path: string, warn: Warn)
       const hasOlderName = group === undefined && key !== name;
       // If a flag is given under its old and its current name, the current one counts.
       if (hasOlderName && values.has(name)) continue;
-      const given = { text: textOf(name, value, where), origin: `${key} in ${where}`, hasOlderName };
+      const given = {
+        text: textOf(known[name], value, `${name} in ${where}`),
+        origin: `${key} in ${where}`,
+        hasOlderName,
+      };
       const former = values.get(name);
       if (former !== undefined && former.text !== given.text && former.hasOlderName !== true)
         warn(`${former.origin} is ignored, because ${given.origin} comes later and says otherwise`);
@@ -170,11 +179,10 @@ const DECIMAL = /^[+-]?\d+(\.\d*)?(e[+-]?\d+)?$/i;
 const YES = /^(y|yes|on)$/i;
 const NO = /^(n|no|off)$/i;
 
-function textOf(name: FlagName, value: Content, where: string): string {
+function textOf(flag: StartFlag, value: Content, origin: string): string {
   if (Array.isArray(value)) return value.filter((one) => !isEmpty(one)).join(',');
-  if (typeof value !== 'string') refuse(`${name} in ${where} must be a single value or a list`);
-  const flag: StartFlag = FLAGS[name];
-  if (isBoolean(name)) return YES.test(value) ? 'true' : NO.test(value) ? 'false' : value;
+  if (typeof value !== 'string') refuse(`${origin} must be a single value or a list`);
+  if (isBoolean(flag)) return YES.test(value) ? 'true' : NO.test(value) ? 'false' : value;
   if (flag.status !== 'works' || !['count', 'milliseconds', 'duration'].includes(flag.kind)) return value;
   // A bare number is nanoseconds.
   const unit = flag.kind === 'duration' ? 'ns' : '';

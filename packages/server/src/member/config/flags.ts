@@ -1,7 +1,7 @@
-/** All flags of `synod start`: the member's own with their defaults and help, and those of the capabilities. */
+/** The member's own flags of `synod start`, with their defaults and help. Each capability has further flags. */
 
 import { type WorkingFlag, works } from '../../base/flags/flag-table.ts';
-import { CAPABILITIES } from '../../capabilities/list.ts';
+import type { Capability } from '../../host/contract/capability.ts';
 import {
   FLAGS_WITHOUT_EFFECT,
   type GoneFlag,
@@ -310,7 +310,6 @@ export const FLAGS = {
     '100ms',
     'log entries that take longer than this to apply, and ranges that take longer to answer',
   ),
-  ...capabilityFlags(),
   ...FLAGS_WITHOUT_EFFECT,
 } as const satisfies Readonly<Record<string, StartFlag>>;
 
@@ -350,17 +349,18 @@ const OLDER_NAMES: ReadonlyMap<string, FlagName> = new Map<string, FlagName>([
   ['peer-ca-file', 'peer-trusted-ca-file'],
 ]);
 
+/** All flags of `synod start`. Each capability reads its own, so the types need not know their names. */
+export type KnownFlags = typeof FLAGS;
+
+export function flagsWith(capabilities: readonly Capability[]): KnownFlags {
+  return Object.assign({}, FLAGS, ...capabilities.map(({ flags }) => flags));
+}
+
 /** Finds a flag by its current or an earlier name. */
-export function flagNamed(name: string): FlagName | undefined {
-  return Object.hasOwn(FLAGS, name) ? (name as FlagName) : OLDER_NAMES.get(name);
+export function flagNamed(known: KnownFlags, name: string): FlagName | undefined {
+  return Object.hasOwn(known, name) ? (name as FlagName) : OLDER_NAMES.get(name);
 }
 
-export function isBoolean(name: FlagName): boolean {
-  const flag: StartFlag = FLAGS[name];
+export function isBoolean(flag: StartFlag): boolean {
   return flag.status === 'works' ? flag.kind === 'boolean' : /^(true|false)$/.test(flag.default);
-}
-
-/** Each capability reads its own flags, so the types here need not know their names. */
-function capabilityFlags(): Record<never, WorkingFlag> {
-  return Object.assign({}, ...CAPABILITIES.map(({ flags }) => flags));
 }

@@ -6,12 +6,12 @@
 import { refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
 import { closestWord } from './closest-word.ts';
-import { FLAGS, type FlagName, flagNamed, isBoolean, type StartFlag } from './flags.ts';
+import { type FlagName, flagNamed, isBoolean, type KnownFlags, type StartFlag } from './flags.ts';
 
 export type GivenFlags = ReadonlyMap<FlagName, GivenValue>;
 
 /** `--name value`, `--name=value`, and the same with one dash. A boolean without `=` means true. The last one wins. */
-export function flagsOfArguments(given: readonly string[]): GivenFlags {
+export function flagsOfArguments(known: KnownFlags, given: readonly string[]): GivenFlags {
   const values = new Map<FlagName, GivenValue>();
   for (let at = 0; at < given.length; at++) {
     const argument = given[at]!;
@@ -19,24 +19,23 @@ export function flagsOfArguments(given: readonly string[]): GivenFlags {
     if (argument === '--' && at === given.length - 1) break;
     const match = /^--?([^-=][^=]*)(?:=([\s\S]*))?$/.exec(argument);
     if (match === null) refuse(`'${argument}' is not a valid flag. See 'synod start --help'.`);
-    const name = flagNamed(match[1]!);
-    if (name === undefined) refuseUnknown(match[1]!);
+    const name = flagNamed(known, match[1]!);
+    if (name === undefined) refuseUnknown(known, match[1]!);
     let text = match[2];
-    if (text === undefined && isBoolean(name)) text = 'true';
+    if (text === undefined && isBoolean(known[name])) text = 'true';
     if (text === undefined) {
       at++;
       if (at === given.length) refuse(`flag needs an argument: --${match[1]}`);
       text = given[at]!;
     }
     // As in etcd, an empty list of addresses does not replace an earlier one.
-    if (text === '' && values.has(name) && isListOfUrls(name)) continue;
+    if (text === '' && values.has(name) && isListOfUrls(known[name])) continue;
     values.set(name, { text, origin: `--${match[1]}`, hasOlderName: match[1] !== name });
   }
   return values;
 }
 
-function isListOfUrls(name: FlagName): boolean {
-  const flag: StartFlag = FLAGS[name];
+function isListOfUrls(flag: StartFlag): boolean {
   return flag.status === 'works' && flag.kind === 'urls';
 }
 
@@ -44,6 +43,7 @@ const PREFIX = 'ETCD_';
 
 /** Reads `ETCD_DATA_DIR` for `--data-dir` and so on. As in etcd, unknown `ETCD_` variables cause a warning. */
 export function flagsOfEnvironment(
+  known: KnownFlags,
   environment: Readonly<Record<string, string | undefined>>,
   warn: (message: string) => void,
 ): GivenFlags {
@@ -52,7 +52,7 @@ export function flagsOfEnvironment(
     const text = given === undefined ? undefined : valueOfVariable(given);
     if (!variable.startsWith(PREFIX) || text === undefined || text === '') continue;
     const flag = variable.slice(PREFIX.length).toLowerCase().replaceAll('_', '-');
-    const name = flagNamed(flag);
+    const name = flagNamed(known, flag);
     if (name === undefined) warn(`unrecognized environment variable ${variable}`);
     else values.set(name, { text, origin: variable, hasOlderName: flag !== name });
   }
@@ -67,19 +67,16 @@ function valueOfVariable(given: string): string {
   return given.replace(/[\r\n]+$/, '').replace(/^(["'])(.*)\1$/s, '$2');
 }
 
-function refuseUnknown(name: string): never {
-  refuse(`unknown flag --${name}${suggestion(name, '--')} See 'synod start --help'.`);
-}
-
-/** The end of a sentence about an unknown flag, with a suggestion if a flag is similar. */
-export function suggestion(name: string, dashes = ''): string {
-  const close = closestFlag(name);
-  return close === undefined ? '.' : `. Did you mean ${dashes}${close}?`;
+function refuseUnknown(known: KnownFlags, name: string): never {
+  const close = closestFlag(known, name);
+  refuse(
+    `unknown flag --${name}.${close === undefined ? '' : ` Did you mean --${close}?`} See 'synod start --help'.`,
+  );
 }
 
 /** Does not suggest flags that etcd has removed. */
-export function closestFlag(name: string): string | undefined {
-  const meant = Object.entries<StartFlag>(FLAGS).filter(
+export function closestFlag(known: KnownFlags, name: string): string | undefined {
+  const meant = Object.entries<StartFlag>(known).filter(
     ([, { status }]) => status !== 'older' && status !== 'gone',
   );
   return closestWord(

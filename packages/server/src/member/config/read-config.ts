@@ -5,8 +5,7 @@ import { isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import { ConfigFailure, type ConfigProblem, refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
 import { booleanOf, countOf, durationMsOf, listOf, wholeNumberOf } from '../../base/flags/flag-values.ts';
-import { CAPABILITIES } from '../../capabilities/list.ts';
-import type { ConfigureContext } from '../../host/contract/capability.ts';
+import type { Capability, ConfigureContext } from '../../host/contract/capability.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
 import { authConfig } from './auth-flags.ts';
 import { backupSettings } from './backup-flags.ts';
@@ -14,7 +13,7 @@ import { clientLimits, gatewayAccess, webAccess } from './client-access-flags.ts
 import { type ConfigSources, type GivenConfig, givenConfig } from './config-sources.ts';
 import { discoveryService } from './discovery-service.ts';
 import { featureGatesOf } from './feature-gates.ts';
-import { FLAGS, type StartFlag, type WorkingFlagName } from './flags.ts';
+import { FLAGS, flagsWith, type KnownFlags, type StartFlag, type WorkingFlagName } from './flags.ts';
 import { type Founding, foundingOf } from './founding.ts';
 import type { GivenFlags } from './given-flags.ts';
 import { logConfigs } from './log-flags.ts';
@@ -68,9 +67,9 @@ const WATCH_PROGRESS_INTERVAL_MS_MIN = 100;
 const WATCH_PROGRESS_INTERVAL_MS_MAX = 2 ** 31 - 1;
 
 /** Warns of flags that have no effect in Synod, and of flag names that etcd has replaced. */
-function* warningsOf(given: GivenFlags): Generator<string> {
+function* warningsOf(given: GivenFlags, known: KnownFlags): Generator<string> {
   for (const [name, { text, origin, hasOlderName }] of given) {
-    const flag: StartFlag = FLAGS[name];
+    const flag: StartFlag = known[name];
     if (flag.status === 'older')
       yield `${origin} is from an earlier version of etcd, and ignored: ${flag.instead}`;
     if (flag.status === 'harmless' && text !== flag.default)
@@ -80,9 +79,14 @@ function* warningsOf(given: GivenFlags): Generator<string> {
 }
 
 /** A member with data only gets a warning, since it does not found a cluster. */
-function refuseGoneFlags(given: GivenFlags, hasData: boolean, warn: (message: string) => void): void {
+function refuseGoneFlags(
+  given: GivenFlags,
+  known: KnownFlags,
+  hasData: boolean,
+  warn: (message: string) => void,
+): void {
   for (const [name, { text, origin }] of given) {
-    const flag: StartFlag = FLAGS[name];
+    const flag: StartFlag = known[name];
     if (flag.status !== 'gone' || text === flag.default) continue;
     const problem = `${origin} is from an earlier version of etcd (given: "${text}"): ${flag.instead}`;
     if (!hasData) refuse(problem);
@@ -92,33 +96,33 @@ function refuseGoneFlags(given: GivenFlags, hasData: boolean, warn: (message: st
 
 /** @throws ConfigFailure */
 export function configOfFlags(
-  given: GivenConfig,
-  sources: ConfigSources,
-  warn: (message: string) => void,
-): MemberConfig {
-  for (const warning of warningsOf(given.flags)) warn(warning);
-  return memberConfig(given, sources, warn);
-}
-
-function memberConfig(
   { flags, isFromFile }: GivenConfig,
   sources: ConfigSources,
   warn: (message: string) => void,
 ): MemberConfig {
+  const values = new Values(flags, flagsWith(sources.capabilities));
+  for (const warning of warningsOf(flags, values.known)) warn(warning);
+  const hasData = sources.hasData?.(dataDirectoryOf(values, sources.workingDirectory)) === true;
+  refuseGoneFlags(flags, values.known, hasData, warn);
+  return memberConfig(values, sources, { isFromFile, hasData, warn });
+}
+
+function memberConfig(
+  values: Values,
+  sources: ConfigSources,
+  { isFromFile, hasData, warn }: { isFromFile: boolean; hasData: boolean; warn: (message: string) => void },
+): MemberConfig {
   const { workingDirectory, discoveredCluster, isListedByAddress = false } = sources;
-  const values = new Values(flags);
   const flagValue = (flag: WorkingFlagName): GivenValue => values.of(flag);
   const name = memberName(values);
   const site = siteFlags(values);
   const dataDirectory = dataDirectoryOf(values, workingDirectory);
-  const hasData = sources.hasData?.(dataDirectory) === true;
-  refuseGoneFlags(flags, hasData, warn);
   const heartbeatMs = countOf(values.of('heartbeat-interval'), 1);
   const defaultHost = sources.defaultHost ?? (() => undefined);
   const electionTimeout = electionTimeoutMs(values, heartbeatMs);
   const requestBytesMax = countOf(values.of('max-request-bytes'), 1);
   const context = { ...sources, electionTimeoutMs: electionTimeout, requestBytesMax, warn };
-  const { capabilityUrls, ...capabilities } = configureCapabilities(values, context);
+  const { capabilityUrls, ...capabilities } = configureCapabilities(sources.capabilities, values, context);
   const urls = memberUrls(values, { isFromFile, defaultHost, capabilityUrls });
   const discovery = discoveryService(flagValue, workingDirectory);
   const founding = foundingOf(values, {
@@ -131,7 +135,7 @@ function memberConfig(
     warn,
   });
   const protocol = values.choice('consensus', ['raft', 'paxos']);
-  const tls = tlsConfigs({ flagValue, workingDirectory, dataDirectory, warn, ...urls });
+  const tls = tlsConfigs({ ...sources, flagValue, dataDirectory, warn, ...urls });
   if (!hasData) refuseUnequalPeers(tls, founding, site.observe?.urls);
   return {
     name,
@@ -180,8 +184,8 @@ function memberConfig(
   };
 }
 
-function configureCapabilities(values: Values, context: ConfigureContext) {
-  const all = CAPABILITIES.map((capability) => ({ ...capability, ...capability.configure(values, context) }));
+function configureCapabilities(offered: readonly Capability[], values: Values, context: ConfigureContext) {
+  const all = offered.map((capability) => ({ ...capability, ...capability.configure(values, context) }));
   const unserved = values.hasText('observe')
     ? all.filter(({ isServedByObservers }) => !isServedByObservers)
     : [];

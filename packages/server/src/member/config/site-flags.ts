@@ -61,7 +61,7 @@ function observeFlag(values: Values): Pick<MemberConfig, 'observe'> {
 function refuseContradictions(values: Values): void {
   const contradict = (name: WorkingFlagName, reason: string): never =>
     refuse(`${values.of(name).origin} contradicts --witness: ${reason}.`);
-  for (const name of Object.keys(FLAGS) as WorkingFlagName[]) {
+  for (const name of Object.keys(values.known) as WorkingFlagName[]) {
     const isForClients = /^(listen-.*|advertise-client)-urls$/.test(name) && !PORTS_OF_WITNESS.includes(name);
     if (isForClients && values.hasText(name)) contradict(name, NO_CLIENTS);
   }

@@ -7,11 +7,13 @@ import type { AllowedNames, TlsConfig, TlsVersion } from '@synod/network/tls/tls
 import { refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
 import { booleanOf, countOf, listOf } from '../../base/flags/flag-values.ts';
+import type { Capability } from '../../host/contract/capability.ts';
 import type { ClientTls } from '../../host/port-tls.ts';
 import { certificatePorts } from './certificate-ports.ts';
 import { FLAGS, type WorkingFlagName } from './flags.ts';
 
 export interface TlsSources {
+  readonly capabilities: readonly Capability[];
   readonly flagValue: (name: WorkingFlagName) => GivenValue;
   readonly workingDirectory: string;
   readonly dataDirectory: string;

@@ -1,8 +1,9 @@
 /** The values of all flags of one configuration. */
+
 import type { GivenValue, WorkingFlag } from '../../base/flags/flag-table.ts';
 import { choiceOf } from '../../base/flags/flag-values.ts';
 import { withHome } from '../../base/flags/home-path.ts';
-import { FLAGS, type FlagName, type WorkingFlagName } from './flags.ts';
+import { FLAGS, type FlagName, type KnownFlags, type WorkingFlagName } from './flags.ts';
 import type { GivenFlags } from './given-flags.ts';
 
 /** Flags for which an empty value means "none", not the default. */
@@ -14,9 +15,11 @@ const MAY_BE_EMPTY: ReadonlySet<WorkingFlagName> = new Set<WorkingFlagName>([
 
 /** The given flags, with defaults for all others. */
 export class Values {
+  readonly known: KnownFlags;
   private readonly given: GivenFlags;
 
-  constructor(given: GivenFlags) {
+  constructor(given: GivenFlags, known: KnownFlags = FLAGS) {
+    this.known = known;
     this.given = given;
   }
 
@@ -33,11 +36,11 @@ export class Values {
     const given = this.given.get(name);
     if (given !== undefined && (given.text !== '' || MAY_BE_EMPTY.has(name)))
       return { ...given, text: withHome(name, given.text) };
-    return { text: FLAGS[name].default, origin: `--${name}` };
+    return { text: this.known[name].default, origin: `--${name}` };
   }
 
   choice<Choice extends string>(name: WorkingFlagName, choices: readonly Choice[]): Choice {
-    const flag: WorkingFlag = FLAGS[name];
+    const flag: WorkingFlag = this.known[name];
     return choiceOf(this.of(name), choices, flag.laterChoices);
   }
 }

@@ -15,6 +15,7 @@ import {
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
 import { choiceOf } from '../../base/flags/flag-values.ts';
+import type { Capability } from '../../host/contract/capability.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { answered, type OwnCall, OwnCallError } from '../../host/own-calls.ts';
@@ -31,6 +32,7 @@ import type { MemberHome } from './member-home.ts';
 import { changeSetup, createToken, listTokens, revokeToken } from './token-calls.ts';
 
 interface ClusterParts {
+  readonly capabilities: readonly Capability[];
   readonly host: Host;
   readonly ports: ControlPorts;
   readonly home: MemberHome;
@@ -68,7 +70,7 @@ export function clusterActions(parts: ClusterParts) {
     };
   const switching = (isOn: boolean) =>
     withSetup((call, { names }: SettingNames) =>
-      changeSettings(call, switched(call.setup.settings, names, isOn)),
+      changeSettings(call, switched(call.capabilities, call.setup.settings, names, isOn)),
     );
   return {
     show: withSetup(show),
@@ -112,7 +114,7 @@ function set(
   { names, values }: SettingNames & { readonly values: readonly string[] },
 ): Promise<{ version: number }> {
   const pairs = names.map((name, at) => [name, values[at] ?? ''] as const);
-  for (const [name, text] of pairs) checkSetting(name, text);
+  for (const [name, text] of pairs) checkSetting(call.capabilities, name, text);
   if (pairs.some(([name]) => name in AUTOPILOT_SETTINGS) && call.host.clusterVersion() < AUTOPILOT_VERSION)
     refuse('autopilot needs this release at every member. Finish the upgrade, and try again');
   const all = Object.entries({ ...call.setup.settings, ...Object.fromEntries(pairs) });
@@ -196,6 +198,7 @@ async function createCredentials(
   return {
     keyId,
     text: credentialsText({
+      capabilities: call.capabilities,
       user,
       keyId,
       secret,

@@ -8,10 +8,9 @@ import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts'
 import { refuse } from '../../base/flags/config-problem.ts';
 import { type FlagKind, type GivenValue, works } from '../../base/flags/flag-table.ts';
 import { booleanOf, durationMsOf, invalid, listOf, wholeNumberOf } from '../../base/flags/flag-values.ts';
-import { CAPABILITIES } from '../../capabilities/list.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { closestWord } from '../config/closest-word.ts';
-import { FLAGS, type FlagName, type StartFlag } from '../config/flags.ts';
+import { type FlagName, flagsWith, type StartFlag } from '../config/flags.ts';
 import {
   AUTHORITY_WARNING_MS,
   CERTIFICATE_LIFETIME_MS_MIN,
@@ -66,29 +65,28 @@ const READERS: Partial<Record<FlagKind, (given: GivenValue) => unknown>> = {
   duration: durationMsOf,
 };
 
-export const SETTING_NAMES: readonly string[] = [
-  ...Object.keys(LIVE_SETTINGS),
-  ...Object.entries<StartFlag>(FLAGS)
-    .filter(([name, { status }]) => status === 'works' && !RESERVED_FLAGS.test(name) && !OWN_FLAGS.test(name))
-    .map(([name]) => name),
-];
+export function settingNames(offered: readonly Capability[]): string[] {
+  const shared = Object.entries<StartFlag>(flagsWith(offered)).filter(
+    ([name, { status }]) => status === 'works' && !RESERVED_FLAGS.test(name) && !OWN_FLAGS.test(name),
+  );
+  return [...Object.keys(LIVE_SETTINGS), ...shared.map(([name]) => name)];
+}
 
 /** The settings of a new cluster. Without compaction, history would fill the store. */
-export const FIRST_SETTINGS: ClusterSettings = {
-  with: CAPABILITIES.filter(({ managed }) => managed?.isOnByDefault)
-    .map(({ name }) => name)
-    .join(),
-  'auto-compaction-retention': '24h',
-};
+export function firstSettings(offered: readonly Capability[]): ClusterSettings {
+  const on = offered.filter(({ managed }) => managed?.isOnByDefault);
+  return { with: on.map(({ name }) => name).join(), 'auto-compaction-retention': '24h' };
+}
 
 /** Checks the name, and what a member's own configuration would not. @throws ConfigFailure */
-export function checkSetting(name: string, text: string): void {
+export function checkSetting(offered: readonly Capability[], name: string, text: string): void {
+  const [known, names] = [flagsWith(offered), settingNames(offered)];
   if (name === 'with') refuse('capabilities are switched with `synod enable` and `synod disable`');
   if (RESERVED_FLAGS.test(name)) refuse(`a managed cluster takes care of ${name} itself`);
-  if (Object.hasOwn(FLAGS, name) && OWN_FLAGS.test(name))
+  if (Object.hasOwn(known, name) && OWN_FLAGS.test(name))
     refuse(`${name} belongs to one member: start that member with --${name}`);
-  if (!SETTING_NAMES.includes(name)) {
-    const close = closestWord(name, SETTING_NAMES);
+  if (!names.includes(name)) {
+    const close = closestWord(name, names);
     refuse(
       `there is no setting ${JSON.stringify(name)}. ${close === undefined ? 'See `synod start --help`.' : `Did you mean ${close}?`}`,
     );
@@ -96,7 +94,7 @@ export function checkSetting(name: string, text: string): void {
   if (PATH_SETTINGS[name]?.test(text) === false && !isAbsolute(text))
     invalid({ text, origin: name }, 'all members use it, so the path must be absolute');
   // A member reads some flags only together with others.
-  const flag: StartFlag | undefined = FLAGS[name as FlagName];
+  const flag: StartFlag | undefined = known[name as FlagName];
   if (flag?.status === 'works' && text !== '') READERS[flag.kind]?.({ text, origin: name });
   certificateSettings({ [name]: text });
   autopilotSettings({ [name]: text });
@@ -136,23 +134,24 @@ export function isHost(text: string): boolean {
   return isIP(text) === 0 ? /^([\w-]+\.)*[\w-]*[a-z][\w-]*$/i.test(text) : !text.includes('%');
 }
 
-export function capabilitiesIn(settings: ClusterSettings): Capability[] {
+export function capabilitiesIn(offered: readonly Capability[], settings: ClusterSettings): Capability[] {
   const names = settings['with']?.split(',') ?? [];
-  return CAPABILITIES.filter(({ name }) => names.includes(name));
+  return offered.filter(({ name }) => names.includes(name));
 }
 
 /** @throws ConfigFailure */
 export function switched(
+  offered: readonly Capability[],
   settings: ClusterSettings,
   names: readonly string[],
   isOn: boolean,
 ): ClusterSettings {
-  const known = CAPABILITIES.map(({ name }) => name);
+  const known = offered.map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
   if (unknown !== undefined)
     refuse(`there is no capability ${JSON.stringify(unknown)}. There are ${known.join(', ')}`);
-  const before = capabilitiesIn(settings);
-  const after = CAPABILITIES.filter((one) => (names.includes(one.name) ? isOn : before.includes(one)));
+  const before = capabilitiesIn(offered, settings);
+  const after = offered.filter((one) => (names.includes(one.name) ? isOn : before.includes(one)));
   const kept = before.find((one) => !after.includes(one) && one.managed?.isPermanent);
   if (kept !== undefined)
     refuse(

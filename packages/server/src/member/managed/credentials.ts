@@ -1,13 +1,16 @@
 /** A user's file of credentials: variables for every client, for a shell to source. A copy of it needs no other file. */
+
 import { isPlainLearner, type MemberFacts } from '@synod/coordination';
 import type { ClusterSetup } from '@synod/coordination/setup/setup-module.ts';
 import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
+import type { Capability } from '../../host/contract/capability.ts';
 import type { ClientCredentials } from '../../host/contract/managed.ts';
 import { capabilitiesIn } from './cluster-settings.ts';
 import { hostAndPort, lastingSecret } from './managed-config.ts';
 
 export interface CredentialsOrder
   extends Pick<ClientCredentials, 'user' | 'keyId' | 'secret' | 'authorityFile'> {
+  readonly capabilities: readonly Capability[];
   readonly setup: ClusterSetup;
   /** Clients that take only one address get the first. */
   readonly clientUrls: readonly string[];
@@ -31,7 +34,7 @@ export function credentialsText(order: CredentialsOrder): string {
     SYNOD_CACERT: authorityFile,
     NODE_EXTRA_CA_CERTS: authorityFile,
   };
-  for (const { name, managed, dev } of capabilitiesIn(setup.settings)) {
+  for (const { name, managed, dev } of capabilitiesIn(order.capabilities, setup.settings)) {
     const addresses = (port?: string): string[] => {
       const offset = dev.ports.find((one) => one.name === port)?.offset ?? 0;
       return clientUrls.map((url) => hostAndPort(hostOf(url), portOf(url) + offset));

@@ -1,4 +1,5 @@
 /** The configuration of a managed member: what follows from its place, then the cluster's settings, then its own flags. */
+
 import { createHmac } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
@@ -7,11 +8,12 @@ import { knownInterfaces } from '@synod/network/sockets/default-host.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
 import { booleanOf } from '../../base/flags/flag-values.ts';
-import { CAPABILITIES } from '../../capabilities/list.ts';
+import type { Capability } from '../../host/contract/capability.ts';
 import { type HealthFinding, warning } from '../../host/health.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
+import { clientHabits } from '../config/certificate-ports.ts';
 import type { ConfigSources } from '../config/config-sources.ts';
-import { type FlagName, flagNamed } from '../config/flags.ts';
+import { type FlagName, flagNamed, flagsWith } from '../config/flags.ts';
 import type { GivenFlags } from '../config/given-flags.ts';
 import { configOfFlags } from '../config/read-config.ts';
 import { Values } from '../config/values.ts';
@@ -36,6 +38,8 @@ export function managedConfig(
   { flags: own, sources, embed }: ManagedStart,
   warn: (message: string) => void = () => {},
 ): MemberConfig {
+  const { capabilities } = sources;
+  const known = flagsWith(capabilities);
   const isWitness = booleanOf(new Values(own).of('witness'));
   const { consensus, observes, zone = '', namespacePortOffset = '0' } = home.record;
   if (own.has('observe') && observes === undefined)
@@ -50,17 +54,17 @@ export function managedConfig(
   const flags = new Map<FlagName, GivenValue>();
   const add = (texts: Readonly<Record<string, string>>, prefix = '--'): void => {
     for (const [name, text] of Object.entries(texts))
-      if (flagNamed(name) === name) flags.set(name as FlagName, { text, origin: prefix + name });
+      if (flagNamed(known, name) === name) flags.set(name as FlagName, { text, origin: prefix + name });
   };
-  add({ ...memberFlags(home), zone, 'namespace-port-offset': namespacePortOffset });
+  add({ ...memberFlags(home, capabilities), zone, 'namespace-port-offset': namespacePortOffset });
   if (!embed)
     add({
       'listen-peer-urls': listenUrl(home, PEER_OFFSET),
       'initial-advertise-peer-urls': peerUrlOf(home.record),
     });
-  if (!isWitness && !embed) add(clientFlags(home, settings));
+  if (!isWitness && !embed) add(clientFlags(home, capabilitiesIn(capabilities, settings)));
   // Also for those that are off, because an own flag may open their ports.
-  for (const { name, managed } of CAPABILITIES) {
+  for (const { name, managed } of capabilities) {
     const secretFile = `${home.files.clusterKey}#${name}`;
     secrets.set(secretFile, lastingSecret(home.passphrases, name, ROOT));
     add(managed?.flags?.(secretFile) ?? {});
@@ -87,8 +91,11 @@ export function managedConfig(
 }
 
 /** Checks what the capabilities need on this machine, and installs what they can. Rejects with ConfigFailure. */
-export async function equipMachine({ capabilities }: MemberConfig): Promise<void> {
-  for (const { name, managed } of CAPABILITIES)
+export async function equipMachine(
+  offered: readonly Capability[],
+  { capabilities }: MemberConfig,
+): Promise<void> {
+  for (const { name, managed } of offered)
     if (name in capabilities)
       await managed?.equip?.(capabilities[name]).catch(({ message }: Error) => refuse(message));
 }
@@ -125,7 +132,7 @@ export function isLoopbackHost(host: string): boolean {
   return /^(localhost|127\.[\d.]+|::1)$/.test(host);
 }
 
-function memberFlags(home: MemberHome): Record<string, string> {
+function memberFlags(home: MemberHome, offered: readonly Capability[]): Record<string, string> {
   const { files, record } = home;
   return {
     ...(record.observes ? { observe: record.observes.join() } : record.firstStart),
@@ -143,17 +150,15 @@ function memberFlags(home: MemberHome): Record<string, string> {
     'key-file': files.clients.own,
     'trusted-ca-file': files.clients.authority,
     'client-cert-auth': 'true',
-    'client-cert-ports': CAPABILITIES.flatMap(({ clientCertificates = {} }) =>
-      Object.entries(clientCertificates),
-    )
+    'client-cert-ports': [...clientHabits(offered)]
       .flatMap(([port, habit]) => (habit === 'usual' ? `${port}:optional` : []))
       .join(),
   };
 }
 
-function clientFlags(home: MemberHome, settings: ClusterSettings): Record<string, string> {
+function clientFlags(home: MemberHome, on: readonly Capability[]): Record<string, string> {
   const { address, basePort, observes } = home.record;
-  const ports = capabilitiesIn(settings)
+  const ports = on
     .filter(({ isServedByObservers }) => isServedByObservers || !observes)
     .flatMap(({ dev }) => dev.ports);
   return {

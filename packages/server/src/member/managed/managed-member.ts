@@ -18,6 +18,7 @@ import { sendText } from '@synod/network/http1/text-answers.ts';
 import { ConfigFailure } from '../../base/flags/config-problem.ts';
 import type { Log } from '../../base/log/log.ts';
 import { NODE_RUNTIME } from '../../base/runtime/runtime.ts';
+import type { Capability } from '../../host/contract/capability.ts';
 import { degraded, type HealthFinding, membersOf, warning } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { answered } from '../../host/own-calls.ts';
@@ -49,6 +50,7 @@ const REJOIN = 'move its data directory away, and run `synod join` with a new to
 
 export class ManagedMember {
   private readonly parts: ManagedMemberParts;
+  private readonly capabilities: readonly Capability[];
   private readonly certificates: OwnCertificates;
   private readonly readiness = Promise.withResolvers<void>();
   private readonly failure = Promise.withResolvers<string>();
@@ -70,6 +72,7 @@ export class ManagedMember {
   constructor(parts: ManagedMemberParts) {
     const { home, log } = parts;
     this.parts = parts;
+    this.capabilities = parts.given.sources.capabilities;
     this.certificates = new OwnCertificates(home);
     this.tasks = new Tasks(NODE_RUNTIME, log);
     this.settings = new RollingSettings({
@@ -127,11 +130,16 @@ export class ManagedMember {
     const config = managedConfig(home, settings, given);
     const forceNewCluster = config.forceNewCluster && this.member === undefined;
     const isTryingSettings = settings !== home.record.setup.settings;
-    this.member = await startMember({ ...config, forceNewCluster, isTryingSettings, isManaged: true }, log, {
-      ...tuning,
-      onHost: (host, control) => this.attach(host, control),
-      beforeServing: () => secureCluster(this.host, home.record.setup),
-    });
+    this.member = await startMember(
+      this.capabilities,
+      { ...config, forceNewCluster, isTryingSettings, isManaged: true },
+      log,
+      {
+        ...tuning,
+        onHost: (host, control) => this.attach(host, control),
+        beforeServing: () => secureCluster(this.host, home.record.setup),
+      },
+    );
     void this.member.removed.then(() =>
       this.removal.resolve(
         `this member has been removed from the cluster, by an operator or by autopilot after a long silence. To let it in again, ${REJOIN}`,
@@ -149,7 +157,13 @@ export class ManagedMember {
     const { home } = this.parts;
     this.host = host;
     this.control = control;
-    this.role = takeRole({ host, control, home, settings: () => autopilotSettings(this.newestSettings) });
+    this.role = takeRole({
+      capabilities: this.capabilities,
+      host,
+      control,
+      home,
+      settings: () => autopilotSettings(this.newestSettings),
+    });
     this.settings.attach(control.ports);
     this.isServing = false;
     void host.serving.then(() => {
@@ -192,6 +206,7 @@ export class ManagedMember {
     const key = await adminKey(this.host);
     if (key === undefined) return false;
     const text = credentialsText({
+      capabilities: this.capabilities,
       user: ROOT,
       keyId: key.id,
       secret: key.secret,
@@ -210,7 +225,7 @@ export class ManagedMember {
     this.isServing = false;
     await this.member.stop();
     try {
-      await equipMachine(managedConfig(home, settings, given));
+      await equipMachine(this.capabilities, managedConfig(home, settings, given));
       await this.startWith(settings);
       return undefined;
     } catch (error) {
@@ -225,7 +240,7 @@ export class ManagedMember {
     const config = managedConfig(this.parts.home, settings, this.parts.given);
     const open = this.host.config.listenExtraUrls ?? [];
     await tryAddresses([], config.listenExtraUrls?.filter((url) => !open.includes(url)) ?? []);
-    await equipMachine(config);
+    await equipMachine(this.capabilities, config);
   }
 
   private get newestSettings(): ClusterSettings {

@@ -1,4 +1,5 @@
 /** What a member and an observer of a managed cluster do differently. One role is chosen for each start. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { isSpare } from '@synod/coordination';
 import { askForRole } from '@synod/coordination/control/managed/admission.ts';
@@ -6,6 +7,7 @@ import { Autopilot, type AutopilotSettings } from '@synod/coordination/control/m
 import { isObserversTurn, isTurnToRestart } from '@synod/coordination/control/managed/restart-turn.ts';
 import { MANAGED, TRIAL_MS } from '@synod/coordination/control/managed/standings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
+import type { Capability } from '../../host/contract/capability.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import type { OwnCall } from '../../host/own-calls.ts';
@@ -27,6 +29,7 @@ export interface ManagedRole {
 }
 
 interface RoleParts {
+  readonly capabilities: readonly Capability[];
   readonly host: Host;
   readonly control: MemberControl;
   readonly home: MemberHome;
@@ -37,12 +40,12 @@ export function takeRole(parts: RoleParts): ManagedRole {
   return parts.home.record.observes === undefined ? memberRole(parts) : observerRole(parts);
 }
 
-function memberRole({ host, control, home, settings }: RoleParts): ManagedRole {
+function memberRole({ capabilities, host, control, home, settings }: RoleParts): ManagedRole {
   const { ports } = control;
   const spareCount = (): number => ports.cluster.machine.directory.list().filter(isSpare).length;
   const { observe } = new AutopilotDesk(host, settings, spareCount);
   const autopilot = new Autopilot({ ...control, settings, observe });
-  host.calls.serve(CLUSTER_CALLS, () => clusterActions({ host, ports, home }));
+  host.calls.serve(CLUSTER_CALLS, () => clusterActions({ capabilities, host, ports, home }));
   host.calls.serve(JOIN_CALLS, () => joinActions(host, control));
   return {
     knowsSetup: () => true,

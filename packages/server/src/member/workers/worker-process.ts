@@ -133,7 +133,7 @@ export class WorkerProcess {
 
   private spawn(): Run {
     const { log, served, start } = this.parts;
-    const program = fileURLToPath(new URL('./child/member-worker.ts', import.meta.url));
+    const program = fileURLToPath(new URL('../../member-worker.ts', import.meta.url));
     const cache = getCompileCacheDir();
     // The member's settings of V8, but not its inspector or its script.
     const flags = process.execArgv.filter((flag) =>

@@ -1,5 +1,6 @@
 /** `synod backup restore`: creates the data directory of a new cluster's member from a backup. Needs no server. */
 
+import { CAPABILITIES } from '../../../capabilities/list.ts';
 import { restoreCluster } from '../../../member/restore-cluster.ts';
 import { summaryOf } from '../../../services/backup/repository/manifest.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';
@@ -33,7 +34,14 @@ start the members with the same flags, and with those of the capabilities that t
       const member = restoredMemberOf(flags);
       const manifest = await backupToRestore(repository, flags.backup, terminal);
       const { interrupted } = terminal;
-      const { revision } = await restoreCluster({ ...member, repository, manifest, progress, interrupted });
+      const { revision } = await restoreCluster({
+        ...member,
+        capabilities: CAPABILITIES,
+        repository,
+        manifest,
+        progress,
+        interrupted,
+      });
       warnOfGaps(terminal, manifest);
       const { dataDirectory } = member;
       return report(context, { backup: summaryOf(manifest), dataDirectory, revision }, [

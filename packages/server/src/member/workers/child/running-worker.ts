@@ -7,10 +7,9 @@ import { DiskFloor } from '../../../base/disk/disk-floor.ts';
 import type { Log, LogFacts } from '../../../base/log/log.ts';
 import { MetricFamilies } from '../../../base/metrics/families.ts';
 import { addProcessMetrics } from '../../../base/metrics/process-metrics.ts';
-import { CAPABILITIES } from '../../../capabilities/list.ts';
 import { HostedGroups } from '../../../engine/groups/hosted-groups.ts';
 import type { CallChannel, LocalCalls } from '../../../engine/threads/call-channel.ts';
-import type { RunningCapability } from '../../../host/contract/capability.ts';
+import type { Capability, RunningCapability } from '../../../host/contract/capability.ts';
 import { HealthChecks } from '../../../host/health.ts';
 import type { BasicHost, Protocol } from '../../../host/host.ts';
 import { Listeners } from '../../../host/listeners.ts';
@@ -40,6 +39,7 @@ export class RunningWorker {
   readonly cluster: ClusterMirror;
   readonly streams: WorkerStreams;
   hasStopped = false;
+  private readonly offered: readonly Capability[];
   private readonly start: WorkerStart;
   private readonly parent: CallChannel<ParentCalls>;
   private readonly transport: WorkerTransport;
@@ -58,7 +58,12 @@ export class RunningWorker {
   private readonly timer: NodeJS.Timeout;
   private told = { outline: '', atMs: 0 };
 
-  constructor(start: WorkerStart, parent: CallChannel<ParentCalls>, failed: (reason: string) => void) {
+  constructor(
+    offered: readonly Capability[],
+    start: WorkerStart,
+    parent: CallChannel<ParentCalls>,
+    failed: (reason: string) => void,
+  ) {
     const { config, electionTicks, journalSegmentBytes } = start;
     const identity = start.identity as MemberIdentity;
     const id = memberId(identity.memberId);
@@ -70,6 +75,7 @@ export class RunningWorker {
       warn: logAt('warn'),
       error: logAt('error'),
     };
+    this.offered = offered;
     this.start = start;
     this.parent = parent;
     const founders = identity.founders.map((founder) => ({ ...founder, clientUrls: [], isLearner: false }));
@@ -185,7 +191,7 @@ export class RunningWorker {
     const keeps = (group: string): boolean => this.kept.has(group);
     return new Namespaces({
       host,
-      protocols: protocolsOf(CAPABILITIES),
+      protocols: protocolsOf(this.offered),
       cluster: cluster.machine,
       webTokenKeys: start.webTokenKeys,
       keeps,
@@ -194,7 +200,7 @@ export class RunningWorker {
 
   private async load(): Promise<void> {
     const { config, capabilities } = this.start;
-    for (const { name, load, inWorker } of CAPABILITIES)
+    for (const { name, load, inWorker } of this.offered)
       if (inWorker !== undefined && capabilities.includes(name))
         this.capabilities.set(name, (await load(config.capabilities[name]))(this.host));
   }

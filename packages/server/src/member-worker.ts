@@ -1,10 +1,17 @@
 /** The program of a worker. Only its member tells it to stop, and it ends at once when the member is gone (WK2). */
+
 import type { Socket } from 'node:net';
 import { assert } from '@synod/consensus';
-import { lockForWorker } from '../../../engine/storage/node-disk-lock.ts';
-import { CallChannel, type ChannelLetter } from '../../../engine/threads/call-channel.ts';
-import { CROSSING_ERRORS, type HandedSocket, type ParentCalls, type WorkerStart } from '../worker-calls.ts';
-import { RunningWorker } from './running-worker.ts';
+import { CAPABILITIES } from './capabilities/list.ts';
+import { lockForWorker } from './engine/storage/node-disk-lock.ts';
+import { CallChannel, type ChannelLetter } from './engine/threads/call-channel.ts';
+import { RunningWorker } from './member/workers/child/running-worker.ts';
+import {
+  CROSSING_ERRORS,
+  type HandedSocket,
+  type ParentCalls,
+  type WorkerStart,
+} from './member/workers/worker-calls.ts';
 
 let worker: RunningWorker | undefined;
 let unlock: (() => void) | undefined;
@@ -14,7 +21,7 @@ const served = {
     process.title = `synod ${start.config.name} worker ${start.number}`;
     // Before the member's next call, which shows that it still had the data directory.
     unlock = lockForWorker(start.config.dataDirectory, start.number);
-    worker = new RunningWorker(start, parent, (reason) => {
+    worker = new RunningWorker(CAPABILITIES, start, parent, (reason) => {
       throw new Error(`it cannot go on: ${reason}`);
     });
     Object.assign(served, worker.served());
