@@ -2,12 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync, rmSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { NEEDS_LOOPBACKS } from '@synod/network/test/system-needs.ts';
 import { until } from '@synod/network/test/until.ts';
+import { parseJoinToken } from '../../src/services/joining/join-token.ts';
 import { loopbackAddress, ManagedMachine } from './machines.ts';
 
 type Machines = [ManagedMachine, ManagedMachine, ManagedMachine];
@@ -32,6 +33,12 @@ test('a managed cluster of three', async (t) => {
   await t.test('a setting that fails at the first member is taken back', () => takenBack(machines));
   await t.test('a member moves to another address', NEEDS_LOOPBACKS, () => move(machines));
   await t.test('all members move at once', NEEDS_LOOPBACKS, () => moveAll(machines));
+  await t.test('a member that missed the move returns with a token', NEEDS_LOOPBACKS, () =>
+    lateMove(machines),
+  );
+  await t.test('HE3: health names a cloned machine', async () =>
+    clone(machines, await ManagedMachine.create(t, 'm3')),
+  );
   await t.test('MC3: a member renews its certificates without a quorum', () => renewalAlone(machines));
 });
 
@@ -101,38 +108,71 @@ async function replacement([first, second]: Machines, stranger: ManagedMachine):
 
 async function takenBack(machines: Machines): Promise<void> {
   const [first] = machines;
-  assert.match(await first.refusal(`config set audit-log ${first.root}/no/audit`), /taken back.*cannot open/);
+  const { code, stdout, stderr } = await first.attempt(`config set audit-log ${first.root}/no/audit`);
+  assert.notEqual(code, 0);
+  assert.match(stderr, /taken back.*cannot open/);
+  assert.doesNotMatch(stdout + stderr, /has taken/);
   await first.synod('health --wait');
   assert.doesNotMatch(await first.synod('config list'), /audit-log/);
   assert.equal(machines.filter(({ process }) => /cannot open/.test(process.said)).length, 1);
 }
 
+async function clone([first, , third]: Machines, copy: ManagedMachine): Promise<void> {
+  await third.kill();
+  cpSync(third.directory, copy.directory, { recursive: true });
+  await third.start('join');
+  copy.spawn('join', '--update-peer-urls');
+  await until(async () => /[Tt]wo processes/.test((await first.attempt('health')).stdout), { everyMs: 200 });
+  await copy.kill();
+}
+
 async function move([first, second]: Machines): Promise<void> {
+  const revoked = await first.synod('token create');
+  await first.synod(`token revoke ${parseJoinToken(revoked, 'voter').id}`);
   second.address = loopbackAddress();
   await first.synod(
     `member update ${await idOf(second, first)} --peer-urls=https://${second.address}:${second.port + 1}`,
   );
   await second.kill();
-  await second.start('join', '--update-peer-urls');
+  await second.start('join', revoked, '--update-peer-urls');
+  await second.says(/starts without the token/);
   await first.synod('health --wait');
   await until(() => first.admin['SYNOD_ENDPOINTS']!.includes(second.address));
 }
 
 async function moveAll(machines: Machines): Promise<void> {
-  for (const machine of machines) {
-    await machine.kill();
-    machine.address = loopbackAddress();
-  }
-  const all = machines.map(({ name, address, port }) => `${name}=https://${address}:${port + 1}`);
-  await Promise.all(
-    machines.map((one) => one.start('join', '--update-peer-urls', `--initial-cluster=${all}`)),
-  );
+  await stopAndMove(machines);
+  await Promise.all(machines.map((one) => one.start('join', '--update-peer-urls', initialCluster(machines))));
   const [first] = machines;
   await until(() => machines.every(({ address }) => first.admin['SYNOD_ENDPOINTS']!.includes(address)));
   const token = await first.synod('token create');
   await first.kill();
   await first.start('join', token);
   assert.match(await first.synod('health --wait'), /3 of 3/);
+}
+
+async function lateMove(machines: Machines): Promise<void> {
+  const [first, second, late] = machines;
+  const before = await idOf(late, first);
+  await stopAndMove(machines);
+  const all = initialCluster(machines);
+  await Promise.all([first, second].map((one) => one.start('join', '--update-peer-urls', all)));
+  late.address = loopbackAddress();
+  await until(() => first.admin['SYNOD_ENDPOINTS']!.includes(second.address));
+  await late.start('join', await first.synod('token create'), '--update-peer-urls');
+  assert.match(await late.synod('health --wait'), /3 of 3/);
+  assert.equal(await idOf(late, first), before);
+}
+
+async function stopAndMove(machines: Machines): Promise<void> {
+  for (const machine of machines) {
+    await machine.kill();
+    machine.address = loopbackAddress();
+  }
+}
+
+function initialCluster(machines: Machines): string {
+  return `--initial-cluster=${machines.map(({ name, address, port }) => `${name}=https://${address}:${port + 1}`)}`;
 }
 
 async function renewalAlone([first, ...others]: Machines): Promise<void> {

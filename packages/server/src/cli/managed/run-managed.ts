@@ -88,7 +88,7 @@ async function prepare(
     await renewObserverHome(existing, parseJoinToken(line.token, 'observer'), warn);
   const home = existing ?? (await (command === 'init' ? foundCluster : joinCluster)(line));
   const { settings } = home.record.setup;
-  if (existing !== undefined && line.flags.has('update-peer-urls')) await move(home, line);
+  if (existing !== undefined && line.flags.has('update-peer-urls')) await move(home, line, warn);
   const zone = line.flags.get('zone')?.text;
   if (zone !== undefined) home.record = { ...home.record, zone };
   const namespacePortOffset = line.flags.get('namespace-port-offset')?.text;
@@ -99,14 +99,11 @@ async function prepare(
   return { line, home, config };
 }
 
-/** A token tells a member where the others have moved. */
-async function move(home: MemberHome, line: ManagedLine): Promise<void> {
+async function move(home: MemberHome, line: ManagedLine, warn: (message: string) => void): Promise<void> {
   const place = placeOf(line, home.record);
   home.record = { ...home.record, ...place };
   if (home.record.observes) return;
-  const token = line.token === undefined ? undefined : parseJoinToken(line.token, 'voter');
-  const { peers = [] } =
-    token === undefined ? {} : (await callWithToken(token, JOIN_CALLS, 'show', {})).output;
+  const peers = line.token === undefined ? [] : await peersNow(line.token, warn);
   const others = peers.filter(({ name }) => name !== place.name && name !== '');
   const members = [{ name: place.name, peerUrls: [peerUrlOf(place)] }, ...others].flatMap(
     ({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`),
@@ -115,6 +112,17 @@ async function move(home: MemberHome, line: ManagedLine): Promise<void> {
     ...home.record,
     firstStart: { ...home.record.firstStart, 'initial-cluster': members.join() },
   };
+}
+
+/** A token tells a member where the others have moved. An old token does no harm. */
+async function peersNow(token: string, warn: (message: string) => void) {
+  try {
+    return (await callWithToken(parseJoinToken(token, 'voter'), JOIN_CALLS, 'show', {})).output.peers ?? [];
+  } catch (error) {
+    if (!(error instanceof JoinRefusal)) throw error;
+    warn(`starts without the token: ${error.message}`);
+    return [];
+  }
 }
 
 /** Refuses a line that describes another member, and warns of options that count only at the first start. */
