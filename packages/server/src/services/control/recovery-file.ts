@@ -5,7 +5,8 @@ import type { RecoveryStore } from '@synod/coordination/control/recovery/recover
 import { writeWhole } from '@synod/network/files/durable-files.ts';
 
 const FILE_NAME = 'recovery.json';
-const VERSION = 1;
+/** Version 2 adds `outdated`, which an earlier release must not ignore. A file without it keeps version 1, so a member can go back. */
+const VERSION = 2;
 
 export function recoveryFile(dataDirectory: string): RecoveryStore {
   const path = join(dataDirectory, FILE_NAME);
@@ -14,13 +15,16 @@ export function recoveryFile(dataDirectory: string): RecoveryStore {
       if (!existsSync(path)) return undefined;
       try {
         const { version, ...facts } = JSON.parse(readFileSync(path, 'utf8'));
-        if (version !== VERSION)
-          throw new Error(`it has version ${version}, and this release reads ${VERSION}`);
+        if (version !== 1 && version !== VERSION)
+          throw new Error(`it has version ${version}, and this release reads up to ${VERSION}`);
         return facts;
       } catch (cause) {
         throw new Error(`${path} cannot be read: ${(cause as Error).message}`, { cause });
       }
     },
-    write: (facts) => writeWhole(path, `${JSON.stringify({ version: VERSION, ...facts })}\n`),
+    write(facts) {
+      const version = facts.outdated === undefined ? 1 : VERSION;
+      writeWhole(path, `${JSON.stringify({ version, ...facts })}\n`);
+    },
   };
 }
