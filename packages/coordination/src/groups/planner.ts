@@ -127,9 +127,12 @@ function helpFor(choice: HostChoice, group: SeenGroup, placement: Placement): Gr
 /** The members of the target with which the move cannot end, or should not. */
 function blockersOf(choice: HostChoice, group: SeenGroup, placement: Placement): string[] {
   const { stage, hosts, target, awaited } = placement;
+  const live = target.filter((id) => isLive(group, choice.host(id)));
+  // H11: the leader keeps the former voters while the target has no live majority.
+  const mayKeepDown = group.leader === undefined || live.length >= majoritySize(target.length);
   return target.filter((id) => {
     const host = choice.host(id);
-    if (stage === 'switching') return !isLive(group, host) && !mayVote(group, id);
+    if (stage === 'switching') return !live.includes(id) && !(mayKeepDown && mayVote(group, id));
     const isNeeded = stage === 'copying' && (awaited.includes(id) || !hosts.includes(id));
     return isNeeded && !(isLive(group, host) && isTaker(host!));
   });

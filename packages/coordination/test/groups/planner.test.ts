@@ -145,6 +145,10 @@ test('a move that cannot end is replaced, or its member is excused', () => {
   assert.equal(plan('a b c d:down', moving('switching', '')), 'g abc: d is down');
   // A voter that is down does not keep the switch from ending.
   assert.match(plan('a b:down c d', moving('switching', '')), /^The group g waits for d to vote/);
+  // Unless the target has no majority without it (H11).
+  const hosts = [...'abde'];
+  const halved = on('abcde', { copies: 5 }, { stage: 'switching', hosts, target: hosts });
+  assert.equal(plan('a b:down:removed c d:down:removed e', halved), 'g ace: b was removed');
 });
 
 test('a witness gets a copy only where the zones or the count need it, and two share no group', () => {
