@@ -30,9 +30,11 @@ export async function isTurnToRestart(
   if (voters.length < VOTERS_WITH_SPARE) return others.length >= voters.length - 1;
   if (others.length < majoritySize(voters.length)) return false;
   // A member that gives no standing may be about to restart too, also if it still reports.
-  return await departures.mayRestart(
+  const mayRestart = await departures.mayRestart(
     members.flatMap(({ id, standing }) => (id === self || standing === undefined ? id : [])),
   );
+  // The questions may take seconds, in which a voter that they count on may be removed.
+  return mayRestart && voters.every(({ id }) => ports.cluster.machine.directory.member(id) !== undefined);
 }
 
 /** An observer takes settings only after all members that run have taken them. */
