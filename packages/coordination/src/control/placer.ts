@@ -81,6 +81,11 @@ export class Placer {
       if (result.kind !== 'placementChanged' || !result.isDone) return PAUSE_MS.wait;
       if (step.kind === 'move')
         log.info('places a group', { group: step.name, hosts: step.target.map(nameOf), reason: step.reason });
+      else
+        log.info('goes on with a move without a member that is down', {
+          group: step.name,
+          member: nameOf(step.member),
+        });
     }
     return PAUSE_MS[step.kind];
   }

@@ -188,6 +188,12 @@ export const FILE_MUTANTS: readonly FileMutant[] = [
     keeper: ({ life }) => Object.assign(life.ports, { isHeld: undefined }),
   },
   {
+    name: 'spares-not-told',
+    of: 'H10',
+    what: 'a keeper takes every member for a voter',
+    keeper: ({ life }) => Object.assign(life.ports, { spares: undefined }),
+  },
+  {
     name: 'zones-not-told',
     of: 'W7',
     what: 'a disk does not tell its zone',

@@ -38,10 +38,12 @@ export class FileWorld implements KeeperSurroundings {
   readonly listed = new Set<string>();
   readonly struck = { crashes: 0, harmedBlobs: 0, wipedDisks: 0, fullDisks: 0, added: 0, removed: 0 };
   readonly backups: SimulatedBackups;
+  /** Their keepers count as those of spares. They vote all the same. */
+  readonly spares: readonly string[];
   isCalm = false;
   private readonly hasBackups: boolean;
   private readonly time: AsyncRun;
-  private readonly spares: SimulatedKeeper[];
+  private readonly unlisted: SimulatedKeeper[];
   /** The first so many members lie in one zone, and the rest in another. 0: there are no zones. */
   private readonly easternCount: number;
 
@@ -61,7 +63,8 @@ export class FileWorld implements KeeperSurroundings {
     });
     this.time = new AsyncRun(this.world, settle);
     this.keepers = this.world.members.map((member) => new SimulatedKeeper(member, this));
-    this.spares = [...this.keepers];
+    this.spares = options.seed % 5 === 4 ? this.world.members.slice(0, 3).map(({ id }) => id) : [];
+    this.unlisted = [...this.keepers];
     for (let count = this.random.whole(3, members); count > 0; count--) this.addMember();
     this.mutant?.state?.(this.checker.head);
   }
@@ -88,6 +91,7 @@ export class FileWorld implements KeeperSurroundings {
     await this.advance(WINDING_DOWN_MS);
     await this.demand(() => this.unrest());
     await this.demand(() => this.blobInOneZone(), 'W7');
+    await this.demand(() => this.blobOnlyOnSpares(), 'H10');
     await this.demand(() => checker.events.missing(), 'F18');
     let isRead = false;
     const { keeper } = this.keepers.find(({ disk }) => disk !== undefined)!;
@@ -158,6 +162,17 @@ export class FileWorld implements KeeperSurroundings {
     return blob && `${blobPath(blob)} lies in one zone`;
   }
 
+  private blobOnlyOnSpares(): string | undefined {
+    const { checker } = this;
+    const ofVoters = this.keepers.flatMap(({ disk, member }) =>
+      this.spares.includes(member.id) ? [] : (disk ?? []),
+    );
+    const blob = checker
+      .blobs()
+      .find(({ have }) => !ofVoters.some((disk) => have.some((number) => checker.diskOf(number) === disk)));
+    return blob && ofVoters.length > 0 ? `${blobPath(blob)} lies only on spares` : undefined;
+  }
+
   /** Data is harmed only when the last harm has been repaired, because two at once may lose a write. */
   private strike(): void {
     const { random, checker, struck } = this;
@@ -180,7 +195,7 @@ export class FileWorld implements KeeperSurroundings {
       for (const path of random.shuffled(paths).slice(0, 8)) disk.harm(path, random);
     else if (kind === 'wipedDisks' && mayHarm) victim.destroyDisk(true);
     else if (kind === 'fullDisks' && disk.capacityBytes > 0) this.fill(disk);
-    else if (kind === 'added' && this.spares.length > 0) this.addMember();
+    else if (kind === 'added' && this.unlisted.length > 0) this.addMember();
     else if (kind === 'removed' && mayHarm && this.listed.size > 3) this.listed.delete(victim.member.id);
     else return;
     struck[kind]++;
@@ -198,7 +213,7 @@ export class FileWorld implements KeeperSurroundings {
   }
 
   private addMember(): void {
-    const keeper = this.spares.shift()!;
+    const keeper = this.unlisted.shift()!;
     keeper.disk = new SimulatedBlobDisk();
     this.listed.add(keeper.member.id);
   }

@@ -48,6 +48,7 @@ export interface KeeperSurroundings {
   readonly listed: ReadonlySet<string>;
   readonly isCalm: boolean;
   readonly backups: { removing(disk: SimulatedBlobDisk, path: string): void };
+  readonly spares: readonly string[];
   zoneOf(member: SimulatedMember): string | undefined;
   /** Ends the world if the work rejects. */
   watch(work: Promise<unknown>): void;
@@ -170,6 +171,7 @@ export class SimulatedKeeper {
     return {
       member: member.id,
       zone: around.zoneOf(member),
+      spares: async () => around.spares,
       tuning: TUNING,
       state: this.statePort(life, pass),
       disk: disk.open(pass, (path) => {

@@ -47,7 +47,7 @@ class PlacementScenario implements Scenario, HostedWorld {
   readonly time: AsyncRun;
   private readonly seed: number;
   private readonly random: SeededRandom;
-  private readonly counted = { returns: 0, takenDown: 0, handOver: 0 };
+  private readonly counted = { returns: 0, takenDown: 0, handOver: 0, excuse: 0 };
   private readonly operator: GroupOperator;
   /** By group. */
   private readonly clients = new Map<string, GroupClient[]>();
@@ -90,6 +90,7 @@ class PlacementScenario implements Scenario, HostedWorld {
     if (message === RETURNS) this.counted.returns++;
     else if (message === TAKEN_DOWN) this.counted.takenDown++;
     else if (message === 'moves the leader of a group') this.counted.handOver++;
+    else if (message === 'goes on with a move without a member that is down') this.counted.excuse++;
   }
 
   async run(): Promise<void> {

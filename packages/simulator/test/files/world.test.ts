@@ -3,7 +3,7 @@ import { testWorld } from '../world-tests.ts';
 
 testWorld({
   name: 'files',
-  rules: 'F1 to F15, F18, W7 and B3',
+  rules: 'F1 to F15, F18, W7, H10 and B3',
   cases: ['events', 'backups'],
   shortSeeds: [3],
   longSeeds: 6,
@@ -15,6 +15,7 @@ testWorld({
     'new-leader-renames-events': 2,
     'block-checksums-ignored': 2,
     'garbage-goes-during-backup': 3,
+    'spares-not-told': 4,
     'zones-not-told': 6,
   },
 });

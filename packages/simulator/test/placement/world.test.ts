@@ -4,7 +4,7 @@ import { testWorld } from '../world-tests.ts';
 testWorld({
   name: 'placement',
   rules: 'H2 H3 H4 H5',
-  cases: ['founded', 'unplaced', 'released', 'replaced', 'returns', 'dropped'],
+  cases: ['founded', 'unplaced', 'released', 'replaced', 'returns', 'dropped', 'excuse'],
   shortSeeds: [1],
   longSeeds: 12,
   knownSeeds: { 'steps-by-old-placement': 26, 'reuses-dropped-number': 12 },
