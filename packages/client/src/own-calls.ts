@@ -43,7 +43,7 @@ export interface ActionRules<Input = Record<string, unknown>> {
   /** `token`: it needs no user, and checks a token for joining instead. */
   readonly access: 'root' | 'user' | 'token';
   /** When the rights are checked after a quorum round. Otherwise the member's own state decides. */
-  readonly isLinearizable?: 'always' | 'withLeader';
+  readonly quorumRound?: 'always' | 'withLeader';
   /** The fields that the input must have. The action checks the others. */
   readonly needs?: { readonly [Field in keyof Input]?: 'text' | 'texts' };
   /** The fields that name its target, and the fields that contain those. None may hold a value or a secret. `none`: it gets no line. */

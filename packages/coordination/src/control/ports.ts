@@ -87,21 +87,26 @@ export function submit(
   return new Promise((complete) => service.submit(command, { complete }, MEMBER_CALLER));
 }
 
-/** @throws ControlRefusal if the command has failed */
-export function requireDone<Result extends { readonly kind: string }>(
-  result: Result | Failure | ServiceFailure,
-): Result {
-  const failed = result as Failure | ServiceFailure;
-  if (failed.kind === 'serviceFailure')
-    throw new ControlRefusal(
+/** Undefined: the read or the command has not failed. */
+export function refusalOf(result: unknown): ControlRefusal | undefined {
+  const failed = result as Failure | ServiceFailure | undefined;
+  if (failed?.kind === 'serviceFailure')
+    return new ControlRefusal(
       'unavailable',
       `the cluster did not answer (${failed.detail ?? failed.code}): see \`synod health\``,
     );
-  if (failed.kind !== 'failure') return result as Result;
-  throw new ControlRefusal(
+  if (failed?.kind !== 'failure') return undefined;
+  return new ControlRefusal(
     'failedPrecondition',
     `the cluster refused the change (${failed.reason.code}): see \`synod health\``,
   );
+}
+
+/** @throws ControlRefusal if the command has failed */
+export function requireDone<Result>(result: Result | Failure | ServiceFailure): Result {
+  const refusal = refusalOf(result);
+  if (refusal !== undefined) throw refusal;
+  return result as Result;
 }
 
 /** Whether a quorum of group 0 has confirmed a read, and this member has applied everything up to it. */

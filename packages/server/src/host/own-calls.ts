@@ -13,7 +13,7 @@ import type {
   RangeResult,
   TransactionCommand,
 } from '@synod/coordination';
-import { ControlRefusal } from '@synod/coordination/control/ports.ts';
+import { ControlRefusal, refusalOf } from '@synod/coordination/control/ports.ts';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
@@ -84,18 +84,11 @@ export function textsIn(call: OwnCall, name: string): string[] {
 
 /** The result of a read or a command. @throws OwnCallError if it failed */
 export function answered<Result>(result: Result): Exclude<Result, Failure | ServiceFailure> {
-  const failed = result as Failure | ServiceFailure | undefined;
-  if (failed?.kind === 'serviceFailure')
-    throw new OwnCallError(
-      STATUS.unavailable,
-      `the cluster did not answer (${failed.detail ?? failed.code}): see \`synod health\``,
-    );
-  if (failed?.kind !== 'failure') return result as Exclude<Result, Failure | ServiceFailure>;
-  if (failed.reason.code === 'authRevisionOld') throw new StaleCaller();
-  throw new OwnCallError(
-    STATUS.failedPrecondition,
-    `the cluster refused the change (${failed.reason.code}): see \`synod health\``,
-  );
+  const refusal = refusalOf(result);
+  if (refusal === undefined) return result as Exclude<Result, Failure | ServiceFailure>;
+  const failed = result as Failure | ServiceFailure;
+  if (failed.kind === 'failure' && failed.reason.code === 'authRevisionOld') throw new StaleCaller();
+  throw new OwnCallError(STATUS[refusal.status], refusal.message);
 }
 
 /** Only requests that name the prefix see these keys. Both methods reject with OwnCallError. */
@@ -133,8 +126,6 @@ export type Handlers<Actions> = {
 
 type Answer = (call: OwnCall) => Promise<object>;
 type Rights = Pick<CoordinationService, 'ask' | 'accessRefusal' | 'hasLeader'>;
-
-const NO_FIELDS = /^$/;
 
 /** Dispatches the calls, and checks their rights and input as they are declared. The caller has signed the user in. */
 export class OwnCalls {
@@ -205,8 +196,7 @@ export class OwnCalls {
     if (declared !== undefined && 'audit' in declared)
       return declared.audit.reads.test(action) ? undefined : declared.audit;
     const { audit = [], auditOfOutput } = (declared && rulesOf(declared, action)) ?? {};
-    const patternOf = (fields: readonly string[]): RegExp =>
-      fields.length === 0 ? NO_FIELDS : new RegExp(`^(${fields.join('|')})$`);
+    const patternOf = (fields: readonly string[]): RegExp => new RegExp(`^(${fields.join('|')})$`);
     if (audit === 'none') return undefined;
     return { fields: patternOf(audit), outputFields: auditOfOutput && patternOf(auditOfOutput) };
   }
@@ -237,11 +227,11 @@ export class OwnCalls {
         STATUS.unimplemented,
         `the actions of ${service.name} are ${Object.keys(service.actions).join(', ')}`,
       );
-    const { access, isLinearizable, needs = {} } = rules;
+    const { access, quorumRound, needs = {} } = rules;
     const rights = this.rights();
     const check = () => (access === 'root' ? rights.accessRefusal(call.caller, 'root') : undefined);
-    const isCurrent = isLinearizable === 'always' || rights.hasLeader;
-    const refusal = isLinearizable ? answered(await read(rights, keyspaceModule, isCurrent, check)) : check();
+    const isCurrent = quorumRound === 'always' || rights.hasLeader;
+    const refusal = quorumRound ? answered(await read(rights, keyspaceModule, isCurrent, check)) : check();
     if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
     if (refusal !== undefined)
       throw new OwnCallError(

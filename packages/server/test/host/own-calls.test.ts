@@ -8,7 +8,7 @@ const SERVICE = ownService<{ open(input: object): object; closed(input: { name: 
   name: 'toy',
   actions: {
     open: { access: 'user', audit: 'none' },
-    closed: { access: 'root', isLinearizable: 'always', needs: { name: 'text' }, audit: ['name'] },
+    closed: { access: 'root', quorumRound: 'always', needs: { name: 'text' }, audit: ['name'] },
   },
 });
 
@@ -18,8 +18,8 @@ function callsOf(isRootNow: boolean) {
   const rights = {
     hasLeader: true,
     accessRefusal: () => (isRoot ? undefined : { code: 'permissionDenied' }),
-    ask(_module: unknown, isLinearizable: boolean, look: () => void) {
-      if (isLinearizable) isRoot = isRootNow;
+    ask(_module: unknown, quorumRound: boolean, look: () => void) {
+      if (quorumRound) isRoot = isRootNow;
       look();
     },
   };

@@ -1,6 +1,6 @@
 /** What this member has of each group, and how it makes itself a group's only member. Works on the journals, so a group need not be open. */
+
 import {
-  allMembers,
   assert,
   beginLogAt,
   type CoreStatus,
@@ -22,7 +22,7 @@ import { type GroupRecord, groupsModule } from '../../groups/groups-module.ts';
 import { placementsModule } from '../../groups/placements-module.ts';
 import type { CoordinationMachine } from '../../machine/machine.ts';
 import type { ControlLog } from '../ports.ts';
-import type { GroupCopy, ReportedGroup, SurvivorReport } from './recovery-plan.ts';
+import { type GroupCopy, isBegunBy, type ReportedGroup, type SurvivorReport } from './recovery-plan.ts';
 import type {
   ForceOrder,
   GroupIdentity,
@@ -108,14 +108,12 @@ export class OwnCopies {
 
   /** The groups that a recovery has forced on this member, although their placement has only others. */
   begunHere(): string[] {
-    const { self, lackOfState } = this.ports;
-    return this.groups.flatMap((group) => {
-      const { holders = [] } = group;
-      if (holders.includes(self) || !holders.some((id) => this.record.isLost(id)) || lackOfState(group))
-        return [];
-      const membership = this.copyOf(group, undefined).position?.memberships.at(-1);
-      return membership !== undefined && allMembers(membership).join() === self ? group.name : [];
-    });
+    const { self } = this.ports;
+    const hasLostHolder = ({ holders = [] }: ReportedGroup): boolean =>
+      !holders.includes(self) && holders.some((id) => this.record.isLost(id));
+    return this.groups
+      .filter((group) => hasLostHolder(group) && isBegunBy(self, this.copyOf(group, undefined)))
+      .map(({ name }) => name);
   }
 
   contribution(group: GroupIdentity, after: number): TextEntry[] {

@@ -129,7 +129,7 @@ export function areQuorum(
 }
 
 /** RC5: an earlier run has forced the group on this member, which is not yet recorded as its holder. */
-function isBegunBy(member: string, { position, awaitsState }: GroupCopy): boolean {
+export function isBegunBy(member: string, { position, awaitsState }: GroupCopy): boolean {
   const membership = position?.memberships.at(-1);
   return !awaitsState && membership !== undefined && allMembers(membership).join() === member;
 }

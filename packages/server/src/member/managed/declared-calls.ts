@@ -4,7 +4,7 @@ import { STANDING_MS, TRIAL_MS } from '@synod/coordination/control/managed/stand
 import type { clusterActions } from './cluster-calls.ts';
 import type { joinActions } from './join-calls.ts';
 
-const READ = { access: 'root', isLinearizable: 'always', audit: 'none', waitMs: STANDING_MS } as const;
+const READ = { access: 'root', quorumRound: 'always', audit: 'none', waitMs: STANDING_MS } as const;
 const CHANGE = { ...READ, audit: [], waitMs: TRIAL_MS } as const;
 const SWITCH = { ...CHANGE, needs: { names: 'texts' }, audit: ['names'] } as const;
 

@@ -8,13 +8,13 @@ import { STATUS } from '@synod/network/grpc/status.ts';
 import { type OwnCall, OwnCallError, textsIn } from '../../host/own-calls.ts';
 import type { groupActions } from './group-calls.ts';
 
-const CHANGE = { access: 'root', isLinearizable: 'always' } as const;
+const CHANGE = { access: 'root', quorumRound: 'always' } as const;
 
 export const GROUP_CALLS = ownService<ReturnType<typeof groupActions>>({
   name: 'groups',
   actions: {
     // A list is most needed when there is no leader.
-    list: { access: 'user', isLinearizable: 'withLeader', audit: 'none' },
+    list: { access: 'user', quorumRound: 'withLeader', audit: 'none' },
     set: { ...CHANGE, needs: { name: 'text' }, audit: ['name', 'copies'] },
     drain: { ...CHANGE, needs: { member: 'text' }, audit: ['member', 'undo'] },
   },

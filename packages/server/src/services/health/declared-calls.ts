@@ -15,6 +15,6 @@ export const OBSERVER_CALLS = ownService<ReturnType<typeof observerActions>>({
   name: 'observers',
   actions: {
     list: { access: 'user', audit: 'none' },
-    remove: { access: 'root', isLinearizable: 'always', needs: { name: 'text' }, audit: ['name'] },
+    remove: { access: 'root', quorumRound: 'always', needs: { name: 'text' }, audit: ['name'] },
   },
 });

@@ -4,7 +4,7 @@ import type { namespaceActions } from './namespace-calls.ts';
 
 const CHANGE = {
   access: 'root',
-  isLinearizable: 'always',
+  quorumRound: 'always',
   audit: ['name', 'protocol', 'port', 'copies', 'quotaBytes', 'requestsPerSecondMax', 'root', 'isOpen'],
 } as const;
 
@@ -12,7 +12,7 @@ export const NAMESPACE_CALLS = ownService<ReturnType<typeof namespaceActions>>({
   name: 'namespaces',
   actions: {
     // A list is most needed when there is no leader.
-    list: { access: 'root', isLinearizable: 'withLeader', audit: 'none' },
+    list: { access: 'root', quorumRound: 'withLeader', audit: 'none' },
     create: CHANGE,
     restore: CHANGE,
     fill: { ...CHANGE, audit: 'none', isRepeatable: false },
