@@ -174,8 +174,12 @@ export class Cluster {
   /** Kills all processes and removes the cluster's directory. */
   async destroy(): Promise<void> {
     await this.killAll();
+    const [failure] = this.members.flatMap(
+      (member) => /.*an assertion has failed.*/.exec(member.log(0)) ?? [],
+    );
     if (process.env['SYNOD_INTEROP_KEEP'] === '1') process.stderr.write(`Kept: ${this.directory}\n`);
     else await removeData(this.directory);
+    if (failure !== undefined) throw new Error(`a member has logged: ${failure}`);
   }
 
   /** The status of each running member that answers. */

@@ -112,10 +112,10 @@ export class MemberProcess {
     return this.child !== undefined && this.child.exitCode === null && this.child.signalCode === null;
   }
 
-  /** The member's output to stdout and stderr since its latest start. */
-  log(): string {
+  /** The member's output to stdout and stderr, by default since its latest start. */
+  log(offset = this.logOffset): string {
     if (!existsSync(this.options.logFile)) return '';
-    return readFileSync(this.options.logFile).subarray(this.logOffset).toString();
+    return readFileSync(this.options.logFile).subarray(offset).toString();
   }
 
   logTail(): string {

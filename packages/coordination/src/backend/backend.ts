@@ -70,6 +70,8 @@ export interface Backend extends BackendReader {
    * call during another one ends together with it.
    */
   defragment(done: (error: Error | undefined) => void): void;
+  /** Changes whenever a long commit or a defragmentation gets further. */
+  readonly progress?: number;
   /** Rows written and not yet durable. After a crash the journal's replay has to restore them. */
   readonly pendingRows: number;
   /** Bytes written that `sizes` does not count yet. */

@@ -463,7 +463,7 @@ export class CoordinationMember implements OutputReceivers {
       commandBytesMax,
       wakeHub: () => this.pump.wake(),
       isCutOff: () => this.isCutOff,
-      isStalled: () => this.writes.isStalled,
+      isStalled: () => this.writes.isStalled(this.replica.electionTimeoutTicks * this.parts.tickMs),
     });
   }
 

@@ -11,7 +11,7 @@ export interface UpkeepParts {
     CoordinationMachine,
     'appliedIndex' | 'atRest' | 'durableIndex' | 'persist' | 'sweep' | 'tally'
   >;
-  readonly backend: Pick<Backend, 'pendingRows' | 'pendingBytes'>;
+  readonly backend: Pick<Backend, 'pendingRows' | 'pendingBytes' | 'progress'>;
   readonly clock: Clock;
   readonly paces: Pick<MemberPaces, 'commitRows' | 'commitIntervalMs' | 'sweepRowsATurn'>;
   /** A commit failed, so the member must stop. */
@@ -21,8 +21,8 @@ export interface UpkeepParts {
 
 export class Upkeep {
   private readonly parts: UpkeepParts;
-  /** When the commit under way began. */
-  private committingSinceMs: number | undefined;
+  /** The commit under way: the backend's progress, and when that last changed. */
+  private committing: { readonly progress: number | undefined; readonly sinceMs: number } | undefined;
   private lastCommitMs: number;
   private sweeping = false;
   /** The current sweep waits for a commit. */
@@ -38,18 +38,15 @@ export class Upkeep {
     this.lastCommitMs = parts.clock.nowMs();
   }
 
-  /** How long the commit under way has taken. */
+  /** How long the commit under way has made no progress. */
   get committingMs(): number {
-    return this.committingSinceMs === undefined ? 0 : this.parts.clock.nowMs() - this.committingSinceMs;
-  }
-
-  private get committing(): boolean {
-    return this.committingSinceMs !== undefined;
+    return this.committing === undefined ? 0 : this.parts.clock.nowMs() - this.committing.sinceMs;
   }
 
   tick(): void {
     this.beginSweep();
     const { machine, backend, clock, paces } = this.parts;
+    if (this.committing && this.committing.progress !== backend.progress) this.noteProgress();
     // Rows removed by a sweep need a commit even without new entries: only then is their space free.
     const hasWork = machine.appliedIndex !== machine.durableIndex || backend.pendingRows > 0;
     if (this.committing || !hasWork) return;
@@ -112,11 +109,16 @@ export class Upkeep {
     });
   }
 
+  private noteProgress(): void {
+    const { backend, clock } = this.parts;
+    this.committing = { progress: backend.progress, sinceMs: clock.nowMs() };
+  }
+
   private commit(done: () => void): void {
     const { machine, clock, failed } = this.parts;
-    this.committingSinceMs = clock.nowMs();
+    this.noteProgress();
     machine.persist((error) => {
-      this.committingSinceMs = undefined;
+      this.committing = undefined;
       this.lastCommitMs = clock.nowMs();
       if (error === undefined) done();
       else failed(error);

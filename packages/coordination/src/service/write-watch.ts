@@ -1,7 +1,7 @@
 /** Notices that this member's clients have lately waited in vain for their writes. Reads need only heartbeats, so they do not show that. */
 
-/** Writes have waited this long, and no entry was applied. */
-const STALL_MS = 5_000;
+/** Writes have waited this much longer than two election timeouts, and no entry was applied. */
+const STALL_MS = 3_000;
 /** A stall is forgotten this long after the last write has given up. */
 const MEMORY_MS = 10_000;
 
@@ -19,7 +19,9 @@ export class WriteWatch {
     this.waiting.lastMs = nowMs;
   }
 
-  get isStalled(): boolean {
-    return this.waiting !== undefined && this.waiting.lastMs - this.waiting.sinceMs >= STALL_MS;
+  /** @param electionTimeoutMs the one in force, which follows slow networks and disks */
+  isStalled(electionTimeoutMs: number): boolean {
+    const { waiting } = this;
+    return waiting !== undefined && waiting.lastMs - waiting.sinceMs >= STALL_MS + 2 * electionTimeoutMs;
   }
 }

@@ -167,3 +167,23 @@ test('the time of each sweep step and of the whole compaction is measured', () =
   upkeep.tick();
   assert.equal(told.length, 4);
 });
+
+test('HE1: a commit counts as hung only while the store makes no progress', () => {
+  const backend = { pendingBytes: 0, pendingRows: 1, progress: 0 };
+  let nowMs = 0;
+  const upkeep = new Upkeep({
+    machine: { appliedIndex: logIndex(7), durableIndex: logIndex(7), atRest() {}, persist() {} } as never,
+    backend,
+    clock: { nowMs: () => nowMs, defer() {} },
+    paces: { commitRows: 1, commitIntervalMs: 1_000, sweepRowsATurn: 1 },
+    failed: (error) => assert.fail(error),
+    measurements: NOTHING_MEASURED,
+  });
+  const hungAfter = [0, 0, 1, 2, 2, 2].map((progress) => {
+    nowMs += 20_000;
+    backend.progress = progress;
+    upkeep.tick();
+    return upkeep.committingMs;
+  });
+  assert.deepEqual(hungAfter, [0, 20_000, 0, 0, 20_000, 40_000]);
+});

@@ -20,10 +20,12 @@ export interface ListedNamespace {
   readonly hosts: readonly string[];
   /** Of all members whose port is open. */
   readonly urls: readonly string[];
-  /** These three are undefined if no host answers. */
+  /** These four are undefined if no host answers. */
   readonly isAuthEnabled?: boolean | undefined;
   readonly revision?: number | undefined;
   readonly usedBytes?: number | undefined;
+  /** It is at its quota, and takes no writes. */
+  readonly isFull?: boolean | undefined;
   /** Ports that cannot be opened. */
   readonly problems: readonly string[];
 }
@@ -38,7 +40,8 @@ export const NAMESPACE_FIGURES = {
   Quota: ({ quotaBytes }) => (quotaBytes === 0 ? 'none' : bytesText(quotaBytes)),
   Rate: ({ requestsPerSecondMax: rate }) => (rate === 0 ? 'any' : `${rate}/s`),
   Auth: ({ isAuthEnabled }) => (isAuthEnabled === undefined ? '-' : isAuthEnabled ? 'on' : 'off'),
-  State: ({ state, problems, awaited }) =>
+  State: ({ state, problems, awaited, isFull }) =>
     problems[0] ??
+    (isFull ? 'full: takes no writes' : undefined) ??
     (state === 'opening' && awaited.length > 0 ? `serving, but not at ${awaited.join(' ')}` : state),
 } satisfies Record<string, (namespace: ListedNamespace) => string>;

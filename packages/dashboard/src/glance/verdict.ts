@@ -28,6 +28,8 @@ export interface HealthVerdict {
   readonly spare: number;
   /** Sentences on what would stop all the same. Undefined: nothing. */
   readonly caveats?: readonly string[];
+  /** Their names. They take no writes, although `isOk` may be true. */
+  readonly fullNamespaces?: readonly string[];
   /** Since the newest whole backup was begun. Undefined: there is none. */
   readonly backupAgeSeconds?: number | undefined;
   /** Group 0 comes first. */

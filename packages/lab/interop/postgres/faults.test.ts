@@ -207,7 +207,14 @@ describe('PostgreSQL under faults', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
   }, async () => {
     const primary = await cluster.settled();
     await bank.during(() =>
-      whilePaused([primary.postmasterId], () => cluster.primary(cluster.others(primary))),
+      whilePaused([primary.postmasterId], async () => {
+        await eventually('health says so', async () =>
+          /does not answer new connections/.test(
+            await (await fetch(`${primary.clientUrl}/health/cluster`)).text(),
+          ),
+        );
+        await cluster.primary(cluster.others(primary));
+      }),
     );
     assert.match(primary.log(), /takes no connections/);
     await bank.verify();

@@ -1,10 +1,13 @@
 /** Turns the events of a member's parts into lines of its log, and passes them on to the metrics. */
+
 import { type Observer, type ReplicaEvent, unreachable } from '@synod/consensus';
 import type { CorruptionCheck, CorruptionEvent, MemberEvent } from '@synod/coordination';
+import { FIRST_GROUP } from '@synod/coordination/control/member-report.ts';
 import type { Log } from '../base/log/log.ts';
 import type { DiskMetrics } from '../base/metrics/disk-metrics.ts';
 import type { PeerMetrics } from '../base/metrics/peer-metrics.ts';
 import type { TransportObserver } from '../engine/transport/peer-transport.ts';
+import { howToFree } from '../services/health/group-findings.ts';
 import { describeMove } from '../services/health/placement-words.ts';
 
 export type SnapshotEvent = Extract<
@@ -142,6 +145,7 @@ export function memberObserver(
     readonly describe: (peer: string) => string;
   },
   react: { readonly onFatal: (reason: string) => void; readonly onMalformed: (from: string) => void },
+  group = FIRST_GROUP,
 ): (event: MemberEvent) => void {
   return (event) => {
     switch (event.kind) {
@@ -155,7 +159,7 @@ export function memberObserver(
           {
             'stored-bytes': event.storedBytes,
             'quota-bytes': event.storeBytesMax,
-            'what-to-do': 'delete keys and compact, or start the members with a larger --quota-backend-bytes',
+            'what-to-do': howToFree(group),
           },
         );
         return;

@@ -63,8 +63,8 @@ export function groupSurroundings(parts: GroupHostParts): GroupSurroundings {
       openBackend({ directory, acceptsWrongRows: config.forceNewCluster }, (warning) => log.warn(warning)),
     reportReplica: (to, onFatal) =>
       replicaObserver(to, { ...react, onFatal, onSynced: () => {}, onSnapshot: () => {} }).observe,
-    reportMember(to, onFatal) {
-      const observe = memberObserver(to, parts.peers, { ...react, onFatal });
+    reportMember(group, to, onFatal) {
+      const observe = memberObserver(to, parts.peers, { ...react, onFatal }, group);
       // Every release with groups answers that question once it has opened the group.
       return (event) =>
         event.kind === 'peerReleaseUnknown'

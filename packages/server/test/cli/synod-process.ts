@@ -1,4 +1,5 @@
 /** `synod` as a child process: its output line by line, and how it ends. Stopped when the test ends. */
+import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -55,6 +56,7 @@ export class SynodProcess {
     test.after(async () => {
       child.kill('SIGTERM');
       await this.ended;
+      assert.doesNotMatch(this.said, /an assertion has failed/);
     });
   }
 

@@ -1,9 +1,12 @@
 /** `synod health` and its relatives on real members, and the changes of members that it guards. */
 
 import assert from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { persistently, until } from '@synod/network/test/until.ts';
+import { BLOBS } from '../../src/capabilities/files/backup/blob-record.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { temporaryDirectory } from '../backup/test-backups.ts';
 import { SETTINGS } from '../capabilities/files/served-doors.ts';
@@ -131,6 +134,19 @@ for (const protocol of PROTOCOLS)
       await persistently(() => files.write(added, 'thing'));
     });
   });
+
+test('HE1: health tries the disk of blobs of an idle member', LIMIT, async (t) => {
+  const cluster = await TestCluster.started(t, { ...files.options, electionTimeoutMs: 1_000 });
+  const [m1, m2] = cluster.members as [TestMember, TestMember];
+  await says(m1, 'health --wait', 0, /^Healthy/);
+  // Permissions would not stop root.
+  const incoming = join(m2.config.dataDirectory, 'groups', BLOBS, 'incoming');
+  rmSync(incoming, { recursive: true });
+  writeFileSync(incoming, '');
+  await says(m1, 'health', 1, /^Degraded[\s\S]*m2: It cannot write the blobs of files: .*incoming/);
+  rmSync(incoming);
+  await says(m1, 'health', 0, /^Healthy/);
+});
 
 test('`member remove` outlasts a check that takes longer than --command-timeout', LIMIT, async (t) => {
   let checkMs = 0;

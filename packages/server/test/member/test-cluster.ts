@@ -1,5 +1,6 @@
 /** Test clusters with temporary directories and free ports, whose members run in this process or in their own. */
 
+import assert from 'node:assert/strict';
 import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -361,6 +362,12 @@ export class TestCluster {
     );
     for (const { relay } of all) relay.close();
     rmSync(this.directory, { recursive: true, force: true });
+    for (const { lines } of all)
+      assert.equal(
+        lines.count((line) => line.startsWith('an assertion has failed')),
+        0,
+        'an assertion has failed at a member',
+      );
   }
 }
 

@@ -56,7 +56,11 @@ export interface GroupSurroundings {
   readonly openBackend: (directory: string) => LmdbBackend;
   /** These write events to a log, and call `failed` at fatal ones. */
   readonly reportReplica: (log: Log, failed: (reason: string) => void) => (event: ReplicaEvent) => void;
-  readonly reportMember: (log: Log, failed: (reason: string) => void) => (event: MemberEvent) => void;
+  readonly reportMember: (
+    group: string,
+    log: Log,
+    failed: (reason: string) => void,
+  ) => (event: MemberEvent) => void;
   /** Has the member repaired, if the error is damage that the other members can mend. */
   readonly cannotOpen: (group: string, error: Error) => void;
 }

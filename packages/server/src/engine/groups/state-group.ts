@@ -72,7 +72,7 @@ export async function openStateGroup(
     ...options.ownSettings,
     measurements: NOTHING_MEASURED,
     membersChanged() {},
-    observe: around.reportMember(group.log, group.failed),
+    observe: around.reportMember(name, group.log, group.failed),
   });
   outputs.connect(member);
   group.member = member;

@@ -7,7 +7,7 @@
  * This relies on two facts about LMDB: transactions copy pages and take effect by one checksummed page, and a reader
  * sees the tree as it was when it began.
  */
-import { chmodSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { assert } from '@synod/consensus';
 import { DiskFailure } from '@synod/consensus/journal/journal-error.ts';
@@ -99,6 +99,7 @@ export class LmdbBackend implements Backend {
   private closed = false;
   /** Views that are not closed yet. */
   private openViews = 0;
+  private transactions = 0;
 
   /** @throws the error of LMDB if the store cannot be opened */
   constructor(options: LmdbBackendOptions) {
@@ -115,6 +116,12 @@ export class LmdbBackend implements Backend {
 
   get isDefragmenting(): boolean {
     return this.copying !== undefined;
+  }
+
+  get progress(): number {
+    const copy =
+      this.copying && statSync(join(this.options.directory, COPY, STATE_FILE), { throwIfNoEntry: false });
+    return this.transactions + (copy?.size ?? 0);
   }
 
   /** Rows that are not in the file yet. */
@@ -256,6 +263,7 @@ export class LmdbBackend implements Backend {
     const { environment } = this;
     for (const part of commitParts(overlay)) {
       const error = await environment.write(part);
+      this.transactions++;
       // The store was replaced meanwhile, and is already durable.
       if (error !== undefined || this.environment !== environment) return error;
     }

@@ -48,7 +48,7 @@ export function fullNamespaces({ groups }: Survey): string[] {
   return groups.flatMap(({ name, newest }) => {
     const namespace = namespaceOfGroup(name);
     const isFull = namespace !== undefined && newest?.store?.alarms.some(({ kind }) => kind === 'noSpace');
-    return isFull ? `The namespace ${namespace} is at its quota, and takes no writes.` : [];
+    return isFull ? namespace : [];
   });
 }
 
@@ -185,7 +185,7 @@ function ofFullStore(group: string, member: string): HealthFinding {
   );
 }
 
-function howToFree(group: string): string {
+export function howToFree(group: string): string {
   const namespace = namespaceOfGroup(group);
   if (namespace !== undefined)
     return `Delete data through its port, or run \`synod namespace set ${namespace} --quota\`.`;

@@ -59,9 +59,10 @@ export async function judge(
     ...lackOfParents(host.observers.roster.list(), members.length),
     ...observerFindings(observers.filter(({ name }) => !withoutObservers.has(name))),
   ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
+  const full = fullNamespaces(survey);
   const caveats = [
     ...ofCapabilities.filter(({ isCaveat }) => isCaveat).map(({ problem }) => problem),
-    ...fullNamespaces(survey),
+    ...full.map((name) => `The namespace ${name} is at its quota, and takes no writes.`),
   ];
   const sites = sitesIn(survey);
   const worst = findings[0]?.severity;
@@ -79,6 +80,7 @@ export async function judge(
     findings,
     spare: Math.max(0, Math.min(...spares)),
     ...(caveats.length > 0 && { caveats }),
+    ...(full.length > 0 && { fullNamespaces: full }),
     backupAgeSeconds: backupMs && Math.max(0, Math.round((Date.now() - backupMs) / 1000)),
     groups: used.map((group) => groupVerdict(survey, group)),
     ...(sites.length > 0 && { sites }),

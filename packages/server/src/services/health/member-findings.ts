@@ -9,7 +9,7 @@ import { groupsText } from './group-findings.ts';
 import { isUnheard } from './network-verdict.ts';
 
 const WAIT = '`synod health --wait` waits for it. If it lasts, read its log, and check its disk and network.';
-/** A commit takes milliseconds, but waits for a defragmentation. */
+/** A store whose commit or defragmentation makes no progress for this long hangs. */
 const COMMIT_MS_MAX = 30_000;
 const SAME_FLAGS = 'Start all members with the same flags.';
 
@@ -115,7 +115,7 @@ function* hungStores({ name, report }: SurveyedMember): Generator<HealthFinding>
   if (hung.length > 0)
     yield degraded(
       `${name} has not finished a write to the store of ${groupsText(hung.map(([group]) => ({ name: group })))} for over ${COMMIT_MS_MAX / 1000} s.`,
-      `Unless a defragmentation runs, its disk hangs. Check it, and restart ${name}.`,
+      `Its disk hangs. Check it, and restart ${name}.`,
     );
 }
 

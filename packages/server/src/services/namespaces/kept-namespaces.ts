@@ -107,6 +107,7 @@ export class KeptNamespaces {
       copy: service && {
         isAuthEnabled: service.authEnabled,
         revision: service.revision,
+        isFull: service.activeAlarms().some(({ kind }) => kind === 'noSpace'),
         usedBytes: service.status().storeBytesUsed,
       },
     };

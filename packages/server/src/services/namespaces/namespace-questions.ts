@@ -28,6 +28,11 @@ export interface NamespaceReport {
   readonly portProblem: string | undefined;
   /** Undefined: it has no open copy. */
   readonly copy:
-    | { readonly isAuthEnabled: boolean; readonly revision: number; readonly usedBytes: number }
+    | {
+        readonly isAuthEnabled: boolean;
+        readonly revision: number;
+        readonly usedBytes: number;
+        readonly isFull: boolean;
+      }
     | undefined;
 }

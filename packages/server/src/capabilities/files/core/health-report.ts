@@ -69,6 +69,9 @@ export async function reportHealth(
     lost > 0 && `blobs without a copy on a running member: ${lost}`,
   ].filter((problem) => typeof problem === 'string');
   const warnings = absent.map(({ name, state }) => `${name}: ${state}`);
+  for (const { name, state, freeBytes } of listed)
+    if (state === 'up' && freeBytes < BLOB_TUNING.blobBytes)
+      warnings.push(`${name}: its disk is full, or takes no writes. \`synod health\` names the cause`);
   if (thin > 0) warnings.push(`blobs with fewer than ${view.copiesWanted} copies: ${thin}`);
   if (blobsInOneZone(view) > 0) warnings.push(`blobs in only one zone: ${blobsInOneZone(view)}`);
   const unreadable = lost > 0 ? await unreadableFiles(life, running) : [];

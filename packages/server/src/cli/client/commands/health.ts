@@ -149,7 +149,7 @@ function networkLines(context: OwnContext, verdict: HealthVerdict): string[] {
   return ['', ...table.flatMap((text) => text.split('\n')), ...(reasons.length > 0 ? ['', ...reasons] : [])];
 }
 
-function headline({ isOk, without, findings, spare, caveats = [] }: HealthVerdict): string {
+function headline({ isOk, without, findings, spare, caveats = [], fullNamespaces }: HealthVerdict): string {
   if (without.length > 0)
     return isOk
       ? `Yes: everything would still be served without ${listText(without)}.`
@@ -160,5 +160,6 @@ function headline({ isOk, without, findings, spare, caveats = [] }: HealthVerdic
       : 'Degraded: everything is served, but a copy or a vote is missing.';
   const margin =
     spare > 0 ? `It survives the loss of ${counted(spare, 'member')}.` : 'It stops if a voting member fails.';
-  return ['Healthy: the cluster serves everything with all its copies.', margin, ...caveats].join(' ');
+  const state = fullNamespaces ? 'has all its copies' : 'serves everything with all its copies';
+  return [`Healthy: the cluster ${state}.`, margin, ...caveats].join(' ');
 }
