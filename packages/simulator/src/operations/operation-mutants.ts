@@ -1,4 +1,5 @@
 /** Bugs planted in the code that operates the cluster. */
+
 import type { ConsensusCore } from '@synod/consensus';
 import type { Timeouts } from '@synod/consensus/core/timeouts.ts';
 import type { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
@@ -6,6 +7,7 @@ import { MANAGED, type ManagedStanding } from '@synod/coordination/control/manag
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
 import { type MemberReport, REPORT } from '@synod/coordination/control/member-report.ts';
 import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
+import type { OwnCopies } from '@synod/coordination/control/recovery/own-copies.ts';
 import type { Survey } from '@synod/coordination/control/survey.ts';
 import { planGroups } from '@synod/coordination/groups/planner.ts';
 import type { Mutant } from '../members/mutant.ts';
@@ -124,6 +126,16 @@ export const OPERATION_MUTANTS: readonly OperationMutant[] = [
     of: 'MC9',
     what: 'only the command takes a setting back that the members cannot start with',
     settings: (settings) => void Object.assign(settings, { takeBack: async () => {} }),
+  },
+  {
+    name: 'laggard-hides-groups',
+    of: 'RC2',
+    what: 'a survivor reports only the groups that its state knows',
+    recovery: (recovery) => {
+      const { copies } = recovery as unknown as { copies: OwnCopies };
+      const report = copies.report.bind(copies);
+      copies.report = (copyOf) => report(copyOf);
+    },
   },
   {
     name: 'listens-to-lost',

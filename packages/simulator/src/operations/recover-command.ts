@@ -1,5 +1,5 @@
 /** A disaster, and then `synod recover` as the manual tells it: start all survivors, and run the command until it succeeds. */
-import { isPlainLearner } from '@synod/coordination';
+import { isPlainLearner, placementsModule } from '@synod/coordination';
 import { ControlRefusal } from '@synod/coordination/control/ports.ts';
 import {
   isForced,
@@ -11,6 +11,8 @@ import type { OperatedCluster } from './operated-cluster.ts';
 
 /** Machines that were only switched off come back at most this long after the first order (RC3). */
 const RETURN_MS_MAX = 3_000;
+/** A leader takes a member for alive at most this long after its loss. */
+const NOTICED_MS = 4_000;
 
 export async function recoverWithout(
   cluster: OperatedCluster,
@@ -67,6 +69,12 @@ class Recovery {
       ]);
       return missing ?? ofRival;
     });
+    // A move may just now hand a group to the lost machines. Then health asks for another run.
+    const placements = cluster.lineage.machine.state(placementsModule);
+    if (cluster.living.some((name) => (placements.of(name)?.stage ?? 'settled') !== 'settled')) {
+      await time.sleep(NOTICED_MS);
+      await cluster.insist('RC5', () => this.attempt());
+    }
     if (cluster.onOrdered === undefined) cluster.count('recoveries');
     cluster.onOrdered = undefined;
     cluster.agreed = undefined;

@@ -17,6 +17,7 @@ testWorld({
     'restarts-unannounced': 62,
     'replaces-unasked': 8,
     'bad-setting-stays': 4,
+    'laggard-hides-groups': 11538,
     'listens-to-lost': 2,
     'crash-forgets-orders': 14,
     'former-host-keeps-log': 2,

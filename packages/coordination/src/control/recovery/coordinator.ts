@@ -6,7 +6,9 @@ import type { Question } from '../questions.ts';
 import {
   type GroupPlan,
   isForced,
+  lacksAny,
   type NamedMember,
+  newestGroups,
   planRecovery,
   type RecoveryPlan,
   summaryOf,
@@ -38,10 +40,20 @@ export class RecoveryCoordinator {
     return this.planFrom(await this.reports(), givenUp);
   }
 
-  private reports(): Promise<LiveReport[]> {
+  private async reports(): Promise<LiveReport[]> {
     const { ports, connectedPeers } = this.parts;
     const ids = [ports.cluster.service.memberId, ...connectedPeers()].sort();
-    return Promise.all(ids.map((id) => this.ask(id, SURVIVOR.report, null)));
+    return await this.completed(await Promise.all(ids.map((id) => this.ask(id, SURVIVOR.report, null))));
+  }
+
+  /** RC2: a survivor that lags in group 0 may have the best copy of a group that its state does not know yet. */
+  private completed(reports: readonly LiveReport[]): Promise<LiveReport[]> {
+    const groups = newestGroups(reports);
+    return Promise.all(
+      reports.map((report) =>
+        lacksAny(report, groups) ? this.ask(report.id, SURVIVOR.report, groups) : report,
+      ),
+    );
   }
 
   private planFrom(reports: readonly LiveReport[], givenUp: readonly string[]): RecoveryPlan {
@@ -82,9 +94,8 @@ export class RecoveryCoordinator {
     const survivors = before.map(({ id }) => id);
     const lost = first.lost.map(({ id }) => id);
     // No group is forced before every survivor refuses the lost members, and the positions are those from after that (RC3).
-    const plan = agreed(
-      await Promise.all(survivors.map((id) => this.ask(id, SURVIVOR.fence, { run, lost }))),
-    );
+    const fenced = await Promise.all(survivors.map((id) => this.ask(id, SURVIVOR.fence, { run, lost })));
+    const plan = agreed(await this.completed(fenced));
     assert(
       plan.survivors.every(({ id }, at) => id === survivors[at]),
       'a plan names the survivors in the order of their reports',

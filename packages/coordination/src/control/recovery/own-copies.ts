@@ -82,15 +82,19 @@ export class OwnCopies {
     return [{ name: '', number: 0, founders, hosts: [] }, ...others];
   }
 
-  report(copyOf = (group: GroupRecord): GroupCopy => this.copyOf(group, undefined)): SurvivorReport {
+  /** @param ofOthers groups that another survivor knows. After a restart, this member may have their journals, but not their records. */
+  report(copyOf: (group: GroupRecord) => GroupCopy, ofOthers: readonly ReportedGroup[] = []): SurvivorReport {
     const { self, name, machine } = this.ports;
     const { directory, appliedIndex } = machine;
+    const unknown = ofOthers.filter(
+      (group) => group.number > 0 && machine.state(groupsModule).named(group.name) === undefined,
+    );
     return {
       id: self,
       name,
       appliedIndex,
       members: [...directory.list(), ...directory.leaving()].map(({ id, name }) => ({ id, name })),
-      groups: this.groups.map((group) => ({ ...group, copy: copyOf(group) })),
+      groups: [...this.groups, ...unknown].map((group) => ({ ...group, copy: copyOf(group) })),
     };
   }
 

@@ -69,13 +69,12 @@ export interface PlanOptions {
 }
 
 export function planRecovery(reports: readonly SurvivorReport[], options: PlanOptions): RecoveryPlan {
-  // All applied states are prefixes of one log.
-  const newest = reports.reduce((a, b) => (b.appliedIndex > a.appliedIndex ? b : a));
-  const groups = newest.groups.map(({ copy: _, ...group }) => planGroup(group, reports, options));
+  const groups = newestGroups(reports).map((group) => planGroup(group, reports, options));
   const known = new Map<string, string>();
   for (const { position } of groups.flatMap(({ copies }) => copies))
     for (const id of position?.memberships.flatMap(allMembers) ?? []) known.set(id, '');
-  for (const { id, name } of [...reports, newest].flatMap(({ members }) => members)) known.set(id, name);
+  for (const { id, name } of [...reports, newestOf(reports)].flatMap(({ members }) => members))
+    known.set(id, name);
   for (const { id } of reports) known.delete(id);
   const unknown = options.givenUp.filter(
     (given) => !groups.some(({ group }) => group.number > 0 && group.name === given),
@@ -95,13 +94,24 @@ export function planRecovery(reports: readonly SurvivorReport[], options: PlanOp
   };
 }
 
-/** RC5: a survivor reports only the groups that its state knows. After a restart it may still have their journals, even forced ones. */
+/** All applied states are prefixes of one log. */
+function newestOf(reports: readonly SurvivorReport[]): SurvivorReport {
+  return reports.reduce((a, b) => (b.appliedIndex > a.appliedIndex ? b : a));
+}
+
+export function newestGroups(reports: readonly SurvivorReport[]): ReportedGroup[] {
+  return newestOf(reports).groups.map(({ copy: _, ...group }) => group);
+}
+
+export function lacksAny(report: SurvivorReport, groups: readonly ReportedGroup[]): boolean {
+  return groups.some((group) => !report.groups.some(({ number }) => number === group.number));
+}
+
+/** RC5: an earlier release reports only the groups that its state knows. After a restart it may have further journals, even forced ones. */
 function laggardsIn(groups: readonly GroupPlan[], reports: readonly SurvivorReport[]): string[] {
   // Without a quorum in group 0, nobody catches up.
-  const forced = groups[0]?.outcome === 'kept' ? groups.filter(isForced) : [];
-  const lacks = (report: SurvivorReport): boolean =>
-    forced.some(({ group }) => !report.groups.some(({ number }) => number === group.number));
-  return reports.filter(lacks).map(({ name }) => name);
+  const forced = groups[0]?.outcome === 'kept' ? groups.filter(isForced).map(({ group }) => group) : [];
+  return reports.filter((report) => lacksAny(report, forced)).map(({ name }) => name);
 }
 
 /** What the operator agrees to. */

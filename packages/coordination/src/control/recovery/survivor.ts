@@ -7,7 +7,13 @@ import { question } from '../questions.ts';
 import { nextDismissal } from './list-changes.ts';
 import { OutdatedJournals } from './outdated-journals.ts';
 import type { OwnCopies } from './own-copies.ts';
-import { areQuorum, type GroupCopy, groupTitle, type SurvivorReport } from './recovery-plan.ts';
+import {
+  areQuorum,
+  type GroupCopy,
+  groupTitle,
+  type ReportedGroup,
+  type SurvivorReport,
+} from './recovery-plan.ts';
 import type { ForceOrder, GroupIdentity, RecoveryRecord, TextEntry } from './recovery-record.ts';
 
 /** A survivor may have to read all its journals before it answers. */
@@ -51,7 +57,8 @@ interface SurvivorProgress {
 const asked = <Input, Output>(name: string) => question<Input, Output>(`recover-${name}`, SURVIVOR_ANSWER_MS);
 
 export const SURVIVOR = {
-  report: asked<null, LiveReport>('report'),
+  /** Also on the groups in the question. An earlier release ignores them, and sends none. */
+  report: asked<readonly ReportedGroup[] | null, LiveReport>('report'),
   fence: asked<{ readonly run: number; readonly lost: readonly string[] }, LiveReport>('fence'),
   entries: asked<{ readonly group: GroupIdentity; readonly after: number; readonly offset: number }, string>(
     'entries',
@@ -78,7 +85,7 @@ export class Survivor {
     this.parts = parts;
     this.outdated = new OutdatedJournals(parts);
     const { members } = parts.ports;
-    members.serve(SURVIVOR.report, () => this.report());
+    members.serve(SURVIVOR.report, (groups) => this.report(groups ?? []));
     members.serve(SURVIVOR.fence, ({ run, lost }) => this.fence(run, lost));
     members.serve(SURVIVOR.entries, ({ group, after, offset }) => this.page(group, after, offset));
     members.serve(SURVIVOR.outdate, ({ run, groups }) => this.outdate(run, groups));
@@ -92,11 +99,11 @@ export class Survivor {
     return orders.length > 0 || survivors !== undefined;
   }
 
-  private async report(): Promise<LiveReport> {
+  private async report(ofOthers: readonly ReportedGroup[] = []): Promise<LiveReport> {
     const { copies, connectedPeers } = this.parts;
     const working = await this.workingGroups();
     this.refuseIfBusy();
-    const report = copies.report((group) => this.copyOf(group, working.has(group.name)));
+    const report = copies.report((group) => this.copyOf(group, working.has(group.name)), ofOthers);
     return { ...report, reaches: connectedPeers(), run: this.run };
   }
 
