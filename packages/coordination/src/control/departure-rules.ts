@@ -2,16 +2,27 @@
  * Whether the cluster can do without some members. A stop, a restart, a replacement and a removal have different rules, which stand
  * here side by side. Members are given by id. The server puts the obstacles into words.
  */
+
 import { majoritySize } from '@synod/consensus';
 import { namespaceOfGroup } from '../namespaces/group-name.ts';
 import type { StoreReport } from './copy-facts.ts';
 import type { OwnFinding } from './ports.ts';
-import { among, idsOf, isOutOfUse, type Survey, type SurveyedGroup, spareOf } from './survey.ts';
+import {
+  among,
+  areWitnesses,
+  idsOf,
+  isOutOfUse,
+  type Survey,
+  type SurveyedGroup,
+  spareOf,
+} from './survey.ts';
 
 export type GroupFailure = { readonly group: SurveyedGroup } & (
   | { readonly kind: 'notServed' }
   /** Too few of `voters` would run and keep up. */
   | { readonly kind: 'noMajority'; readonly voters: readonly string[] }
+  /** The majority would hold, but witnesses serve no clients. */
+  | { readonly kind: 'onlyWitnesses' }
   /** No member serves the group, and too few would have its data to serve it again. */
   | { readonly kind: 'tooFewHolders' }
 );
@@ -70,9 +81,9 @@ export function failuresIn({ survey, without, ofCapabilities }: Supposition): Cl
   ];
 }
 
-/** The rule for a member that autopilot or a new machine replaces (O10, MC6). The new member cures a lack of disks. */
+/** The rule for a member that autopilot or a new machine replaces (O10, MC6). The new member cures a lack of disks, and serves clients. */
 export function obstaclesToReplacement(supposed: Supposition): ClusterFailure[] {
-  return failuresIn(supposed).filter(({ kind }) => kind !== 'lackOfDisks');
+  return failuresIn(supposed).filter(({ kind }) => kind !== 'lackOfDisks' && kind !== 'onlyWitnesses');
 }
 
 /** The rule for a restart with new settings (MC5). */
@@ -89,15 +100,16 @@ export function obstaclesToRestart(supposed: Supposition, now: Supposition): Clu
     const left = voting.filter((id) => !without.includes(id));
     return !isOutOfUse(survey, group) && voting.length >= needed && left.length < needed;
   };
-  return failuresIn(now).length > 0 && !survey.groups.some(losesMajority) ? [] : failuresIn(supposed);
+  if (failuresIn(now).length > 0 && !survey.groups.some(losesMajority)) return [];
+  // No wait would help a group whose other hosts are witnesses.
+  return failuresIn(supposed).filter(({ kind }) => kind !== 'onlyWitnesses');
 }
 
 /** The rule for `synod member remove` (GR5). A member that is down may always go, because it has nothing left to give. */
 export function obstacleToRemoval(survey: Survey, id: string): RemovalObstacle | undefined {
   if (among(survey.listed, [id]).every(({ state }) => state === 'down')) return undefined;
   const staying = survey.voters.filter((voter) => voter !== id);
-  if (staying.length > 0 && among(survey.listed, staying).every(({ report }) => report?.isWitness))
-    return { kind: 'onlyWitnesses' };
+  if (staying.length > 0 && areWitnesses(among(survey.listed, staying))) return { kind: 'onlyWitnesses' };
   const unused = survey.groups.filter((group) => isOutOfUse(survey, group));
   const used = survey.groups.filter((group) => group.isFounded && !unused.includes(group));
   const stayingIn = ({ placement }: SurveyedGroup): string[] =>
@@ -149,7 +161,8 @@ export function groupFailure(
   const second = survey.secondVoters.filter((id) => !stays(id)).slice(0, 1);
   const next = group.placement?.target ?? [...survey.voters, ...second];
   const able = next.filter((id) => (voters.includes(id) ? idsOf(left).includes(id) : stays(id)));
-  return able.length < majoritySize(next.length) ? { kind: 'noMajority', group, voters: next } : undefined;
+  if (able.length < majoritySize(next.length)) return { kind: 'noMajority', group, voters: next };
+  return areWitnesses(left) ? { kind: 'onlyWitnesses', group } : undefined;
 }
 
 export function storeFailures(survey: Survey, group: SurveyedGroup): StoreFailure[] {

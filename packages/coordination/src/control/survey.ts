@@ -229,6 +229,10 @@ export function isOn({ placement }: SurveyedGroup, id: string): boolean {
   return placement?.hosts.includes(id) ?? true;
 }
 
+export function areWitnesses(members: readonly SurveyedMember[]): boolean {
+  return members.every(({ report }) => report?.isWitness);
+}
+
 export function among(members: readonly SurveyedMember[], ids: readonly string[]): SurveyedMember[] {
   return members.filter(({ id }) => ids.includes(id));
 }

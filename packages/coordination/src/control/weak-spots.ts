@@ -1,11 +1,20 @@
 /** What works now, but would not bear a fault that the layout seems to bear. */
+
 import { majoritySize } from '@synod/consensus';
-import { among, isOutOfUse, type Survey, type SurveyedGroup, type SurveyedMember } from './survey.ts';
+import {
+  among,
+  areWitnesses,
+  isOn,
+  isOutOfUse,
+  type Survey,
+  type SurveyedGroup,
+  type SurveyedMember,
+} from './survey.ts';
 
 /** Clocks of synchronised machines differ by milliseconds. */
 const CLOCK_ERROR_MS_MAX = 5_000;
 
-/** The zones of the running members, each with the groups that would lose their majority with it. */
+/** The zones of the running members, each with the groups that would stop without it. */
 export function groupsNeedingZones(survey: Survey): Map<string, SurveyedGroup[]> {
   const zones = new Set(survey.listed.flatMap(({ report }) => report?.zone ?? []));
   const needing = (zone: string) =>
@@ -21,7 +30,9 @@ export function groupsNeeding(survey: Survey, members: readonly SurveyedMember[]
   return survey.groups.filter((group) => {
     const voters = group.placement?.target ?? survey.voters;
     const left = voters.length - among(members, voters).length;
-    return !isOutOfUse(survey, group) && voters.length > 1 && left < majoritySize(voters.length);
+    const hosts = survey.listed.filter((member) => isOn(group, member.id) && !members.includes(member));
+    const stops = left < majoritySize(voters.length) || areWitnesses(hosts);
+    return !isOutOfUse(survey, group) && voters.length > 1 && stops;
   });
 }
 

@@ -119,6 +119,12 @@ const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]]
   [surveyOf([...inZones('a a b b'), WITNESS]), 'm1 m2'],
   [surveyOf([{}, {}, WITNESS]), ''],
   [
+    surveyOf([{}, WITNESS, WITNESS, CLOSED, CLOSED], { voters: 'm1 m2 m3', hosts: 'm1 m2 m3', copies: 3 }),
+    'm1',
+    /^failure In group q, only witnesses would be left without m1/,
+    /^warning `--zone` is missing/,
+  ],
+  [
     surveyOf([...inZones('a b'), { report: { ...WITNESS.report, zone: 'a' } }]),
     '',
     /^warning Zone a has 2 of 3 .* The witness m3 is in zone a\. Move it/,

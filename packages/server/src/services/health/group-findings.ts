@@ -65,6 +65,11 @@ export function ofGroupFailure(
 ): HealthFinding {
   const { group } = failing;
   if (failing.kind === 'notServed') return whyNotServed(survey, group);
+  if (failing.kind === 'onlyWitnesses')
+    return failure(
+      `only witnesses would be left without ${survey.namesOf(without)}, and they serve no clients.`,
+      'Add a member first, or undo a drain.',
+    );
   if (failing.kind === 'tooFewHolders')
     return failure(
       `no member serves the data, and too few would have it without ${survey.namesOf(without)}.`,
