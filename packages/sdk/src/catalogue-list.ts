@@ -1,6 +1,5 @@
 /** Follows the healthy instances of one service in Consul's catalogue. The list is empty at a server that has none, such as etcd. */
 import { CallFailure } from '@synod/client/call-failure.ts';
-import { OWN_CALL } from '@synod/client/own-calls.ts';
 import {
   HEALTHY_WAIT_MS,
   type HealthyAnswer,
@@ -78,10 +77,10 @@ export class CatalogueList {
     question: HealthyQuestion,
     signal: AbortSignal | undefined,
   ): Promise<Partial<HealthyAnswer> & Pick<HealthyAnswer, 'instances'>> {
-    const request = { service: 'services', action: 'healthy', input: JSON.stringify(question) };
+    const request = { service: 'services', action: 'healthy', input: question };
     const waitMs = question.known === undefined ? undefined : HEALTHY_WAIT_MS;
     try {
-      return JSON.parse((await this.requests.call(OWN_CALL, request, { signal }, waitMs)).output);
+      return await this.requests.callOwn(request, { signal }, waitMs);
     } catch (error) {
       const cause = error instanceof SynodError ? error.cause : undefined;
       if (cause instanceof CallFailure && cause.status.code === STATUS.unimplemented)

@@ -1,6 +1,5 @@
 /** The calls for one queue. Creates the queue before the first one, and gives each an id, so that a repetition has no second effect. */
 import { CallFailure } from '@synod/client/call-failure.ts';
-import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { type DescribedQueue, defaultDeadLetterQueue, redrivePolicy } from '@synod/client/queue-messages.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
@@ -117,16 +116,9 @@ export class QueueCalls {
     input: object,
     { signal, waitMs, isBackground = false, invocation = crypto.randomUUID() }: CallOptions = {},
   ): Promise<Output> {
-    const request = {
-      service: 'queues',
-      action,
-      input: JSON.stringify({ QueueUrl: this.name, ...input }),
-      invocation,
-    };
+    const request = { service: 'queues', action, input: { QueueUrl: this.name, ...input }, invocation };
     try {
-      return JSON.parse(
-        (await this.requests.call(OWN_CALL, request, { signal, isBackground }, waitMs)).output,
-      );
+      return await this.requests.callOwn(request, { signal, isBackground }, waitMs);
     } catch (cause) {
       if (!isRefusal(cause, 'InvalidAction')) throw cause;
       throw new InvalidError(`The member does not know ${action}`, 'Upgrade all members.', {

@@ -2,9 +2,11 @@
  * Sends the calls of the whole SDK. Cancels them when their signal fires, converts failures into the SDK's errors, and reports
  * each call on the diagnostics channel `tracing:synod.call`, for instance to OpenTelemetry.
  */
+
 import { type TracingChannel, tracingChannel } from 'node:diagnostics_channel';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { type EtcdCallOptions, EtcdClient } from '@synod/client/etcd-client.ts';
+import { OWN_CALL } from '@synod/client/own-calls.ts';
 import type { PartialMessage } from '@synod/client/protobuf/message-type.ts';
 import type { Rpc } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
@@ -99,6 +101,16 @@ export class Requests {
     this.stop.abort();
     this.closing.abort();
     this.client.close();
+  }
+
+  /** @internal An action of Synod's own. Rejects as `call` does. */
+  async callOwn<Output>(
+    { input, ...named }: { service: string; action: string; input: object; invocation?: string },
+    options: Cancellable & Pick<EtcdCallOptions, 'isBackground'>,
+    waitMs?: number,
+  ): Promise<Output> {
+    const { output } = await this.call(OWN_CALL, { ...named, input: JSON.stringify(input) }, options, waitMs);
+    return JSON.parse(output);
   }
 
   /** @internal @throws SynodError, or the signal's reason */

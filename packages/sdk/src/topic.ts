@@ -1,5 +1,3 @@
-/** A topic, which delivers each message to all its queues. Clients of Amazon SNS see the same topic under the same name. */
-import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { queueArn } from '@synod/client/queue-messages.ts';
 import {
   type DescribedTopic,
@@ -160,10 +158,10 @@ export class Topic<Payload> {
     { signal }: Cancellable,
     waitMs?: number,
   ): Promise<Output> {
-    const input = JSON.stringify({ TopicArn: this.requests.plainName(this.name), ...fields });
+    const input = { TopicArn: this.requests.plainName(this.name), ...fields };
     const request = { service: 'queues', action, input, invocation: crypto.randomUUID() };
     try {
-      return JSON.parse((await this.requests.call(OWN_CALL, request, { signal }, waitMs)).output);
+      return await this.requests.callOwn(request, { signal }, waitMs);
     } catch (cause) {
       if (!isRefusal(cause, 'InvalidAction')) throw cause;
       throw new InvalidError('The member has no topics', 'Upgrade all members.', { cause });
