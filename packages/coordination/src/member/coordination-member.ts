@@ -427,10 +427,11 @@ export class CoordinationMember implements OutputReceivers {
   }
 
   private makeSpaceGuard(): SpaceGuard {
-    const { id, machine, storeBytesMax, observe } = this.parts;
+    const { id, machine, replica, storeBytesMax, observe } = this.parts;
     return new SpaceGuard({
       self: id,
       machine,
+      replica,
       storeBytesMax,
       storedBytes: this.storedBytes,
       submit: this.submitAsMember,

@@ -1,7 +1,8 @@
 /**
  * Keeps this member's store below its quota. Refuses commands that would not fit, raises the alarm that stops writes
- * in the whole cluster, and clears its own alarm once there is space again.
+ * in the whole cluster, and clears its own alarm once there is space again. The leader clears that of a former host.
  */
+import { allMembers, memberId, type ReplicaApi } from '@synod/consensus';
 import type { Alarm, AlarmCommand } from '../alarms/alarm.ts';
 import { FULL_STORE_SHARE } from '../limits.ts';
 import type { Machine } from '../machine/machine-api.ts';
@@ -10,7 +11,8 @@ import type { StateCommand } from '../state/state-module.ts';
 export interface SpaceGuardParts {
   /** As 16 hex digits. */
   readonly self: string;
-  readonly machine: Pick<Machine, 'alarms' | 'modules'>;
+  readonly machine: Pick<Machine, 'alarms' | 'hasAlarm' | 'modules'>;
+  readonly replica: Pick<ReplicaApi, 'status'>;
   /** Bytes in use in the store, including those that are not committed yet. */
   readonly storedBytes: () => number;
   /** Infinity: no quota. */
@@ -28,7 +30,7 @@ export class SpaceGuard {
   private storedBytes = 0;
   /** Bytes of commands admitted since the last tick. An upper bound of what they store. */
   private admittedBytes = 0;
-  /** The change to this member's alarm that has no result yet. */
+  /** The change to an alarm that has no result yet. */
   private asking: AlarmCommand['kind'] | undefined = undefined;
   /** Called once the alarm that is being raised is active. */
   private afterRaise: (() => void)[] = [];
@@ -62,8 +64,9 @@ export class SpaceGuard {
 
   /** Checks the size. Every member does so, because commands from other members fill its store, too. */
   tick(): void {
-    // A quota may have been lifted.
-    if (this.storeBytesMax === Number.POSITIVE_INFINITY && this.storedBytes === 0) return;
+    const hasAlarm = this.parts.machine.hasAlarm('noSpace');
+    if (hasAlarm) this.clearOfFormerHost();
+    else if (this.storeBytesMax === Number.POSITIVE_INFINITY) return;
     this.storedBytes = this.parts.storedBytes();
     this.admittedBytes = 0;
     if (this.storedBytes >= this.storeBytesMax) this.raise();
@@ -83,6 +86,17 @@ export class SpaceGuard {
     if (this.own()?.isAutomatic === true) this.ask('clear');
   }
 
+  private clearOfFormerHost(): void {
+    const { role, membership } = this.parts.replica.status();
+    const left = this.parts.machine
+      .alarms()
+      .find(
+        ({ member, kind, isAutomatic }) =>
+          kind === 'noSpace' && isAutomatic && !allMembers(membership).includes(memberId(member)),
+      );
+    if (role === 'leader' && left !== undefined) this.ask('clear', left.member);
+  }
+
   private own(): Alarm | undefined {
     return this.parts.machine
       .alarms()
@@ -90,10 +104,10 @@ export class SpaceGuard {
   }
 
   /** @returns false if an earlier change has no result yet */
-  private ask(kind: AlarmCommand['kind']): boolean {
+  private ask(kind: AlarmCommand['kind'], member = this.parts.self): boolean {
     if (this.asking !== undefined) return false;
     this.asking = kind;
-    const alarm: Alarm = { member: this.parts.self, kind: 'noSpace', isAutomatic: true };
+    const alarm: Alarm = { member, kind: 'noSpace', isAutomatic: true };
     this.parts.submit({ module: 'alarms', kind, alarm }, () => {
       this.asking = undefined;
       const told = this.afterRaise;

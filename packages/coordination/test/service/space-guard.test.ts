@@ -6,6 +6,7 @@ import { SHIPPED_MODULES } from '../../src/machine/registry.ts';
 import { SpaceGuard } from '../../src/service/space-guard.ts';
 
 const SELF = '00000000000000aa';
+const MEMBERSHIP = { voters: [SELF], outgoingVoters: [], learners: ['00000000000000bb'], learnersNext: [] };
 const MAX = 10_000;
 
 function put(valueBytes: number): Command {
@@ -20,11 +21,16 @@ const DELETE: Command = {
 };
 
 function subject(storeBytesMax = MAX) {
-  const world = { stored: 0, alarms: [] as Alarm[], notices: [] as number[] };
+  const world = { stored: 0, alarms: [] as Alarm[], notices: [] as number[], role: 'follower' };
   const asked: { readonly command: AlarmCommand; readonly done: () => void }[] = [];
   const guard = new SpaceGuard({
     self: SELF,
-    machine: { modules: SHIPPED_MODULES, alarms: () => world.alarms },
+    machine: {
+      modules: SHIPPED_MODULES,
+      alarms: () => world.alarms,
+      hasAlarm: () => world.alarms.length > 0,
+    },
+    replica: { status: () => ({ role: world.role, membership: MEMBERSHIP }) as never },
     storedBytes: () => world.stored,
     storeBytesMax,
     submit: (command, done) => void asked.push({ command, done }),
@@ -118,10 +124,36 @@ test('a command that is too large for the remaining space is refused without an 
   assert.deepEqual(kinds(), ['raise']);
 });
 
+test('the leader clears the automatic alarm of a former host, and no other', () => {
+  const { world, tickAt, asked } = subject();
+  const alarm = (member: string, isAutomatic = true): Alarm => ({
+    member: member.padStart(16, '0'),
+    kind: 'noSpace',
+    isAutomatic,
+  });
+  world.alarms = [alarm('bb'), alarm('cc', false), alarm('dd')];
+  tickAt(0);
+  assert.equal(asked.length, 0);
+  world.role = 'leader';
+  tickAt(0);
+  assert.deepEqual(
+    asked.map(({ command }) => [command.kind, command.alarm]),
+    [['clear', alarm('dd')]],
+  );
+});
+
+test('a member that restarts without a quota clears its alarm', () => {
+  const { world, tickAt, kinds } = subject(Number.POSITIVE_INFINITY);
+  world.alarms = [{ member: SELF, kind: 'noSpace', isAutomatic: true }];
+  tickAt(MAX);
+  assert.deepEqual(kinds(), ['clear']);
+});
+
 test('without a quota nothing is measured', () => {
   const guard = new SpaceGuard({
     self: SELF,
-    machine: { modules: SHIPPED_MODULES, alarms: () => assert.fail() },
+    machine: { modules: SHIPPED_MODULES, alarms: () => assert.fail(), hasAlarm: () => false },
+    replica: { status: () => assert.fail() },
     storedBytes: () => assert.fail(),
     storeBytesMax: Number.POSITIVE_INFINITY,
     submit: () => assert.fail(),

@@ -15,6 +15,8 @@ import { counted, listText, percentText } from '@synod/dashboard/text/quantities
 import { degraded, failure, type HealthFinding, warning } from '../../host/health.ts';
 
 const QUOTA_SHARE_MAX = 0.8;
+/** `synod group list` has the others. */
+const NAMED_GROUPS_MAX = 10;
 const SERVE_AGAIN = 'If you need it, start all members with the flags of its capability.';
 const RECOVER = 'If they are lost for good, run `synod recover`.';
 
@@ -54,7 +56,9 @@ export function fullNamespaces({ groups }: Survey): string[] {
 
 /** Such as `groups 0 and files`. */
 export function groupsText(groups: readonly { readonly name: string }[]): string {
-  return `${groups.length === 1 ? 'group' : 'groups'} ${listText(groups.map(({ name }) => name))}`;
+  const names = groups.map(({ name }) => name);
+  const more = names.length > NAMED_GROUPS_MAX ? names.splice(NAMED_GROUPS_MAX - 1) : [];
+  return `${groups.length === 1 ? 'group' : 'groups'} ${listText(more.length > 0 ? [...names, `${more.length} more`] : names)}`;
 }
 
 /** Its problem continues the words "In group NAME,". */
