@@ -32,6 +32,10 @@ export function learnCommit(state: PaxosState, from: MemberId, ballot: Epoch, in
     upTo++;
   }
   commitUpTo(state, logIndex(upTo));
+  const { learning } = state;
+  // The source does not answer. It may be gone for good, and after a recovery so are the slots that it reported.
+  if (learning.tries > 0 && learning.source !== from && index <= learning.target)
+    learning.target = state.commitIndex;
   noteChosenElsewhere(state, from, index);
 }
 

@@ -259,6 +259,18 @@ test('R21 a member that keeps announcing snapshots without sending one is skippe
   assert.ok((asked.get(idOf(3)) ?? 0) >= 1, 'then the other member is asked');
 });
 
+test('R21 a new member learns from a leader that it does not know, whatever a lost one has reported', () => {
+  const core = coreWith({ voters: [2, 3] });
+  hear(core, 2, { kind: 'learnResponse', entries: [], chosenUpTo: logIndex(9) });
+  const asked = new Set<string>();
+  for (let tick = 0; tick < 30; tick++) {
+    hear(core, 4, { kind: 'heartbeat', ballot: LOW, commitIndex: logIndex(2), readRound: 0 });
+    for (const effect of give(core, { kind: 'tick' }))
+      if (effect.kind === 'send' && effect.message.kind === 'learnRequest') asked.add(effect.to);
+  }
+  assert.ok(asked.has(idOf(4)));
+});
+
 test('P4 P14 a snapshot keeps values accepted above it, and restores its membership', () => {
   const core = coreWith({ promised: LOW, owner: 2, slots: [value(1, LOW), value(7, LOW)] });
   const membership = simpleMembership({ voters: [1, 2, 3, 4].map(idOf), learners: [] });
