@@ -32,7 +32,7 @@ export interface ObstacleWords {
 export class Departures implements OtherGroups {
   private readonly ports: ControlPorts;
   private readonly words: () => Promise<ObstacleWords>;
-  /** By member: when group 0 was first ready to let it go. */
+  /** By member: when this member first saw it leaving. */
   private readonly leavingSinceMs = new Map<string, number>();
   /** By a fact about a leaving member: the end of the log when it was first no longer shown. */
   private readonly endedAt = new Map<string, number>();

@@ -123,10 +123,6 @@ export class Placements implements ModuleState<PlacementCommand, PlacementChange
     return this.byName.get(name);
   }
 
-  isHolder(member: string): boolean {
-    return [...this.byName.values()].some(({ holders }) => holders.includes(member));
-  }
-
   isDrained(member: string): boolean {
     return this.drained.has(member);
   }

@@ -36,7 +36,7 @@ import type { OutputReceivers } from '../service/machine-outputs.ts';
 import { MemberChanges } from '../service/member-changes.ts';
 import { type MemberMeasurements, NOTHING_MEASURED } from '../service/member-measurements.ts';
 import { MemberService } from '../service/member-service.ts';
-import { isHolderIn, MembershipKeeper } from '../service/membership-keeper.ts';
+import { MembershipKeeper } from '../service/membership-keeper.ts';
 import { PeerCalls } from '../service/peer-calls.ts';
 import { PieceQueue } from '../service/piece-queue.ts';
 import { LeaderPlacement, type PlacementMove } from '../service/placement/leader-placement.ts';
@@ -140,8 +140,7 @@ export class CoordinationMember implements OutputReceivers {
     this.placement = this.makePlacement();
     this.leaderMoves = this.makeLeaderMoves();
     this.memberChanges = this.makeMemberChanges();
-    const isHolder = (member: string): boolean => isHolderIn(machine, member);
-    this.membershipKeeper = new MembershipKeeper({ ...parts, isHolder, submit: this.submitAsMember });
+    this.membershipKeeper = new MembershipKeeper({ ...parts, submit: this.submitAsMember });
     const pieces = new PieceQueue((job) => clock.defer(job));
     const { nowMs, measurements } = this;
     this.hashes = new StateHashes({ machine, pieces, nowMs, measurements });

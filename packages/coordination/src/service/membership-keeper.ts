@@ -18,7 +18,6 @@ import {
   sortedIds,
   memberId as toMemberId,
 } from '@synod/consensus';
-import { placementsModule } from '../groups/placements-module.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import type { MemberCommand } from '../members/member-commands.ts';
 import { replacementIn } from '../members/replacement-id.ts';
@@ -30,14 +29,8 @@ export interface MembershipKeeperParts {
   readonly replica: Pick<ReplicaApi, 'status' | 'changeMembership'>;
   readonly electionTimeoutTicks: number;
   readonly otherGroups?: Pick<OtherGroups, 'need'>;
-  /** Whether a placement names the member as a holder. */
-  readonly isHolder?: (member: string) => boolean;
   /** Submits a command of the member itself. `done` is called whatever the result. */
   readonly submit: (command: MemberCommand, done: () => void) => void;
-}
-
-export function isHolderIn(machine: Machine, member: string): boolean {
-  return machine.modules.has(placementsModule.name) && machine.state(placementsModule).isHolder(member);
 }
 
 export class MembershipKeeper {
@@ -57,9 +50,9 @@ export class MembershipKeeper {
     const status = replica.status();
     // Only with everything committed applied: an outdated list could undo an acknowledged change.
     if (!this.steps.tick(status) || machine.appliedIndex !== status.commitIndex) return;
-    // A removed holder goes on as a learner. Without the log it could neither follow its placements nor reopen its groups.
-    const holders = machine.directory.leaving().filter(({ id }) => this.parts.isHolder?.(id));
-    const change = this.steps.next(status, machine.directory, holders);
+    // GR3: a removed member stays a learner while a group needs it. Without the log it could not follow placements, or reopen groups.
+    const needed = machine.directory.leaving().filter(({ id }) => this.parts.otherGroups?.need(id));
+    const change = this.steps.next(status, machine.directory, needed);
     if (change !== undefined) replica.changeMembership(change);
     else this.retire(status);
   }

@@ -17,7 +17,7 @@ function keeperUnderTest(founders: string, voters = founders, learners = '') {
   );
   const asked: MembershipChange[] = [];
   const retired: string[] = [];
-  const holders = new Set<string>();
+  const needed = new Set<string>();
   let status = {
     role: 'leader',
     membership: simpleMembership({ voters: ids(voters), learners: ids(learners) }),
@@ -31,7 +31,7 @@ function keeperUnderTest(founders: string, voters = founders, learners = '') {
   const keeper = new MembershipKeeper({
     machine,
     electionTimeoutTicks: ELECTION_TICKS,
-    isHolder: (member) => holders.has(member),
+    otherGroups: { need: (member) => needed.has(member) },
     replica: { status: () => status, changeMembership: (change) => void asked.push(change) },
     submit: (command, done) => {
       retired.push(command.id);
@@ -57,7 +57,7 @@ function keeperUnderTest(founders: string, voters = founders, learners = '') {
     machine,
     asked,
     retired,
-    holders,
+    needed,
     command,
     stands: (change: Partial<ReplicaStatus>) => {
       status = { ...status, ...change };
@@ -99,14 +99,14 @@ test('a new voter is a learner until it has started and keeps up', () => {
   assert.equal(ticks(), 'abcd:');
 });
 
-test('H4 a removed member gets the log as a learner until its last group has released it', () => {
-  const { command, ticks, stands, holders } = keeperUnderTest('abc');
-  holders.add(C);
+test('GR3 H4 a removed member gets the log as a learner until its last group has released it', () => {
+  const { command, ticks, stands, needed } = keeperUnderTest('abc');
+  needed.add(C);
   command({ kind: 'remove', id: C });
   assert.equal(ticks(), 'ab:c');
   stands({ membership: simpleMembership({ voters: ids('ab'), learners: ids('c') }) });
   assert.equal(ticks(), undefined);
-  holders.clear();
+  needed.clear();
   assert.equal(ticks(), 'ab:');
 });
 
