@@ -10,6 +10,7 @@ import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { TickWatch } from '@synod/consensus/replica/tick-watch.ts';
 import { NO_CORRUPTION_CHECKS } from '@synod/coordination';
 import { ANY_WEB_ACCESS } from '@synod/network/http1/web-access.ts';
+import { freePorts } from '@synod/network/test/free-ports.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { Relay } from '@synod/network/test/relay.ts';
 import type { Log } from '../../src/base/log/log.ts';
@@ -73,6 +74,8 @@ export interface ClusterOptions {
   /** The settings of further capabilities, by name. */
   readonly capabilities?: MemberConfig['capabilities'];
   readonly backups?: MemberConfig['backups'];
+  /** The founders keep their port for clients when they restart. */
+  readonly keepsPorts?: boolean;
   readonly autoRepair?: boolean;
   readonly workers?: number;
   readonly strictReconfiguration?: boolean;
@@ -182,6 +185,13 @@ export class TestCluster {
       ),
       options,
     );
+    if (options.keepsPorts)
+      for (const { config } of cluster.members) {
+        const [port] = await freePorts(1);
+        Object.assign(config, {
+          listenClientUrls: config.listenClientUrls.map((url) => url.replace(/0$/, `${port}`)),
+        });
+      }
     ending.after(() => {
       if (ending.passed === false) cluster.printLogs();
       return cluster.remove();
@@ -213,6 +223,7 @@ export class TestCluster {
         member.isAt({ clientPort: running.clientPorts[0], peerPort: running.peerPorts[0]! });
     };
     isThere();
+    void running.failed.then((reason) => member.lines.push(`cannot go on: ${reason}`));
     // After a repair the member has other ports.
     log.info = (message) => {
       member.lines.push(message);

@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { MEMBER_CALLER } from '@synod/coordination';
 import { persistently, until, untilReading } from '@synod/network/test/until.ts';
 import { PROTOCOLS } from '../member/protocols.ts';
-import { keepPort, LIMIT } from '../recovery/counting-cluster.ts';
+import { LIMIT } from '../recovery/counting-cluster.ts';
 import { hasStore, placedCounters } from './placed-counters.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
@@ -53,13 +53,12 @@ for (const protocol of PROTOCOLS)
     });
 
     test('a recovery goes on from the last host of a group, or gives it up', LIMIT, async (t) => {
-      const options = { protocol, size: 7, heartbeatMs: 100, electionTimeoutMs: 1_000 };
+      const options = { protocol, size: 7, heartbeatMs: 100, electionTimeoutMs: 1_000, keepsPorts: true };
       const { cluster, command, add, settled, named } = await placedCounters(t, ['a'], options);
       assert.equal(await add('a', 7), 7);
       await command('group set a --copies 3');
       const [, first] = (await settled()).groups;
       assert.equal(first!.hosts.length, 3);
-      for (const member of cluster.members) keepPort(member);
       for (const name of first!.hosts.slice(1)) await cluster.stop(named(name));
       await persistently(async () =>
         assert.match((await command('recover --yes')).stdout, /^a .*go on from/m),

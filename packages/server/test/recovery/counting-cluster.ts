@@ -22,7 +22,12 @@ export async function countingCluster(ending: Ending, options: ClusterOptions, h
     if (flags.has(name))
       opened.set(name, host.groups.openState({ name: 'counter', modules: [{ ...counterModule, since: 3 }] }));
   };
-  const cluster = await TestCluster.started(ending, { strictReconfiguration: false, ...options, onHost });
+  const cluster = await TestCluster.started(ending, {
+    strictReconfiguration: false,
+    keepsPorts: true,
+    ...options,
+    onHost,
+  });
   const addOnce = async ({ config }: TestMember, amount: number): Promise<number | undefined> => {
     const group = await opened.get(config.name);
     return new Promise((resolve) =>
@@ -56,11 +61,6 @@ export async function countingCluster(ending: Ending, options: ClusterOptions, h
       return await cluster.start(member).finally(() => Object.assign(member, { config }));
     },
   };
-}
-
-/** Gives a member a port for clients that stays over the restart of a recovery. Takes effect at its next start. */
-export function keepPort(member: TestMember): void {
-  Object.assign(member.config, { listenClientUrls: [`http://127.0.0.1:${member.running!.clientPorts[0]}`] });
 }
 
 export function synod(members: readonly TestMember[], ...line: string[]) {

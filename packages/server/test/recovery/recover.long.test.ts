@@ -10,7 +10,7 @@ import { DoorClient } from '../capabilities/files/door-client.ts';
 import { SETTINGS, untilOutcome } from '../capabilities/files/served-doors.ts';
 import { PROTOCOLS } from '../member/protocols.ts';
 import type { TestMember } from '../member/test-cluster.ts';
-import { countingCluster, keepPort, LIMIT, namesAt, synod } from './counting-cluster.ts';
+import { countingCluster, LIMIT, namesAt, synod } from './counting-cluster.ts';
 
 type Five = [TestMember, TestMember, TestMember, TestMember, TestMember];
 
@@ -37,7 +37,6 @@ for (const protocol of PROTOCOLS)
           all,
         );
         const [m1, m2, m3, m4, m5] = cluster.members as Five;
-        for (const member of [m1, m2]) keepPort(member);
         for (const member of cluster.members) await untilOutcome(s3(member), 'GET /', '200');
         await s3(m3).ok('PUT /bucket');
         await add(m1, 1);
@@ -116,7 +115,6 @@ for (const protocol of PROTOCOLS)
           'm3',
         ]);
         const [m1, m2, m3] = cluster.members as Five;
-        keepPort(m1);
         assert.equal(await add(m2, 7), 7);
         await m1.client.put('kept', 'yes');
         const hidden = [m1, m2, m3].map(({ relay }) => Object.assign(relay, { isHidden: true }));

@@ -10,7 +10,7 @@ import { persistently, until } from '@synod/network/test/until.ts';
 import { recoveryFile } from '../../src/services/control/recovery-file.ts';
 import { PROTOCOLS } from '../member/protocols.ts';
 import type { TestMember } from '../member/test-cluster.ts';
-import { countingCluster, keepPort, LIMIT, listed, namesAt, synod } from './counting-cluster.ts';
+import { countingCluster, LIMIT, listed, namesAt, synod } from './counting-cluster.ts';
 
 type Three = [TestMember, TestMember, TestMember];
 
@@ -53,7 +53,6 @@ for (const protocol of PROTOCOLS)
       async (t) => {
         const { cluster, add, stop } = await countingCluster(t, { protocol }, ['m1', 'm2', 'm3']);
         const [m1, m2, m3] = cluster.members as Three;
-        keepPort(m1);
         assert.equal(await add(m1, 7), 7);
         await stop(m1);
         await persistently(() => m2.client.put('lost', 'yes'));
