@@ -1,3 +1,4 @@
+/** A topic, which delivers each message to all its queues. Clients of Amazon SNS see the same topic under the same name. */
 import { queueArn } from '@synod/client/queue-messages.ts';
 import {
   type DescribedTopic,

@@ -7,8 +7,7 @@ import type { Log } from '../base/log/log.ts';
 import type { DiskMetrics } from '../base/metrics/disk-metrics.ts';
 import type { PeerMetrics } from '../base/metrics/peer-metrics.ts';
 import type { TransportObserver } from '../engine/transport/peer-transport.ts';
-import { howToFree } from '../services/health/group-findings.ts';
-import { describeMove } from '../services/health/placement-words.ts';
+import { describeMove, howToFree } from '../services/health/log-words.ts';
 
 export type SnapshotEvent = Extract<
   ReplicaEvent,

@@ -13,6 +13,7 @@ import { among, idsOf, isOutOfUse, type Survey, spareOf } from '@synod/coordinat
 import { namespaceOfGroup } from '@synod/coordination/namespaces/group-name.ts';
 import { counted, listText, percentText } from '@synod/dashboard/text/quantities.ts';
 import { degraded, failure, type HealthFinding, warning } from '../../host/health.ts';
+import { howToFree } from './log-words.ts';
 
 const QUOTA_SHARE_MAX = 0.8;
 /** `synod group list` has the others. */
@@ -192,11 +193,4 @@ function ofFullStore(group: string, member: string): HealthFinding {
     `Alarm NOSPACE: the store of group ${group} is full at ${member}, so writes fail.`,
     howToFree(group) + (group === FIRST_GROUP ? ' If the alarm stays, run `synod alarm disarm`.' : ''),
   );
-}
-
-export function howToFree(group: string): string {
-  const namespace = namespaceOfGroup(group);
-  if (namespace !== undefined)
-    return `Delete data through its port, or run \`synod namespace set ${namespace} --quota\`.`;
-  return `${group === FIRST_GROUP ? 'Delete keys and run `synod compaction`' : 'Delete data'}, or raise \`--quota-backend-bytes\`.`;
 }

@@ -1,5 +1,8 @@
-/** Says in words why leadership moves. */
+/** Sentences that the log and `synod health` share: why leadership moves, and how to free a store. */
+
 import type { Hindrance, Merit, PlacementMove } from '@synod/coordination';
+import { FIRST_GROUP } from '@synod/coordination/control/member-report.ts';
+import { namespaceOfGroup } from '@synod/coordination/namespaces/group-name.ts';
 
 const HINDRANCES: Readonly<Record<Hindrance, string>> = {
   stopping: 'is stopping',
@@ -32,4 +35,11 @@ export function describeMove({ to, reason, merits }: PlacementMove): string {
     case 'distance':
       return `this member reaches a majority in ${both(({ quorumMs }) => quorumMs, ' ms')}`;
   }
+}
+
+export function howToFree(group: string): string {
+  const namespace = namespaceOfGroup(group);
+  if (namespace !== undefined)
+    return `Delete data through its port, or run \`synod namespace set ${namespace} --quota\`.`;
+  return `${group === FIRST_GROUP ? 'Delete keys and run `synod compaction`' : 'Delete data'}, or raise \`--quota-backend-bytes\`.`;
 }
