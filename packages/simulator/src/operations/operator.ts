@@ -146,8 +146,15 @@ export class Operator {
     });
   }
 
-  /** @returns a function that tells whether `other` has been a member with a link to `one` all the time since */
-  private watchLink(one: ManagedMachine | undefined, other: ManagedMachine | undefined): () => boolean {
+  /**
+   * @param meanwhile is called often until `other` is removed
+   * @returns a function that tells whether `other` has been a member with a link to `one` all the time since
+   */
+  private watchLink(
+    one: ManagedMachine | undefined,
+    other: ManagedMachine | undefined,
+    meanwhile = () => {},
+  ): () => boolean {
     const { cluster } = this;
     if (one === undefined || other === undefined || cluster.factsOf(other) === undefined) return () => false;
     const { starts } = other;
@@ -157,7 +164,9 @@ export class Operator {
     const look = (): void => {
       const isRemoved = cluster.factsOf(other) === undefined;
       isLinked &&= isRemoved || (other.starts === starts && (one === other || one.isLinkedTo(other)));
-      if (isLinked && !isOver && !isRemoved) cluster.world.queue.after(10, look);
+      if (!isLinked || isOver || isRemoved) return;
+      meanwhile();
+      cluster.world.queue.after(10, look);
     };
     look();
     return () => {
@@ -244,12 +253,15 @@ export class Operator {
     const victim = cluster.random.pick((neighbours ?? cluster.listed).filter(({ isOff }) => !isOff));
     const at = cluster.random.pick(cluster.serving.filter((host) => host !== victim));
     if (victim === undefined || at === undefined || cluster.listed.length <= 3) return;
-    const wasHeard = this.watchLink(at, victim);
     const harmed = this.groupHarmedWithout(victim);
+    let staysHarmed = harmed !== undefined;
+    const wasHeard = this.watchLink(at, victim, () => {
+      staysHarmed &&= harmed === this.groupHarmedWithout(victim);
+    });
     const result = await this.remove(victim.id, at);
     if (!wasHeard()) return;
     const isRemoved = cluster.factsOf(victim) === undefined;
-    require(!isRemoved || harmed === undefined || harmed !== this.groupHarmedWithout(victim), 'GR5', () =>
+    require(!isRemoved || !staysHarmed, 'GR5', () =>
       `m${victim.place} is removed, although ${harmed} has no majority without it`);
     if (harmed !== undefined) cluster.count('removalsRefused');
     if (result !== 'membersChanged') return;
