@@ -1,7 +1,6 @@
 /** A member's part in a recovery that any survivor coordinates (docs/internals/spec/recovery.md). */
 
-import { assert, type ReplicaStatus } from '@synod/consensus';
-import type { GroupRecord } from '../../groups/groups-module.ts';
+import { assert, type Membership, type ReplicaStatus } from '@synod/consensus';
 import { type ControlPorts, catchUp } from '../ports.ts';
 import { question } from '../questions.ts';
 import { nextDismissal } from './list-changes.ts';
@@ -108,15 +107,22 @@ export class Survivor {
   }
 
   /** A group that works is not held up by reading its journal. */
-  private copyOf(group: GroupRecord, works: boolean): GroupCopy {
+  private copyOf(group: GroupIdentity, works: boolean): GroupCopy {
     const status = this.statusOf(group.name);
     if (status === undefined || !works) return this.parts.copies.copyOf(group, status);
-    const { epoch, lastIndex, commitIndex, membership, leader } = status;
+    const { epoch, lastIndex, commitIndex, leader } = status;
+    const memberships = this.membershipsOf(group, status);
     const epochStarts = [{ index: commitIndex, epoch }];
     return {
       leader,
-      position: { epoch, lastIndex, lastEpoch: epoch, commitIndex, memberships: [membership], epochStarts },
+      position: { epoch, lastIndex, lastEpoch: epoch, commitIndex, memberships, epochStarts },
     };
+  }
+
+  /** A leader of Multi-Paxos confirms reads while a change of members waits for the lost ones. Only its journal shows the next members. */
+  private membershipsOf(group: GroupIdentity, status: ReplicaStatus): Membership[] {
+    const { position } = status.changingMembership ? this.parts.copies.copyOf(group, status) : {};
+    return [status.membership, ...(position?.memberships.slice(1) ?? [])];
   }
 
   private fence(run: number, lost: readonly string[]): Promise<LiveReport> {
@@ -168,13 +174,9 @@ export class Survivor {
     const { survivors, orders } = this.prepared;
     for (const { group } of orders) {
       const status = this.statusOf(group.name);
-      // A leader of Multi-Paxos may stay for good, although a change of members waits for the lost ones.
       if (status === undefined || !working.has(group.name)) continue;
-      if (
-        status.leader !== cluster.service.memberId ||
-        status.changingMembership ||
-        areQuorum(survivors, status.membership)
-      )
+      const next = this.membershipsOf(group, status).at(-1)!;
+      if (status.leader !== cluster.service.memberId || areQuorum(survivors, next))
         throw new Error(`${groupTitle(group)} has a leader again`);
     }
     assert(!survivors.some((id) => record.isLost(id)), 'RC3: a recovery goes on without the lost members');
