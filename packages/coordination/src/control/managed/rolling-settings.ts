@@ -38,7 +38,7 @@ export class RollingSettings {
   seen: ClusterSetup | undefined;
   private readonly ports: SettingsPorts;
   private wantsTurn = false;
-  /** The last change that this member has agreed to try. */
+  /** The last change that this member has agreed to try, until it takes that back. */
   private agreed: { readonly from: ClusterSettings; readonly to: ClusterSettings } | undefined;
   /** The setup with whose settings it could not start. `backTo` is defined once this member takes the change back. */
   private unusable:
@@ -140,10 +140,13 @@ export class RollingSettings {
         unusable.backTo = settingsBack(setup, this.ports.recorded().settings);
     }
     if (unusable.backTo === undefined) return;
+    const { agreed } = this;
     const former = { ...setup, settings: unusable.backTo, version: setup.version + 1 };
     const result = await submit(ports.cluster, { module: 'setup', kind: 'replaceSetup', setup: former });
-    if (result.kind === 'setupChanged' && result.isDone)
-      this.ports.log.warn('took the last change of settings back, because it cannot start with it');
+    if (result.kind !== 'setupChanged' || !result.isDone) return;
+    // Otherwise two members that each fail with the other's settings would take turns for ever.
+    if (this.agreed === agreed) this.agreed = undefined;
+    this.ports.log.warn('took the last change of settings back, because it cannot start with it');
   }
 
   private standing({ cluster, reaches }: ControlPorts): ManagedStanding {
