@@ -63,8 +63,13 @@ export class QuorumCare {
     const left = this.voters.filter((member) => member.id !== id);
     if (left.length === 0 || left.filter(isStarted).length < majoritySize(left.length))
       return 'notEnoughStarted';
-    // A member that is not connected is not part of the working quorum.
-    if (id !== this.self && this.connectedSinceMs(id) === undefined) return undefined;
+    const isConnected = (one: string): boolean =>
+      one === this.self || this.connectedSinceMs(one) !== undefined;
+    // Unlike etcd, which would let the request wait for a quorum, and then remove the member whose return has brought it.
+    if (!isConnected(id))
+      return left.filter((one) => isConnected(one.id)).length < majoritySize(left.length)
+        ? 'unhealthy'
+        : undefined;
     return this.soundCount(this.voters) - 1 < majoritySize(left.length) ? 'unhealthy' : undefined;
   }
 

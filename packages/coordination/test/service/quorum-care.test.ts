@@ -63,6 +63,9 @@ test('a voter is removed if the others have a quorum without it', () => {
   assert.equal(care('ABC', { b: LONG, c: undefined }).removing('a'), 'unhealthy');
   // A member that is not connected is not part of the working quorum.
   assert.equal(care('ABC', { b: LONG, c: undefined }).removing('c'), undefined);
+  assert.equal(care('ABC', { b: SHORT }).removing('c'), undefined);
+  assert.equal(care('AB', {}).removing('b'), undefined);
+  assert.equal(care('ABC', {}).removing('c'), 'unhealthy');
   assert.equal(care('Abc', {}).removing('c'), 'notEnoughStarted');
   assert.equal(care('A:b').removing('b'), undefined);
 });
