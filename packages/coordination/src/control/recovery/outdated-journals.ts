@@ -59,9 +59,11 @@ export class OutdatedJournals {
     const { machine, replica } = ports.cluster;
     for (; this.outdated.length > 0 && !replica.status().stopped; await ports.sleep(POLL_MS)) {
       const asked = this.outdated;
+      // A group may go on from a survivor that was being removed.
+      const members = [...machine.directory.list(), ...machine.directory.leaving()];
       const found = await Promise.all(
         asked.map(async ({ group }) => {
-          const answers = await askAll(ports, machine.directory.list(), COMMITTED_POSITION, group.name);
+          const answers = await askAll(ports, members, COMMITTED_POSITION, group.name);
           return { group, start: [...answers.values()].find((position) => position !== undefined) };
         }),
       );
