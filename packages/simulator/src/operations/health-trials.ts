@@ -39,7 +39,9 @@ export async function tryHealth(cluster: OperatedCluster): Promise<void> {
   let survey: Survey | undefined;
   const turnGreen = async () => {
     survey = await surveyOf(cluster);
-    return survey !== undefined && isGreen(survey) ? undefined : 'health does not turn green';
+    // Autopilot may have promoted a spare during the survey.
+    const isFresh = survey?.voters.length === cluster.votersOf(undefined).length;
+    return isFresh && isGreen(survey!) ? undefined : 'health does not turn green';
   };
   await cluster.insist('HE1', turnGreen, FAIL_OVER_MS);
   checkClocks(cluster, survey!);
