@@ -2,7 +2,6 @@
  * Sends the calls of the whole SDK. Cancels them when their signal fires, converts failures into the SDK's errors, and reports
  * each call on the diagnostics channel `tracing:synod.call`, for instance to OpenTelemetry.
  */
-
 import { type TracingChannel, tracingChannel } from 'node:diagnostics_channel';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { type EtcdCallOptions, EtcdClient } from '@synod/client/etcd-client.ts';
