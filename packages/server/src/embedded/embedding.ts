@@ -62,6 +62,7 @@ export function checkEmbedding(
   signal?.throwIfAborted();
 }
 
+/** @internal */
 export function sourcesOfFlags(flags: NonNullable<EmbeddingOptions['settings']>) {
   return {
     capabilities: CAPABILITIES,
