@@ -80,15 +80,18 @@ export class Timeouts {
   /**
    * W8. Heartbeats have a link of their own, so they may pass where entries do not. Call it at each tick of a leader.
    * @param progress changes whenever a quorum comes closer to a commit
-   * @param isWaiting entries wait for nothing but the other voters, and these could go on without this leader
+   * @param othersCouldCommit whether the other voters that answer and pass the test are a quorum. Undefined: no entry waits
    * @returns whether the leader must give way
    */
-  tickCommit(progress: number, isWaiting: boolean): boolean {
+  tickCommit(progress: number, othersCouldCommit?: (test: (id: MemberId) => boolean) => boolean): boolean {
     const usualTicks = this.electionTicks + this.diskTicks;
     const hasMoved = progress !== (this.quorumProgress ?? progress);
     if (hasMoved && this.stuckTicks < usualTicks) this.stuckFactor = 1;
     this.quorumProgress = progress;
-    this.stuckTicks = isWaiting && !hasMoved ? this.stuckTicks + 1 : 0;
+    if (hasMoved || !othersCouldCommit?.(() => true)) this.stuckTicks = 0;
+    // A slow disk or link only pauses the count. Where large packets are dropped, each new connection looks slow at first.
+    else if (this.diskSilenceTicks <= 1 && othersCouldCommit((id) => !this.isBacklogged(id)))
+      this.stuckTicks++;
     if (this.stuckTicks < this.stuckFactor * usualTicks) return false;
     this.quorumProgress = undefined;
     this.stuckTicks = 0;

@@ -187,14 +187,13 @@ export function tickLeader(state: PaxosState, leader: PaxosLeader): void {
 function isStuck(state: PaxosState, leader: PaxosLeader): boolean {
   const { membership } = state.memberships.latest;
   const { timeouts, commitIndex } = state;
+  if (commitIndex >= leader.nextSlot - 1) return timeouts.tickCommit(commitIndex);
   const couldFollowAnother = (id: MemberId): boolean =>
     id !== state.id &&
-    (leader.peers.get(id)?.silentTicks ?? Number.POSITIVE_INFINITY) < timeouts.electionTicks &&
-    !timeouts.isBacklogged(id);
-  const isWaiting =
-    commitIndex < leader.nextSlot - 1 &&
-    !state.outbox.awaitsDisk &&
-    isPhase1Quorum(membership, couldFollowAnother) &&
-    isPhase2Quorum(membership, couldFollowAnother);
-  return timeouts.tickCommit(commitIndex, isWaiting);
+    (leader.peers.get(id)?.silentTicks ?? Number.POSITIVE_INFINITY) < timeouts.electionTicks;
+  return timeouts.tickCommit(commitIndex, (test) =>
+    [isPhase1Quorum, isPhase2Quorum].every((isQuorum) =>
+      isQuorum(membership, (id) => couldFollowAnother(id) && test(id)),
+    ),
+  );
 }

@@ -217,13 +217,14 @@ function quorumIsActive(state: RaftState, leader: RaftLeader): boolean {
 function isStuck(state: RaftState, leader: RaftLeader): boolean {
   const { membership } = state.memberships.latest;
   const { timeouts, commitIndex } = state;
-  if (commitIndex === state.log.lastIndex) return timeouts.tickCommit(commitIndex, false);
+  if (commitIndex === state.log.lastIndex) return timeouts.tickCommit(commitIndex);
   const couldFollowAnother = (id: MemberId): boolean => {
     const progress = id === state.id ? undefined : leader.progress.get(id);
-    return progress?.recentlyActive === true && progress.state !== 'snapshot' && !timeouts.isBacklogged(id);
+    return progress?.recentlyActive === true && progress.state !== 'snapshot';
   };
-  const isWaiting = !state.outbox.awaitsDisk && isQuorum(membership, couldFollowAnother);
-  return timeouts.tickCommit(valueHeldByQuorum(membership, leader.matchOf), isWaiting);
+  return timeouts.tickCommit(valueHeldByQuorum(membership, leader.matchOf), (test) =>
+    isQuorum(membership, (id) => couldFollowAnother(id) && test(id)),
+  );
 }
 
 /** No voter may have the whole log, so the one with the most of it is told to campaign. */

@@ -325,7 +325,7 @@ export class CoreCluster<Core extends ConsensusCore, Seen extends Oracle = Oracl
   }
 
   /** Does everything that can happen without time passing, until nothing is left. */
-  settle(reachable: (from: MemberId, to: MemberId) => boolean = () => true): void {
+  settle(reachable: (from: MemberId, to: MemberId, parcel: Parcel) => boolean = () => true): void {
     for (let rounds = 0; rounds < 10_000; rounds++) {
       let busy = false;
       for (const member of this.members.values()) {
@@ -334,7 +334,7 @@ export class CoreCluster<Core extends ConsensusCore, Seen extends Oracle = Oracl
         this.durable(member.id);
         this.applied(member.id);
       }
-      const at = this.network.findIndex((parcel) => reachable(parcel.from, parcel.to));
+      const at = this.network.findIndex((parcel) => reachable(parcel.from, parcel.to, parcel));
       if (at >= 0) {
         busy = true;
         this.deliver(at);

@@ -9,7 +9,7 @@ import type { Effect } from '../../src/core/effects.ts';
 import type { Input } from '../../src/core/inputs.ts';
 import { AssertionFailure } from '../../src/vocabulary/assert.ts';
 import { epoch, logIndex, type MemberId, ticket } from '../../src/vocabulary/numbers.ts';
-import type { ClusterOptions, CoreCluster } from './core-cluster.ts';
+import type { ClusterOptions, CoreCluster, Parcel } from './core-cluster.ts';
 import { idOf } from './member-names.ts';
 import { seededRandom } from './seeded-random.ts';
 
@@ -356,6 +356,46 @@ export function testCoreContract(protocol: 'raft' | 'paxos', newCluster: NewClus
         assert.deepEqual(run.applied(id), ['a', 'b', 'a', 'b'], 'once after each start');
     },
   );
+
+  /** The ticks for which a leader stays while only its messages without entries arrive. */
+  const ticksOfStuckLeader = (each: (run: Recorded, leader: MemberId, tick: number) => MemberId[]) => {
+    const run = record();
+    const { cluster } = run;
+    const leader = run.elect();
+    const { codec } = cluster.member(leader).core;
+    const isSmall = (parcel: Parcel) =>
+      parcel.kind === 'message' && codec.encode(parcel.message).length < 500;
+    cluster.step(leader, commands('x'.repeat(500)));
+    for (let tick = 1; tick < 20 * ELECTION_TIMEOUT_TICKS; tick++) {
+      const backlogged = each(run, leader, tick);
+      const patience = { electionTimeoutTicks: 0, roundTripTicks: 0, backlogged };
+      cluster.step(leader, { kind: 'tick', patience });
+      if (run.status(leader).role !== 'leader') return tick;
+      cluster.settle((_from, _to, parcel) => isSmall(parcel));
+      cluster.network = [];
+    }
+    return Infinity;
+  };
+
+  rule('W8 a leader that cannot commit gives way, also while new writes keep its disk busy', () => {
+    const busy = (run: Recorded, leader: MemberId) => {
+      run.cluster.step(leader, commands('x'.repeat(500)));
+      return [];
+    };
+    for (const each of [() => [], busy]) assert.equal(ticksOfStuckLeader(each), 2 * ELECTION_TIMEOUT_TICKS);
+  });
+
+  rule('W8 a backlog pauses the wait of a leader that cannot commit, and does not restart it', () => {
+    const all = [1, 2, 3].map(idOf);
+    assert.equal(
+      ticksOfStuckLeader(() => all),
+      Infinity,
+    );
+    assert.equal(
+      ticksOfStuckLeader((_run, _leader, tick) => (tick % 2 === 1 ? all : [])),
+      4 * ELECTION_TIMEOUT_TICKS,
+    );
+  });
 
   rule('the codec preserves every message', () => {
     const run = record({ learners: [8], encoded: true });

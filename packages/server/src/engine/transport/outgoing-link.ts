@@ -78,11 +78,6 @@ export class OutgoingLink {
   private retryTimer: NodeJS.Timeout | undefined;
   /** Pings since bytes last moved (W1). Counting pings instead of time ignores periods in which this process stalled. */
   private pingsUnanswered = 0;
-  /**
-   * After a connection has stood still: for how many more intervals bytes must move before the link counts as backlogged again. On a path
-   * that drops large packets, each new connection would otherwise look slow, and the leader would stay (W8).
-   */
-  private pulsesInDoubt = 0;
   private pulses = 0;
   private closed = false;
   /** Bytes sent on earlier connections. */
@@ -131,11 +126,7 @@ export class OutgoingLink {
   }
 
   get isBacklogged(): boolean {
-    return (
-      this.pings?.isBacklogged === true &&
-      this.pingsUnanswered <= STANDSTILL_PINGS &&
-      this.pulsesInDoubt === 0
-    );
+    return this.pings?.isBacklogged === true && this.pingsUnanswered <= STANDSTILL_PINGS;
   }
 
   /** Returns false if the frame was dropped. */
@@ -156,11 +147,8 @@ export class OutgoingLink {
     if (this.frames.awaitedBytes > 0) this.put('pong', signOfLife(this.frames));
     const { pingIntervalMs, silenceMaxMs } = this.timing;
     const isRare = mayPingRarely && this.isAnswering && !this.pings.hasManyBytes;
-    if (this.pingsUnanswered === 0 && this.pulsesInDoubt > 0) this.pulsesInDoubt--;
-    if (this.pingsUnanswered * pingIntervalMs >= silenceMaxMs) {
-      this.pulsesInDoubt = STANDSTILL_PINGS;
-      this.socket?.destroy();
-    } else if (!isRare || ++this.pulses % RARE_PING_INTERVALS === 0) {
+    if (this.pingsUnanswered * pingIntervalMs >= silenceMaxMs) this.socket?.destroy();
+    else if (!isRare || ++this.pulses % RARE_PING_INTERVALS === 0) {
       this.pingsUnanswered++;
       this.pings.ping();
     }
