@@ -109,7 +109,7 @@ describe('synod dev', { timeout: 900_000 }, () => {
       const { code, stderr } = await synod('member', 'remove', id);
       if (code === 0) break;
       // The cluster refuses until all members have been connected for five seconds.
-      assert.match(stderr, /unhealthy cluster/);
+      assert.match(stderr, /unhealthy cluster(: |\. The other voters need a majority)/);
       await new Promise((resolve) => setTimeout(resolve, 1_000));
     }
     await again.line(/^m3 stopped \(this member has been removed .*\)\. It stays down\.$/);

@@ -26,8 +26,16 @@ export const memberList = clientCommand({
 
 const PEER_URLS = textFlag('addresses for the other members, separated by commas');
 
-const UNHEALTHY_REMEDY =
-  'Start or remove the members that are down first. If all run, try again in five seconds.';
+/** etcd's clients know the server's text, so the server cannot add a remedy to it. */
+function withRemedy(remedy: string): (error: Error) => never {
+  return (error) => {
+    if (!error.message.endsWith('unhealthy cluster')) throw error;
+    throw new CommandFailure(
+      EXIT_FAILED,
+      `${error.message}. ${remedy} If all run, try again in five seconds.`,
+    );
+  };
+}
 
 export const memberAdd = clientCommand({
   usage: '<name> [options]',
@@ -46,10 +54,9 @@ export const memberAdd = clientCommand({
     }
     if (flags['peer-urls'] === '') throw badArguments('member peer urls not provided: give --peer-urls');
     const request = { peerURLs: flags['peer-urls'].split(','), isLearner: flags.learner };
-    const response = await client.call(RPC.memberAdd, request).catch((error: Error) => {
-      if (!error.message.endsWith('unhealthy cluster')) throw error;
-      throw new CommandFailure(EXIT_FAILED, `${error.message}. ${UNHEALTHY_REMEDY}`);
-    });
+    const response = await client
+      .call(RPC.memberAdd, request)
+      .catch(withRemedy('Start or remove the members that are down first.'));
     const { member } = response;
     if (member === undefined) throw badArguments('the server does not say which member it added');
     await print('memberAdd', { response, member });
@@ -82,7 +89,13 @@ export const memberRemove = clientCommand({
     const ID = onlyMember(words);
     // A cluster that cannot be reached fails here, within the usual time.
     await client.call(RPC.memberList);
-    const response = await client.call(RPC.memberRemove, { ID }, { waitMs: REMOVAL_WAIT_MS });
+    const response = await client
+      .call(RPC.memberRemove, { ID }, { waitMs: REMOVAL_WAIT_MS })
+      .catch(
+        withRemedy(
+          'The other voters need a majority: start those that are down, or run `synod recover` if they are lost.',
+        ),
+      );
     await print('memberChange', { verb: 'removed from', member: ID, response });
     return EXIT_OK;
   },
