@@ -27,12 +27,12 @@ for (const protocol of PROTOCOLS)
       t.after(() => (isLoaded = false));
 
       const m4 = await grow();
-      // The last hand-over of a leadership may still be under way.
-      const grown = await untilReading(settled, ({ groups }) => groups.every(({ leader }) => leader));
       assert.deepEqual(
-        grown.members.map(({ copies, leads }) => [copies, leads]),
-        Array(4).fill([3, 1]),
+        (await settled()).members.map(({ copies }) => copies),
+        [3, 3, 3, 3],
       );
+      // A new leader names no successor while its followers lag, so the planner may rest between two hand-overs.
+      await untilReading(settled, ({ members }) => members.every(({ leads }) => leads === 1));
       const drained = await command('member drain m1');
       assert.match(drained.stdout, /^m1 is drained/, drained.stderr);
       await until(() => !NAMES.some((name) => hasStore(m1!, name)));
