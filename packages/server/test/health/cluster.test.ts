@@ -144,6 +144,7 @@ test('HE1: health tries the disk of blobs of an idle member', LIMIT, async (t) =
   rmSync(incoming, { recursive: true });
   writeFileSync(incoming, '');
   await says(m1, 'health', 1, /^Degraded[\s\S]*m2: It cannot write the blobs of files: .*incoming/);
+  await says(m1, 'files health', 1, /m2: its disk is full, or takes no writes/);
   rmSync(incoming);
   await says(m1, 'health', 0, /^Healthy/);
 });

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { obstacleToRemoval } from '@synod/coordination/control/departure-rules.ts';
 import type { MemberReport, ReplicaReport } from '@synod/coordination/control/member-report.ts';
 import { Survey, type SurveyedMember } from '@synod/coordination/control/survey.ts';
-import { groupFindings } from '../../src/services/health/group-findings.ts';
+import { groupFindings, groupsText } from '../../src/services/health/group-findings.ts';
 import { memberFindings } from '../../src/services/health/member-findings.ts';
 import { memberVerdicts } from '../../src/services/health/network-verdict.ts';
 import { OBSTACLE_WORDS } from '../../src/services/health/obstacle-words.ts';
@@ -286,6 +286,14 @@ test('the leader of a group without a store follows the primary', () => {
   assert.match(whyLeader(ALL, ALL.groups[1]!) ?? '', /^m1 leads.* follows the primary/);
   const withStore = surveyOf([storing(0), {}, {}]);
   assert.equal(whyLeader(withStore, withStore.groups[1]!), undefined);
+});
+
+test('a finding names ten groups at most', () => {
+  const named = (count: number) =>
+    groupsText(Array.from({ length: count }, (_, at) => ({ name: `g${at + 1}` })));
+  assert.equal(named(1), 'group g1');
+  assert.match(named(10), /^groups g1, .* g9 and g10$/);
+  assert.match(named(11), /^groups g1, .* g9 and 2 more$/);
 });
 
 test('a broken direction has no round trip, and the other one has', () => {
