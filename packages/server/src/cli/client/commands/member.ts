@@ -92,9 +92,7 @@ export const memberRemove = clientCommand({
     const response = await client
       .call(RPC.memberRemove, { ID }, { waitMs: REMOVAL_WAIT_MS })
       .catch(
-        withRemedy(
-          'The other voters need a majority: start those that are down, or run `synod recover` if they are lost.',
-        ),
+        withRemedy('The other voters need a majority. If some are down, `synod health` says what to do.'),
       );
     await print('memberChange', { verb: 'removed from', member: ID, response });
     return EXIT_OK;
