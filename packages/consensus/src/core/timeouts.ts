@@ -88,10 +88,11 @@ export class Timeouts {
     const hasMoved = progress !== (this.quorumProgress ?? progress);
     if (hasMoved && this.stuckTicks < usualTicks) this.stuckFactor = 1;
     this.quorumProgress = progress;
+    // Any write may be under way at one tick.
+    const diskKeepsUp = this.diskSilenceTicks <= 1;
     if (hasMoved || !othersCouldCommit?.(() => true)) this.stuckTicks = 0;
     // A slow disk or link only pauses the count. Where large packets are dropped, each new connection looks slow at first.
-    else if (this.diskSilenceTicks <= 1 && othersCouldCommit((id) => !this.isBacklogged(id)))
-      this.stuckTicks++;
+    else if (diskKeepsUp && othersCouldCommit((id) => !this.isBacklogged(id))) this.stuckTicks++;
     if (this.stuckTicks < this.stuckFactor * usualTicks) return false;
     this.quorumProgress = undefined;
     this.stuckTicks = 0;

@@ -397,6 +397,18 @@ export function testCoreContract(protocol: 'raft' | 'paxos', newCluster: NewClus
     );
   });
 
+  rule('W8 a leader does not give way while its own disk is as slow as the others', () => {
+    const run = record();
+    const leader = run.elect();
+    run.cluster.step(leader, commands('a'));
+    // No write becomes durable.
+    for (let tick = 0; tick < 4 * ELECTION_TIMEOUT_TICKS; tick++) {
+      run.cluster.step(leader, { kind: 'tick' });
+      while (run.cluster.network.length > 0) run.cluster.deliver(0);
+    }
+    assert.equal(run.status(leader).role, 'leader');
+  });
+
   rule('the codec preserves every message', () => {
     const run = record({ learners: [8], encoded: true });
     const leader = run.elect();

@@ -65,7 +65,7 @@ export class QuorumCare {
       return 'notEnoughStarted';
     const isConnected = (one: string): boolean =>
       one === this.self || this.connectedSinceMs(one) !== undefined;
-    // Unlike etcd, which would let the request wait for a quorum, and then remove the member whose return has brought it.
+    // etcd lets this request wait for a quorum. If the member itself returns and makes that quorum, it is removed.
     if (!isConnected(id))
       return left.filter((one) => isConnected(one.id)).length < majoritySize(left.length)
         ? 'unhealthy'
