@@ -68,6 +68,8 @@ export function describeDiskError(error: DiskError): string {
     case 'exists':
       return `${error.path} exists already (${error.detail}).`;
     case 'failed':
+      if (/EMFILE|ENFILE|too many open files/i.test(error.detail))
+        return `${error.path} cannot be opened, because too many files are open (${error.detail}). The disk is not at fault. Raise the limit (ulimit -n, or LimitNOFILE under systemd) and start again.`;
       return `the disk failed on ${error.path} (${error.detail}). The member stops rather than try again: what a failed sync left behind cannot be known. Check the disk before starting again.`;
     default:
       return unreachable(error.kind);

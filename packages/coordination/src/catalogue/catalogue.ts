@@ -40,6 +40,7 @@ import type {
 import type { CatalogueCheck, CatalogueNode, CatalogueService } from './catalogue-records.ts';
 import { namesRead, namesWritten, nodeOfStep, ownerOfStored } from './catalogue-rights.ts';
 import { CatalogueStore } from './catalogue-store.ts';
+import { CatalogueView } from './catalogue-view.ts';
 import { expiredOutput, reachability, UNREACHABLE } from './check-texts.ts';
 import { onNode, plain, type Stored } from './record-table.ts';
 
@@ -103,6 +104,21 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   /** The index of reads of all nodes, services or checks. */
   get indexes(): Readonly<Record<'nodes' | 'services' | 'checks', number>> {
     return this.store.counters;
+  }
+
+  /** Rises with every change. */
+  get index(): number {
+    return this.store.counters.index;
+  }
+
+  get counts(): Readonly<Record<'nodes' | 'services' | 'checks', number>> {
+    const { nodes, services, checks } = this.store;
+    return { nodes: nodes.size, services: services.size, checks: checks.size };
+  }
+
+  /** Only at rest. The caller must close it. */
+  view(): CatalogueView {
+    return new CatalogueView(this.store);
   }
 
   /** The index of reads of one service. */

@@ -17,9 +17,18 @@ export function onNode(node: string, id: string): string {
   return `${plain(node)}\0${plain(id)}`;
 }
 
+export interface RecordView<Facts> {
+  get(key: string): Stored<Facts> | undefined;
+  /** In arbitrary order. Undefined: of all records. */
+  keys(group?: string): string[];
+  close(): void;
+}
+
 export class RecordTable<Facts> {
-  private readonly records = new Map<string, Stored<Facts>>();
-  private readonly groups = new Map<string, Set<string>>();
+  private records = new Map<string, Stored<Facts>>();
+  private groups = new Map<string, Set<string>>();
+  /** For each open view: keeps what a key had when the view was opened. */
+  private keepers = new Set<(key: string, before: Stored<Facts> | undefined) => void>();
   private readonly groupsOf: (facts: Facts) => readonly string[];
 
   /** @param groupsOf names the groups of a record */
@@ -38,6 +47,7 @@ export class RecordTable<Facts> {
   /** Undefined: removes the record. */
   set(key: string, record: Stored<Facts> | undefined): void {
     const before = this.records.get(key);
+    for (const keep of this.keepers) keep(key, before);
     if (before !== undefined) this.leaveGroups(key, before.facts);
     if (record === undefined) {
       this.records.delete(key);
@@ -74,9 +84,33 @@ export class RecordTable<Facts> {
     return [...this.records.keys()].sort().map((key) => this.records.get(key)!);
   }
 
+  /** Open views keep the former records. */
   clear(): void {
-    this.records.clear();
-    this.groups.clear();
+    this.records = new Map();
+    this.groups = new Map();
+    this.keepers = new Set();
+  }
+
+  /** The records as they are now. Until it is closed, it keeps those that change. */
+  view(): RecordView<Facts> {
+    const { records, groups, keepers } = this;
+    const changed = new Set<string>();
+    const former = new RecordTable(this.groupsOf);
+    const keep = (key: string, before: Stored<Facts> | undefined): void => {
+      if (!changed.has(key)) former.set(key, before);
+      changed.add(key);
+    };
+    keepers.add(keep);
+    return {
+      get: (key) => (changed.has(key) ? former.get(key) : records.get(key)),
+      keys(group) {
+        const now = [...(group === undefined ? records.keys() : (groups.get(group) ?? []))];
+        if (changed.size === 0) return now;
+        const then = group === undefined ? former.records.keys() : (former.groups.get(group) ?? []);
+        return [...now.filter((key) => !changed.has(key)), ...then];
+      },
+      close: () => void keepers.delete(keep),
+    };
   }
 
   private leaveGroups(key: string, facts: Facts): void {

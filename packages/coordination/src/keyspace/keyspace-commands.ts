@@ -80,6 +80,9 @@ export interface PageQuery {
   readonly bytesMax: number;
   /** Keys examined, including deleted ones. */
   readonly keysMax: number;
+  /** The page has `keys` instead of `records`, so no row is read. */
+  readonly skipsRecords?: boolean;
+  readonly wantsCount?: boolean;
 }
 
 /** A read of a range. It has no optional fields, so that protocols state their defaults. */
@@ -138,6 +141,11 @@ export interface PageResult {
   /** The keyspace's current revision, not the one that was read. */
   readonly revision: Revision;
   readonly records: readonly KeyRecord[];
+  readonly keys?: readonly Key[];
+  /** The keys in the whole span, if the query wants that and they need not be counted one by one. */
+  readonly count?: number | undefined;
+  /** The revision of the last change in the page. Knows deletions until they are compacted. 0: nothing is known. */
+  readonly lastChange?: number;
   /** The first key of the next page. Undefined: this was the last page. */
   readonly next: Key | undefined;
 }

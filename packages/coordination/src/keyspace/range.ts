@@ -212,8 +212,10 @@ export function rangePage(
   if (failure !== undefined) return failure;
   const atRevision = query.revision > 0 ? query.revision : current;
   const records: KeyRecord[] = [];
+  const keys: Key[] = [];
   let bytes = 0;
   let looked = 0;
+  let lastChange = 0;
   let next: Key | undefined;
   for (const entry of store.index.entries(query.span)) {
     if (records.length >= query.recordsMax || bytes >= query.bytesMax || looked >= query.keysMax) {
@@ -222,11 +224,17 @@ export function rangePage(
     }
     looked++;
     const place = entry.changeAt(atRevision);
-    if (place === undefined || place.version === 0) continue;
-    const record = store.row(place);
+    if (place === undefined) continue;
+    if (place.version > 0 || place.revision >= store.compactRevision)
+      lastChange = Math.max(lastChange, place.revision);
+    if (place.version === 0) continue;
+    if (query.skipsRecords) keys.push(entry.key);
+    const record = query.skipsRecords ? undefined : store.row(place);
     if (record === undefined) continue;
     records.push(record);
     bytes += record.key.length + record.value.length;
   }
-  return { kind: 'page', revision: current, records, next };
+  const knowsCount = query.wantsCount === true && atRevision >= store.indexRevision;
+  const count = knowsCount ? store.index.countLive(query.span) : undefined;
+  return { kind: 'page', revision: current, records, keys, count, lastChange, next };
 }

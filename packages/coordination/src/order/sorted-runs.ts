@@ -20,14 +20,16 @@ export class SortedRuns<Item> {
     this.keptMax = keptMax;
   }
 
-  add(items: readonly Item[]): void {
+  /** @returns the items that it keeps */
+  add(items: readonly Item[]): readonly Item[] {
     const run = items.toSorted(this.order);
     if (run.length > this.keptMax) run.length = this.keptMax;
     if (run.length > 0) this.runs.push(run);
+    return run;
   }
 
   /** Merges the runs and returns the sorted items. Yields between pieces of work. Do not add items meanwhile. */
-  *merged(): Generator<void, readonly Item[]> {
+  *merged(): Generator<undefined, readonly Item[]> {
     while (this.runs.length > 1) {
       const longer: (readonly Item[])[] = [];
       for (let at = 0; at < this.runs.length; at += 2)
@@ -37,7 +39,7 @@ export class SortedRuns<Item> {
     return this.runs[0] ?? [];
   }
 
-  private *merge(left: readonly Item[], right: readonly Item[]): Generator<void, readonly Item[]> {
+  private *merge(left: readonly Item[], right: readonly Item[]): Generator<undefined, readonly Item[]> {
     if (right.length === 0) return left;
     const { order } = this;
     const length = Math.min(left.length + right.length, this.keptMax);
@@ -60,7 +62,7 @@ export class SortedRuns<Item> {
 export function* sortedInSteps<Item>(
   items: readonly Item[],
   order: Order<Item>,
-): Generator<void, readonly Item[]> {
+): Generator<undefined, readonly Item[]> {
   const runs = new SortedRuns(order, Number.POSITIVE_INFINITY);
   for (let from = 0; from < items.length; from += ITEMS_A_STEP) {
     if (from > 0) yield;

@@ -185,6 +185,10 @@ export class MemberService implements CoordinationService {
     return level === 'root' ? rights.refusalOfRoot(caller) : rights.refusalOfUser(caller);
   }
 
+  catchUp(done: (failure?: ServiceFailure) => void): void {
+    this.parts.replica.read((failure) => done(failure && failed(READ_ERRORS[failure])));
+  }
+
   auth(completion: Completion<AuthKnown | ServiceFailure>): void {
     this.parts.replica.read((failure) => {
       completion.complete(

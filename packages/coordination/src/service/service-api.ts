@@ -281,6 +281,8 @@ export interface CoordinationService {
   readonly authRevision: number;
   /** Why a caller does not have this level of access. Undefined: permitted, as everything is while auth is disabled. */
   accessRefusal(caller: Caller | undefined, level: AccessLevel): Refusal | undefined;
+  /** A quorum round. Afterwards this member's own state has everything that was acknowledged before the call. */
+  catchUp(done: (failure?: ServiceFailure) => void): void;
   /** Reads users and roles after a quorum round. */
   auth(completion: Completion<AuthKnown | ServiceFailure>): void;
 

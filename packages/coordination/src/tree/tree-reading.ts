@@ -29,6 +29,8 @@ export interface TreeReading {
   find(path: string, permissions: number, identities: readonly ZkIdentity[]): ZnodeView | TreeErrorCode;
   /** Names in arbitrary order, without their path. Empty if there is no such znode. */
   childNames(path: string): Iterable<string>;
+  /** The same with their paths, which takes far less time. */
+  childPaths(path: string): string[];
   /** All znodes below this one. */
   descendantCount(path: string): number;
   /** The session's ephemeral znodes whose path begins with the prefix, which may end inside a name. */

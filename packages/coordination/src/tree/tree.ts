@@ -331,6 +331,13 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
     for (const child of this.table.children(slot)) yield this.table.path(child).slice(start);
   }
 
+  childPaths(path: string): string[] {
+    const slot = this.table.find(path || ROOT);
+    const paths: string[] = [];
+    if (slot !== undefined) for (const child of this.table.children(slot)) paths.push(this.table.path(child));
+    return paths;
+  }
+
   descendantCount(path: string): number {
     const slot = this.table.find(path || ROOT);
     if (slot === undefined) return 0;

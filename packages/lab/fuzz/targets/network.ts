@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { gzipSync } from 'node:zlib';
 import { decodeQuery, encodeAnswer } from '@synod/network/dns/dns-message.ts';
-import { MessageReader } from '@synod/network/grpc/message-reader.ts';
+import { MessageReader, partialMessagesUpTo } from '@synod/network/grpc/message-reader.ts';
 import { parseTimeout, percentDecode, percentEncode } from '@synod/network/grpc/metadata.ts';
 import { Http1Connections } from '@synod/network/http1/connections.ts';
 import { FLAG, FRAME, SETTING } from '@synod/network/http2/frames.ts';
@@ -177,7 +177,7 @@ function grpcMessage(flag: number, bytes: Buffer): Buffer {
 }
 
 function readGrpc(pieces: readonly Buffer[]): unknown[] {
-  const partial = { bytes: 0 };
+  const partial = partialMessagesUpTo(GRPC_LIMITS.partialMessageBytesMax);
   const reader = new MessageReader(GRPC_LIMITS, partial, 'gzip');
   const events: unknown[] = [];
   for (const piece of pieces)

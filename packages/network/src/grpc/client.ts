@@ -15,7 +15,13 @@ import type { HeaderList } from '../http2/hpack/header-field.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
 import { type DeadlineLinks, DeadlineWheel } from './deadline-wheel.ts';
 import { GRPC_LIMITS, type GrpcLimits, KEPT_HEADS_MAX } from './limits.ts';
-import { MessageReader, type MessageSink, type PartialMessages, PREFIX_BYTES } from './message-reader.ts';
+import {
+  MessageReader,
+  type MessageSink,
+  type PartialMessages,
+  PREFIX_BYTES,
+  partialMessagesUpTo,
+} from './message-reader.ts';
 import { formatTimeout, percentDecode } from './metadata.ts';
 import { type GrpcStatus, isStatusCode, OK, STATUS, statusOfHttp, statusOfReset } from './status.ts';
 
@@ -78,7 +84,7 @@ export class GrpcClient {
   readonly http2: Http2Client;
   readonly deadlines: DeadlineWheel;
   readonly limits: GrpcLimits;
-  readonly partialMessages: PartialMessages = { bytes: 0 };
+  readonly partialMessages: PartialMessages;
   private readonly authority: string;
   private readonly keptHeads = new Map<string, KeptHead>();
 
@@ -90,6 +96,7 @@ export class GrpcClient {
       messageBytesMax: options.messageBytesMax ?? ANSWER_BYTES_MAX,
       partialMessageBytesMax: Math.max(GRPC_LIMITS.partialMessageBytesMax, ANSWER_BYTES_MAX),
     };
+    this.partialMessages = partialMessagesUpTo(this.limits.partialMessageBytesMax);
   }
 
   /** New calls can be made; false once the server or we have begun to end the connection. */

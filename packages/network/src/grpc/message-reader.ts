@@ -9,9 +9,25 @@ export const PREFIX_BYTES = 5;
 const COMPRESSED = 1;
 const NOTHING: Buffer<ArrayBufferLike> = Buffer.alloc(0);
 
-/** Bytes of incomplete messages, counted over all readers that share this object. */
+/** Counts the bytes of incomplete messages, by the address of their sender. */
 export interface PartialMessages {
-  bytes: number;
+  /** @returns false if the sender now has too many */
+  take(address: string | undefined, bytes: number): boolean;
+  give(address: string | undefined, bytes: number): void;
+}
+
+/** One limit for all senders. */
+export function partialMessagesUpTo(bytesMax: number): PartialMessages & { bytes: number } {
+  return {
+    bytes: 0,
+    take(_, bytes) {
+      this.bytes += bytes;
+      return this.bytes <= bytesMax;
+    },
+    give(_, bytes) {
+      this.bytes -= bytes;
+    },
+  };
 }
 
 export interface MessageSink {
@@ -24,13 +40,15 @@ export class MessageReader {
   private readonly limits: GrpcLimits;
   private readonly shared: PartialMessages;
   private readonly encoding: string | undefined;
+  private readonly address: string | undefined;
   /** The incomplete message from its prefix on. It is a copy, so that no larger buffer stays in memory. */
   private held: Buffer<ArrayBufferLike> = NOTHING;
   private heldBytes = 0;
   private stopped = false;
 
   /** `encoding`: the stream's `grpc-encoding`. */
-  constructor(limits: GrpcLimits, shared: PartialMessages, encoding: string | undefined) {
+  constructor(limits: GrpcLimits, shared: PartialMessages, encoding: string | undefined, address?: string) {
+    this.address = address;
     this.limits = limits;
     this.shared = shared;
     this.encoding = encoding;
@@ -61,7 +79,7 @@ export class MessageReader {
   }
 
   private release(): void {
-    this.shared.bytes -= this.heldBytes;
+    if (this.heldBytes > 0) this.shared.give(this.address, this.heldBytes);
     this.held = NOTHING;
     this.heldBytes = 0;
   }
@@ -108,9 +126,8 @@ export class MessageReader {
       this.held = grown;
     }
     bytes.copy(this.held, this.heldBytes, start, end);
-    this.shared.bytes += end - start;
     this.heldBytes = needed;
-    if (this.shared.bytes <= this.limits.partialMessageBytesMax) return;
+    if (this.shared.take(this.address, end - start)) return;
     this.fail(sink, STATUS.resourceExhausted, 'too many incomplete messages at this server, try again later');
   }
 

@@ -4,9 +4,11 @@
  * service.
  */
 
+import { ERROR_CODE } from '../http2/frames.ts';
 import type { HeaderList } from '../http2/hpack/header-field.ts';
 import type { Http2Stream, StreamHandler, WriteInto } from '../http2/stream.ts';
-import { ANSWER_BYTES_A_REQUEST } from '../sockets/fair-turns.ts';
+import { ANSWER_BYTES_A_REQUEST, GREEDY_TURN_REQUESTS } from '../sockets/fair-turns.ts';
+import type { PartSender } from '../sockets/part-sink.ts';
 import type { DeadlineLinks, DeadlineWheel } from './deadline-wheel.ts';
 import type { GrpcLimits } from './limits.ts';
 import { MessageReader, type MessageSink, type PartialMessages, PREFIX_BYTES } from './message-reader.ts';
@@ -21,6 +23,10 @@ import { type GrpcStatus, OK, STATUS, type StatusCode } from './status.ts';
 
 /** Why a call ended before its answer. */
 export type CancelReason = 'cancelledByClient' | 'deadlineExceeded';
+
+export interface EndListener {
+  end(): void;
+}
 
 /** Shared by all calls of a server. */
 export interface CallContext {
@@ -73,6 +79,7 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
   begunMs = 0;
   messagesReceived = 0;
   messagesSent = 0;
+  private endListener: EndListener | undefined = undefined;
 
   constructor(stream: Http2Stream, headers: HeaderList, context: CallContext, deadlineAtMs: number) {
     this.path = headers.path ?? '';
@@ -80,7 +87,12 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
     this.headers = headers;
     this.context = context;
     this.deadlineAtMs = deadlineAtMs;
-    this.reader = new MessageReader(context.limits, context.partialMessages, headers.get('grpc-encoding'));
+    this.reader = new MessageReader(
+      context.limits,
+      context.partialMessages,
+      headers.get('grpc-encoding'),
+      stream.peerAddress,
+    );
     if (deadlineAtMs > 0) context.deadlines.add(this);
   }
 
@@ -100,6 +112,17 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
 
   get authority(): string | undefined {
     return this.headers.authority;
+  }
+
+  /** Tells the listener when the call has ended, for whatever reason. */
+  atEnd(listener: EndListener): void {
+    if (this.over) listener.end();
+    else this.endListener = listener;
+  }
+
+  /** The call waits at the server. Its connection is read more slowly, so that further calls wait at the client. */
+  slowDown(): void {
+    this.stream.spendTurn(GREEDY_TURN_REQUESTS);
   }
 
   /** Answers with a status other than OK. */
@@ -126,11 +149,6 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
     return stream.write(bytes);
   }
 
-  protected sendMessageInParts(parts: readonly Uint8Array[]): void {
-    this.sendPrefix(parts.reduce((sum, { length }) => sum + length, 0));
-    for (const part of parts) this.stream.write(part);
-  }
-
   /** Sends the prefix of a message. */
   protected sendPrefix(messageBytes: number): void {
     this.messagesSent++;
@@ -154,6 +172,7 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
     this.reader.stop();
     this.context.deadlines.remove(this);
     this.context.callEnded(this as unknown as ServerCall, code);
+    this.endListener?.end();
   }
 
   // ---- the stream's side ----
@@ -183,10 +202,6 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
     this.wasCancelled('cancelledByClient');
   }
 
-  onWritable(): void {
-    // Only stream calls wait for room.
-  }
-
   deadlinePassed(): void {
     this.cancelled = true;
     this.finishWith({ code: STATUS.deadlineExceeded, text: 'context deadline exceeded' });
@@ -204,9 +219,15 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
     this.wasCancelled('cancelledByClient');
   }
 
+  abstract onWritable(): void;
   abstract messageReceived(bytes: Uint8Array): void;
   protected abstract halfClosed(): void;
   protected abstract wasCancelled(reason: CancelReason): void;
+}
+
+export interface MessageInParts {
+  readonly parts: readonly Uint8Array[];
+  readonly bytes: number;
 }
 
 export type UnaryHandler = (call: GrpcUnaryCall) => void;
@@ -218,6 +239,7 @@ export class GrpcUnaryCall extends Call {
   message: Uint8Array = NO_MESSAGE;
   /** Set by a handler that waits. Called at most once, and only before an answer. */
   onCancel: ((reason: CancelReason) => void) | undefined = undefined;
+  private onDrain: (() => void) | undefined = undefined;
 
   constructor(
     stream: Http2Stream,
@@ -244,12 +266,39 @@ export class GrpcUnaryCall extends Call {
     this.succeed();
   }
 
-  /** Answers with one message that is given in parts. */
-  respondInParts(parts: readonly Uint8Array[]): void {
+  /** Answers with one long message. `sender` decides when each part is written. */
+  respondInParts({ parts, bytes }: MessageInParts, sender: PartSender): void {
     if (this.over) return;
-    this.stream.sendHeaders(RESPONSE_HEAD);
-    this.sendMessageInParts(parts);
-    this.succeed();
+    const { stream } = this;
+    this.headSent = true;
+    stream.sendHeaders(RESPONSE_HEAD);
+    this.sendPrefix(bytes);
+    sender.send(parts, {
+      write: (part) => stream.write(part),
+      whenDrained: (job) => {
+        this.onDrain = job;
+      },
+      end: () => this.succeed(),
+      abort: () => this.breakOff(),
+    });
+  }
+
+  onWritable(): void {
+    const { onDrain } = this;
+    this.onDrain = undefined;
+    onDrain?.();
+  }
+
+  /** Trailers in the middle of a message would be a protocol error. */
+  protected override finishWith(status: GrpcStatus): void {
+    if (this.headSent) this.breakOff(status.code);
+    else super.finishWith(status);
+  }
+
+  private breakOff(code: StatusCode = STATUS.cancelled): void {
+    if (this.over) return;
+    this.end(code);
+    this.stream.reset(ERROR_CODE.cancel);
   }
 
   /** Answers with a message that `write` puts into the outgoing buffer, at most `bytesMax`, from the given offset. */
@@ -341,7 +390,7 @@ export class GrpcStreamCall extends Call {
     this.finishWith(OK);
   }
 
-  override onWritable(): void {
+  onWritable(): void {
     if (!this.over) this.listener.onDrain();
   }
 

@@ -2,12 +2,14 @@
  * A gRPC server over our HTTP/2: finds the method, checks the request's headers and passes the call to its handler.
  * Refusals have the codes and texts of gRPC's Go server, because clients compare them. Knows no service.
  */
+
 import type { HeaderList } from '../http2/hpack/header-field.ts';
 import { createHttp2Listener, type Http2Listener, type Http2ListenerOptions } from '../http2/listener.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
 import { SYSTEM_CLOCK, type TimerClock } from '../timers/timer-clock.ts';
 import { DeadlineWheel } from './deadline-wheel.ts';
 import { GRPC_LIMITS, type GrpcLimits } from './limits.ts';
+import { type PartialMessages, partialMessagesUpTo } from './message-reader.ts';
 import { parseTimeout } from './metadata.ts';
 import { httpError, trailersOnly } from './response-blocks.ts';
 import {
@@ -37,6 +39,8 @@ export interface GrpcObserver {
 export interface GrpcServerOptions extends Omit<Http2ListenerOptions, 'onStream'> {
   readonly methods: GrpcMethods;
   readonly grpcLimits?: Partial<GrpcLimits>;
+  /** Replaces `grpcLimits.partialMessageBytesMax`. */
+  readonly partialMessages?: PartialMessages;
   readonly grpcObserver?: GrpcObserver;
   /** The answer to a connection that exceeds `limits.requests`. */
   readonly tooManyRequests?: GrpcStatus;
@@ -77,10 +81,11 @@ class Calls {
       code: STATUS.resourceExhausted,
       text: 'too many requests',
     };
+    const limits = { ...GRPC_LIMITS, ...options.grpcLimits };
     this.context = {
-      limits: { ...GRPC_LIMITS, ...options.grpcLimits },
+      limits,
       deadlines: new DeadlineWheel(clock),
-      partialMessages: { bytes: 0 },
+      partialMessages: options.partialMessages ?? partialMessagesUpTo(limits.partialMessageBytesMax),
       callEnded: (call, code) => options.grpcObserver?.callEnded(call, code),
     };
   }

@@ -5,8 +5,10 @@
 import { readFileSync } from 'node:fs';
 import { isIPv6, type Socket } from 'node:net';
 
-/** File descriptors that a member reserves for files, peers and listeners. etcd reserves as many. */
-const DESCRIPTORS_RESERVED = 150;
+/** File descriptors that remain for files, peers and listeners: a share of all, and at least as many as etcd reserves. */
+const RESERVED_SHARE = 1 / 4;
+const RESERVED_MIN = 150;
+const RESERVED_MAX = 4_096;
 /** Assumed if the operating system does not tell the limit. */
 const DESCRIPTORS_UNKNOWN = 10_240;
 const CONNECTIONS_MIN = 16;
@@ -19,12 +21,16 @@ export interface ConnectionLimits {
 }
 
 export class ConnectionBudget {
+  /** For metrics. Only rises. */
+  refusedCount = 0;
   private readonly totalMax: number;
   private readonly perAddressMax: number;
+  /** The system gives out the lowest free number. So a socket with this one proves that the process has as many open. */
+  private readonly descriptorMax: number;
   private readonly onRefused: (remoteAddress: string, reason: string) => void;
   private total = 0;
-  /** Connections by source. Unix sockets have none. */
-  private readonly bySource = new Map<string, number>();
+  /** Connections by source, oldest first. Unix sockets have none. */
+  private readonly bySource = new Map<string, Set<Socket>>();
 
   constructor(
     limits: ConnectionLimits,
@@ -32,7 +38,8 @@ export class ConnectionBudget {
     descriptorLimit: () => number = openFilesLimit,
   ) {
     const { connectionsMax, connectionsPerAddressMax } = limits;
-    this.totalMax = connectionsMax ?? Math.max(CONNECTIONS_MIN, descriptorLimit() - DESCRIPTORS_RESERVED);
+    this.totalMax = connectionsMax ?? withoutReserve(descriptorLimit());
+    this.descriptorMax = withoutReserve(openFilesLimit());
     this.perAddressMax = Number.isFinite(connectionsPerAddressMax)
       ? Math.max(1, Math.min(connectionsPerAddressMax, Math.floor(this.totalMax / 2)))
       : connectionsPerAddressMax;
@@ -43,37 +50,56 @@ export class ConnectionBudget {
   admit(socket: Socket): boolean {
     const { remoteAddress } = socket;
     const source = remoteAddress === undefined ? undefined : sourceOf(remoteAddress);
-    const ofSource = source === undefined ? 0 : (this.bySource.get(source) ?? 0);
-    if (this.total >= this.totalMax)
-      return this.refuse(
-        socket,
-        `there are ${this.totalMax} connections of clients already (--max-client-connections)`,
-      );
-    if (ofSource >= this.perAddressMax)
+    const own = (source === undefined ? undefined : this.bySource.get(source)) ?? new Set<Socket>();
+    if (own.size >= this.perAddressMax)
       return this.refuse(
         socket,
         `this address has ${this.perAddressMax} connections already (--max-client-connections-per-address)`,
       );
+    const shortage = this.shortage(socket);
+    if (shortage !== undefined && !this.displaceOther(own.size, shortage))
+      return this.refuse(socket, shortage);
     this.total++;
-    if (source !== undefined) this.bySource.set(source, ofSource + 1);
-    socket.once('close', () => this.release(source));
+    if (source !== undefined) this.bySource.set(source, own.add(socket));
+    socket.once('close', () => {
+      this.total--;
+      own.delete(socket);
+      if (own.size === 0 && this.bySource.get(source!) === own) this.bySource.delete(source!);
+    });
     return true;
   }
 
-  private release(source: string | undefined): void {
-    this.total--;
-    if (source === undefined) return;
-    const left = this.bySource.get(source)! - 1;
-    if (left === 0) this.bySource.delete(source);
-    else this.bySource.set(source, left);
+  private shortage(socket: Socket & { readonly _handle?: { readonly fd?: number } }): string | undefined {
+    if (this.total >= this.totalMax)
+      return `there are ${this.totalMax} connections of clients already (--max-client-connections)`;
+    if (this.total < CONNECTIONS_MIN || (socket._handle?.fd ?? 0) < this.descriptorMax) return undefined;
+    return `this process has ${this.descriptorMax} files and connections open, and needs the rest for itself (ulimit -n)`;
+  }
+
+  /** Closes a connection of the address that has most, if that has far more. It prefers one that was never used, then the newest. */
+  private displaceOther(ownCount: number, reason: string): boolean {
+    let most = new Set<Socket>();
+    for (const sockets of this.bySource.values()) if (sockets.size > most.size) most = sockets;
+    if (most.size < Math.max(CONNECTIONS_MIN, 2 * ownCount)) return false;
+    const sockets = [...most];
+    const victim = sockets.find(({ bytesRead }) => bytesRead === 0) ?? sockets.at(-1)!;
+    most.delete(victim);
+    this.refuse(victim, `${reason}, and this address has the most`);
+    return true;
   }
 
   private refuse(socket: Socket, reason: string): false {
+    this.refusedCount++;
+    this.onRefused(socket.remoteAddress ?? 'unknown', reason);
     socket.on('error', () => {});
     socket.destroy();
-    this.onRefused(socket.remoteAddress ?? 'unknown', reason);
     return false;
   }
+}
+
+function withoutReserve(descriptors: number): number {
+  const reserved = Math.min(RESERVED_MAX, Math.max(RESERVED_MIN, Math.floor(descriptors * RESERVED_SHARE)));
+  return Math.max(CONNECTIONS_MIN, descriptors - reserved);
 }
 
 /** What counts as one client: an IPv4 address in either notation, or the /64 network of an IPv6 address. */

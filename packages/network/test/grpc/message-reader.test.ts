@@ -5,7 +5,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
-import { MessageReader, type MessageSink } from '../../src/grpc/message-reader.ts';
+import { MessageReader, type MessageSink, partialMessagesUpTo } from '../../src/grpc/message-reader.ts';
 import type { GrpcStatus } from '../../src/grpc/status.ts';
 
 const LIMITS = { messageBytesMax: 1000, partialMessageBytesMax: 5000 };
@@ -29,7 +29,12 @@ class Collector implements MessageSink {
 
 function read(bytes: Buffer, encoding?: string): Collector {
   const sink = new Collector();
-  new MessageReader(LIMITS, { bytes: 0 }, encoding).push(bytes, 0, bytes.length, sink);
+  new MessageReader(LIMITS, partialMessagesUpTo(LIMITS.partialMessageBytesMax), encoding).push(
+    bytes,
+    0,
+    bytes.length,
+    sink,
+  );
   return sink;
 }
 
@@ -39,7 +44,7 @@ describe('gRPC messages', () => {
     fc.assert(
       fc.property(messages, fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }), (sent, sizes) => {
         const bytes = Buffer.concat(sent.map((message) => framed(message)));
-        const partial = { bytes: 0 };
+        const partial = partialMessagesUpTo(LIMITS.partialMessageBytesMax);
         const reader = new MessageReader(LIMITS, partial, undefined);
         const sink = new Collector();
         for (let at = 0, i = 0; at < bytes.length; i++) {
@@ -71,7 +76,7 @@ describe('gRPC messages', () => {
   });
 
   it('limit partialMessageBytesMax: limits incomplete messages over all calls', () => {
-    const partial = { bytes: 0 };
+    const partial = partialMessagesUpTo(LIMITS.partialMessageBytesMax);
     const half = framed(new Uint8Array(1000)).subarray(0, 900);
     const sinks: Collector[] = [];
     const readers = Array.from({ length: 6 }, () => {
@@ -97,7 +102,7 @@ describe('gRPC messages', () => {
     setFlagsFromString('--expose-gc');
     const collectGarbage = runInNewContext('gc') as (options: { execution: 'async' }) => Promise<void>;
     const bytes = framed(new Uint8Array(1000));
-    const reader = new MessageReader(LIMITS, { bytes: 0 }, undefined);
+    const reader = new MessageReader(LIMITS, partialMessagesUpTo(LIMITS.partialMessageBytesMax), undefined);
     const sink = new Collector();
     await collectGarbage({ execution: 'async' });
     const before = process.memoryUsage().arrayBuffers;

@@ -4,6 +4,7 @@ import type { Duplex } from 'node:stream';
 import type { CoordinationMember, RangeQuery } from '@synod/coordination';
 import type { MemberQuestions } from '@synod/coordination/control/questions.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { Admission } from '../base/admission/admission.ts';
 import type { HostDisk } from '../base/disk/disk-api.ts';
 import type { Audit } from '../base/log/audit-entry.ts';
 import type { Log } from '../base/log/log.ts';
@@ -34,6 +35,8 @@ export interface BasicHost {
   clusterVersion(): number;
   /** Resolves when the member has applied everything that was committed before it started. Requests must wait until then. */
   readonly serving: Promise<void>;
+  /** Every request of a client begins here, so that it gets no more than its share of time and memory. */
+  readonly admission: Admission;
   /** Opens ports. The member reports and closes them. */
   readonly listeners: Listeners;
   /** Whether this member has a link to the one with this id. True for itself. */

@@ -130,6 +130,8 @@ export interface MemberConfig {
   readonly connectionsMax: number | undefined;
   /** Maximum per client address; infinity: no limit. */
   readonly connectionsPerAddressMax: number;
+  /** With its workers. Undefined: the limit of the container or the machine. */
+  readonly memoryBytesMax?: number;
   /** Maximum per connection; infinity: no limit. */
   readonly requestsPerSecondMax: number;
   readonly keepalive: {

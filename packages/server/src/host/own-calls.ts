@@ -17,6 +17,8 @@ import { ControlRefusal, refusalOf } from '@synod/coordination/control/ports.ts'
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
+import { kindsOf } from '../base/admission/admission.ts';
+import type { RequestKind } from '../base/admission/lanes.ts';
 import { ConfigFailure } from '../base/flags/config-problem.ts';
 import { crashOnBug } from '../base/runtime/runtime.ts';
 import { read } from './service-calls.ts';
@@ -124,6 +126,9 @@ export type Handlers<Actions> = {
   ) => ActionOutput<Actions[Name]> | Promise<ActionOutput<Actions[Name]>>;
 };
 
+const KINDS = kindsOf('synod');
+const URGENT_KINDS = kindsOf('synod', /./);
+
 type Answer = (call: OwnCall) => Promise<object>;
 type Rights = Pick<CoordinationService, 'ask' | 'accessRefusal' | 'hasLeader'>;
 
@@ -188,6 +193,16 @@ export class OwnCalls {
   isLocal(service: string): boolean {
     const declared = this.declared.get(service);
     return declared !== undefined && 'actions' in declared && declared.isLocal === true;
+  }
+
+  /** An operator's commands are urgent, and so is more time for a message. */
+  kindOf({ service, action }: Pick<OwnCall, 'service' | 'action'>): RequestKind {
+    const declared = this.declared.get(service);
+    if (declared === undefined) return KINDS('other');
+    if (action.startsWith('ChangeMessageVisibility')) return URGENT_KINDS(`${service} renewal`);
+    const rules = 'actions' in declared ? rulesOf(declared, action) : undefined;
+    if (rules === undefined) return KINDS(service);
+    return (rules.access === 'root' || this.isLocal(service) ? URGENT_KINDS : KINDS)(`${service} ${action}`);
   }
 
   /** Undefined: the call gets no line. An unknown action gets one without a target. */

@@ -21,6 +21,7 @@ import {
 import { type MemberControl, openControl } from '@synod/coordination/control/member-control.ts';
 import type { ControlPorts } from '@synod/coordination/control/ports.ts';
 import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
+import { Admission } from '../base/admission/admission.ts';
 import type { DiskFloor } from '../base/disk/disk-floor.ts';
 import { StoreShrinker } from '../base/disk/store-shrinker.ts';
 import type { Log } from '../base/log/log.ts';
@@ -38,6 +39,7 @@ import { HttpRoutes } from '../host/http/http-routes.ts';
 import { Listeners } from '../host/listeners.ts';
 import type { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
+import { memoryOfThread } from '../host/memory-limit.ts';
 import { type OwnCall, OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
 import { tokensOf } from '../host/tokens/group-tokens.ts';
@@ -306,6 +308,7 @@ export class ServingMember {
       follow: follower(service, this.stopped.signal),
       clusterVersion: () => this.parts.machine.clusterVersion,
       serving: this.serving.promise,
+      admission: new Admission(memoryOfThread(config)),
       listeners: this.listeners,
       links: this.member.voterReports,
       reaches: (member) =>

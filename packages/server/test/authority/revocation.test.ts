@@ -1,9 +1,11 @@
 /** What is open when a right is taken away, and the data of one protocol reached through another. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
 import { DoorClient, presigned } from '../capabilities/files/door-client.ts';
+import { scraped } from '../metrics/scraped.ts';
 import { reveals } from './authority-table.ts';
 import { putConsul, sendConsul } from './consul-requests.ts';
 import { openEtcd, STREAM_ENDS, seedKeys, sendEtcd } from './etcd-requests.ts';
@@ -37,7 +39,7 @@ async function opened(user: Sender, call: string, body: object, end = STREAM_END
 }
 
 function untilMetric(line: string): Promise<true> {
-  return until(line, async () => (await member.host.metricsPage.metrics()).includes(`${line}\n`));
+  return until(line, async () => (await scraped(member.host.metricsPage)).includes(`${line}\n`));
 }
 
 const REVOCATIONS = {
@@ -95,10 +97,7 @@ for (const [how, revoke] of Object.entries(REVOCATIONS))
         Queues: [{ Id: number }];
       };
       await untilMetric(`synod_queue_waiting_receives{queue="#${Queues[0].Id}"} 1`);
-      assert.ok(
-        !(await member.host.metricsPage.metrics()).includes(`"${QueueUrl}"`),
-        'strangers see no name',
-      );
+      assert.ok(!(await scraped(member.host.metricsPage)).includes(`"${QueueUrl}"`), 'strangers see no name');
       await revoke(user);
       await member.own('queues SendMessage', { QueueUrl, MessageBody: SECRET });
       await refused(reply, /denied/);

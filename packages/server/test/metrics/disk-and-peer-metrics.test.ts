@@ -1,9 +1,11 @@
 /** Metrics of the disk, of the links to other members, and of snapshots. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memberId } from '@synod/consensus';
 import { reportSnapshot } from '../../src/member/events.ts';
 import { connectedMetrics, metricWorld, samplesIn, scrape } from './metric-world.ts';
+import { scraped } from './scraped.ts';
 
 const PEER = memberId('00000000000000bb');
 
@@ -95,13 +97,13 @@ test('a removed member is no longer shown', async () => {
 
 test('scrapes: answered ones by status, and open ones', async () => {
   const { page } = connectedMetrics(metricWorld());
-  await page.metrics();
-  const values = samplesIn(await page.metrics());
+  await scraped(page);
+  const values = samplesIn(await scraped(page));
   assert.equal(values.get('promhttp_metric_handler_requests_in_flight'), 1);
   assert.equal(values.get('promhttp_metric_handler_requests_total{code="200"}'), 1);
   assert.equal(values.get('promhttp_metric_handler_requests_total{code="500"}'), 0);
 
   const broken = connectedMetrics({ ...metricWorld(), knownMembers: undefined as never });
-  await assert.rejects(broken.page.metrics(), TypeError);
-  await assert.rejects(broken.page.metrics(), TypeError);
+  await assert.rejects(scraped(broken.page), TypeError);
+  await assert.rejects(scraped(broken.page), TypeError);
 });

@@ -17,7 +17,7 @@ const matches = (
   hasher: PasswordHasher,
   password: string,
   of: string | undefined,
-): Promise<boolean | undefined> => hasher.verify(password, of);
+): Promise<boolean | undefined> => hasher.verify({ user: 'u', password, address: '10.0.0.1' }, of);
 
 test('only the password matches its hash', LIMIT, async (t) => {
   const hasher = hasherOf(t);
@@ -38,7 +38,8 @@ test('a right password is not compared again, and counts only with its own hash'
   assert.equal(await matches(hasher, 'old', changed), false);
   await hasher.stop();
   assert.equal(await matches(hasher, 'old', old), true, 'it needs no worker');
-  assert.equal(await matches(hasher, 'old', changed), undefined, 'a wrong one is compared each time');
+  assert.equal(await matches(hasher, 'old', changed), false, 'nor does a wrong one');
+  assert.equal(await matches(hasher, 'other', changed), undefined);
 });
 
 test(

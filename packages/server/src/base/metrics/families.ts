@@ -10,13 +10,12 @@ import { emptyRegistry, newRegistry } from './registry.ts';
 export interface CollectedFamily {
   readonly name: string;
   readonly help: string;
+  readonly type: string;
   readonly values: readonly Omit<Sample, 'le'>[];
 }
 
-/** The library's registry has this method, and its types lack it. */
-interface FamilyWriter {
-  getMetricsAsString(metric: { get(): CollectedFamily }): Promise<string>;
-}
+/** Rows of the page in one step. */
+const ROWS_A_STEP = 500;
 
 export class MetricFamilies {
   readonly registry: Registry;
@@ -73,13 +72,42 @@ export class MetricFamilies {
     })).filter((family) => name === undefined || family.name === name);
   }
 
-  /** The page in Prometheus's format. */
-  async text(): Promise<string> {
-    if (this.included.length === 0) return await this.registry.metrics();
-    const texts = (await this.collect()).map((family) =>
-      (this.registry as unknown as FamilyWriter).getMetricsAsString({ get: () => family }),
-    );
-    return `${(await Promise.all(texts)).join('\n\n')}\n`;
+  /** The page in Prometheus's format, in pieces. Each step reads the next rows, so a family with many should yield them one by one. */
+  async page(): Promise<Generator<string, void, void>> {
+    const listed = this.registry.getMetricsAsArray() as unknown as CollectedFamily[];
+    const ofLibrary = listed
+      .filter(({ name }) => !this.sources.has(name))
+      .map(
+        async ({ name }) => (await this.registry.getSingleMetric(name)!.get()) as unknown as CollectedFamily,
+      );
+    const collected = (await Promise.all([...ofLibrary, ...this.included.map((source) => source())])).flat();
+    return this.pieces([...listed, ...collected]);
+  }
+
+  private *pieces(families: readonly CollectedFamily[]): Generator<string, void, void> {
+    let text = '';
+    let rows = 0;
+    for (const [name, alike] of Map.groupBy(families, (family) => family.name)) {
+      const { help, type } = alike[0]!;
+      text += `${rows > 0 ? '\n' : ''}# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n`;
+      rows++;
+      const reads = [
+        ...(this.sources.get(name) ?? []),
+        ...alike.map(
+          ({ values = [] }) =>
+            () =>
+              values,
+        ),
+      ];
+      for (const read of reads)
+        for (const sample of read()) {
+          text += rowOf(name, sample);
+          if (++rows % ROWS_A_STEP !== 0) continue;
+          yield text;
+          text = '';
+        }
+    }
+    yield text;
   }
 
   gauge(name: string, help: string, read: () => number): void {
@@ -139,15 +167,6 @@ export class MetricFamilies {
           labels: le === undefined ? labels : { le, ...labels },
         })),
       }),
-      // For the text page. The library caches the text of shared labels, which most rows have at every scrape.
-      getForPromString: () => ({
-        ...family,
-        values: Array.from(read(), ({ le, labels, ...sample }) => ({
-          ...sample,
-          labels: le === undefined ? NO_LABELS : { le },
-          sharedLabels: labels,
-        })),
-      }),
     };
     // The registry needs no more than these fields. Its type also has the methods of Prometheus's own classes.
     this.registry.registerMetric(metric as unknown as Metric);
@@ -169,6 +188,17 @@ interface Sample {
   readonly le?: string | number;
   readonly labels: Labels;
   readonly value: number;
+}
+
+function rowOf(name: string, { metricName = name, le, labels, value }: Sample): string {
+  let pairs = le === undefined ? '' : `,le="${le}"`;
+  for (const label in labels) pairs += `,${label}="${escaped(String(labels[label])).replaceAll('"', '\\"')}"`;
+  const number = Number.isFinite(value) || Number.isNaN(value) ? value : value > 0 ? '+Inf' : '-Inf';
+  return `${metricName}${pairs === '' ? '' : `{${pairs.slice(1)}}`} ${number}\n`;
+}
+
+function escaped(text: string): string {
+  return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
 }
 
 function* plainSamples(read: Iterable<readonly [Labels, number]>): Generator<Sample> {

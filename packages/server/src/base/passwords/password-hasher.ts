@@ -1,57 +1,53 @@
-/**
- * Hashes and verifies passwords in worker threads. Either takes tens of milliseconds of processor time, during which
- * the main loop could send no heartbeat. Threads start when they are first needed.
- */
+/** Hashes and verifies passwords. Equal tries share one comparison, and its outcome is remembered. */
 import { createHmac, randomBytes } from 'node:crypto';
-import { availableParallelism } from 'node:os';
-import { Worker } from 'node:worker_threads';
-import { PASSWORD_WORKERS_MAX, PASSWORDS_WAITING_MAX, VERIFIED_PASSWORDS_MAX } from './limits.ts';
+import { setTimeout as delay } from 'node:timers/promises';
+import { sourceOf } from '@synod/network/sockets/connection-budget.ts';
+import { type PasswordWorkerLimits, PasswordWorkers } from './password-workers.ts';
+import { remember, SignInPace, senderOf } from './sign-in-pace.ts';
 
-/** A worker's task. It answers with the hash, or with whether the password matches. */
-export type PasswordTask =
-  | { readonly kind: 'hash'; readonly password: string; readonly cost: number }
-  | { readonly kind: 'compare'; readonly password: string; readonly hash: string };
-
-type TaskAnswer = string | boolean;
-
-/** `undefined`: too many tasks wait, or the work failed. Nothing is known about the password. */
-export type Done<Answer> = (answer: Answer | undefined) => void;
-
-interface WaitingTask {
-  readonly task: PasswordTask;
-  readonly done: Done<TaskAnswer>;
-}
-
-export interface PasswordHasherOptions {
+export interface PasswordHasherOptions extends PasswordWorkerLimits {
   /** The logarithm of the number of rounds: each step doubles the work. */
   readonly cost: number;
-  readonly workersMax?: number;
-  readonly waitingMax?: number;
   readonly isLoginSecret?: PasswordHasher['isLoginSecret'];
+}
+
+/** One try to sign in. */
+export interface PasswordTry {
+  readonly user: string;
+  readonly password: string;
+  readonly address: string | undefined;
+  /** Whether the client has left. */
+  readonly isGone?: () => boolean;
+}
+
+/** Undefined: too many tries wait. Nothing is known about the password. */
+type Outcome = boolean | undefined;
+
+/** Work that equal tries share. */
+interface Shared {
+  readonly outcome: Promise<Outcome>;
+  /** One for each try: whether its client still waits. */
+  readonly wishes: (() => boolean)[];
 }
 
 export class PasswordHasher {
   /** Whether the text is the secret of one of the user's login keys, in this member's current state. */
   readonly isLoginSecret: (user: string, text: string) => boolean;
+  readonly pace = new SignInPace();
   private readonly cost: number;
-  private readonly workersMax: number;
-  private readonly waitingMax: number;
-  private readonly idle: Worker[] = [];
-  /** The task of each busy worker. */
-  private readonly busy = new Map<Worker, WaitingTask>();
-  /** Oldest first. */
-  private readonly waiting: WaitingTask[] = [];
-  /** Digests of hashes with the passwords that matched them, oldest first. */
-  private readonly verified = new Set<string>();
+  private readonly workers: PasswordWorkers;
+  /** By the digest of a hash and a password. A new password has a new hash, so the old one stops working at once. */
+  private readonly right = new Map<string, true>();
+  /** By sender and digest. They are apart, so that wrong passwords do not displace right ones. */
+  private readonly sentRight = new Map<string, true>();
+  private readonly sentWrong = new Map<string, true>();
+  private readonly underWay = new Map<string, Shared>();
   private readonly digestKey = randomBytes(32);
-  private stopped = false;
 
   constructor(options: PasswordHasherOptions) {
     this.cost = options.cost;
     this.isLoginSecret = options.isLoginSecret ?? (() => false);
-    this.workersMax =
-      options.workersMax ?? Math.max(1, Math.min(PASSWORD_WORKERS_MAX, availableParallelism() - 1));
-    this.waitingMax = options.waitingMax ?? PASSWORDS_WAITING_MAX;
+    this.workers = new PasswordWorkers(options);
   }
 
   /** For other users than the cluster's, whose login keys must not count. It shares the workers. */
@@ -59,79 +55,88 @@ export class PasswordHasher {
     return Object.create(this, { isLoginSecret: { value: () => false } });
   }
 
-  hash(password: string, done: Done<string>): void {
-    this.put({ kind: 'hash', password, cost: this.cost }, (answer) =>
-      done(typeof answer === 'string' ? answer : undefined),
-    );
+  /** `done` gets undefined if too many passwords wait. */
+  hash(password: string, done: (hash: string | undefined) => void): void {
+    this.workers.put({
+      task: { kind: 'hash', password, cost: this.cost },
+      address: '',
+      account: 'new passwords',
+      isWanted: () => true,
+      done: (answer) => done(typeof answer === 'string' ? answer : undefined),
+    });
   }
 
   /**
-   * Whether the password matches; undefined: too many wait to be compared. Without a hash the answer is no, after the same time:
-   * the response time must not reveal which users exist. A right password is remembered, because some clients send theirs with
-   * every request. A new password has a new hash, so the old one stops working at once. With `user`, a login key matches too.
+   * Whether the password matches the hash, or a login key of the user. Without a hash the answer is no, after the same time: the
+   * response time must not reveal which users exist.
    */
-  async verify(password: string, hash: string | undefined, user?: string): Promise<boolean | undefined> {
-    if (user !== undefined && this.isLoginSecret(user, password)) return true;
+  async verify({ user, password, address, isGone }: PasswordTry, hash: string | undefined): Promise<Outcome> {
+    if (this.isLoginSecret(user, password)) return true;
     const digest = createHmac('sha256', this.digestKey).update(`${hash}:${password}`).digest('base64');
-    if (this.verified.has(digest)) return true;
-    const answer = await new Promise<TaskAnswer | undefined>((done) =>
-      this.put({ kind: 'compare', password, hash: hash ?? hashOfNobody(this.cost) }, done),
+    const sender = senderOf(address, user);
+    const sent = `${sender} ${digest}`;
+    // Some clients send their password with every request.
+    if (this.sentRight.has(sent)) return true;
+    // An outdated password is no guess, so it does not slow down the sender's other passwords.
+    if (this.sentWrong.has(sent)) return delay(this.pace.after(sent, false), false, { ref: false });
+    return await this.shared(
+      sent,
+      () => isGone?.() !== true,
+      async (isWanted) => {
+        const waitMs = this.pace.take(sender);
+        if (waitMs === undefined) return undefined;
+        if (waitMs > 0) await delay(waitMs, undefined, { ref: false });
+        const matches =
+          this.right.get(digest) ??
+          (await this.shared(digest, isWanted, (isStillWanted) =>
+            this.compare(password, hash, address, isStillWanted),
+          ));
+        if (matches === undefined) return undefined;
+        remember(matches ? this.sentRight : this.sentWrong, sent, true);
+        if (matches) {
+          remember(this.right, digest, true);
+          this.pace.refund(sender);
+        }
+        return matches;
+      },
     );
-    if (answer === undefined) return undefined;
-    if (answer !== true || hash === undefined) return false;
-    this.verified.add(digest);
-    const [oldest = ''] = this.verified;
-    if (this.verified.size > VERIFIED_PASSWORDS_MAX) this.verified.delete(oldest);
-    return true;
   }
 
-  /** Ends the workers. Waiting tasks get `undefined`. */
-  async stop(): Promise<void> {
-    this.stopped = true;
-    const workers = [...this.idle.splice(0), ...this.busy.keys()];
-    const open = [...this.busy.values(), ...this.waiting.splice(0)];
-    this.busy.clear();
-    for (const { done } of open) done(undefined);
-    await Promise.all(workers.map((worker) => worker.terminate()));
+  /** Ends the workers. Waiting tries get `undefined`. */
+  stop(): Promise<void> {
+    return this.workers.stop();
   }
 
-  private put(task: PasswordTask, done: Done<TaskAnswer>): void {
-    if (this.stopped || this.waiting.length >= this.waitingMax) {
-      done(undefined);
-      return;
-    }
-    this.waiting.push({ task, done });
-    this.assign();
+  private shared(
+    key: string,
+    wish: () => boolean,
+    begin: (isWanted: () => boolean) => Promise<Outcome>,
+  ): Promise<Outcome> {
+    const known = this.underWay.get(key);
+    known?.wishes.push(wish);
+    if (known !== undefined) return known.outcome;
+    const wishes = [wish];
+    const outcome = begin(() => wishes.some((waits) => waits())).finally(() => this.underWay.delete(key));
+    this.underWay.set(key, { outcome, wishes });
+    return outcome;
   }
 
-  private assign(): void {
-    while (this.waiting.length > 0) {
-      const worker = this.idle.pop() ?? this.startWorker();
-      if (worker === undefined) return;
-      const next = this.waiting.shift()!;
-      this.busy.set(worker, next);
-      worker.postMessage(next.task);
-    }
-  }
-
-  private startWorker(): Worker | undefined {
-    if (this.busy.size >= this.workersMax) return undefined;
-    const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
-    const worker = new Worker(new URL(`./password-worker.${extension}`, import.meta.url));
-    // An idle worker must not keep the process alive. For a busy one, a client's connection does.
-    worker.unref();
-    worker.on('message', (answer: TaskAnswer) => this.answered(worker, answer));
-    worker.on('error', () => this.answered(worker, undefined));
-    return worker;
-  }
-
-  private answered(worker: Worker, answer: TaskAnswer | undefined): void {
-    const current = this.busy.get(worker);
-    this.busy.delete(worker);
-    // A worker ends with its first error. The next task starts another one.
-    if (answer !== undefined && !this.stopped) this.idle.push(worker);
-    current?.done(answer);
-    this.assign();
+  private compare(
+    password: string,
+    hash: string | undefined,
+    address = '',
+    isWanted: () => boolean,
+  ): Promise<Outcome> {
+    return new Promise((resolve) =>
+      this.workers.put({
+        task: { kind: 'compare', password, hash: hash ?? hashOfNobody(this.cost) },
+        address: sourceOf(address),
+        // All unknown names share a queue.
+        account: hash ?? '',
+        isWanted,
+        done: (answer) => resolve(answer === undefined ? undefined : answer === true && hash !== undefined),
+      }),
+    );
   }
 }
 

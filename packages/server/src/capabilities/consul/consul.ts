@@ -107,6 +107,7 @@ export class Consul implements RunningCapability {
     this.agent = new Agent(member, new TargetRules(settings.checkTargets));
     const front: ConsulFront = new ConsulFront({
       member,
+      admission: host.admission,
       routes: new RouteTable([
         ...kv.routes,
         ...CONSUL_ROUTES,

@@ -65,8 +65,8 @@ async function health(call: ConsulCall): Promise<ConsulAnswer> {
   );
 }
 
-async function metrics({ query, headers }: ConsulCall, page: MetricsPage): Promise<ConsulAnswer> {
+async function metrics({ query, headers, work }: ConsulCall, page: MetricsPage): Promise<ConsulAnswer> {
   if (query.get('format') !== 'prometheus' && !/openmetrics|version=0\.0\.4/.test(headers.accept ?? ''))
     throw new ConsulError(415, "metrics are served only in Prometheus's format: add ?format=prometheus");
-  return { kind: 'bytes', bytes: Buffer.from(await page.metrics()), type: page.contentType };
+  return { kind: 'parts', body: await page.build(work), type: page.contentType };
 }

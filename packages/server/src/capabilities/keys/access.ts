@@ -1,20 +1,34 @@
 /**
  * Guards every call while auth is enabled: identifies the caller, and refuses callers that may not make the call at all. Rights to
  * keys are checked later, by the service for reads and by the state machine for commands. A call without a line in this table needs
- * the root role, so a new call is closed until it gets one.
+ * the root role, so a new call is closed until it gets one. Then each call begins its work under the caller's name.
  */
+
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { LOCAL_TOKEN_PREFIX } from '@synod/client/sign-in.ts';
 import type { Caller } from '@synod/coordination';
 import type { AccessLevel } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import type { RequestKind } from '../../base/admission/lanes.ts';
+import { SMALL_BYTES } from '../../base/admission/limits.ts';
+import type { Work } from '../../base/admission/work.ts';
 import { takesTokens } from '../../host/own-calls.ts';
 import type { Tokens } from '../../host/tokens/tokens.ts';
 import { ETCD_ERRORS } from './calls/error-table.ts';
 import type { EtcdContext } from './calls/etcd-context.ts';
 import { ANYBODY, type Identity, INVALID, identify, tokenOf } from './calls/identity.ts';
-import type { CallMetadata, FailingCall, RpcMethod, RpcTable, ServedMethod } from './calls/rpc.ts';
+import type {
+  Call,
+  CallMetadata,
+  FailingCall,
+  RpcMethod,
+  RpcTable,
+  ServedMethod,
+  StreamCall,
+  StreamListener,
+  UnaryCall,
+} from './calls/rpc.ts';
 import { WaitingStream } from './waiting-stream.ts';
 
 /**
@@ -136,8 +150,29 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
     // Told that its token is invalid, a client would sign in again and again.
     else context.fail(refusable(path, call), 'noLeader');
   };
+  const kind = kindOf(path);
+  const begin = (call: Call, caller: ReturnType<Identity['caller']>): Work => {
+    const user = typeof caller === 'object' && caller.kind === 'user' ? caller.name : undefined;
+    const work = context.admission.begin(kind, call.peerAddress, user);
+    call.atEnd(work);
+    return work;
+  };
   if (method.kind === 'unary') {
-    const { handler } = method;
+    const handler = (call: UnaryCall, caller: Caller | undefined): void => {
+      const work = begin(call, caller);
+      const serve = (): void => method.handler(call, caller, work);
+      // The message has arrived, so waiting would free no memory.
+      if (call.message.length > SMALL_BYTES && !work.hold(call.message.length)) {
+        work.refuse();
+        context.fail(call, 'tooManyRequests');
+      }
+      // Its kind is in the message.
+      else if (path === OWN_CALL.path) serve();
+      else if (!work.runNow(serve)) {
+        work.later(serve);
+        call.slowDown?.();
+      }
+    };
     if (access === 'public') return { kind: 'unary', handler: (call) => handler(call, undefined) };
     return {
       kind: 'unary',
@@ -158,7 +193,8 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
       },
     };
   }
-  const { open } = method;
+  const open = (call: StreamCall, identity: Identity): StreamListener =>
+    method.open(call, identity, begin(call, identity.caller()));
   if (access === 'public') return { kind: 'stream', open: (call) => open(call, ANYBODY) };
   return {
     kind: 'stream',
@@ -176,6 +212,11 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
       return stream;
     },
   };
+}
+
+function kindOf(path: string): RequestKind {
+  const isUrgent = ACCESS.get(path) === 'root' || /\/(LeaseKeepAlive|Status)$|\.Health\//.test(path);
+  return { name: `etcd ${path.slice(path.lastIndexOf('/') + 1)}`, isUrgent };
 }
 
 /** The calls that this member answers from its own state (A16). */

@@ -85,6 +85,8 @@ function auditedCall(
     peerCommonName,
     peerAddress: address,
     onCancel: undefined,
+    atEnd: (listener) => call.atEnd(listener),
+    slowDown: () => call.slowDown?.(),
     metadata: (name) => call.metadata(name),
     postpone: (answer) => call.postpone?.(answer) ?? false,
     identified(identity) {
@@ -95,9 +97,9 @@ function auditedCall(
       end(answered ? answered(response) : {});
       call.respond(response);
     },
-    respondInParts(parts) {
-      end(answered ? answered(Buffer.concat(parts)) : {});
-      call.respondInParts(parts);
+    respondInParts(long, work) {
+      end(answered ? answered(Buffer.concat(long.parts)) : {});
+      call.respondInParts(long, work);
     },
     fail(code, text) {
       end({ outcome: outcomeOf(code, text), code });

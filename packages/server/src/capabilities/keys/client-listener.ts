@@ -12,8 +12,9 @@ import type { Http2Counters, Http2Listener } from '@synod/network/http2/listener
 import type { ConnectionBudget } from '@synod/network/sockets/connection-budget.ts';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
-import { type Admission, ListeningPorts } from '@synod/network/tls/listening-ports.ts';
+import { ListeningPorts, type PortOptions } from '@synod/network/tls/listening-ports.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
+import type { Admission } from '../../base/admission/admission.ts';
 import { REFUSAL_LOG_INTERVAL_MS } from '../../base/log/limits.ts';
 import { RefusalLog } from '../../base/log/refusal-log.ts';
 import { certificateUser } from '../../host/http/certificate-user.ts';
@@ -59,6 +60,7 @@ export interface ClientListenerOptions {
   readonly config: ClientListenerConfig;
   /** Undefined: no limit. */
   readonly connections?: ConnectionBudget;
+  readonly admission: Admission;
   readonly methods: GrpcMethods;
   readonly http1: HttpHandler;
   readonly observer: GrpcObserver;
@@ -72,7 +74,7 @@ export interface ClientListenerOptions {
 
 /** Rejects if an address cannot be opened. */
 export async function listenForClients(options: ClientListenerOptions): Promise<ClientListener> {
-  const { config, connections, refusals } = options;
+  const { config, connections, admission, refusals } = options;
   const http1 = new Http1Connections(options.http1);
   const floods = new RefusalLog({
     intervalMs: REFUSAL_LOG_INTERVAL_MS,
@@ -89,7 +91,9 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
     ...(hasOwnHttpPorts(config) ? {} : { http1Server: http1.server }),
     grpcObserver: options.observer,
     grpcLimits: { messageBytesMax: config.requestBytesMax + MESSAGE_OVERHEAD_BYTES },
+    partialMessages: admission.memory,
     limits: {
+      listenerQueueBytesMax: admission.figures.bytesMax,
       concurrentStreamsMax: config.concurrentStreamsMax,
       requests: rateOf(config.requestsPerSecondMax),
     },
@@ -139,7 +143,7 @@ function secureServer(
   listener: Http2Listener,
   refusals: Refusals,
   config: ClientListenerConfig,
-  admit: Admission | undefined,
+  admit: PortOptions['admit'],
 ): SecureServer {
   const { clientTls } = config;
   assert(clientTls !== undefined, 'the configuration has a certificate if an address is secure');

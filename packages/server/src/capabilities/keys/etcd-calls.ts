@@ -1,6 +1,5 @@
 /** All calls of etcd's API as a table, for gRPC and the JSON gateway. */
 
-import type { PieceQueue } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { PasswordHasher } from '../../base/passwords/password-hasher.ts';
 import type { Tokens } from '../../host/tokens/tokens.ts';
@@ -21,8 +20,6 @@ import { WatchProgress, watchHandlers } from './services/watch.ts';
 
 export interface EtcdCalls {
   readonly methods: RpcTable;
-  /** For long work outside of the calls, so that it takes turns with theirs. */
-  readonly pieces: PieceQueue;
   /** Stops timers and listeners. The gRPC layer ends the open calls. */
   stop(): void;
 }
@@ -42,7 +39,6 @@ export function etcdCalls(
   const leaders = new LeaderRequirement(context);
   const progress = new WatchProgress(options.progressIntervalMs, context.clock);
   return {
-    pieces: context.pieces,
     methods: guarded(
       new Map<string, ServedMethod>([
         ...kvHandlers(context),

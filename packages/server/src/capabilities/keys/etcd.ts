@@ -58,6 +58,7 @@ export class Etcd implements RunningCapability {
       namespace: host.namespace?.name,
       observer: this.metrics,
       ownCalls: host.calls,
+      admission: host.admission,
     };
     // Here, because every member has the catalogue, also one that does not serve Consul's clients.
     host.calls.serve(SERVICE_CALLS, async () => {
@@ -81,7 +82,7 @@ export class Etcd implements RunningCapability {
         metrics: host.metricsPage,
         jsonGateway: config.jsonGateway,
         methods: this.methods,
-        pieces: this.calls.pieces,
+        admission: host.admission,
         observer: this.observer,
         etcdObserver: this.metrics,
         diskTrouble: () => host.health.diskTrouble(),
@@ -104,6 +105,7 @@ export class Etcd implements RunningCapability {
       this.clients = await listenForClients({
         config,
         connections: listeners.connections,
+        admission: this.host.admission,
         methods: this.methods,
         http1: pages,
         observer: this.observer,
@@ -123,6 +125,7 @@ export class Etcd implements RunningCapability {
       this.host.health.route,
       ...healthRoutes(service, {
         metrics: metricsPage,
+        admission: this.host.admission,
         etcdObserver: this.metrics,
         diskTrouble: () => this.host.health.diskTrouble(),
       }),

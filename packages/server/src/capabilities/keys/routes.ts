@@ -2,11 +2,12 @@
  * etcd's HTTP/1.1 routes: the JSON gateway, health and readiness checks, the version that Kubernetes reads, metrics, and Go's debug
  * variables.
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { PieceQueue } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { JSON_TYPE, refusesMethod, sendText, sendWhole } from '@synod/network/http1/text-answers.ts';
-import type { MetricsPage } from '../../base/metrics/metrics-page.ts';
+import type { Admission } from '../../base/admission/admission.ts';
+import { type MetricsPage, SCRAPE } from '../../base/metrics/metrics-page.ts';
 import type { HttpRoute, RouteHandler } from '../../host/http/http-routes.ts';
 import { type EtcdObserver, UNOBSERVED } from './calls/etcd-observer.ts';
 import type { RpcTable } from './calls/rpc.ts';
@@ -17,13 +18,12 @@ export interface RouteOptions {
   readonly serverVersion: string;
   readonly clusterVersion: string;
   readonly requestBytesMax: number;
-  readonly metrics: Pick<MetricsPage, 'contentType' | 'metrics'>;
+  readonly metrics: Pick<MetricsPage, 'send'>;
   /** Whether the JSON gateway is served, under `/v3/`. */
   readonly jsonGateway: boolean;
   /** The calls of the gateway, which are gRPC's too. */
   readonly methods: RpcTable;
-  /** For long messages of the gateway. */
-  readonly pieces?: PieceQueue;
+  readonly admission: Admission;
   readonly observer?: GatewayObserver | undefined;
   readonly etcdObserver?: EtcdObserver;
   readonly diskTrouble?: ProbeRequest['diskTrouble'];
@@ -68,9 +68,10 @@ export function healthRoutes(
   service: CoordinationService,
   {
     metrics,
+    admission,
     diskTrouble,
     etcdObserver: observer = UNOBSERVED,
-  }: Pick<RouteOptions, 'metrics' | 'diskTrouble' | 'etcdObserver'>,
+  }: Pick<RouteOptions, 'metrics' | 'admission' | 'diskTrouble' | 'etcdObserver'>,
 ): readonly HttpRoute[] {
   const routes: HttpRoute[] = [
     {
@@ -78,7 +79,10 @@ export function healthRoutes(
       handler: (request, response, { query }) =>
         health({ service, observer, query: new URLSearchParams(query), request, response }),
     },
-    { path: '/metrics', handler: (_, response) => sendMetrics(metrics, response) },
+    {
+      path: '/metrics',
+      handler: (_, response) => void metrics.send(response, admission.overHttp(SCRAPE, response)),
+    },
   ];
   for (const kind of ['livez', 'readyz'] as const)
     for (const check of [undefined, ...PROBES[kind]])
@@ -105,18 +109,6 @@ function sendVersion(options: RouteOptions, request: IncomingMessage, response: 
     etcdcluster: options.clusterVersion,
     storage: options.clusterVersion,
   });
-}
-
-function sendMetrics(page: RouteOptions['metrics'], response: ServerResponse): void {
-  page.metrics().then(
-    (text) => sendWhole(response, 200, { 'content-type': page.contentType }, text),
-    (error: unknown) =>
-      sendText(
-        response,
-        500,
-        `the metrics cannot be collected: ${error instanceof Error ? error.message : error}\n`,
-      ),
-  );
 }
 
 /** Leaves out the command line, which etcd shows to everyone, because it may hold secrets. */

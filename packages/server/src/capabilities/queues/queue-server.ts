@@ -95,7 +95,7 @@ export class QueueServer implements SqsFrontParts {
 
   async listen(host: BasicHost): Promise<void> {
     const { listeners, config } = host;
-    const front = new SqsFront(this, config.webAccess, host.audit);
+    const front = new SqsFront(this, config.webAccess, host);
     await listeners.http('sqs', this.settings.listenUrls, (request, response) => {
       const { method = '', url = '' } = request;
       if (HEALTH_REQUEST.test(`${method} ${url}`)) void this.tellHealth(host, response);

@@ -68,6 +68,8 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
       settings,
       users: new LoginUsers(host, settings),
       audit: host.audit,
+      admission: host.admission,
+      signIns: host.passwords.pace,
       flusher: new TurnFlusher(),
       traffic,
       answerTimes,

@@ -1,21 +1,17 @@
-/** Receives the whole body of a request, with limits on its size and time. */
+/** Receives the whole body of a request, with limits on its size and time. It is not read while its sender has no memory left. */
+
 import type { IncomingMessage } from 'node:http';
+import { SMALL_BYTES } from '../../base/admission/limits.ts';
+import type { Work } from '../../base/admission/work.ts';
 
 /** The body of a request must be complete within this time. */
 const BODY_TIMEOUT_MS = 60_000;
-/** Bytes of all bodies of a protocol that are still arriving at a member. */
-const UNFINISHED_BODY_BYTES_MAX = 256 * 1024 * 1024;
 
 export interface BodyProblem {
   readonly kind: 'tooLarge' | 'busy' | 'incomplete' | 'late';
   readonly message: string;
   /** As the request announced it, or as many as came. */
   readonly bytes: number;
-}
-
-/** The bytes of all bodies of a member that are still arriving. */
-export interface ArrivingBodies {
-  bytes: number;
 }
 
 export interface BodyLimit {
@@ -26,7 +22,7 @@ export interface BodyLimit {
 /** Rejects with the protocol's error. The rest of the body is then not kept. */
 export async function receiveWholeBody(
   request: IncomingMessage,
-  unfinished: ArrivingBodies,
+  work: Work,
   { bytesMax, errorOf }: BodyLimit,
 ): Promise<Buffer> {
   const tooLarge = `the body has more than ${bytesMax} bytes`;
@@ -37,6 +33,7 @@ export async function receiveWholeBody(
   if (announced > 0 && request.readableLength === announced) {
     const body: Buffer = request.read();
     request.resume();
+    if (announced > SMALL_BYTES) work.hold(announced);
     return body;
   }
   return await new Promise((resolve, reject) => {
@@ -44,20 +41,28 @@ export async function receiveWholeBody(
     let bytes = 0;
     const stop = (): void => {
       clearTimeout(timer);
-      unfinished.bytes -= bytes;
+      work.awaitClient(undefined);
       request.off('data', onData).off('end', onEnd).off('close', onClose);
     };
     const refuse = (kind: BodyProblem['kind'], message: string): void => {
       stop();
       reject(errorOf({ kind, message, bytes }));
     };
+    const stalled = (): void => refuse('late', 'the body has stalled, and other requests need its memory');
     const onData = (chunk: Buffer): void => {
       bytes += chunk.length;
-      unfinished.bytes += chunk.length;
       chunks.push(chunk);
       if (bytes > bytesMax) refuse('tooLarge', tooLarge);
-      else if (unfinished.bytes > UNFINISHED_BODY_BYTES_MAX)
-        refuse('busy', 'too many bytes of unfinished requests at this member, try again later');
+      else if (work.hold(chunk.length)) work.awaitClient(stalled);
+      else {
+        request.pause();
+        work.awaitClient(undefined);
+        work.whenRoom((refusal) => {
+          if (refusal === undefined) work.awaitClient(stalled);
+          else refuse('busy', refusal.message);
+          request.resume();
+        });
+      }
     };
     const onEnd = (): void => {
       stop();

@@ -1,7 +1,9 @@
 /** The JSON object of a request. Every field is checked when it is read. */
+
 import type { IncomingMessage } from 'node:http';
 import { type Key, key } from '@synod/coordination';
-import { type ArrivingBodies, receiveWholeBody } from '../http/whole-body.ts';
+import type { Work } from '../../base/admission/work.ts';
+import { receiveWholeBody } from '../http/whole-body.ts';
 import { PageRefusal, refusalFor } from './page-refusal.ts';
 
 export class CallFields {
@@ -11,12 +13,8 @@ export class CallFields {
     this.fields = fields;
   }
 
-  static async read(
-    request: IncomingMessage,
-    arriving: ArrivingBodies,
-    bytesMax: number,
-  ): Promise<CallFields> {
-    const body = await receiveWholeBody(request, arriving, {
+  static async read(request: IncomingMessage, work: Work, bytesMax: number): Promise<CallFields> {
+    const body = await receiveWholeBody(request, work, {
       bytesMax,
       errorOf: ({ kind, message }) =>
         kind === 'tooLarge'

@@ -33,8 +33,6 @@ export const SIGN_INS_PER_USER_MAX = 64;
 /** After so many wrong passwords for one name from one address, further tries are refused with 429 for the pause. */
 export const WRONG_PASSWORDS_MAX = 5;
 export const WRONG_PASSWORD_PAUSE_MS = 30_000;
-/** Further sign-ins are refused with 429, so that clients of other protocols can still sign in. */
-export const PASSWORDS_AT_ONCE_MAX = 8;
 
 /** A member that does not report in this time counts as unreachable. */
 export const REPORT_TIMEOUT_MS = 1_500;

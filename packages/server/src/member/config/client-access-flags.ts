@@ -3,7 +3,7 @@
 import type { WebAccess } from '@synod/network/http1/web-access.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
-import { countOf, listOf, urlsOf } from '../../base/flags/flag-values.ts';
+import { bytesOfSize, countOf, listOf, urlsOf } from '../../base/flags/flag-values.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
 import type { WorkingFlagName } from './flags.ts';
 import type { Values } from './values.ts';
@@ -41,7 +41,10 @@ function originOf(url: string, { origin }: GivenValue): string {
 /** Synod's own flags that keep one client from using up what all clients share. 0 means no limit of this kind. */
 export function clientLimits(
   flagValue: (name: WorkingFlagName) => GivenValue,
-): Pick<MemberConfig, 'connectionsMax' | 'connectionsPerAddressMax' | 'requestsPerSecondMax'> {
+): Pick<
+  MemberConfig,
+  'connectionsMax' | 'connectionsPerAddressMax' | 'requestsPerSecondMax' | 'memoryBytesMax'
+> {
   const limitOf = (name: WorkingFlagName): number | undefined => {
     const count = countOf(flagValue(name), 0);
     return count === 0 ? undefined : count;
@@ -50,5 +53,17 @@ export function clientLimits(
     connectionsMax: limitOf('max-client-connections'),
     connectionsPerAddressMax: limitOf('max-client-connections-per-address') ?? Number.POSITIVE_INFINITY,
     requestsPerSecondMax: limitOf('max-requests-per-second') ?? Number.POSITIVE_INFINITY,
+    ...memoryLimit(flagValue('memory-limit')),
   };
+}
+
+/** An empty member takes a third of this. */
+const MEMORY_BYTES_MIN = 256 * 2 ** 20;
+
+function memoryLimit({ text, origin }: GivenValue): Pick<MemberConfig, 'memoryBytesMax'> {
+  if (text === '') return {};
+  const memoryBytesMax = /^\d+$/.test(text) ? Number(text) : bytesOfSize(text);
+  if (memoryBytesMax === undefined || memoryBytesMax < MEMORY_BYTES_MIN)
+    refuse(`${origin} must be a size of at least 256MiB, such as 2GiB (it is ${text})`);
+  return { memoryBytesMax };
 }

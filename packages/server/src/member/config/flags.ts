@@ -173,6 +173,11 @@ export const FLAGS = {
     '10000',
     'maximum number of client connections per address, and at most half of all (0: no limit)',
   ),
+  'memory-limit': works(
+    'string',
+    '',
+    "memory of the member with its workers, such as 2GiB (default: the container's or the machine's)",
+  ),
   'max-requests-per-second': works(
     'count',
     '0',

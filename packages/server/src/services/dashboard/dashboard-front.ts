@@ -1,8 +1,12 @@
 /** Takes every request through the guards, finds its visitor, and answers it. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AuthKnown } from '@synod/coordination/service/service-api.ts';
 import { API_PATH } from '@synod/dashboard/api/calls.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
+import { kindsOf } from '../../base/admission/admission.ts';
+import type { Work } from '../../base/admission/work.ts';
+import { WorkRefusal } from '../../base/admission/work-refusal.ts';
 import { type Audit, type AuditOutcome, outcomeOfHttp, SIGN_IN } from '../../base/log/audit-entry.ts';
 import { requestTarget } from '../../host/http/request-target.ts';
 import type { PageHandler } from '../../host/page-calls/allowed-actions.ts';
@@ -18,13 +22,14 @@ import { GUARD_HEADERS, requireJsonPost, requireKnownHost, requireOwnPage } from
 import { BackupDownloads } from './views/backup-downloads.ts';
 import { watchLive } from './views/live-watch.ts';
 
+const KINDS = kindsOf('dashboard');
+
 export class DashboardFront {
   private readonly parts: DashboardParts;
   private readonly isServing: () => boolean;
   private readonly calls: ReturnType<typeof callTable>;
   private readonly signIns: SignIns;
   private readonly hostNames: readonly string[];
-  private readonly arriving = { bytes: 0 };
   private readonly files = new PageFiles();
   private readonly tickets = new PageTickets();
 
@@ -46,9 +51,9 @@ export class DashboardFront {
     try {
       await this.route(request, response);
     } catch (error) {
-      if (!(error instanceof PageRefusal)) throw error;
+      if (!(error instanceof PageRefusal || error instanceof WorkRefusal)) throw error;
       if (response.headersSent) response.end();
-      else sendText(response, error.status, `${error.message}\n`);
+      else sendText(response, error instanceof PageRefusal ? error.status : 503, `${error.message}\n`);
     }
   }
 
@@ -60,19 +65,20 @@ export class DashboardFront {
     requireOwnPage(request);
     if (name === 'backup' || name === 'transfer') return this.tickets.redeem(query, request, response);
     requireJsonPost(request);
-    if (name === 'signIn') return sendJson(response, { token: await this.signIn(request) });
+    const work = this.parts.host.admission.overHttp(KINDS(this.calls.has(name) ? name : 'other'), response);
+    if (name === 'signIn') return sendJson(response, { token: await this.signIn(request, work) });
     if (name === 'signOut') {
       this.signIns.end(request);
       return sendJson(response, {});
     }
-    if (name === 'watch') return watchLive(await this.admit(name, request), response);
+    if (name === 'watch') return watchLive(await this.admit(name, request, work), response);
     const answer = this.calls.get(name);
     if (answer === undefined)
       throw new PageRefusal(404, 'This member does not know the call. Reload the page.');
     const { audit } = this.parts.host;
     if (audit !== undefined && answer.targetOf !== undefined)
-      return sendJson(response, await this.auditedEdit(audit, name, request, answer));
-    const call = await this.admit(name, request);
+      return sendJson(response, await this.auditedEdit(audit, name, request, work, answer));
+    const call = await this.admit(name, request, work);
     sendJson(response, await answer(call), call.workMs);
   }
 
@@ -80,16 +86,17 @@ export class DashboardFront {
     audit: Audit,
     action: string,
     request: IncomingMessage,
+    work: Work,
     answer: PageHandler,
   ): Promise<unknown> {
     const line = { protocol: 'dashboard', address: request.socket.remoteAddress };
-    const observe = async <Result>(name: string, work: Promise<Result>): Promise<Result> => {
-      const outcome = await work.then(() => outcomeOfHttp(200), outcomeOfRefusal);
+    const observe = async <Result>(name: string, done: Promise<Result>): Promise<Result> => {
+      const outcome = await done.then(() => outcomeOfHttp(200), outcomeOfRefusal);
       audit({ ...line, action: name, ...outcome });
-      return work;
+      return done;
     };
     const edit = async (): Promise<unknown> => {
-      const call = await this.admit(action, request);
+      const call = await this.admit(action, request, work);
       Object.assign(line, { user: call.visitor.caller?.name, target: answer.targetOf?.(call) });
       const result = (await answer(call)) as { readonly ticket?: string } | undefined;
       if (result?.ticket !== undefined)
@@ -99,8 +106,8 @@ export class DashboardFront {
     return observe(action, edit());
   }
 
-  private async signIn(request: IncomingMessage): Promise<string> {
-    const fields = await CallFields.read(request, this.arriving, REQUEST_BYTES_MAX);
+  private async signIn(request: IncomingMessage, work: Work): Promise<string> {
+    const fields = await CallFields.read(request, work, REQUEST_BYTES_MAX);
     const name = fields.text('name');
     const address = request.socket.remoteAddress ?? '';
     return this.signIns
@@ -117,12 +124,12 @@ export class DashboardFront {
       });
   }
 
-  private async admit(name: string, request: IncomingMessage): Promise<PageCall> {
+  private async admit(name: string, request: IncomingMessage, work: Work): Promise<PageCall> {
     const { service, config } = this.parts.host;
     // Strangers get no memory for a long request, and no quorum round.
     let visitor = await this.signIns.visitorOf(request);
     const valueBytesMax = name === 'putKey' ? JSON_BYTES_PER_BYTE * config.requestBytesMax : 0;
-    const fields = await CallFields.read(request, this.arriving, REQUEST_BYTES_MAX + valueBytesMax);
+    const fields = await CallFields.read(request, work, REQUEST_BYTES_MAX + valueBytesMax);
     if (!LEADERLESS_CALLS.has(name)) {
       if (!service.hasLeader) throw refusalFor('noLeader');
       if (!this.isServing())
@@ -130,6 +137,8 @@ export class DashboardFront {
       await resultOf<AuthKnown>((completion) => service.auth(completion));
       visitor = await this.signIns.visitorOf(request);
     }
+    work.identify(visitor.caller?.name);
+    await work.turn();
     return new PageCall(service, visitor, fields, this.tickets);
   }
 }

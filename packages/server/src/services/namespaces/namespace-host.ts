@@ -61,6 +61,7 @@ export function namespaceHost(
     follow: follower(service, closing),
     clusterVersion: () => machine.clusterVersion,
     serving: Promise.resolve(),
+    admission: host.admission.within(name),
     listeners: new PortlessListeners({ log, tls: undefined, limits: config, openFilesMax: () => 0 }),
     observers: {
       roster: machine.state(observersModule),

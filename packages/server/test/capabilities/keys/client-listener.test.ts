@@ -1,8 +1,10 @@
 /** When the member ends, connections over HTTP/1.1 are closed, whether they are idle or wait for a response. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
+import { Admission } from '../../../src/base/admission/admission.ts';
 import { type ClientListener, listenForClients } from '../../../src/capabilities/keys/client-listener.ts';
 
 const LIMIT = { timeout: 300_000 };
@@ -10,6 +12,7 @@ const LIMIT = { timeout: 300_000 };
 /** A listener that answers `/now` and nothing else. */
 function listen(): Promise<ClientListener> {
   return listenForClients({
+    admission: new Admission(),
     config: {
       listenClientUrls: ['http://127.0.0.1:0'],
       listenClientHttpUrls: [],

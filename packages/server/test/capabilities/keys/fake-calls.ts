@@ -5,7 +5,12 @@ import { readPeerUrls } from '../../../src/base/flags/urls.ts';
 import { PasswordHasher } from '../../../src/base/passwords/password-hasher.ts';
 import type { EtcdOptions } from '../../../src/capabilities/keys/calls/etcd-context.ts';
 import { ETCD_DEFAULTS } from '../../../src/capabilities/keys/calls/limits.ts';
-import type { StreamCall, StreamListener, UnaryCall } from '../../../src/capabilities/keys/calls/rpc.ts';
+import type {
+  LongMessage,
+  StreamCall,
+  StreamListener,
+  UnaryCall,
+} from '../../../src/capabilities/keys/calls/rpc.ts';
 import { type EtcdCalls, etcdCalls, type IdentityChecks } from '../../../src/capabilities/keys/etcd-calls.ts';
 import { FakeService } from './fake-service.ts';
 
@@ -37,7 +42,18 @@ export function setUp(options: Partial<EtcdOptions> = {}): Setup {
   return { service, protocol: etcdCalls(service, { ...OPTIONS, ...options }, NO_ACCOUNTS) };
 }
 
-export class FakeUnaryCall implements UnaryCall {
+class FakeCall {
+  private readonly endListeners: { end(): void }[] = [];
+  atEnd(listener: { end(): void }): void {
+    this.endListeners.push(listener);
+  }
+  /** As when it is answered, or its client leaves. */
+  ended(): void {
+    for (const listener of this.endListeners.splice(0)) listener.end();
+  }
+}
+
+export class FakeUnaryCall extends FakeCall implements UnaryCall {
   private readonly headers: Readonly<Record<string, string>>;
   /** All responses in order. A call must get exactly one. */
   readonly answers: ({ readonly bytes: Buffer } | { readonly grpcCode: number; readonly text: string })[] =
@@ -47,6 +63,7 @@ export class FakeUnaryCall implements UnaryCall {
   onCancel: UnaryCall['onCancel'];
 
   constructor(message: Uint8Array, headers: Readonly<Record<string, string>>) {
+    super();
     this.message = message;
     this.headers = headers;
   }
@@ -55,12 +72,14 @@ export class FakeUnaryCall implements UnaryCall {
   }
   respond(message: Uint8Array): void {
     this.answers.push({ bytes: Buffer.from(message) });
+    this.ended();
   }
-  respondInParts(parts: readonly Uint8Array[]): void {
+  respondInParts({ parts }: LongMessage): void {
     this.respond(Buffer.concat(parts));
   }
   fail(grpcCode: number, text: string): void {
     this.answers.push({ grpcCode, text });
+    this.ended();
   }
 
   /** The only response in hex, or its status. */
@@ -88,7 +107,7 @@ export function call(
   return made;
 }
 
-export class FakeStreamCall implements StreamCall {
+export class FakeStreamCall extends FakeCall implements StreamCall {
   private readonly headers: Readonly<Record<string, string>>;
   readonly messages: Buffer[] = [];
   /** `OK`, or code and text; undefined while the call is open. */
@@ -101,6 +120,7 @@ export class FakeStreamCall implements StreamCall {
   readonly partBytes: number[] = [];
 
   constructor(headers: Readonly<Record<string, string>>) {
+    super();
     this.headers = headers;
   }
   metadata(name: string): string | undefined {

@@ -46,6 +46,8 @@ interface Asked<Question, Answer> {
 }
 
 export class FakeService implements CoordinationService {
+  /** Quorum rounds of their own. */
+  roundCount = 0;
   readonly isCutOff = false;
   readonly clusterId = '2c0910e274d895df';
   readonly memberId = '22197522e0270d61';
@@ -109,6 +111,10 @@ export class FakeService implements CoordinationService {
 
   accessRefusal(): Refusal | undefined {
     return this.authEnabled ? { code: 'userEmpty' } : undefined;
+  }
+  catchUp(done: () => void): void {
+    this.roundCount++;
+    done();
   }
   auth(_completion: Completion<AuthKnown | ServiceFailure>): void {
     throw new Error('this service has no users');

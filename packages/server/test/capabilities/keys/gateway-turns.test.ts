@@ -1,11 +1,13 @@
 /** Long JSON is translated in later turns, so that other requests are served in between. */
+
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { MESSAGES } from '@synod/client/etcd-messages.ts';
 import { tableEncode } from '@synod/client/test/wire/table-codec.ts';
-import { PieceQueue } from '@synod/coordination';
 import { REQUEST_BYTES_MAX } from '@synod/network/grpc/limits.ts';
+import { SYSTEM_CLOCK } from '@synod/network/timers/timer-clock.ts';
 import fc from 'fast-check';
+import { Admission } from '../../../src/base/admission/admission.ts';
 import { type EtcdCalls, etcdCalls } from '../../../src/capabilities/keys/etcd-calls.ts';
 import { JsonGateway } from '../../../src/capabilities/keys/gateway/gateway.ts';
 import { LONG_MESSAGE_BYTES } from '../../../src/capabilities/keys/gateway/limits.ts';
@@ -59,7 +61,11 @@ describe('over HTTP', () => {
       methods: protocol.methods,
       requestBytesMax: REQUEST_BYTES_MAX,
       // Every piece takes a whole turn.
-      pieces: new PieceQueue((job) => planned.push(job), { nowMs: risingByHours(), turnMs: 10 }),
+      admission: new Admission(undefined, {
+        ...SYSTEM_CLOCK,
+        defer: (job) => planned.push(job),
+        nowMs: risingByHours(),
+      }),
     });
     served = await ServedHandler.start((request, response) => gateway.serve(request.url!, request, response));
   });

@@ -1,4 +1,5 @@
 /** The JSON gateway over node's own server and client, on a real state machine. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, afterEach, beforeEach, describe, test } from 'node:test';
@@ -8,6 +9,7 @@ import { REQUEST_BYTES_MAX } from '@synod/network/grpc/limits.ts';
 import type { StatusCode } from '@synod/network/grpc/status.ts';
 import { type EtcdCalls, etcdCalls } from '../../../src/capabilities/keys/etcd-calls.ts';
 import { etcdRoutes } from '../../../src/capabilities/keys/routes.ts';
+import { pageOf } from '../../metrics/scraped.ts';
 import { NO_ACCOUNTS, OPTIONS } from './fake-calls.ts';
 import { type Asked, type HttpAnswer, handlerOf, ServedHandler } from './http-client.ts';
 import { LocalService } from './local-service.ts';
@@ -28,7 +30,7 @@ beforeEach(async () => {
         serverVersion: '3.7.0',
         clusterVersion: '3.7.0',
         requestBytesMax: REQUEST_BYTES_MAX,
-        metrics: { contentType: 'text/plain', metrics: async () => '' },
+        ...pageOf(),
         jsonGateway: true,
         methods: protocol.methods,
         observer: {

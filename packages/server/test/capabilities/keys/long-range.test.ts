@@ -162,14 +162,13 @@ test('if the present revision is compacted meanwhile, the range is read again', 
   assert.deepEqual((answer['kvs'] as readonly TableMessage[]).at(-1)?.['key'], extra.key);
 });
 
-test('after several compactions the range is read in one go', async () => {
+test('after several compactions the client is told to try again', async () => {
   const setup = filled(KEYS);
   setup.service.onPage = () => {
     call(setup, 'KV/Put', ['etcdserverpb.PutRequest', { key: Buffer.from('other') }]);
     compactTo(setup, setup.service.machine.revision);
   };
-  const answer = (await answered(ask(setup, ALL))).decoded('etcdserverpb.RangeResponse');
-  assert.equal((answer['kvs'] as readonly unknown[]).length, KEYS - 40);
+  assert.match((await answered(ask(setup, ALL))).answer, /^14 .*try again later/);
 });
 
 test('if a past revision is compacted meanwhile, the call fails with etcd’s error', async () => {
@@ -182,7 +181,7 @@ test('if a past revision is compacted meanwhile, the call fails with etcd’s er
 test('nothing more is read for a disconnected client', async () => {
   const setup = filled(KEYS);
   const asked = ask(setup, ALL);
-  asked.onCancel!('cancelledByClient');
+  asked.ended();
   for (let at = 0; at < 10; at++) await turn();
   assert.equal(setup.service.pieces.length, 1);
   assert.equal(asked.answers.length, 0);

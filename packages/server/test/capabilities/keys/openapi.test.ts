@@ -1,9 +1,11 @@
 /** The OpenAPI document lists what is served, its references are valid, and responses match their schemas. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CALLS } from '@synod/client/rpc.ts';
 import { etcdCalls } from '../../../src/capabilities/keys/etcd-calls.ts';
 import { etcdRoutes } from '../../../src/capabilities/keys/routes.ts';
+import { pageOf } from '../../metrics/scraped.ts';
 import { NO_ACCOUNTS, OPTIONS } from './fake-calls.ts';
 import { handlerOf, ServedHandler } from './http-client.ts';
 import { LocalService } from './local-service.ts';
@@ -44,7 +46,7 @@ const handler = handlerOf(
     serverVersion: '3.7.0',
     clusterVersion: '3.7.0',
     requestBytesMax: OPTIONS.requestBytesMax,
-    metrics: { contentType: 'text/plain', metrics: async () => '' },
+    ...pageOf(),
     jsonGateway: true,
     methods: protocol.methods,
   }),

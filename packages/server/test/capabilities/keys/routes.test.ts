@@ -1,10 +1,12 @@
 /** Health, version and metrics over HTTP/1.1, through node's own server and client. */
+
 import assert from 'node:assert/strict';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { revision } from '@synod/coordination';
-import { etcdRoutes, healthRoutes, type RouteOptions } from '../../../src/capabilities/keys/routes.ts';
+import { etcdRoutes, healthRoutes } from '../../../src/capabilities/keys/routes.ts';
+import { pageOf } from '../../metrics/scraped.ts';
 import { FakeService } from './fake-service.ts';
 import { handlerOf } from './http-client.ts';
 
@@ -14,25 +16,20 @@ interface Answer {
   readonly body: string;
 }
 
-const METRICS: RouteOptions['metrics'] = {
-  contentType: 'text/plain; version=0.0.4',
-  metrics: async () => 'etcd_server_has_leader 1\n',
-};
-
 /** Serves one request. `meanwhile` completes the requests to the service. */
 async function ask(
   service: FakeService,
   path: string,
-  { method = 'GET', metrics = METRICS, jsonGateway = true, healthOnly = false, meanwhile = () => {} } = {},
+  { method = 'GET', metrics = pageOf(), jsonGateway = true, healthOnly = false, meanwhile = () => {} } = {},
 ): Promise<Answer> {
   const handler = handlerOf(
     healthOnly
-      ? healthRoutes(service, { metrics })
+      ? healthRoutes(service, metrics)
       : etcdRoutes(service, {
           serverVersion: '3.7.0',
           clusterVersion: '3.7.0',
           requestBytesMax: 1_572_864,
-          metrics,
+          ...metrics,
           jsonGateway,
           methods: new Map(),
         }),
@@ -190,12 +187,12 @@ test('version, with the order of fields of etcd 3.7', async () => {
 });
 
 test('metrics come from the registry, and a failing one is reported', async () => {
-  assert.deepEqual(await ask(new FakeService(), '/metrics'), {
-    status: 200,
-    type: 'text/plain; version=0.0.4',
-    body: 'etcd_server_has_leader 1\n',
+  const { status, type, body } = await ask(new FakeService(), '/metrics');
+  assert.deepEqual([status, type], [200, 'text/plain; version=0.0.4; charset=utf-8']);
+  assert.match(body, /^# HELP etcd_server_has_leader Whether there is one.\n# TYPE \w+ gauge\n\w+ 1\n\n/);
+  const failing = pageOf(() => {
+    throw new Error('a gauge is broken');
   });
-  const failing = { contentType: '', metrics: () => Promise.reject(new Error('a gauge is broken')) };
   const answer = await ask(new FakeService(), '/metrics', { metrics: failing });
   assert.equal(answer.status, 500);
   assert.equal(answer.body, 'the metrics cannot be collected: a gauge is broken\n');

@@ -1,10 +1,12 @@
 /** Which origins and hosts may send requests over HTTP/1.1, through Node's own server and client. */
+
 import assert from 'node:assert/strict';
 import { createServer, type IncomingHttpHeaders, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import type { WebAccess } from '@synod/network/http1/web-access.ts';
 import { etcdRoutes } from '../../../src/capabilities/keys/routes.ts';
+import { pageOf } from '../../metrics/scraped.ts';
 import { FakeService } from './fake-service.ts';
 import { handlerOf } from './http-client.ts';
 
@@ -23,7 +25,7 @@ async function ask(
     serverVersion: '3.7.0',
     clusterVersion: '3.7.0',
     requestBytesMax: 1_572_864,
-    metrics: { contentType: 'text/plain', metrics: async () => '' },
+    ...pageOf(),
     jsonGateway: true,
     methods: new Map(),
   });

@@ -13,6 +13,7 @@ class Requests {
     for (const name of names)
       this.order.add({
         isWrite: name.startsWith('w'),
+        admit: (go: () => void) => go(),
         start: (done) => {
           this.started.push(name);
           this.ends.set(name, done);
@@ -47,6 +48,7 @@ test('a hundred thousand requests that are answered at once need no deep stack',
   let count = 0;
   order.add({
     isWrite: true,
+    admit: (go: () => void) => go(),
     start: (done) => {
       first = done;
     },
@@ -54,6 +56,7 @@ test('a hundred thousand requests that are answered at once need no deep stack',
   for (let at = 0; at < 100_000; at++)
     order.add({
       isWrite: at % 2 === 1,
+      admit: (go: () => void) => go(),
       start: (done) => {
         count++;
         done();

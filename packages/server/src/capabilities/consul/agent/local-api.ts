@@ -1,4 +1,5 @@
 /** Consul's HTTP API at an agent. It passes requests on to a member, and keeps the changes of its registrations. */
+
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { isIP } from 'node:net';
 import { unescape as percentDecoded } from 'node:querystring';
@@ -6,8 +7,9 @@ import { pipeline } from 'node:stream/promises';
 import { plain } from '@synod/coordination/state/plain-name.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { hostnameOf } from '@synod/network/http1/web-access.ts';
+import { Admission } from '../../../base/admission/admission.ts';
 import { parseDuration } from '../../../base/go-values/durations.ts';
-import { type ArrivingBodies, receiveWholeBody } from '../../../host/http/whole-body.ts';
+import { receiveWholeBody } from '../../../host/http/whole-body.ts';
 import { badRequest, ConsulError, permissionDenied } from '../calls/consul-error.ts';
 import { bodyAsJson, toJson } from '../calls/json.ts';
 import { enableOf } from '../catalogue/maintenance.ts';
@@ -46,9 +48,11 @@ const CHANGE =
   /^\/v1\/agent\/(?:(?<action>maintenance|(?:service|check)\/register)|(?<actionOnId>(?:service|check)\/deregister|service\/maintenance)\/(?<id>.+))$/;
 const NO_SCRIPTS = 'define the check in a file, and start the agent with --enable-local-script-checks';
 
+const REQUEST = { name: 'agent' };
+
 export class LocalApi {
   private readonly parts: LocalApiParts;
-  private readonly unfinished: ArrivingBodies = { bytes: 0 };
+  private readonly admission = new Admission();
 
   constructor(parts: LocalApiParts) {
     this.parts = parts;
@@ -68,7 +72,7 @@ export class LocalApi {
     refuseWebPages(request.headers, hosts);
     if (!url.startsWith('/') || url.startsWith(HOST_API))
       throw permissionDenied('the agent does not pass this path on');
-    const body = await receiveWholeBody(request, this.unfinished, {
+    const body = await receiveWholeBody(request, this.admission.overHttp(REQUEST, response), {
       bytesMax: BODY_BYTES_MAX,
       errorOf: ({ kind, message }) =>
         kind === 'tooLarge' ? new ConsulError(413, `${message}: send it to a member`) : badRequest(message),

@@ -1,4 +1,5 @@
 /** What a handler answers. The listener turns it into status, headers and bytes. */
+import type { LongAnswer } from '../../../base/admission/long-answers.ts';
 
 export interface AnswerFacts {
   /** Default: 200. */
@@ -16,6 +17,7 @@ export type ConsulAnswer = AnswerFacts &
       }
     | { readonly kind: 'text'; readonly text: string }
     | { readonly kind: 'bytes'; readonly bytes: Uint8Array; readonly type: string }
+    | { readonly kind: 'parts'; readonly body: LongAnswer<unknown>; readonly type: string }
     /** Sent no faster than the client reads. `close` is called once, however the request ends. */
     | { readonly kind: 'stream'; readonly pieces: AsyncIterable<Uint8Array>; readonly close: () => void }
     /** No body, and no content type. */

@@ -5,7 +5,7 @@ import {
   type WaitingReader,
 } from '@synod/coordination/recipes/blocking-read.ts';
 import type { ConsulAnswer, IndexedAnswer } from './answer.ts';
-import { WAIT_JITTER_SHARE, WAKES_A_TURN_MAX } from './limits.ts';
+import { WAIT_JITTER_SHARE } from './limits.ts';
 import type { QueryOptions } from './query-options.ts';
 
 export interface BlockingSource {
@@ -42,7 +42,8 @@ export async function readWhenAbove(
         .then(({ answer, stop }) => done({ index: answer.index, answer, stop }))
         .catch(reject);
     },
-    defer: inTurn,
+    // `source.read` waits for its turn.
+    defer: queueMicrotask,
     answer: resolve,
   });
   const end = (): void => read.end();
@@ -56,17 +57,4 @@ export async function readWhenAbove(
     clearTimeout(timer);
     ended.removeEventListener('abort', end);
   }
-}
-
-/** Woken reads, oldest first. Shared by all members of a process, as the event loop is. */
-const woken: (() => void)[] = [];
-
-function inTurn(job: () => void): void {
-  if (woken.push(job) === 1) setImmediate(wakeSome);
-}
-
-function wakeSome(): void {
-  const jobs = woken.splice(0, WAKES_A_TURN_MAX);
-  if (woken.length > 0) setImmediate(wakeSome);
-  for (const job of jobs) job();
 }

@@ -13,12 +13,14 @@ import type {
   StateModule,
   StateResult,
 } from '@synod/coordination';
+import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import type {
   Completion,
   CoordinationService,
   ServiceFailure,
 } from '@synod/coordination/service/service-api.ts';
 import type { ChangeWaiters } from '@synod/coordination/state/change-waiters.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import { isServiceFailure, read, submit } from '../../../host/service-calls.ts';
 import { asFiltered, type ConsulAnswer, type IndexedAnswer } from './answer.ts';
 import { type BlockingSource, readWhenAbove } from './blocking-read.ts';
@@ -44,6 +46,8 @@ export interface CallingAgent {
 
 export interface ConsulCallParts {
   readonly member: ConsulMember;
+  readonly work: Work;
+  readonly path: string;
   readonly parameters: Readonly<Record<string, string>>;
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
@@ -60,6 +64,8 @@ export interface ConsulCallParts {
 export class ConsulCall {
   /** What all requests share: the service, the datacenter, this member's node. */
   readonly member: ConsulMember;
+  readonly work: Work;
+  readonly path: string;
   /** The parts of the path that the route names, decoded. */
   readonly parameters: Readonly<Record<string, string>>;
   /** `has` for parameters without a value, `getAll` for repeated ones. */
@@ -77,6 +83,8 @@ export class ConsulCall {
 
   constructor(parts: ConsulCallParts) {
     this.member = parts.member;
+    this.work = parts.work;
+    this.path = parts.path;
     this.parameters = parts.parameters;
     this.query = parts.query;
     this.headers = parts.headers;
@@ -123,9 +131,16 @@ export class ConsulCall {
     linearizable = this.options.mode !== 'stale',
   ): Promise<Answer> {
     const { service, caller } = this;
-    return readModule(service, module, linearizable, (state) =>
+    await this.awaitTurn(linearizable);
+    return readModule(service, module, false, (state) =>
       look(state, new Permits(state.rights, caller, service.authEnabled)),
     );
+  }
+
+  /** Call it before a read of this member's own state. A quorum round or a change wakes many reads at once. */
+  async awaitTurn(linearizable: boolean): Promise<void> {
+    if (linearizable) await readModule(this.service, keyspaceModule, true, () => true);
+    await this.work.turn();
   }
 
   /**

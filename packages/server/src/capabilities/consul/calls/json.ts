@@ -15,9 +15,13 @@ const { rawJSON, parse } = JSON as unknown as {
 };
 
 export function toJson(value: unknown, isPretty: boolean): string {
-  const replace = (_: string, item: unknown): unknown =>
-    typeof item === 'bigint' ? rawJSON(item.toString()) : item;
-  return JSON.stringify(value, replace, isPretty ? 4 : undefined);
+  const indent = isPretty ? 4 : undefined;
+  try {
+    // Three times as fast, and few values have a `bigint`.
+    return JSON.stringify(value, undefined, indent);
+  } catch {
+    return JSON.stringify(value, (_, item) => (typeof item === 'bigint' ? rawJSON(`${item}`) : item), indent);
+  }
 }
 
 /** @throws SyntaxError */

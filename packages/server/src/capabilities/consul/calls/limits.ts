@@ -12,8 +12,8 @@ export const WAIT_MAX_MS = 600_000;
 /** A random part of up to this share is added to each wait, so that clients do not all return at once. */
 export const WAIT_JITTER_SHARE = 1 / 16;
 
-/** Blocking reads that are woken in one turn of the event loop. The others follow, so that heartbeats get through in between. */
-export const WAKES_A_TURN_MAX = 200;
+/** Records of a long list that are examined in one step. */
+export const RECORDS_A_STEP = 128;
 
 /** How often a write that takes a lock is tried again because of another session's end, before it is answered with an error. */
 export const LOCK_TRIES_MAX = 10;

@@ -1,4 +1,4 @@
-/** What the caller of a request may do with services, nodes, sessions and events. Valid only while the state is read. */
+/** What the caller of a request may do with services, nodes, sessions and events. Call `check` again after each pause. */
 import {
   type Access,
   type Caller,
@@ -16,11 +16,16 @@ export class Permits {
   /** Whether `sees` has said no. */
   hasHidden = false;
 
-  /** @throws ConsulError if the caller is no user, or was identified before users and roles last changed */
+  /** @throws ConsulError as `check` */
   constructor(rights: Rights, caller: Caller | undefined, isAuthEnabled: boolean) {
     this.rights = rights;
     this.caller = isAuthEnabled ? caller : MEMBER_CALLER;
-    const refusal = rights.refusalOfNames(this.caller, [], 'read');
+    this.check();
+  }
+
+  /** @throws ConsulError if the caller is no user, or was identified before users and roles last changed */
+  check(): void {
+    const refusal = this.rights.refusalOfNames(this.caller, [], 'read');
     if (refusal !== undefined) throw refusalError(refusal.code);
   }
 

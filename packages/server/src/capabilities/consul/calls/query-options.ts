@@ -83,3 +83,7 @@ function waitMsOf(given: string): number {
   if (waitMs === undefined) throw badRequest('Invalid wait time');
   return waitMs <= 0 ? WAIT_DEFAULT_MS : Math.min(waitMs, WAIT_MAX_MS);
 }
+
+export function wantsPretty(query: URLSearchParams): boolean {
+  return query.has('pretty') && query.get('pretty') !== 'false';
+}

@@ -1,26 +1,25 @@
 /** /v1/catalog: nodes and services as all members know them, and registrations on behalf of others. */
-import {
-  type CatalogueNode,
-  type CatalogueService,
-  type CatalogueStep,
-  serviceTopic,
-} from '@synod/coordination';
+
+import type { CatalogueNode, CatalogueService, CatalogueStep } from '@synod/coordination';
 import { type ConsulAnswer, json } from '../calls/answer.ts';
 import type { ConsulCall } from '../calls/consul-call.ts';
 import { ConsulError } from '../calls/consul-error.ts';
 import { JsonFields } from '../calls/json.ts';
+import { shownInSteps } from '../calls/long-json.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 import { readNow } from './agent-state.ts';
 import { type Json, nodeAnswer, nodeServiceAnswer, serviceNodeAnswer } from './answers.ts';
 import {
   filterOf,
-  instancesSeen,
   nearestFirst,
   nodeFilterOf,
   nodeOf,
+  ofService,
   ofTables,
+  passing,
   readCatalogue,
   required,
+  seesInstance,
 } from './catalogue-reading.ts';
 import { changeCatalogue } from './changes.ts';
 import { externalCheck, externalNode, externalService } from './external-records.ts';
@@ -53,21 +52,21 @@ export const CATALOGUE_ROUTES: readonly ConsulRoute[] = [
 /** There is no mesh, so no service has a proxy or a gateway. */
 export function noMesh(call: ConsulCall): Promise<ConsulAnswer> {
   filterOf(call, SERVICE_NODE);
-  return readCatalogue(call, ({ indexes }) => ({ value: [], index: indexes.services, topics: ['services'] }));
+  return readCatalogue(call, ofTables('services'));
 }
 
 function nodes(call: ConsulCall): Promise<ConsulAnswer> {
   const [isWanted, passes] = [nodeFilterOf(call), filterOf(call, NODE)];
-  return readCatalogue(call, (catalogue, permits) => {
-    const found = catalogue
-      .nodes()
-      .filter(({ facts }) => permits.sees('node', facts.name) && isWanted(facts));
-    const near = nearestFirst(call, found, ({ facts }) => facts.name);
-    return {
-      value: near.map((one) => nodeAnswer(one, call.member.datacenter)).filter(passes),
-      index: catalogue.indexes.nodes,
-      topics: ['nodes'],
-    };
+  return readCatalogue(call, ofTables('nodes'), function* (catalogue, permits) {
+    yield* nearestFirst(
+      call,
+      yield* catalogue.nodes(),
+      ({ facts }) => facts.name,
+      (one) =>
+        permits.sees('node', one.facts.name) && isWanted(one.facts)
+          ? passing(passes, nodeAnswer(one, call.member.datacenter))
+          : undefined,
+    );
   });
 }
 
@@ -85,26 +84,23 @@ const HIDDEN_NODE: CatalogueNode = {
 function services(call: ConsulCall): Promise<ConsulAnswer> {
   const [isWanted, passes] = [nodeFilterOf(call), filterOf(call, SERVICE_NODE)];
   const isPlain = !call.query.has('filter') && !call.query.has('node-meta');
-  return readCatalogue(call, (catalogue, permits) => {
+  // A node's metadata may change what passes.
+  const waits = isPlain ? ofTables('services') : ofTables('services', 'nodes');
+  return readCatalogue(call, waits, function* (catalogue, permits) {
     const tags = new Map<string, Set<string>>();
-    for (const one of catalogue.services()) {
-      if (!permits.sees('service', one.facts.name)) continue;
+    yield* shownInSteps(yield* catalogue.services(), (one) => {
+      if (!permits.sees('service', one.facts.name)) return;
       if (!isPlain) {
         const on = permits.has('read', { kind: 'node', name: one.facts.node })
           ? nodeOf(catalogue, one.facts.node)
           : { ...one, facts: HIDDEN_NODE };
-        if (!isWanted(on.facts) || !passes(serviceNodeAnswer(one, on, call.member.datacenter))) continue;
+        if (!isWanted(on.facts) || !passes(serviceNodeAnswer(one, on, call.member.datacenter))) return;
       }
       const known = tags.get(one.facts.name) ?? new Set();
       tags.set(one.facts.name, known);
       for (const tag of one.facts.tags) known.add(tag);
-    }
-    const names = [...tags.keys()].sort();
-    return {
-      value: Object.fromEntries(names.map((name) => [name, [...tags.get(name)!]])),
-      // A node's metadata may change what passes.
-      ...(isPlain ? ofTables(catalogue, 'services') : ofTables(catalogue, 'services', 'nodes')),
-    };
+    });
+    return Object.fromEntries([...tags.keys()].sort().map((name) => [name, [...tags.get(name)!]]));
   });
 }
 
@@ -112,18 +108,19 @@ function service(call: ConsulCall): Promise<ConsulAnswer> {
   const name = required(call, 'service', 'service name');
   const [isWanted, passes] = [nodeFilterOf(call), filterOf(call, SERVICE_NODE)];
   const hasTags = tagFilterOf(call);
-  return readCatalogue(call, (catalogue, permits) => {
-    const found = instancesSeen(catalogue, permits, name)
-      .filter(({ facts }) => hasTags(facts))
-      .map((one) => ({ one, on: nodeOf(catalogue, one.facts.node) }))
-      .filter(({ on }) => isWanted(on.facts));
-    return {
-      value: nearestFirst(call, found, ({ on }) => on.facts.name)
-        .map(({ one, on }) => serviceNodeAnswer(one, on, call.member.datacenter))
-        .filter(passes),
-      index: catalogue.serviceIndex(name),
-      topics: [serviceTopic(name)],
-    };
+  return readCatalogue(call, ofService(name), function* (catalogue, permits) {
+    yield* nearestFirst(
+      call,
+      yield* catalogue.instancesOf(name),
+      ({ facts }) => facts.node,
+      (one) => {
+        if (!seesInstance(permits, name, one.facts) || !hasTags(one.facts)) return undefined;
+        const on = nodeOf(catalogue, one.facts.node);
+        return isWanted(on.facts)
+          ? passing(passes, serviceNodeAnswer(one, on, call.member.datacenter))
+          : undefined;
+      },
+    );
   });
 }
 
@@ -147,17 +144,15 @@ const asList: NodeView = (node, found) => ({ Node: node, Services: found });
 function node(call: ConsulCall, view: NodeView): Promise<ConsulAnswer> {
   const name = required(call, 'node', 'node name');
   const passes = filterOf(call, SERVICE);
-  return readCatalogue(call, (catalogue, permits) => {
+  return readCatalogue(call, ofTables('nodes', 'services'), function* (catalogue, permits) {
     const found = catalogue.node(name);
-    const waits = ofTables(catalogue, 'nodes', 'services');
-    if (found === undefined || !permits.sees('node', found.facts.name)) return { value: null, ...waits };
-    const on = catalogue
-      .servicesOn(found.facts.name)
-      .filter(({ facts }) => permits.sees('service', facts.name));
-    return {
-      value: view(nodeAnswer(found, call.member.datacenter), on.map(nodeServiceAnswer).filter(passes)),
-      ...waits,
-    };
+    if (found === undefined || !permits.sees('node', found.facts.name)) return null;
+    const shown: Json[] = [];
+    yield* shownInSteps(yield* catalogue.servicesOn(found.facts.name), (one) => {
+      const answer = permits.sees('service', one.facts.name) && passing(passes, nodeServiceAnswer(one));
+      if (answer) shown.push(answer);
+    });
+    return view(nodeAnswer(found, call.member.datacenter), shown);
   });
 }
 

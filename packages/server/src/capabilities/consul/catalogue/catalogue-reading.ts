@@ -1,4 +1,5 @@
 /** What all reads of the catalogue have in common: filters, order, and the headers of their answers. */
+
 import {
   type Catalogue,
   type CatalogueCheck,
@@ -8,61 +9,93 @@ import {
   ownerOfCheck,
   type Pairs,
   type Stored,
+  serviceTopic,
 } from '@synod/coordination';
-import { type ConsulAnswer, type IndexedAnswer, json } from '../calls/answer.ts';
-import type { ConsulCall } from '../calls/consul-call.ts';
+import type { CatalogueView } from '@synod/coordination/catalogue/catalogue-view.ts';
+import { type ConsulAnswer, json } from '../calls/answer.ts';
+import { type ConsulCall, readModule } from '../calls/consul-call.ts';
 import { badRequest, ConsulError } from '../calls/consul-error.ts';
-import type { Permits } from '../calls/permits.ts';
+import { type ListSteps, longJson, shownInSteps } from '../calls/long-json.ts';
+import { Permits } from '../calls/permits.ts';
 import { type RecordFilter, recordFilter, type Shape } from '../filter/record-filter.ts';
 import { nodeOfCall } from './agent-node.ts';
+import type { Json } from './answers.ts';
 
-export interface CatalogueView {
-  readonly value: unknown;
+/** When a blocking read ends. */
+export interface CatalogueWait {
   readonly index: number;
-  /** What wakes a blocking read. */
+  /** What wakes it. */
   readonly topics: readonly string[];
 }
 
-/** Answers a read, which may block. */
-export function readCatalogue(
+/** Yields the items of a list, or returns the whole answer. */
+export type CatalogueList = (catalogue: CatalogueView, permits: Permits) => ListSteps<unknown>;
+
+/** Answers a read, which may block. Without `list` the answer is an empty list. */
+export async function readCatalogue(
   call: ConsulCall,
-  read: (catalogue: Catalogue, permits: Permits) => CatalogueView,
+  waitOf: (catalogue: Catalogue) => CatalogueWait,
+  list?: CatalogueList,
 ): Promise<ConsulAnswer> {
+  const { service, caller, query } = call;
   const { mode, cacheHeaders } = call.options;
-  const headers = {
-    'x-consul-effective-consistency': mode === 'default' ? 'leader' : mode,
-    ...cacheHeaders,
-  };
-  // There are no peers, so nothing comes from one.
-  const isOfPeer = (call.query.get('peer') ?? '') !== '';
-  return call.readState(catalogueModule, (catalogue, permits) => {
-    const { value, index, topics } = read(catalogue, permits);
-    const answer: IndexedAnswer = json(isOfPeer ? [] : value, { index, headers });
-    return { answer, topics };
+  const headers = { 'x-consul-effective-consistency': mode === 'default' ? 'leader' : mode, ...cacheHeaders };
+  let known!: Catalogue;
+  const nothing = await call.readState(catalogueModule, (catalogue) => {
+    const { index, topics } = waitOf(catalogue);
+    known = catalogue;
+    return { answer: json([], { index, headers }), topics };
   });
+  // There are no peers, so nothing comes from one.
+  if (list === undefined || (query.get('peer') ?? '') !== '') return nothing;
+  const answer = await longJson(call, {
+    key: nearOf(call),
+    version: () => known.index,
+    begin: () =>
+      readModule(service, catalogueModule, false, (catalogue) => {
+        const permits = new Permits(catalogue.rights, caller, service.authEnabled);
+        return listed(catalogue.view(), permits, waitOf(catalogue).index, list);
+      }),
+  });
+  return { ...answer, headers: { ...headers, ...answer.headers } };
 }
 
-/** The index and the topics of a read that depends on whole tables. */
+function* listed(view: CatalogueView, permits: Permits, index: number, list: CatalogueList): ListSteps {
+  try {
+    const steps = list(view, permits);
+    for (;;) {
+      const { done, value } = steps.next();
+      if (done === true) return { index, value, hasHidden: permits.hasHidden };
+      yield value;
+      permits.check();
+    }
+  } finally {
+    view.close();
+  }
+}
+
+/** For a read that depends on whole tables. */
 export function ofTables(
-  { indexes }: Catalogue,
   ...topics: readonly (keyof Catalogue['indexes'])[]
-): Omit<CatalogueView, 'value'> {
-  return { index: Math.max(...topics.map((table) => indexes[table])), topics };
+): (catalogue: Catalogue) => CatalogueWait {
+  return ({ indexes }) => ({ index: Math.max(...topics.map((table) => indexes[table])), topics });
 }
 
-/** The instances of a service whose nodes the caller may read as well. */
-export function instancesSeen(
-  catalogue: Catalogue,
-  permits: Permits,
-  name: string,
-): readonly Stored<CatalogueService>[] {
-  return catalogue
-    .instancesOf(name)
-    .filter(({ facts }) => permits.sees('service', name) && permits.sees('node', facts.node));
+export function ofService(name: string): (catalogue: Catalogue) => CatalogueWait {
+  return (catalogue) => ({ index: catalogue.serviceIndex(name), topics: [serviceTopic(name)] });
+}
+
+/** Whether the caller may read an instance of a service, and its node as well. */
+export function seesInstance(permits: Permits, name: string, { node }: CatalogueService): boolean {
+  return permits.sees('service', name) && permits.sees('node', node);
 }
 
 /** Whether the caller may read the service or node that a check belongs to. */
-export function seesOwner(catalogue: Catalogue, permits: Permits, check: CatalogueCheck): boolean {
+export function seesOwner(
+  catalogue: Catalogue | CatalogueView,
+  permits: Permits,
+  check: CatalogueCheck,
+): boolean {
   return ownerOfCheck(catalogue, check).every(({ kind, name }) => permits.sees(kind, name));
 }
 
@@ -91,20 +124,30 @@ function valueIn(meta: Pairs | undefined, name: string): string | undefined {
   return meta?.find((pair) => pair.name === name)?.value;
 }
 
-/**
- * `?near=NODE`. Members do not measure how far nodes are from each other, so only the named node comes first. `_agent` is the client's
- * own node.
- */
-export function nearestFirst<Item>(
-  call: ConsulCall,
-  items: readonly Item[],
-  nodeOf: (item: Item) => string,
-): readonly Item[] {
+/** `?near=NODE`, in lower case. `_agent` is the client's own node. */
+function nearOf(call: ConsulCall): string {
   const near = call.query.get('near') ?? '';
-  if (near === '') return items;
-  const name = (near === '_agent' ? nodeOfCall(call).facts.name : near).toLowerCase();
-  const isNear = (item: Item): boolean => nodeOf(item).toLowerCase() === name;
-  return [...items.filter(isNear), ...items.filter((item) => !isNear(item))];
+  return (near === '_agent' ? nodeOfCall(call).facts.name : near).toLowerCase();
+}
+
+/** As `shownInSteps`. Members do not measure how far nodes are from each other, so only the node of `?near` comes first. */
+export function* nearestFirst<Item>(
+  call: ConsulCall,
+  records: Iterable<Item>,
+  nodeOf: (record: Item) => string,
+  show: (record: Item) => unknown,
+): ListSteps<void> {
+  const near = nearOf(call);
+  if (near === '') return yield* shownInSteps(records, show);
+  for (const isNear of [true, false])
+    yield* shownInSteps(records, (record) =>
+      (nodeOf(record).toLowerCase() === near) === isNear ? show(record) : undefined,
+    );
+}
+
+/** Undefined if the filter does not let the item pass. */
+export function passing(passes: RecordFilter, item: Json): Json | undefined {
+  return passes(item) ? item : undefined;
 }
 
 /** The value of a part of the path. @throws ConsulError if it is empty */
@@ -114,7 +157,7 @@ export function required(call: ConsulCall, parameter: string, what: string): str
   return value;
 }
 
-export function nodeOf(catalogue: Catalogue, name: string): Stored<CatalogueNode> {
+export function nodeOf(catalogue: Pick<Catalogue, 'node'>, name: string): Stored<CatalogueNode> {
   const node = catalogue.node(name);
   if (node === undefined) throw new Error(`the catalogue has the node ${name} of a service`);
   return node;

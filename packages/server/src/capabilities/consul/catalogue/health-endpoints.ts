@@ -1,23 +1,27 @@
 /** /v1/health: services and nodes with the results of their checks. */
-import { type Catalogue, type CatalogueCheck, type Stored, serviceTopic } from '@synod/coordination';
+
+import type { Catalogue, CatalogueCheck, Stored } from '@synod/coordination';
+import type { CatalogueView, RecordSteps } from '@synod/coordination/catalogue/catalogue-view.ts';
 import type { ConsulAnswer } from '../calls/answer.ts';
 import type { ConsulCall } from '../calls/consul-call.ts';
 import { badRequest } from '../calls/consul-error.ts';
+import { shownInSteps } from '../calls/long-json.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 import { checkAnswer, type Json, nodeAnswer, nodeServiceAnswer } from './answers.ts';
 import { noMesh, tagFilterOf } from './catalogue-endpoints.ts';
 import {
   filterOf,
-  instancesSeen,
   nearestFirst,
   nodeFilterOf,
   nodeOf,
+  ofService,
   ofTables,
+  passing,
   readCatalogue,
   required,
+  seesInstance,
   seesOwner,
 } from './catalogue-reading.ts';
-import { STATUSES } from './check-definition.ts';
 import { CHECK, SERVICE_ENTRY } from './shapes.ts';
 
 export const HEALTH_ROUTES: readonly ConsulRoute[] = [
@@ -39,25 +43,27 @@ function service(call: ConsulCall): Promise<ConsulAnswer> {
   const name = required(call, 'service', 'service name');
   const [isWanted, passes, hasTags] = [nodeFilterOf(call), filterOf(call, SERVICE_ENTRY), tagFilterOf(call)];
   const needsPassing = asksForPassing(call);
-  return readCatalogue(call, (catalogue, permits) => {
-    const entries: Json[] = [];
-    const found = instancesSeen(catalogue, permits, name).filter(({ facts }) => hasTags(facts));
-    for (const one of nearestFirst(call, found, ({ facts }) => facts.node)) {
-      const on = nodeOf(catalogue, one.facts.node);
-      if (!isWanted(on.facts)) continue;
-      const own = [
-        ...catalogue.checksOf(on.facts.name, ''),
-        ...catalogue.checksOf(on.facts.name, one.facts.id),
-      ];
-      if (needsPassing && own.some(({ facts }) => facts.status !== 'passing')) continue;
-      const entry = {
-        Node: nodeAnswer(on, call.member.datacenter),
-        Service: nodeServiceAnswer(one),
-        Checks: own.map((check) => answerIn(catalogue, check)),
-      };
-      if (passes(entry)) entries.push(entry);
-    }
-    return { value: entries, index: catalogue.serviceIndex(name), topics: [serviceTopic(name)] };
+  return readCatalogue(call, ofService(name), function* (catalogue, permits) {
+    yield* nearestFirst(
+      call,
+      yield* catalogue.instancesOf(name),
+      ({ facts }) => facts.node,
+      (one) => {
+        if (!seesInstance(permits, name, one.facts) || !hasTags(one.facts)) return undefined;
+        const on = nodeOf(catalogue, one.facts.node);
+        if (!isWanted(on.facts)) return undefined;
+        const own = [
+          ...catalogue.checksOf(on.facts.name, ''),
+          ...catalogue.checksOf(on.facts.name, one.facts.id),
+        ];
+        if (needsPassing && own.some(({ facts }) => facts.status !== 'passing')) return undefined;
+        return passing(passes, {
+          Node: nodeAnswer(on, call.member.datacenter),
+          Service: nodeServiceAnswer(one),
+          Checks: own.map((check) => answerIn(catalogue, check)),
+        });
+      },
+    );
   });
 }
 
@@ -70,7 +76,7 @@ function asksForPassing({ query }: ConsulCall): boolean {
   throw badRequest('Invalid value for ?passing');
 }
 
-export function answerIn(catalogue: Catalogue, check: Stored<CatalogueCheck>): Json {
+export function answerIn(catalogue: Pick<Catalogue, 'service'>, check: Stored<CatalogueCheck>): Json {
   const { node, serviceId } = check.facts;
   return checkAnswer(check, serviceId === '' ? undefined : catalogue.service(node, serviceId)?.facts);
 }
@@ -78,27 +84,26 @@ export function answerIn(catalogue: Catalogue, check: Stored<CatalogueCheck>): J
 /** Reads checks of all kinds. They show the names and tags of their services, so changes of those count too. */
 function readChecks(
   call: ConsulCall,
-  find: (catalogue: Catalogue) => readonly Stored<CatalogueCheck>[],
+  find: (catalogue: CatalogueView) => RecordSteps<CatalogueCheck>,
+  status = 'any',
 ): Promise<ConsulAnswer> {
   const [isWanted, passes] = [nodeFilterOf(call), filterOf(call, CHECK)];
-  return readCatalogue(call, (catalogue, permits) => {
-    const found = find(catalogue).filter(
-      ({ facts }) =>
-        permits.sees('node', facts.node) &&
-        seesOwner(catalogue, permits, facts) &&
-        isWanted(nodeOf(catalogue, facts.node).facts),
+  const waits = ofTables('checks', 'services', ...(call.query.has('node-meta') ? (['nodes'] as const) : []));
+  return readCatalogue(call, waits, function* (catalogue, permits) {
+    yield* nearestFirst(
+      call,
+      yield* find(catalogue),
+      ({ facts }) => facts.node,
+      (check) => {
+        const { facts } = check;
+        const isShown =
+          (status === 'any' || facts.status === status) &&
+          permits.sees('node', facts.node) &&
+          seesOwner(catalogue, permits, facts) &&
+          isWanted(nodeOf(catalogue, facts.node).facts);
+        return isShown ? passing(passes, answerIn(catalogue, check)) : undefined;
+      },
     );
-    return {
-      value: nearestFirst(call, found, ({ facts }) => facts.node)
-        .map((check) => answerIn(catalogue, check))
-        .filter(passes),
-      ...ofTables(
-        catalogue,
-        'checks',
-        'services',
-        ...(call.query.has('node-meta') ? (['nodes'] as const) : []),
-      ),
-    };
   });
 }
 
@@ -109,16 +114,17 @@ function node(call: ConsulCall): Promise<ConsulAnswer> {
 
 function checks(call: ConsulCall): Promise<ConsulAnswer> {
   const name = required(call, 'service', 'service name');
-  return readChecks(call, (catalogue) =>
-    catalogue.instancesOf(name).flatMap(({ facts }) => catalogue.checksOf(facts.node, facts.id)),
-  );
+  return readChecks(call, function* (catalogue) {
+    const found: Stored<CatalogueCheck>[] = [];
+    const instances = yield* catalogue.instancesOf(name);
+    yield* shownInSteps(
+      instances,
+      ({ facts }) => void found.push(...catalogue.checksOf(facts.node, facts.id)),
+    ) as Generator<void>;
+    return found;
+  });
 }
 
 function state(call: ConsulCall): Promise<ConsulAnswer> {
-  const wanted = required(call, 'state', 'check state');
-  if (wanted !== 'any' && !(STATUSES as readonly string[]).includes(wanted))
-    return readChecks(call, () => []);
-  return readChecks(call, (catalogue) =>
-    catalogue.checks().filter(({ facts }) => wanted === 'any' || facts.status === wanted),
-  );
+  return readChecks(call, (catalogue) => catalogue.checks(), required(call, 'state', 'check state'));
 }

@@ -120,7 +120,7 @@ async function names(call: ConsulCall, agent: CallingAgent, run: string): Promis
   return new ConsulCall({ ...call, options: { ...call.options, index: since } }).readState(
     catalogueModule,
     (catalogue, permits) => {
-      const { index, topics } = ofTables(catalogue, 'nodes', 'services', 'checks');
+      const { index, topics } = ofTables('nodes', 'services', 'checks')(catalogue);
       const own = [...catalogue.servicesOn(agent.name), ...catalogue.checksOn(agent.name)];
       const changes: NameChanges = {
         ...changesSince(since, catalogue, permits),

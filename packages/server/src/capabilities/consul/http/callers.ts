@@ -46,7 +46,7 @@ export class CallerFinder {
     }
     const caller = isUuid(token)
       ? await this.callerOfAccessor(accessorOf(token), linearizable)
-      : ((await this.callerOfPassword(token, linearizable)) ?? (await this.callerOfToken(token)));
+      : ((await this.callerOfPassword(token, request, linearizable)) ?? (await this.callerOfToken(token)));
     if (caller === undefined) throw new ConsulError(403, 'ACL not found');
     return caller;
   }
@@ -82,18 +82,27 @@ export class CallerFinder {
     return new Promise((resolve) => this.parts.tokens.identify(token, (owner) => resolve(owner?.caller())));
   }
 
-  private async callerOfPassword(token: string, linearizable: boolean): Promise<Caller | undefined> {
+  private async callerOfPassword(
+    token: string,
+    { socket }: IncomingMessage,
+    linearizable: boolean,
+  ): Promise<Caller | undefined> {
     const colon = token.indexOf(':');
     if (colon < 0) return undefined;
     const name = token.slice(0, colon);
     const facts = await this.accounts(linearizable);
     const authRevision = facts.revision;
     const matches = await this.parts.passwords.verify(
-      token.slice(colon + 1),
+      {
+        user: name,
+        password: token.slice(colon + 1),
+        address: socket.remoteAddress,
+        isGone: () => socket.destroyed,
+      },
       facts.user(name)?.passwordHash,
-      name,
     );
-    if (matches === undefined) throw new ConsulError(429, 'too many passwords wait to be compared');
+    if (matches === undefined)
+      throw new ConsulError(429, 'too many wrong passwords, or too many at once: try again later');
     return matches ? { kind: 'user', name, authRevision } : undefined;
   }
 }

@@ -10,8 +10,13 @@ import type { Caller } from '@synod/coordination';
 import { STALL_MS } from '@synod/network/http1/limits.ts';
 import { sendWhole, TEXT_TYPE } from '@synod/network/http1/text-answers.ts';
 import { answersForAccess, type WebAccess } from '@synod/network/http1/web-access.ts';
+import { sinkOf } from '@synod/network/sockets/part-sink.ts';
+import { type Admission, kindsOf } from '../../../base/admission/admission.ts';
+import type { Work } from '../../../base/admission/work.ts';
+import { WorkRefusal } from '../../../base/admission/work-refusal.ts';
 import type { Audit } from '../../../base/log/audit-entry.ts';
-import { type ArrivingBodies, receiveWholeBody } from '../../../host/http/whole-body.ts';
+import { holdAnswer } from '../../../host/http/large-answer.ts';
+import { receiveWholeBody } from '../../../host/http/whole-body.ts';
 import type { SharedRate } from '../../../host/shared-rate.ts';
 import type { ConsulAnswer } from '../calls/answer.ts';
 import { ConsulCall } from '../calls/consul-call.ts';
@@ -19,7 +24,7 @@ import { badRequest, ConsulError, permissionDenied } from '../calls/consul-error
 import type { ConsulMember } from '../calls/consul-member.ts';
 import { toJson } from '../calls/json.ts';
 import { BODY_BYTES_MAX, CALLER_TRIES_MAX } from '../calls/limits.ts';
-import { queryOptionsOf } from '../calls/query-options.ts';
+import { queryOptionsOf, wantsPretty } from '../calls/query-options.ts';
 import { CallerOutdated } from '../calls/refusal-error.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 import { AuditedRequest } from './audited-request.ts';
@@ -29,6 +34,7 @@ import type { RouteTable } from './route-table.ts';
 
 export interface FrontParts {
   readonly member: ConsulMember;
+  readonly admission: Admission;
   readonly routes: RouteTable;
   readonly callers: CallerFinder;
   readonly contact: LeaderContact;
@@ -53,12 +59,16 @@ const ROOT_TEXT =
 const CACHEABLE = /^\/v1\/(catalog|health)\//;
 const NOT_PRINTABLE = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u;
 
+const KINDS = kindsOf(
+  'consul',
+  /\/v1\/(session\/renew|agent\/check\/(pass|warn|fail|update)|status|operator)\//,
+);
+
 const NO_BODY = new Uint8Array(0);
 const BODY_STATUS = { tooLarge: 413, busy: 429, incomplete: 400, late: 408 } as const;
 
 export class ConsulFront {
   private readonly parts: FrontParts;
-  private readonly unfinished: ArrivingBodies = { bytes: 0 };
 
   /** Blocking reads that are open now. */
   blockingCount = 0;
@@ -71,6 +81,8 @@ export class ConsulFront {
     response.setHeader('vary', 'Accept-Encoding');
     void this.answer(request, response).catch((error: unknown) => {
       if (error instanceof ConsulError) fail(response, error);
+      else if (error instanceof WorkRefusal)
+        fail(response, new ConsulError(error.kind === 'tooLarge' ? 413 : 429, error.message));
       else {
         this.parts.member.log.error('a request of a Consul client failed', { error: String(error) });
         fail(response, new ConsulError(500, 'internal error: see the log of this member'));
@@ -98,15 +110,18 @@ export class ConsulFront {
     const startedMs = performance.now();
     const audited =
       this.parts.audit && new AuditedRequest(this.parts.audit, { request, query, route, parameters });
-    const answering = this.call({ request, response, query, route, parameters, audited });
+    const work = this.parts.admission.overHttp(KINDS(`${route.method} ${route.path}`), response);
+    const answering = this.call({ request, response, work, path, query, route, parameters, audited });
     const answer = await (audited?.observe(answering) ?? answering);
-    this.send(response, answer, query);
+    this.send(response, work, answer, query);
     this.parts.ended(route, performance.now() - startedMs);
   }
 
   private async call({
     request,
     response,
+    work,
+    path,
     query,
     route,
     parameters,
@@ -115,6 +130,8 @@ export class ConsulFront {
     readonly audited: AuditedRequest | undefined;
     readonly request: IncomingMessage;
     readonly response: ServerResponse;
+    readonly work: Work;
+    readonly path: string;
     readonly query: URLSearchParams;
     readonly route: ConsulRoute;
     readonly parameters: Readonly<Record<string, string>>;
@@ -130,7 +147,7 @@ export class ConsulFront {
       isCacheable: CACHEABLE.test(route.path),
       cacheControl: headers['cache-control'] ?? '',
     });
-    const body = route.streamsBody ? NO_BODY : await this.bodyOf(request, route);
+    const body = route.streamsBody ? NO_BODY : await this.bodyOf(request, work, route);
     // The start of the member, and a blocking read, may take minutes.
     request.socket.setTimeout(0);
     await serving;
@@ -140,6 +157,8 @@ export class ConsulFront {
     const remoteAddress = request.socket.remoteAddress ?? '';
     const parts = {
       member,
+      work,
+      path,
       parameters,
       query,
       headers,
@@ -155,6 +174,8 @@ export class ConsulFront {
         route.access === 'public' ? undefined : await callers.find(request, query, options.mode !== 'stale');
       audited?.identified(caller, body);
       this.admit(route, caller);
+      work.identify(caller?.kind === 'user' ? caller.name : undefined);
+      await work.turn();
       const blocking = options.index > 0 ? 1 : 0;
       this.blockingCount += blocking;
       try {
@@ -168,9 +189,9 @@ export class ConsulFront {
     }
   }
 
-  private bodyOf(request: IncomingMessage, route: ConsulRoute): Promise<Buffer> {
+  private bodyOf(request: IncomingMessage, work: Work, route: ConsulRoute): Promise<Buffer> {
     const { bodyBytesMax: bytesMax = BODY_BYTES_MAX } = route;
-    return receiveWholeBody(request, this.unfinished, {
+    return receiveWholeBody(request, work, {
       bytesMax,
       errorOf: ({ kind, message, bytes }) =>
         new ConsulError(
@@ -195,22 +216,23 @@ export class ConsulFront {
       );
   }
 
-  private send(response: ServerResponse, answer: ConsulAnswer, query: URLSearchParams): void {
+  private send(response: ServerResponse, work: Work, answer: ConsulAnswer, query: URLSearchParams): void {
     // The client has gone.
     if (response.destroyed) {
       if (answer.kind === 'stream') answer.close();
       return;
     }
     const { status = 200, index, headers = {} } = answer;
+    const isPretty = wantsPretty(query);
+    const text = answer.kind === 'json' ? toJson(answer.value, isPretty) : '';
+    const hasRoom = holdAnswer(work, response, answer.kind === 'bytes' ? answer.bytes.length : text.length);
+    if (!hasRoom && response.req.method === 'GET') throw work.refuse();
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
     if (index !== undefined) this.addReadHeaders(response, index);
     switch (answer.kind) {
-      case 'json': {
-        const isPretty = query.has('pretty') && query.get('pretty') !== 'false';
-        const text = toJson(answer.value, isPretty);
+      case 'json':
         sendWhole(response, status, { 'content-type': 'application/json' }, isPretty ? `${text}\n` : text);
         return;
-      }
       case 'text':
         sendWhole(response, status, { 'content-type': TEXT_TYPE }, answer.text);
         return;
@@ -219,6 +241,13 @@ export class ConsulFront {
           .writeHead(status, { 'content-type': answer.type, 'content-length': answer.bytes.length })
           .end(answer.bytes);
         return;
+      case 'parts': {
+        const { parts, bytes } = answer.body;
+        response.writeHead(status, { 'content-type': answer.type, 'content-length': bytes });
+        if (parts.length === 1) response.end(parts[0]);
+        else work.send(parts, sinkOf(response));
+        return;
+      }
       case 'stream':
         pipeline(answer.pieces, response.writeHead(status), () => answer.close());
         return;

@@ -1,6 +1,6 @@
 /** The metrics of Consul's protocol, under the names that its dashboards use. Times are in milliseconds, as in Consul. */
 
-import { type Catalogue, catalogueModule, plain } from '@synod/coordination';
+import { type Catalogue, catalogueModule } from '@synod/coordination';
 import type { Sessions } from '@synod/coordination/sessions/sessions.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
 import { Distribution, Distributions, doubling, type Labels } from '../../../base/metrics/distribution.ts';
@@ -51,16 +51,12 @@ export class ConsulMetrics {
 /** How much the catalogue holds, and how the members are, by this member's own state. */
 export function addStateGauges({ metrics: families, service, follow }: Host): void {
   const ofCatalogue = (catalogue: Catalogue): void => {
-    families.gauge('consul_state_nodes', 'Nodes in the catalogue.', () => catalogue.nodes().length);
-    families.gauge(
-      'consul_state_services',
-      'Names of services.',
-      () => new Set(catalogue.services().map(({ facts }) => plain(facts.name))).size,
-    );
+    families.gauge('consul_state_nodes', 'Nodes in the catalogue.', () => catalogue.counts.nodes);
+    families.gauge('consul_state_services', 'Names of services.', () => catalogue.serviceNames().length);
     families.gauge(
       'consul_state_service_instances',
       'Instances of all services.',
-      () => catalogue.services().length,
+      () => catalogue.counts.services,
     );
     families.gauge('consul_members_clients', 'Agents, alive or failed.', () => catalogue.agents().length);
     families.gauge(

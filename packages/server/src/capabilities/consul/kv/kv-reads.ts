@@ -1,17 +1,29 @@
 /** GET /v1/kv: single keys, all keys below a prefix, and their names. */
-import { type Key, type KeyRecord, type KeySpan, MEMBER_CALLER, type Refusal } from '@synod/coordination';
-import type { KeyReads } from '@synod/coordination/batches/batches.ts';
+
+import { type Key, type KeyRecord, type KeySpan, MEMBER_CALLER } from '@synod/coordination';
+import type { Batches } from '@synod/coordination/batches/batches.ts';
 import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
 import type { WaitingReader } from '@synod/coordination/recipes/blocking-read.ts';
 import type { KeyWaits } from '@synod/coordination/recipes/key-waits.ts';
-import { asFiltered, type ConsulAnswer, empty, type IndexedAnswer, json } from '../calls/answer.ts';
+import { RANGE_RESTARTS_MAX } from '@synod/coordination/recipes/limits.ts';
+import { PageReader, type PageSource, ReadFailure } from '@synod/coordination/recipes/range-reading.ts';
+import { PART_BYTES } from '../../../base/admission/limits.ts';
+import { type ConsulAnswer, empty, type IndexedAnswer, json } from '../calls/answer.ts';
 import { type ConsulCall, readModule } from '../calls/consul-call.ts';
+import { serviceError } from '../calls/consul-error.ts';
+import { RECORDS_A_STEP } from '../calls/limits.ts';
+import { type ListSteps, longJson } from '../calls/long-json.ts';
 import { refusalError } from '../calls/refusal-error.ts';
 import type { KvNames } from './kv-names.ts';
 import { kvPair } from './kv-pair.ts';
 
-/** Reads keys in one turn. `mayRead`: whether the caller may read a key. */
-type KeyQuery = (keys: KeyReads, mayRead: (key: Key) => boolean) => IndexedAnswer | Refusal;
+type Shown = 'records' | 'names' | 'index';
+
+interface Listing {
+  readonly start: string;
+  readonly spans: readonly KeySpan[];
+  readonly shows: Shown;
+}
 
 export class KvReads {
   private readonly names: KvNames;
@@ -25,68 +37,107 @@ export class KvReads {
   get(call: ConsulCall): Promise<ConsulAnswer> {
     const { query } = call;
     const name = call.parameters['key']!;
-    if (query.has('keys')) return this.listNames(call, name);
-    return query.has('recurse') ? this.list(call, name) : this.find(call, name);
+    if (query.has('keys')) return this.list(call, name, 'names');
+    return query.has('recurse') ? this.list(call, name, 'records') : this.find(call, name);
   }
 
   private find(call: ConsulCall, name: string): Promise<ConsulAnswer> {
     const key = this.names.keyOf(name);
-    return this.read(call, [{ from: key, to: undefined }], (keys, mayRead) => {
-      if (!mayRead(key)) return { code: 'permissionDenied' };
-      const record = keys.recordOf(key);
-      if (record === undefined) return empty({ status: 404, index: keys.revision });
-      const index = record.modRevision;
-      return call.query.has('raw') ? raw(record) : json([kvPair(name, record)], { index });
+    return this.block(call, [{ from: key, to: undefined }], async () => {
+      const [mayRead, revision, record] = await readModule(
+        call.service,
+        batchesModule,
+        false,
+        (batches) =>
+          [readerOf(batches, call)(key), batches.keys.revision, batches.keys.recordOf(key)] as const,
+      );
+      if (!mayRead) throw refusalError('permissionDenied');
+      if (record === undefined) return empty({ status: 404, index: revision });
+      return call.query.has('raw')
+        ? raw(record)
+        : json([kvPair(name, record)], { index: record.modRevision });
     });
   }
 
-  private list(call: ConsulCall, start: string): Promise<ConsulAnswer> {
+  /** A blocking read looks only at the index until that has risen. */
+  private async list(call: ConsulCall, start: string, shows: 'records' | 'names'): Promise<ConsulAnswer> {
     const spans = this.names.below(start);
-    return this.read(call, spans, (keys, mayRead) => {
-      const pairs: unknown[] = [];
-      for (const span of spans)
-        for (const record of keys.recordsOf(span)) {
-          const name = this.names.nameOf(record.key);
-          if (name !== undefined && mayRead(record.key)) pairs.push(kvPair(name, record));
-        }
-      const index = indexBelow(keys, start, spans);
-      return pairs.length === 0 ? empty({ status: 404, index }) : json(pairs, { index });
-    });
+    const read = (what: Shown): Promise<IndexedAnswer> => this.listNow(call, { start, spans, shows: what });
+    if (call.options.index === 0) return await this.block(call, spans, () => read(shows));
+    await this.block(call, spans, () => read('index'));
+    return await read(shows);
   }
 
-  private listNames(call: ConsulCall, start: string): Promise<ConsulAnswer> {
-    const spans = this.names.below(start);
+  private async listNow(call: ConsulCall, listing: Listing): Promise<IndexedAnswer> {
+    const { service } = call;
+    for (let restarts = 0; ; restarts++)
+      try {
+        return await longJson(call, {
+          key: listing.shows,
+          version: () => `${service.revision} ${service.compactRevision}`,
+          begin: () =>
+            readModule(service, batchesModule, false, (batches) => this.steps(call, batches, listing)),
+        });
+      } catch (error) {
+        if (!(error instanceof ReadFailure)) throw error;
+        const { failure, isOvertaken } = error;
+        if (!isOvertaken)
+          throw failure.kind === 'failure' ? refusalError(failure.reason.code) : serviceError(failure.code);
+        if (restarts === RANGE_RESTARTS_MAX) throw call.work.refuse();
+      }
+  }
+
+  private *steps(call: ConsulCall, batches: Batches, { start, spans, shows }: Listing): ListSteps {
+    const { service, query } = call;
     // Consul takes both spellings.
-    const separator = call.query.get('separator') ?? call.query.get('seperator') ?? '';
-    return this.read(call, spans, (keys, mayRead) => {
-      const names: string[] = [];
-      for (const span of spans)
-        for (const key of keys.keysOf(span)) {
+    const separator = query.get('separator') ?? query.get('seperator') ?? '';
+    const source: PageSource = { page: (...page) => service.page(...page, MEMBER_CALLER) };
+    const pages = new PageReader(source, 0, PART_BYTES);
+    const limits = {
+      skipsRecords: shows !== 'records',
+      recordsMax: RECORDS_A_STEP,
+      ...(shows === 'names' && { keysMax: 4 * RECORDS_A_STEP }),
+    };
+    let [lastChange, hasHidden, last] = [0, false, undefined as string | undefined];
+    for (const { from: first, to } of spans)
+      for (let from: Key | undefined = first; from !== undefined; ) {
+        if (from !== first) yield;
+        const mayRead = readerOf(batches, call);
+        const page = pages.page({ from, to }, limits);
+        from = page.next;
+        lastChange = Math.max(lastChange, page.lastChange ?? 0);
+        for (const found of shows === 'records' ? page.records : shows === 'names' ? page.keys! : []) {
+          const key = typeof found === 'string' ? found : found.key;
           const name = this.names.nameOf(key);
-          if (name === undefined || !mayRead(key)) continue;
-          const shown = upToSeparator(name, start, separator);
-          if (names.at(-1) !== shown) names.push(shown);
+          if (name === undefined) continue;
+          const shown = typeof found === 'string' ? upToSeparator(name, start, separator) : name;
+          if (!mayRead(key)) hasHidden = true;
+          else if (shown !== last) {
+            last = shown;
+            yield typeof found === 'string' ? shown : kvPair(name, found);
+          }
         }
-      const index = indexBelow(keys, start, spans);
-      return names.length === 0 && start !== '' ? empty({ status: 404, index }) : json(names, { index });
-    });
+      }
+    // A compaction forgets deletions, and a client must not miss one. For everything, the index is that of the whole keyspace.
+    const index =
+      start !== '' && lastChange > 0 ? Math.max(lastChange, service.compactRevision) : pages.current;
+    return { index, hasHidden, isAbsent: last === undefined && (shows !== 'names' || start !== '') };
   }
 
   /** Answers at once, or waits for the index that the client asks for. */
-  private read(call: ConsulCall, spans: readonly KeySpan[], query: KeyQuery): Promise<ConsulAnswer> {
-    const { service, caller } = call;
+  private block(
+    call: ConsulCall,
+    spans: readonly KeySpan[],
+    read: () => Promise<IndexedAnswer>,
+  ): Promise<ConsulAnswer> {
     return call.block({
       read: async (linearizable: boolean, waiting: WaitingReader | undefined) => {
         // Before the read, so that no change is missed. The read checks the rights, and a list may have keys that it leaves out.
         const stop = waiting === undefined ? undefined : this.waits.wait(spans, MEMBER_CALLER, waiting.wake);
         if (stop !== undefined && 'code' in stop) throw refusalError(stop.code);
         try {
-          const answer = await readModule(service, batchesModule, linearizable, (batches) => {
-            const reader = batches.readerOf(caller);
-            return typeof reader === 'function' ? filtered(query, batches.keys, reader) : reader;
-          });
-          if ('code' in answer) throw refusalError(answer.code);
-          return { answer, stop };
+          await call.awaitTurn(linearizable);
+          return { answer: await read(), stop };
         } catch (error) {
           stop?.();
           throw error;
@@ -96,21 +147,11 @@ export class KvReads {
   }
 }
 
-function filtered(query: KeyQuery, keys: KeyReads, mayRead: (key: Key) => boolean): IndexedAnswer | Refusal {
-  let hasHidden = false;
-  const answer = query(keys, (key) => {
-    const isSeen = mayRead(key);
-    hasHidden ||= !isSeen;
-    return isSeen;
-  });
-  return hasHidden && !('code' in answer) ? asFiltered(answer) : answer;
-}
-
-/** The highest index below a prefix, deletions included. For everything it is that of the whole keyspace. */
-function indexBelow(keys: KeyReads, start: string, spans: readonly KeySpan[]): number {
-  const last = start === '' ? 0 : Math.max(...spans.map((span) => keys.lastChangeOf(span)));
-  // A compaction forgets deletions, and a client must not miss one.
-  return last > 0 ? Math.max(last, keys.compactRevision) : keys.revision;
+/** Tells which keys the caller may read now. @throws ConsulError */
+function readerOf(batches: Batches, { caller }: ConsulCall): (key: Key) => boolean {
+  const reader = batches.readerOf(caller);
+  if (typeof reader !== 'function') throw refusalError(reader.code);
+  return reader;
 }
 
 /** Cuts a name after the first separator behind the prefix, so that what lies deeper is shown as one folder. */

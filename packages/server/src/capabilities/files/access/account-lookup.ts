@@ -14,7 +14,12 @@ export type AccountClaim =
   /** The door checks the signature. */
   | { readonly kind: 'accessKey'; readonly id: string }
   /** Of a user, or the id and the secret of an access key. */
-  | { readonly kind: 'password'; readonly name: string; readonly password: string };
+  | {
+      readonly kind: 'password';
+      readonly name: string;
+      readonly password: string;
+      readonly address: string | undefined;
+    };
 
 export type FileAccount =
   /** `open`: the cluster has neither authentication nor access keys. */
@@ -61,10 +66,13 @@ export class AccountLookup {
 
   private async ofPassword(
     auth: AuthState,
-    { name, password }: { readonly name: string; readonly password: string },
+    { name, password, address }: Extract<AccountClaim, { kind: 'password' }>,
   ): Promise<FileAccount> {
     const account = accountOf(auth, name, undefined);
-    const matches = await this.host.passwords.verify(password, auth.user(name)?.passwordHash, name);
+    const matches = await this.host.passwords.verify(
+      { user: name, password, address },
+      auth.user(name)?.passwordHash,
+    );
     if (matches === undefined) return UNAVAILABLE;
     return matches ? account : UNKNOWN;
   }

@@ -167,5 +167,10 @@ function claimOf(exchange: DoorExchange): AccountClaim {
   const colon = text.indexOf(':');
   return colon < 0
     ? { kind: 'none' }
-    : { kind: 'password', name: text.slice(0, colon), password: text.slice(colon + 1) };
+    : {
+        kind: 'password',
+        name: text.slice(0, colon),
+        password: text.slice(colon + 1),
+        address: exchange.request.socket.remoteAddress,
+      };
 }

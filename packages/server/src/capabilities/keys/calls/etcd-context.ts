@@ -5,18 +5,24 @@
 
 import { ProtobufReader } from '@synod/client/protobuf/reader.ts';
 import { ProtobufWriter } from '@synod/client/protobuf/writer.ts';
+import { lengthOfAll } from '@synod/consensus';
 import { MalformedBytes } from '@synod/consensus/bytes/malformed.ts';
-import { type Caller, type Failure, PieceQueue } from '@synod/coordination';
+import type { Caller, Failure } from '@synod/coordination';
 import { CallerService } from '@synod/coordination/recipes/caller-service.ts';
+import { ReadFailure } from '@synod/coordination/recipes/range-reading.ts';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
 import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { Admission } from '../../../base/admission/admission.ts';
+import type { Work } from '../../../base/admission/work.ts';
+import { WorkRefusal } from '../../../base/admission/work-refusal.ts';
 import type { OwnCalls } from '../../../host/own-calls.ts';
 import { LocalTokens } from '../../../host/tokens/local-tokens.ts';
 import { ResponseHeaders } from '../messages/response-header.ts';
 import { ETCD_ERRORS, type EtcdErrorCode, wireErrorOf } from './error-table.ts';
 import { type EtcdObserver, UNOBSERVED } from './etcd-observer.ts';
 import type { Identity } from './identity.ts';
-import { PROPOSAL_OVERHEAD_BYTES, TURN_MS } from './limits.ts';
+import { PROPOSAL_OVERHEAD_BYTES } from './limits.ts';
 import type { CallMetadata, FailingCall, UnaryCall } from './rpc.ts';
 
 export interface EtcdOptions {
@@ -38,13 +44,10 @@ export interface EtcdOptions {
   readonly observer?: EtcdObserver;
   /** Default: the member has only etcd's calls and stored keys. */
   readonly ownCalls?: OwnCalls;
+  /** Default: one of its own. */
+  readonly admission?: Admission;
   /** Default: the system's. */
   readonly clock?: TimerClock;
-}
-
-/** Long work of calls is done in pieces, and the member serves others in between. */
-export function newPieceQueue(clock = SYSTEM_CLOCK): PieceQueue {
-  return new PieceQueue((job) => clock.defer(job), { nowMs: () => clock.nowMs(), turnMs: TURN_MS });
 }
 
 export class EtcdContext {
@@ -53,8 +56,7 @@ export class EtcdContext {
   readonly observer: EtcdObserver;
   readonly reader = new ProtobufReader();
   readonly writer = new ProtobufWriter();
-  /** For responses that take long to encode. */
-  readonly pieces: PieceQueue;
+  readonly admission: Admission;
   readonly clock: TimerClock;
   readonly localTokens: LocalTokens;
   private readonly headers: ResponseHeaders;
@@ -64,7 +66,7 @@ export class EtcdContext {
     this.options = options;
     this.observer = options.observer ?? UNOBSERVED;
     this.clock = options.clock ?? SYSTEM_CLOCK;
-    this.pieces = newPieceQueue(this.clock);
+    this.admission = options.admission ?? new Admission(undefined, this.clock);
     this.localTokens = new LocalTokens(service, () => this.clock.nowMs());
     this.headers = new ResponseHeaders(service.clusterId, service.memberId);
   }
@@ -166,24 +168,32 @@ export class EtcdContext {
     call.fail(grpcCode, text);
   }
 
-  /**
-   * Responds with a long message. Takes the first step of `encoding` now and the others in later turns, then sends the header and
-   * the parts that it returned as one message.
-   */
-  respondInSteps(call: UnaryCall, revision: number, encoding: Generator<void, readonly Uint8Array[]>): void {
-    let isOver = false;
-    call.onCancel = () => {
-      isOver = true;
-    };
+  /** etcd's clients repeat a read that ends with UNAVAILABLE, and no other. */
+  failLong(call: FailingCall, error: Error): void {
+    if (error instanceof ReadFailure) this.failWith(call, error.failure);
+    else if (!(error instanceof WorkRefusal)) throw error;
+    else if (error.kind !== 'gone')
+      call.fail(error.kind === 'busy' ? STATUS.unavailable : STATUS.resourceExhausted, error.message);
+  }
+
+  /** Responds with the header and the parts that `encoding` returns. Its result is in memory already, so it never waits for more. */
+  respondInSteps(
+    call: UnaryCall,
+    work: Work,
+    revision: number,
+    encoding: Generator<void, readonly Uint8Array[]>,
+  ): void {
     const next = (): void => {
-      if (isOver) return;
       const step = encoding.next();
       if (step.done !== true) {
-        this.pieces.later(next);
+        work.later(next);
         return;
       }
       this.writeHeader(revision);
-      call.respondInParts([this.writer.finish(), ...step.value]);
+      const parts = [this.writer.finish(), ...step.value];
+      const bytes = lengthOfAll(parts);
+      work.hold(bytes);
+      call.respondInParts({ parts, bytes, isCutAtFields: false }, work);
     };
     next();
   }

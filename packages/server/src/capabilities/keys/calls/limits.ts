@@ -46,9 +46,6 @@ export const RANGE_FIRST_CHUNK_RECORDS = 10;
 /** Keys of a lease, or leases, in one piece of a response that is encoded in pieces. */
 export const LEASE_PIECE_ITEMS = 2_000;
 
-/** Long work of calls is done in turns of this length, plus one piece. */
-export const TURN_MS = 10;
-
 /** etcd's values for the options of its calls. The versions are what clients are told. */
 export const ETCD_DEFAULTS = {
   transactionOperationsMax: TRANSACTION_OPERATIONS_MAX,

@@ -2,9 +2,11 @@
  * gRPC's calls as the etcd services use them. The gRPC layer, the JSON gateway and tests each have an implementation. Knows no
  * HTTP/2 and no service.
  */
+
 import type { Caller } from '@synod/coordination';
-import type { CancelReason } from '@synod/network/grpc/server-call.ts';
+import type { CancelReason, EndListener, MessageInParts } from '@synod/network/grpc/server-call.ts';
 import type { StatusCode } from '@synod/network/grpc/status.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import type { Identity } from './identity.ts';
 
 export interface CallMetadata {
@@ -19,8 +21,13 @@ export interface FailingCall {
   fail(code: StatusCode, text: string): void;
 }
 
+export interface Call extends CallMetadata, FailingCall {
+  /** Tells the listener when the call has ended, for whatever reason. */
+  atEnd(listener: EndListener): void;
+}
+
 /** A call with one response. Exactly one of `respond`, `respondInParts` and `fail` is called, once. */
-export interface UnaryCall extends CallMetadata, FailingCall {
+export interface UnaryCall extends Call {
   /** The request. Views on its bytes may be kept. */
   readonly message: Uint8Array;
   /** Hears who calls, before the call is served or refused. */
@@ -30,11 +37,17 @@ export interface UnaryCall extends CallMetadata, FailingCall {
   /** If the client is behind with reading, returns true and calls `answer` later, unless the call ends first. */
   postpone?(answer: () => void): boolean;
   respond(message: Uint8Array): void;
-  /** Responds with one message in parts. */
-  respondInParts(parts: readonly Uint8Array[]): void;
+  respondInParts(message: LongMessage, work: Work): void;
+  /** The call waits at the member, so its client should send further ones more slowly. */
+  slowDown?(): void;
 }
 
-export interface StreamCall extends CallMetadata, FailingCall {
+export interface LongMessage extends MessageInParts {
+  /** Each part is a valid protobuf message by itself. */
+  readonly isCutAtFields: boolean;
+}
+
+export interface StreamCall extends Call {
   /** @returns false if the client reads slowly: the message is sent all the same, and `onDrain` tells when it has caught up */
   send(message: Uint8Array): boolean;
   /**
@@ -65,8 +78,14 @@ export type RpcMethod =
 
 /** A method as a service implements it: it is told who calls. With auth disabled that is `undefined` or ANYBODY. */
 export type ServedMethod =
-  | { readonly kind: 'unary'; readonly handler: (call: UnaryCall, caller: Caller | undefined) => void }
-  | { readonly kind: 'stream'; readonly open: (call: StreamCall, identity: Identity) => StreamListener };
+  | {
+      readonly kind: 'unary';
+      readonly handler: (call: UnaryCall, caller: Caller | undefined, work: Work) => void;
+    }
+  | {
+      readonly kind: 'stream';
+      readonly open: (call: StreamCall, identity: Identity, work: Work) => StreamListener;
+    };
 
 /** By path: `/package.Service/Method`. */
 export type RpcTable = ReadonlyMap<string, RpcMethod>;

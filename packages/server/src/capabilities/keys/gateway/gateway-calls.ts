@@ -1,12 +1,14 @@
 /** Calls that arrive as JSON over HTTP/1.1, in the form in which the services see gRPC's calls. Responses are sent as JSON. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { MessageType } from '@synod/client/protobuf/message-type.ts';
-import type { PieceQueue } from '@synod/coordination';
 import { parseTimeout } from '@synod/network/grpc/metadata.ts';
-import type { CancelReason } from '@synod/network/grpc/server-call.ts';
+import type { CancelReason, EndListener } from '@synod/network/grpc/server-call.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import { JSON_TYPE, sendWhole } from '@synod/network/http1/text-answers.ts';
-import type { RpcMethod, StreamCall, StreamListener, UnaryCall } from '../calls/rpc.ts';
+import { sinkOf } from '@synod/network/sockets/part-sink.ts';
+import type { Work } from '../../../base/admission/work.ts';
+import type { LongMessage, RpcMethod, StreamCall, StreamListener, UnaryCall } from '../calls/rpc.ts';
 import { errorJson, httpStatusOf, streamErrorJson } from './http-status.ts';
 import { DEADLINE_MS_MAX, LONG_MESSAGE_BYTES } from './limits.ts';
 import { JsonInParts, jsonPieces, protobufToJson } from './protobuf-to-json.ts';
@@ -18,7 +20,7 @@ export interface Exchange {
   /** The type of the call's response messages. */
   readonly answer: MessageType;
   /** For messages that take long to translate. */
-  readonly pieces: PieceQueue;
+  readonly work: Work;
   /** Counts the messages of a stream. */
   readonly tally: { messagesReceived: number; messagesSent: number };
   /** Called once, when the call is over. */
@@ -40,6 +42,12 @@ abstract class GatewayCall {
 
   get peerAddress(): string | undefined {
     return this.exchange.request.socket.remoteAddress;
+  }
+
+  atEnd(listener: EndListener): void {
+    const { response } = this.exchange;
+    if (response.destroyed) listener.end();
+    else response.once('close', () => listener.end());
   }
 
   metadata(name: string): string | undefined {
@@ -93,31 +101,35 @@ export class GatewayUnaryCall extends GatewayCall implements UnaryCall {
   onCancel: UnaryCall['onCancel'] = undefined;
 
   respond(message: Uint8Array): void {
+    const { response, answer, work } = this.exchange;
+    if (message.length >= LONG_MESSAGE_BYTES)
+      this.respondInParts({ parts: [message], bytes: message.length, isCutAtFields: false }, work);
+    else if (!this.isOver) {
+      this.finished(STATUS.ok);
+      sendWhole(response, 200, HEAD, protobufToJson(answer, message));
+    }
+  }
+
+  respondInParts(message: LongMessage, work: Work): void {
     if (this.isOver) return;
     this.finished(STATUS.ok);
-    const { response, answer } = this.exchange;
-    if (message.length < LONG_MESSAGE_BYTES) {
-      sendWhole(response, 200, HEAD, protobufToJson(answer, message));
-      return;
-    }
-    response.writeHead(200, HEAD);
-    this.writePieces(jsonPieces(answer, message));
+    work.send(this.translated(message), sinkOf(this.exchange.response.writeHead(200, HEAD)));
   }
 
-  respondInParts(parts: readonly Uint8Array[]): void {
-    this.respond(Buffer.concat(parts));
-  }
-
-  private writePieces(pieces: Generator<string, string>): void {
-    const { response, pieces: queue } = this.exchange;
-    if (response.destroyed) return;
-    const piece = pieces.next();
-    if (piece.done === true) {
-      response.end(piece.value);
+  private *translated({ parts, isCutAtFields }: LongMessage): Generator<Uint8Array> {
+    const { answer } = this.exchange;
+    if (isCutAtFields) {
+      const json = new JsonInParts(answer);
+      for (const part of parts) yield Buffer.from(json.text(part));
+      yield Buffer.from(json.end());
       return;
     }
-    response.write(piece.value);
-    queue.later(() => this.writePieces(pieces));
+    const pieces = jsonPieces(answer, Buffer.concat(parts));
+    for (let isDone: boolean | undefined; isDone !== true; ) {
+      const piece = pieces.next();
+      isDone = piece.done;
+      yield Buffer.from(piece.value);
+    }
   }
 
   protected cancelled(reason: CancelReason): void {

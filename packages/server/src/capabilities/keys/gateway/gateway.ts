@@ -7,11 +7,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { StringDecoder } from 'node:string_decoder';
 import type { MessageType } from '@synod/client/protobuf/message-type.ts';
 import { CALLS, type Rpc } from '@synod/client/rpc.ts';
-import type { PieceQueue } from '@synod/coordination';
 import { MESSAGE_OVERHEAD_BYTES } from '@synod/network/grpc/limits.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
-import { type ArrivingBodies, type BodyProblem, receiveWholeBody } from '../../../host/http/whole-body.ts';
-import { newPieceQueue } from '../calls/etcd-context.ts';
+import type { Admission } from '../../../base/admission/admission.ts';
+import type { RequestKind } from '../../../base/admission/lanes.ts';
+import { type BodyProblem, receiveWholeBody } from '../../../host/http/whole-body.ts';
 import type { RpcMethod, RpcTable } from '../calls/rpc.ts';
 import {
   type Exchange,
@@ -49,9 +49,11 @@ export interface GatewayOptions {
   readonly methods: RpcTable;
   readonly requestBytesMax: number;
   readonly observer?: GatewayObserver | undefined;
-  /** For messages that take long to translate. */
-  readonly pieces?: PieceQueue;
+  readonly admission: Admission;
 }
+
+/** The call itself counts as gRPC's do. */
+const TRANSLATION: RequestKind = { name: 'etcd JSON' };
 
 interface Route {
   readonly call: Rpc;
@@ -65,11 +67,10 @@ export class JsonGateway {
   private readonly messageBytesMax: number;
   private readonly bodyBytesMax: number;
   private readonly observer: GatewayObserver | undefined;
-  private readonly unfinished: ArrivingBodies = { bytes: 0 };
-  private readonly pieces: PieceQueue;
+  private readonly admission: Admission;
 
-  constructor({ methods, requestBytesMax, observer, pieces = newPieceQueue() }: GatewayOptions) {
-    this.pieces = pieces;
+  constructor({ methods, requestBytesMax, observer, admission }: GatewayOptions) {
+    this.admission = admission;
     this.messageBytesMax = requestBytesMax + MESSAGE_OVERHEAD_BYTES;
     this.bodyBytesMax = Math.ceil(this.messageBytesMax * BODY_OVERHEAD_FACTOR) + BODY_OVERHEAD_BYTES;
     this.observer = observer;
@@ -110,7 +111,7 @@ export class JsonGateway {
       request,
       response,
       answer: route.call.response,
-      pieces: this.pieces,
+      work: this.admission.overHttp(TRANSLATION, response),
       tally: observed,
       ended: (code) => this.observer?.callEnded(observed, code),
     };
@@ -151,7 +152,7 @@ export class JsonGateway {
 
   private receiveMessage(
     { call: { request: schema } }: Route,
-    { request, response }: Exchange,
+    { request, response, work }: Exchange,
     call: GatewayUnaryCall | GatewayStreamCall,
     received: (message: Uint8Array) => void,
   ): void {
@@ -164,7 +165,7 @@ export class JsonGateway {
         else call.fail(message.code, message.text);
       };
       if (body.length < LONG_MESSAGE_BYTES) translate();
-      else this.pieces.later(translate);
+      else work.later(translate);
     };
     const refuse = ({ kind, message }: BodyProblem): void => {
       if (kind === 'incomplete') return;
@@ -174,7 +175,7 @@ export class JsonGateway {
       call.fail(kind === 'late' ? STATUS.deadlineExceeded : STATUS.resourceExhausted, text);
     };
     const limit = { bytesMax: this.bodyBytesMax, errorOf: (problem: BodyProblem) => problem };
-    receiveWholeBody(request, this.unfinished, limit).then(translateSoon, refuse);
+    receiveWholeBody(request, work, limit).then(translateSoon, refuse);
   }
 
   private messageOf(schema: MessageType, parse: () => unknown): Uint8Array | BodyRefusal {
@@ -221,7 +222,7 @@ export class JsonGateway {
         return;
       }
       waiting++;
-      this.pieces.later(() => {
+      exchange.work.later(() => {
         waiting--;
         handle();
       });

@@ -11,6 +11,7 @@ import {
   ROOT,
 } from '@synod/coordination';
 import type { AuthKnown, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import { PASSWORD_BYTES_MAX } from '../../../base/passwords/limits.ts';
 import type { PasswordHasher } from '../../../base/passwords/password-hasher.ts';
 import type { Tokens } from '../../../host/tokens/tokens.ts';
@@ -20,7 +21,7 @@ import { spanOf } from '../messages/key-request.ts';
 import { Authentication } from './authenticate.ts';
 
 type AuthFacts = AuthKnown['facts'];
-type Handler = (call: UnaryCall, caller: Caller | undefined) => void;
+type Handler = (call: UnaryCall, caller: Caller | undefined, work: Work) => void;
 
 export function authHandlers(
   context: EtcdContext,
@@ -32,7 +33,7 @@ export function authHandlers(
     AuthDisable: (call, caller) =>
       submitFieldless(context, call, caller, { module: 'auth', kind: 'disable' }),
     AuthStatus: (call) => authStatus(context, call),
-    Authenticate: (call) => Authentication.begin({ context, passwords, tokens }, call),
+    Authenticate: (call, _, work) => Authentication.begin({ context, passwords, tokens }, call, work),
     UserAdd: (call, caller) => userAdd(context, passwords, call, caller),
     UserGet: (call, caller) => userGet(context, call, caller),
     UserList: (call) =>

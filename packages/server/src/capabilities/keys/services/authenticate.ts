@@ -2,11 +2,13 @@
  * etcdserverpb.Auth/Authenticate: exchanges a name and a password for a token. The password is compared outside of the log. If
  * accounts change before the token is issued, it is compared again (A7).
  */
+
 import type { Message } from '@synod/client/etcd-messages.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { LOCAL_SIGN_IN_HEADER } from '@synod/client/sign-in.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthKnown, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import type { PasswordHasher } from '../../../base/passwords/password-hasher.ts';
 import type { TokenIssue, Tokens } from '../../../host/tokens/tokens.ts';
 import { type EtcdContext, requiresLeader } from '../calls/etcd-context.ts';
@@ -24,12 +26,14 @@ export interface AuthenticationParts {
 export class Authentication {
   private readonly parts: AuthenticationParts;
   private readonly call: UnaryCall;
+  private readonly work: Work;
   private readonly request: AuthenticateRequest;
   /** No leader is known, so the client gets a local token (A16). */
   private readonly isLocal: boolean;
   private tries = 0;
 
-  private constructor(parts: AuthenticationParts, call: UnaryCall, request: AuthenticateRequest) {
+  private constructor(parts: AuthenticationParts, call: UnaryCall, work: Work, request: AuthenticateRequest) {
+    this.work = work;
     this.parts = parts;
     this.call = call;
     this.request = request;
@@ -40,10 +44,10 @@ export class Authentication {
         : options.isObserver === true && service.isCutOff && !requiresLeader(call);
   }
 
-  static begin(parts: AuthenticationParts, call: UnaryCall): void {
+  static begin(parts: AuthenticationParts, call: UnaryCall, work: Work): void {
     const request = parts.context.decode(call, RPC.authenticate.request.decode);
     if (request === undefined) return;
-    const authentication = new Authentication(parts, call, request);
+    const authentication = new Authentication(parts, call, work, request);
     if (authentication.isLocal || !parts.context.refuses(call, false)) authentication.attempt();
   }
 
@@ -75,11 +79,16 @@ export class Authentication {
       context.fail(this.call, 'userHasNoPassword');
       return;
     }
-    void passwords.verify(password, account?.passwordHash, name).then((matches) => {
-      if (matches === undefined) context.fail(this.call, 'tooManyRequests');
-      else if (matches) this.issueToken(revision);
-      else context.fail(this.call, 'authenticationFailed');
-    });
+    void passwords
+      .verify(
+        { user: name, password, address: this.call.peerAddress, isGone: () => this.work.isOver },
+        account?.passwordHash,
+      )
+      .then((matches) => {
+        if (matches === undefined) context.fail(this.call, 'tooManyRequests');
+        else if (matches) this.work.run(() => this.issueToken(revision));
+        else context.fail(this.call, 'authenticationFailed');
+      });
   }
 
   private issueToken(authRevision: number): void {

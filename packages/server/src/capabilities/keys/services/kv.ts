@@ -1,4 +1,4 @@
-/** etcdserverpb.KV: Range, Put, DeleteRange, Txn and Compact. RangeStream has its own file. */
+/** etcdserverpb.KV: Range, Put, DeleteRange, Txn and Compact. RangeStream, and ranges of several keys, have their own files. */
 
 import { RPC } from '@synod/client/rpc.ts';
 import type {
@@ -6,7 +6,6 @@ import type {
   CommandResult,
   DeleteRangeResult,
   Failure,
-  KeyRecord,
   PutResult,
   RangeQuery,
   RangeResult,
@@ -14,8 +13,8 @@ import type {
   TransactionResult,
 } from '@synod/coordination';
 import { revision } from '@synod/coordination';
-import { isBounded, type RangeReader, RangeReading } from '@synod/coordination/recipes/range-reading.ts';
 import type { Completion, PacedCompletion, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { ServedMethod, UnaryCall } from '../calls/rpc.ts';
 import {
@@ -33,15 +32,16 @@ import {
   transactionCommandOf,
   writeTransactionBody,
 } from '../messages/transaction.ts';
+import { answerLongRange } from './long-range.ts';
 import { answerWith, refusesComputed } from './own-call.ts';
 import { openRangeStream } from './range-stream.ts';
 
-type Handler = (context: EtcdContext, call: UnaryCall, caller: Caller | undefined) => void;
+type Handler = (context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work) => void;
 
 export function kvHandlers(context: EtcdContext): readonly (readonly [string, ServedMethod])[] {
   const unary = (name: string, handler: Handler): readonly [string, ServedMethod] => [
     `/etcdserverpb.KV/${name}`,
-    { kind: 'unary', handler: (call, caller) => handler(context, call, caller) },
+    { kind: 'unary', handler: (call, caller, work) => handler(context, call, caller, work) },
   ];
   return [
     unary('Range', range),
@@ -51,12 +51,12 @@ export function kvHandlers(context: EtcdContext): readonly (readonly [string, Se
     unary('Compact', compact),
     [
       '/etcdserverpb.KV/RangeStream',
-      { kind: 'stream', open: (call, identity) => openRangeStream(context, call, identity) },
+      { kind: 'stream', open: (...opened) => openRangeStream(context, ...opened) },
     ],
   ];
 }
 
-function range(context: EtcdContext, call: UnaryCall, caller: Caller | undefined): void {
+function range(context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work): void {
   const request = context.decode(call, decodeRangeRequest);
   if (request === undefined || context.refuses(call, request.serializable)) return;
   const error = checkRange(request);
@@ -71,41 +71,35 @@ function range(context: EtcdContext, call: UnaryCall, caller: Caller | undefined
     return;
   }
   const linearizable = !request.serializable;
-  if (isBounded(query)) {
-    context.service.range(query, linearizable, new RangeAnswer(context, call, query), caller);
-    return;
-  }
-  const reading = new RangeReading({
-    service: context.serviceFor(caller),
-    pieces: context.pieces,
-    query,
-    linearizable,
-    pieceBytesMax: context.options.requestBytesMax,
-    reader: new LongRangeAnswer(context, call, query),
-  });
-  call.onCancel = () => reading.stop();
-  reading.begin();
+  if (query.span.to === undefined)
+    context.service.range(
+      query,
+      linearizable,
+      new RangeAnswer(context, call, query, linearizable ? work : undefined),
+      caller,
+    );
+  else answerLongRange(context, { call, caller, work, query }, linearizable);
 }
 
-function put(context: EtcdContext, call: UnaryCall, caller: Caller | undefined): void {
+function put(context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work): void {
   const request = context.decode(call, decodePutRequest);
   if (request === undefined || context.refuses(call, false)) return;
   const error = checkPut(request) ?? context.sizeError(call.message);
   if (error !== undefined) context.fail(call, error);
   else if (!refusesComputed(context, call, request.key))
-    context.service.submit(putCommandOf(request), new CommandAnswer(context, call), caller);
+    context.service.submit(putCommandOf(request), new CommandAnswer(context, call, work), caller);
 }
 
-function deleteRange(context: EtcdContext, call: UnaryCall, caller: Caller | undefined): void {
+function deleteRange(context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work): void {
   const request = context.decode(call, decodeDeleteRangeRequest);
   if (request === undefined || context.refuses(call, false)) return;
   const error = checkDeleteRange(request) ?? context.sizeError(call.message);
   if (error !== undefined) context.fail(call, error);
   else if (!refusesComputed(context, call, request.key))
-    context.service.submit(deleteRangeCommandOf(request), new CommandAnswer(context, call), caller);
+    context.service.submit(deleteRangeCommandOf(request), new CommandAnswer(context, call, work), caller);
 }
 
-function transaction(context: EtcdContext, call: UnaryCall, caller: Caller | undefined): void {
+function transaction(context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work): void {
   const request = context.decode(call, decodeTransactionRequest);
   if (request === undefined || context.refuses(call, false)) return;
   const error =
@@ -115,7 +109,7 @@ function transaction(context: EtcdContext, call: UnaryCall, caller: Caller | und
     return;
   }
   const command = transactionCommandOf(request);
-  const answer = new CommandAnswer(context, call);
+  const answer = new CommandAnswer(context, call, work);
   const computed = context.options.ownCalls?.keys?.transact(command, caller);
   if (computed !== undefined) {
     answerWith(context, call, computed, answer);
@@ -133,7 +127,7 @@ function transaction(context: EtcdContext, call: UnaryCall, caller: Caller | und
 }
 
 /** Answers when compacted revisions cannot be read any more. With `physical`, waits until their space is free, too. */
-function compact(context: EtcdContext, call: UnaryCall, caller: Caller | undefined): void {
+function compact(context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work): void {
   const request = context.decode(call, RPC.compact.request.decode);
   if (request === undefined || context.refuses(call, false)) return;
   // Negative revisions count as compacted.
@@ -141,7 +135,7 @@ function compact(context: EtcdContext, call: UnaryCall, caller: Caller | undefin
     context.fail(call, 'revisionCompacted');
     return;
   }
-  const answer = new CommandAnswer(context, call);
+  const answer = new CommandAnswer(context, call, work);
   const complete = (result: CommandResult | ServiceFailure): void => {
     if (result.kind === 'compacted' && request.physical)
       context.service.reclaim(() => answer.complete(result));
@@ -158,16 +152,24 @@ class RangeAnswer implements PacedCompletion<RangeResult | Failure | ServiceFail
   private readonly context: EtcdContext;
   private readonly call: UnaryCall;
   private readonly query: RangeQuery;
+  /** Undefined once the read has its turn. */
+  private work: Work | undefined;
   private readonly startedMs = performance.now();
 
-  constructor(context: EtcdContext, call: UnaryCall, query: RangeQuery) {
+  constructor(context: EtcdContext, call: UnaryCall, query: RangeQuery, work?: Work) {
+    this.work = work;
     this.context = context;
     this.call = call;
     this.query = query;
   }
 
+  /** A quorum round ends for many reads at once, so each waits for its turn again. */
   postpone(read: () => void): boolean {
-    return this.call.postpone?.(read) === true;
+    if (this.call.postpone?.(read) === true) return true;
+    const { work } = this;
+    this.work = undefined;
+    work?.run(read);
+    return work !== undefined;
   }
 
   complete(result: RangeResult | Failure | ServiceFailure): void {
@@ -184,56 +186,6 @@ class RangeAnswer implements PacedCompletion<RangeResult | Failure | ServiceFail
   }
 }
 
-/** Encodes a long range as it is read. */
-class LongRangeAnswer implements RangeReader {
-  private readonly context: EtcdContext;
-  private readonly call: UnaryCall;
-  private readonly query: RangeQuery;
-  private readonly startedMs = performance.now();
-  /** Encoded records in the order of the answer. */
-  private parts: Uint8Array[] = [];
-
-  constructor(context: EtcdContext, call: UnaryCall, query: RangeQuery) {
-    this.context = context;
-    this.call = call;
-    this.query = query;
-  }
-
-  postpone(read: () => void): boolean {
-    return this.call.postpone?.(read) === true;
-  }
-
-  restart(): void {
-    this.parts = [];
-  }
-
-  take(records: readonly KeyRecord[], at: Revision): void {
-    this.parts.push(this.encoded({ kind: 'range', revision: at, records, more: false, count: 0 }));
-  }
-
-  end(at: Revision, more: boolean, count: number): void {
-    this.report(true);
-    this.context.writeHeader(at);
-    const header = this.context.writer.finish();
-    const tail = this.encoded({ kind: 'range', revision: at, records: [], more, count });
-    this.call.respondInParts([header, ...this.parts, tail]);
-  }
-
-  fail(failure: Failure | ServiceFailure): void {
-    this.report(false);
-    this.context.failWith(this.call, failure);
-  }
-
-  private encoded(result: RangeResult): Uint8Array {
-    writeRangeBody(this.context.writer, result);
-    return this.context.writer.finish();
-  }
-
-  private report(succeeded: boolean): void {
-    this.context.observer.rangeAnswered(this.query, performance.now() - this.startedMs, succeeded);
-  }
-}
-
 type KeyspaceResult =
   | PutResult
   | DeleteRangeResult
@@ -243,8 +195,10 @@ type KeyspaceResult =
 class CommandAnswer implements Completion<CommandResult | ServiceFailure> {
   private readonly context: EtcdContext;
   private readonly call: UnaryCall;
+  private readonly work: Work;
 
-  constructor(context: EtcdContext, call: UnaryCall) {
+  constructor(context: EtcdContext, call: UnaryCall, work: Work) {
+    this.work = work;
     this.context = context;
     this.call = call;
   }
@@ -270,7 +224,7 @@ class CommandAnswer implements Completion<CommandResult | ServiceFailure> {
     const { context, call } = this;
     const { writer } = context;
     if ((result.kind === 'deleteRange' || result.kind === 'transaction') && isLong(result)) {
-      context.respondInSteps(call, result.revision, longResultParts(writer, result));
+      context.respondInSteps(call, this.work, result.revision, longResultParts(writer, result));
       return;
     }
     context.writeHeader(result.revision);

@@ -10,6 +10,7 @@ import type {
   LeaseTimeToLive,
   ServiceFailure,
 } from '@synod/coordination/service/service-api.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import { LEASE_PIECE_ITEMS } from '../calls/limits.ts';
 import type { ServedMethod, UnaryCall } from '../calls/rpc.ts';
@@ -31,12 +32,9 @@ export function leaseHandlers(
     ],
     [
       '/etcdserverpb.Lease/LeaseTimeToLive',
-      { kind: 'unary', handler: (call, caller) => timeToLive(context, call, caller) },
+      { kind: 'unary', handler: (...asked) => timeToLive(context, ...asked) },
     ],
-    [
-      '/etcdserverpb.Lease/LeaseLeases',
-      { kind: 'unary', handler: (call, caller) => leases(context, call, caller) },
-    ],
+    ['/etcdserverpb.Lease/LeaseLeases', { kind: 'unary', handler: (...asked) => leases(context, ...asked) }],
     [
       '/etcdserverpb.Lease/LeaseKeepAlive',
       { kind: 'stream', open: (call, identity) => openKeepAlive(context, leaders, call, identity) },
@@ -87,14 +85,14 @@ function revoke(context: EtcdContext, call: UnaryCall, caller: Caller | undefine
 /** etcd answers for a lease that does not exist with this TTL, not with an error. */
 const NO_SUCH_LEASE_TTL = -1;
 
-function timeToLive(context: EtcdContext, call: UnaryCall, caller: Caller | undefined): void {
+function timeToLive(context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work): void {
   const request = context.decode(call, RPC.leaseTimeToLive.request.decode);
   if (request === undefined || context.refuses(call, false)) return;
   const respond = (TTL: number, grantedTTL: number, keys: KeyList): void => {
     const { service, writer } = context;
     const answer = { ID: request.ID, TTL, grantedTTL };
     if (keys.length > LEASE_PIECE_ITEMS) {
-      context.respondInSteps(call, service.revision, timeToLiveParts(writer, answer, keys));
+      context.respondInSteps(call, work, service.revision, timeToLiveParts(writer, answer, keys));
       return;
     }
     context.writeHeader(service.revision);
@@ -117,7 +115,7 @@ function timeToLive(context: EtcdContext, call: UnaryCall, caller: Caller | unde
   );
 }
 
-function leases(context: EtcdContext, call: UnaryCall, caller: Caller | undefined): void {
+function leases(context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work): void {
   if (!context.isMessage(call) || context.refuses(call, false)) return;
   context.service.leases(
     {
@@ -127,7 +125,7 @@ function leases(context: EtcdContext, call: UnaryCall, caller: Caller | undefine
           return;
         }
         const { service, writer } = context;
-        context.respondInSteps(call, service.revision, leaseParts(writer, result.ids));
+        context.respondInSteps(call, work, service.revision, leaseParts(writer, result.ids));
       },
     },
     caller,

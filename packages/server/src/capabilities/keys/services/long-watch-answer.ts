@@ -3,7 +3,9 @@
  * because a message's size comes before its bytes. Then it is sent in pieces, no faster than the client reads them. So only the list
  * of events and one encoded piece are in memory.
  */
+
 import type { Revision, WatchEvent } from '@synod/coordination';
+import type { Work } from '../../../base/admission/work.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import { WATCH_PIECE_BYTES_MAX, WATCH_PIECE_EVENTS_MEASURED_MAX } from '../calls/limits.ts';
 import type { StreamCall } from '../calls/rpc.ts';
@@ -15,6 +17,7 @@ export const ANSWER_HEAD_BYTES = 128;
 
 export interface LongWatchAnswerParts {
   readonly context: EtcdContext;
+  readonly work: Work;
   readonly call: StreamCall;
   readonly watchId: number;
   readonly revision: Revision;
@@ -48,7 +51,7 @@ export class LongWatchAnswer {
   goOn(): void {
     if (this.isPlanned) return;
     this.isPlanned = true;
-    this.parts.context.pieces.later(() => {
+    this.parts.work.later(() => {
       this.isPlanned = false;
       if (!this.isOver) this.piece();
     });

@@ -4,17 +4,22 @@ import { OWN_CALL } from '@synod/client/own-calls.ts';
 import type { Caller } from '@synod/coordination';
 import type { Completion } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import { JSON_INPUT_RULE, parseJsonInput } from '../../../host/json-input.ts';
-import { OwnCallError, type OwnCalls, StaleCaller, WaitingClient } from '../../../host/own-calls.ts';
+import {
+  type OwnCall,
+  OwnCallError,
+  type OwnCalls,
+  StaleCaller,
+  WaitingClient,
+} from '../../../host/own-calls.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { FailingCall, ServedMethod, UnaryCall } from '../calls/rpc.ts';
 
 export function ownCallHandlers(context: EtcdContext): readonly (readonly [string, ServedMethod])[] {
   const { ownCalls } = context.options;
   if (ownCalls === undefined) return [];
-  return [
-    [OWN_CALL.path, { kind: 'unary', handler: (call, caller) => answer(context, ownCalls, call, caller) }],
-  ];
+  return [[OWN_CALL.path, { kind: 'unary', handler: (...asked) => answer(context, ownCalls, ...asked) }]];
 }
 
 /** Answers a call with the result of work that may reject with OwnCallError or StaleCaller. */
@@ -44,9 +49,26 @@ export function refusesComputed({ options }: EtcdContext, call: FailingCall, key
   return true;
 }
 
-function answer(context: EtcdContext, calls: OwnCalls, call: UnaryCall, caller: Caller | undefined): void {
+function answer(
+  context: EtcdContext,
+  calls: OwnCalls,
+  call: UnaryCall,
+  caller: Caller | undefined,
+  work: Work,
+): void {
   const request = context.decode(call, OWN_CALL.request.decode);
   if (request === undefined || context.refuses(call, calls.isLocal(request.service))) return;
+  work.identify(caller?.kind === 'user' ? caller.name : undefined, calls.kindOf(request));
+  if (work.isBehind) call.slowDown?.();
+  work.later(() => serve(context, calls, call, { ...request, caller }));
+}
+
+function serve(
+  context: EtcdContext,
+  calls: OwnCalls,
+  call: UnaryCall,
+  request: OwnCall & { readonly input: string },
+): void {
   const input = parseJsonInput(request.input);
   if (input === undefined) {
     call.fail(STATUS.invalidArgument, JSON_INPUT_RULE);
@@ -54,7 +76,7 @@ function answer(context: EtcdContext, calls: OwnCalls, call: UnaryCall, caller: 
   }
   const client = new WaitingClient();
   call.onCancel = () => client.hangUp();
-  answerWith(context, call, calls.call({ ...request, input, caller, client }), {
+  answerWith(context, call, calls.call({ ...request, input, client }), {
     complete(output) {
       OWN_CALL.response.encode(context.writer, { output: JSON.stringify(output) });
       call.respond(context.writer.finish());

@@ -3,21 +3,17 @@
  * message has records; the last also has the header, `more` and `count`. All are of one revision, that of the first message. Pieces
  * are read in turns with other work, and no faster than the client reads the messages.
  */
+
 import { type ProtobufWriter, varintSize } from '@synod/client/protobuf/writer.ts';
-import type {
-  Failure,
-  Key,
-  KeyRecord,
-  KeySpan,
-  PageResult,
-  RangeResult,
-  Revision,
-} from '@synod/coordination';
+import type { Failure, Key, KeyRecord, KeySpan, PageResult, Revision } from '@synod/coordination';
 import { key, withoutValue } from '@synod/coordination';
 import type { CallerService, Outcome } from '@synod/coordination/recipes/caller-service.ts';
 import { RANGE_PIECE_KEYS_MAX, RANGE_PIECE_RECORDS_MAX } from '@synod/coordination/recipes/limits.ts';
+import { PageReader, ReadFailure } from '@synod/coordination/recipes/range-reading.ts';
 import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { PART_BYTES } from '../../../base/admission/limits.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { Identity } from '../calls/identity.ts';
 import { RANGE_FIRST_CHUNK_RECORDS } from '../calls/limits.ts';
@@ -30,22 +26,28 @@ import {
   decodeRangeRequest,
   isInKeyOrder,
   RESPONSE_RECORDS,
-  rangeQueryOf,
   writeRangeBody,
 } from '../messages/range.ts';
 
-export function openRangeStream(context: EtcdContext, call: StreamCall, identity: Identity): StreamListener {
-  return new RangeStream(context, call, identity);
+export function openRangeStream(
+  context: EtcdContext,
+  call: StreamCall,
+  identity: Identity,
+  work: Work,
+): StreamListener {
+  return new RangeStream(context, call, identity, work);
 }
 
 class RangeStream implements StreamListener {
   private readonly context: EtcdContext;
   private readonly call: StreamCall;
   private readonly identity: Identity;
+  private readonly work: Work;
   /** undefined until the request arrived. */
   private answer: StreamedRange | undefined;
 
-  constructor(context: EtcdContext, call: StreamCall, identity: Identity) {
+  constructor(context: EtcdContext, call: StreamCall, identity: Identity, work: Work) {
+    this.work = work;
     this.context = context;
     this.call = call;
     this.identity = identity;
@@ -55,7 +57,7 @@ class RangeStream implements StreamListener {
     if (this.answer !== undefined) return;
     const request = this.context.decodeStreamed(this.call, bytes, decodeRangeRequest);
     if (request === undefined || this.refuses(request)) return;
-    this.answer = new StreamedRange(this.context, this.call, this.identity, request);
+    this.answer = new StreamedRange(this.context, this.call, this.identity, this.work, request);
     this.answer.begin();
   }
 
@@ -104,6 +106,7 @@ class StreamedRange {
   private readonly context: EtcdContext;
   private readonly service: CallerService;
   private readonly call: StreamCall;
+  private readonly work: Work;
   private readonly request: DecodedRange;
   /** The message that is being filled. */
   private chunk: RangeChunk;
@@ -119,7 +122,8 @@ class StreamedRange {
   private isOver = false;
 
   /** @param request has passed the checks */
-  constructor(context: EtcdContext, call: StreamCall, identity: Identity, request: DecodedRange) {
+  constructor(context: EtcdContext, call: StreamCall, identity: Identity, work: Work, request: DecodedRange) {
+    this.work = work;
     this.context = context;
     this.service = context.serviceFor(identity);
     this.call = call;
@@ -162,7 +166,7 @@ class StreamedRange {
       revision: this.revision,
       // One more than the message takes, to know whether more records follow.
       recordsMax: Math.min(RANGE_PIECE_RECORDS_MAX, this.chunk.room + 1),
-      bytesMax: this.context.options.requestBytesMax,
+      bytesMax: PART_BYTES,
       keysMax: RANGE_PIECE_KEYS_MAX,
     };
     this.service.page(query, linearizable, {
@@ -198,7 +202,7 @@ class StreamedRange {
 
   private continueFrom(from: Key, hasRoom: boolean): void {
     this.from = from;
-    if (hasRoom) this.context.pieces.later(() => this.readNext());
+    if (hasRoom) this.work.later(() => this.readNext());
     else this.waitsForRoom = true;
   }
 
@@ -207,21 +211,23 @@ class StreamedRange {
   }
 
   private countFrom(from: Key, linearizable: boolean, done: (count: number) => void): void {
-    const query = {
-      ...rangeQueryOf({ ...this.request, countOnly: true, limit: 0, revision: this.revision }),
-      span: this.spanFrom(from),
+    const pages = new PageReader(this.service, this.revision, PART_BYTES);
+    const steps = pages.count(this.spanFrom(from));
+    const count = (): void => {
+      if (this.isOver) return;
+      try {
+        const step = steps.next();
+        this.headerRevision ||= pages.current;
+        if (step.done === true) done(step.value);
+        else this.work.later(count);
+      } catch (error) {
+        if (!(error instanceof ReadFailure)) throw error;
+        this.fail(error.failure);
+      }
     };
-    this.service.range(query, linearizable, {
-      complete: (result: Outcome<RangeResult>) => {
-        if (this.isOver) return;
-        if (result.kind !== 'range') {
-          this.fail(result);
-          return;
-        }
-        if (this.headerRevision === 0) this.headerRevision = result.revision;
-        done(result.count);
-      },
-    });
+    if (linearizable)
+      this.context.service.catchUp((failure) => (failure ? this.fail(failure) : this.work.run(count)));
+    else count();
   }
 
   /** The revision that everything is read at; 0, the present one, before the first piece. */

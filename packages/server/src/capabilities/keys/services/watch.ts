@@ -2,12 +2,14 @@
  * etcdserverpb.Watch: many watches on one stream. Requests are translated here. Events come from the hub behind the service, which
  * also lets slow streams fall behind without using more memory.
  */
+
 import { assert, unreachable } from '@synod/consensus';
 import type { Revision, WatchEvent, WatchSink, WatchSpec } from '@synod/coordination';
 import type { WatchStream } from '@synod/coordination/service/service-api.ts';
 import { MESSAGE_OVERHEAD_BYTES } from '@synod/network/grpc/limits.ts';
 import { STATUS, STATUS_NAMES, type StatusCode } from '@synod/network/grpc/status.ts';
 import { SYSTEM_CLOCK, type Timer, type TimerClock } from '@synod/network/timers/timer-clock.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import { ETCD_ERRORS, type EtcdErrorCode } from '../calls/error-table.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { Identity } from '../calls/identity.ts';
@@ -81,7 +83,7 @@ export function watchHandlers(
   return [
     [
       '/etcdserverpb.Watch/Watch',
-      { kind: 'stream', open: (call, identity) => openWatch(context, leaders, progress, call, identity) },
+      { kind: 'stream', open: (...opened) => openWatch(context, leaders, progress, ...opened) },
     ],
   ];
 }
@@ -92,8 +94,9 @@ function openWatch(
   progress: WatchProgress,
   call: StreamCall,
   identity: Identity,
+  work: Work,
 ): StreamListener {
-  const stream = new EtcdWatchStream(context, leaders, progress, call, identity);
+  const stream = new EtcdWatchStream(context, leaders, progress, call, identity, work);
   if (context.refuses(call, false)) stream.finish();
   else leaders.opened(stream);
   return stream;
@@ -134,6 +137,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
   private readonly leaders: LeaderRequirement;
   private readonly progressRounds: WatchProgress;
   private readonly identity: Identity;
+  private readonly work: Work;
   private readonly hubStream: WatchStream;
   private readonly watches = new Map<number, OpenWatch>();
   private readonly batches: WatchBatches;
@@ -155,7 +159,9 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
     progress: WatchProgress,
     call: StreamCall,
     identity: Identity,
+    work: Work,
   ) {
+    this.work = work;
     this.identity = identity;
     this.context = context;
     this.leaders = leaders;
@@ -322,7 +328,16 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
     assert(this.long === undefined, 'the hub sends no events to a paused stream');
     const done = (hasRoom: boolean): void => this.sentLong(hasRoom);
     const { context, call } = this;
-    this.long = new LongWatchAnswer({ context, call, watchId, revision, events, fragmentBytesMax, done });
+    this.long = new LongWatchAnswer({
+      context,
+      work: this.work,
+      call,
+      watchId,
+      revision,
+      events,
+      fragmentBytesMax,
+      done,
+    });
     this.hasRoom = false;
     this.hubStream.pause();
     this.long.goOn();

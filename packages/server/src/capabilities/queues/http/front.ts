@@ -1,10 +1,13 @@
 /** One HTTP request from its head to its answer: body, signature, form, action. */
+
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { answersForAccess, type WebAccess } from '@synod/network/http1/web-access.ts';
+import { type Admission, kindsOf } from '../../../base/admission/admission.ts';
 import type { Audit } from '../../../base/log/audit-entry.ts';
-import { type ArrivingBodies, type BodyProblem, receiveWholeBody } from '../../../host/http/whole-body.ts';
+import type { BasicHost } from '../../../host/host.ts';
+import { type BodyProblem, receiveWholeBody } from '../../../host/http/whole-body.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
 import type { ActionCall, QueueMember } from '../actions/action-call.ts';
 import { REQUEST_BYTES_MAX, TRACE_HEADER_LENGTH_MAX } from '../model/limits.ts';
@@ -30,13 +33,20 @@ export interface SqsFrontParts {
   failed(error: unknown): SqsError;
 }
 
+const KINDS = kindsOf('sqs');
+
 export class SqsFront {
   private readonly parts: SqsFrontParts;
   private readonly webAccess: WebAccess;
   private readonly audit: Audit | undefined;
-  private readonly arriving: ArrivingBodies = { bytes: 0 };
+  private readonly admission: Admission;
 
-  constructor(parts: SqsFrontParts, webAccess: WebAccess, audit: Audit | undefined) {
+  constructor(
+    parts: SqsFrontParts,
+    webAccess: WebAccess,
+    { audit, admission }: Pick<BasicHost, 'audit' | 'admission'>,
+  ) {
+    this.admission = admission;
     this.audit = audit;
     this.parts = parts;
     this.webAccess = webAccess;
@@ -58,8 +68,9 @@ export class SqsFront {
       response.writeHead(status, headers).end(text);
     };
     const audited = this.audit && new AuditedAction(this.audit, request.socket.remoteAddress);
+    const work = this.admission.overHttp(KINDS('request'), response);
     try {
-      const body = await receiveWholeBody(request, this.arriving, {
+      const body = await receiveWholeBody(request, work, {
         bytesMax: REQUEST_BYTES_MAX,
         errorOf: errorOfBody,
       });

@@ -11,8 +11,10 @@ import { usesTls } from '@synod/network/sockets/client-facts.ts';
 import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import { atDismissal } from '@synod/network/sockets/dismissal.ts';
 import { ANSWER_BYTES_A_REQUEST, SYSTEM_TURNS, TurnShare } from '@synod/network/sockets/fair-turns.ts';
+import type { Admission } from '../../../base/admission/admission.ts';
 import { type Audit, SIGN_IN } from '../../../base/log/audit-entry.ts';
 import type { RefusalLog } from '../../../base/log/refusal-log.ts';
+import { type SignInPace, senderOf } from '../../../base/passwords/sign-in-pace.ts';
 import type { SharedRate } from '../../../host/shared-rate.ts';
 import { ERROR } from '../records/error-codes.ts';
 import { JuteReader, UndecodableRecord } from '../records/jute.ts';
@@ -44,6 +46,7 @@ import {
   LEADER_WAIT_MS,
   LOGIN_TIMEOUT_MS,
   UNREAD_BYTES_FATAL,
+  VOUCHING_MS,
   WAITING_REQUESTS_MAX,
 } from './limits.ts';
 
@@ -54,6 +57,8 @@ export interface ClientConnectionHost {
   readonly settings: ZooKeeperSettings;
   readonly users: LoginUsers;
   readonly audit: Audit | undefined;
+  readonly admission: Admission;
+  readonly signIns: SignInPace;
   readonly flusher: TurnFlusher;
   /** Of all connections together. */
   readonly traffic: FrameTraffic;
@@ -79,6 +84,7 @@ const REFUSED_PASSWORD = Buffer.alloc(16);
 
 export class ClientConnection implements Requester {
   readonly socket: Socket;
+  private readonly address: string | undefined;
   private readonly host: ClientConnectionHost;
   private readonly splitter: FrameSplitter;
   private readonly output: FrameOutput;
@@ -95,6 +101,8 @@ export class ClientConnection implements Requester {
   private readonly share = new TurnShare(() => this.regulate());
   /** Closes the connection if its client does not begin, does not log in, or does not take the last answer. */
   private deadline: NodeJS.Timeout;
+  /** Runs while the client's pings are not read, because its requests wait for the member. */
+  private vouching: NodeJS.Timeout | undefined;
   private isEnding = false;
   /** The protocol has no refusal that clients retry, so a client above the rate is read later. */
   private isHeldBack = false;
@@ -110,13 +118,14 @@ export class ClientConnection implements Requester {
     this.host = host;
     const { settings, users, audit } = host;
     const address = socket.remoteAddress;
+    this.address = address;
     this.audit = audit && ((entry) => audit({ ...entry, address, protocol: 'zookeeper' }));
     this.login = new ClientLogin(firstIdentities(socket, settings), {
       settings,
       users,
       onFailed: (reason, user) => this.loginFailed(reason, user),
     });
-    this.output = new FrameOutput(socket, host.flusher, () => this.proceed());
+    this.output = new FrameOutput(socket, host.flusher, host.admission.memory, () => this.proceed());
     this.splitter = new FrameSplitter(host.settings.frameBytesMax, {
       onFrame: (frame) => this.receive(frame),
       onBadLength: (length) => this.receiveBadLength(length),
@@ -155,7 +164,7 @@ export class ClientConnection implements Requester {
 
   sendEvent(frame: Uint8Array): void {
     if (this.phase !== 'served') return;
-    this.output.encoded(frame);
+    this.output.event(frame);
     this.countSent();
     if (this.output.unreadBytes > UNREAD_BYTES_FATAL) this.destroy();
   }
@@ -189,6 +198,7 @@ export class ClientConnection implements Requester {
     if (this.phase === 'ended') return;
     this.phase = 'ended';
     clearTimeout(this.deadline);
+    clearInterval(this.vouching);
     this.splitter.stop();
     this.host.watches.removeAllOf(this);
     this.requests?.close();
@@ -310,6 +320,7 @@ export class ClientConnection implements Requester {
       zxid,
       isOldClient: this.isOldClient,
       output: this.output,
+      begin: (kind) => this.host.admission.begin(kind, this.address, this.login.user),
       onAnswered: (answered) => this.answered(answered),
       onClosing: () => {
         this.connected?.leave();
@@ -345,12 +356,9 @@ export class ClientConnection implements Requester {
     if (!login.isCurrent) {
       this.refuse('revoked', 'its access key was deleted, or its user got or lost the role root');
     } else if (opcode === OPCODE.auth) {
-      this.answerLogin(AUTH_XID, login.addAuth(REQUESTS.auth.read(body)));
+      this.paceLogin(AUTH_XID, login.addAuth(REQUESTS.auth.read(body)));
     } else if (opcode === OPCODE.sasl) {
-      this.answerLogin(
-        xid,
-        this.host.users.offersSasl ? login.sasl(REQUESTS.sasl.read(body).token) : NO_SASL,
-      );
+      this.paceLogin(xid, this.host.users.offersSasl ? login.sasl(REQUESTS.sasl.read(body).token) : NO_SASL);
     } else if (!login.hasRequiredScheme || (login.isMissing && opcode !== OPCODE.ping)) {
       this.loginFailed(
         login.isMissing ? NO_LOGIN : 'it has no identity of a scheme that the settings require',
@@ -366,13 +374,24 @@ export class ClientConnection implements Requester {
     }
   }
 
-  private holdBack(milliseconds: number): void {
+  private holdBack(milliseconds: number, then?: () => void): void {
     if (milliseconds === 0) return;
     this.isHeldBack = true;
     setTimeout(() => {
       this.isHeldBack = false;
+      then?.();
       this.regulate();
     }, milliseconds).unref();
+  }
+
+  private paceLogin(xid: number, answer: LoginAnswer): void {
+    const { tried } = answer;
+    const waitMs = tried ? this.host.signIns.after(senderOf(this.address, tried.user), tried.isRight) : 0;
+    if (waitMs === 0) {
+      this.answerLogin(xid, answer);
+      return;
+    }
+    this.holdBack(waitMs, () => this.phase === 'served' && this.answerLogin(xid, answer));
   }
 
   /** The answer that completes a login waits until the promised session exists. So do the requests behind it. */
@@ -430,14 +449,20 @@ export class ClientConnection implements Requester {
     this.regulate();
   }
 
+  /** A session must not expire because the member is busy. A client that does not read gets no such help. */
+  private vouch(): void {
+    if (this.outstanding < WAITING_REQUESTS_MAX) {
+      clearInterval(this.vouching);
+      this.vouching = undefined;
+    } else if (this.socket.writableLength === 0) this.connected?.heard();
+  }
+
   /** Reads on only while the client reads its answers, few of its requests wait, and its share of the turn lasts. */
   private regulate(): void {
     if (this.phase !== 'served') return;
-    const isBusy =
-      this.outstanding >= WAITING_REQUESTS_MAX ||
-      this.output.isFull ||
-      this.share.isUsedUp ||
-      this.isHeldBack;
+    const waitsForMember = this.outstanding >= WAITING_REQUESTS_MAX;
+    if (waitsForMember) this.vouching ??= setInterval(() => this.vouch(), VOUCHING_MS).unref();
+    const isBusy = waitsForMember || this.output.isFull || this.share.isUsedUp || this.isHeldBack;
     if (isBusy && !this.socket.isPaused()) this.socket.pause();
     else if (!isBusy && this.socket.isPaused()) this.socket.resume();
   }

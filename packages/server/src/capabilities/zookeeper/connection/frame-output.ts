@@ -1,7 +1,11 @@
 /** Collects the frames for one client, and sends them in one write at the end of the event loop's turn. */
+
 import type { Socket } from 'node:net';
+import { lengthOfAll } from '@synod/consensus';
 import type { Flushable, TurnFlusher } from '@synod/network/http2/connection-output.ts';
 import { writeDirectly } from '@synod/network/sockets/direct-io.ts';
+import type { Admission } from '../../../base/admission/admission.ts';
+import { SMALL_BYTES } from '../../../base/admission/limits.ts';
 import { ERROR } from '../records/error-codes.ts';
 import { framed, JuteWriter } from '../records/jute.ts';
 import { REPLY_HEADER } from '../records/records.ts';
@@ -14,10 +18,16 @@ export class FrameOutput implements Flushable {
   private readonly socket: Socket;
   private readonly flusher: TurnFlusher;
   private writer: JuteWriter | undefined;
+  private readonly memory: Admission['memory'];
   private readonly onRoom: () => void;
+  /** Its address has more unread answers than its share of the memory. */
+  private isOverShare = false;
+  /** Undefined while events are sent at once. */
+  private heldEvents: JuteWriter | undefined;
 
   /** @param onRoom is called when the output may no longer be full */
-  constructor(socket: Socket, flusher: TurnFlusher, onRoom: () => void) {
+  constructor(socket: Socket, flusher: TurnFlusher, memory: Admission['memory'], onRoom: () => void) {
+    this.memory = memory;
     this.onRoom = onRoom;
     this.socket = socket;
     this.flusher = flusher;
@@ -25,7 +35,7 @@ export class FrameOutput implements Flushable {
 
   /** Bytes that the client has not read yet. */
   get unreadBytes(): number {
-    return this.socket.writableLength + this.turnBytes;
+    return this.socket.writableLength + this.turnBytes + (this.heldEvents?.length ?? 0);
   }
 
   /** Bytes that wait for the end of this turn. */
@@ -34,7 +44,7 @@ export class FrameOutput implements Flushable {
   }
 
   get isFull(): boolean {
-    return this.unreadBytes > UNREAD_BYTES_MAX;
+    return this.isOverShare || this.unreadBytes > UNREAD_BYTES_MAX;
   }
 
   /** @param write writes the record behind the header, and returns the error of the header */
@@ -48,13 +58,30 @@ export class FrameOutput implements Flushable {
     writer.patchInt(start, writer.length - start - 4);
   }
 
-  frame(write: (writer: JuteWriter) => void): void {
-    this.encoded(framed(write));
+  holdEvents(): void {
+    this.heldEvents = new JuteWriter();
   }
 
-  /** Frames that were encoded before, with their lengths. */
-  encoded(frame: Uint8Array): void {
-    this.open().raw(frame);
+  replyInParts(xid: number, zxid: number, parts: readonly Uint8Array[], sent: () => void): void {
+    const { socket, heldEvents } = this;
+    const writer = this.open();
+    const start = writer.length;
+    writer.int(0);
+    REPLY_HEADER.write(writer, { xid, zxid, err: ERROR.ok });
+    writer.patchInt(start, writer.length - start - 4 + lengthOfAll(parts));
+    this.flush();
+    if (!socket.writable) return;
+    for (const part of parts) socket.write(part);
+    this.heldEvents = undefined;
+    socket.write(heldEvents?.copy() ?? '', (error) => error || sent());
+  }
+
+  event(frame: Uint8Array): void {
+    (this.heldEvents ?? this.open()).raw(frame);
+  }
+
+  frame(write: (writer: JuteWriter) => void): void {
+    this.open().raw(framed(write));
   }
 
   flush(): void {
@@ -62,11 +89,22 @@ export class FrameOutput implements Flushable {
     if (writer === undefined) return;
     const { isFull, socket } = this;
     this.writer = undefined;
-    if (socket.writable && isFull) socket.write(writer.copy(), this.onRoom);
+    if (socket.writable && (isFull || writer.length > SMALL_BYTES)) this.writeCounted(writer.copy());
     else if (socket.writable) writeDirectly(socket, writer.copy());
     if (spares.length >= SPARE_WRITERS_MAX || writer.capacityBytes > SPARE_WRITER_BYTES_MAX) return;
     writer.truncate(0);
     spares.push(writer);
+  }
+
+  private writeCounted(bytes: Buffer): void {
+    const { socket, memory } = this;
+    const address = socket.remoteAddress;
+    this.isOverShare = !memory.take(address, bytes.length);
+    socket.write(bytes, () => {
+      memory.give(address, bytes.length);
+      this.isOverShare = false;
+      this.onRoom();
+    });
   }
 
   private open(): JuteWriter {

@@ -2,6 +2,8 @@
 
 /** Requests of one connection that wait for their turn. At this number, nothing more is read from it. */
 export const WAITING_REQUESTS_MAX = 1_000;
+/** While it is not read for that reason, its session is renewed at this interval. */
+export const VOUCHING_MS = 250;
 /** Answers that a client has not read yet. Above this size, no more of its requests are read or carried out. */
 export const UNREAD_BYTES_MAX = 4 * 1024 ** 2;
 /** A client that lets this much of answers and events wait is disconnected. It learns what it missed when it sets its watches again. */

@@ -47,17 +47,25 @@ const getData = read(REQUESTS.watch, ({ path, watch }, { tree, watches, requeste
   return ERROR.ok;
 });
 
-function getChildren(withStat: boolean): Read {
-  return read(REQUESTS.watch, ({ path, watch }, { tree, watches, requester }, writer) => {
-    const found = tree.find(path, PERMISSION.read, requester.identities);
-    if (typeof found === 'number') return found;
-    if (watch) watches.add(path, requester, WATCH.child);
-    const children = [...tree.childNames(path)];
-    if (withStat) REPLIES.childrenAndStat.write(writer, { children, stat: found });
-    else REPLIES.children.write(writer, { children });
-    return ERROR.ok;
-  });
+export function writeChildren(
+  { path, watch }: { readonly path: string; readonly watch: boolean },
+  withStat: boolean,
+  { tree, watches, requester }: ReadContext,
+  writer: JuteWriter,
+): number {
+  const found = tree.find(path, PERMISSION.read, requester.identities);
+  if (typeof found === 'number') return found;
+  if (watch) watches.add(path, requester, WATCH.child);
+  const children = [...tree.childNames(path)];
+  if (withStat) REPLIES.childrenAndStat.write(writer, { children, stat: found });
+  else REPLIES.children.write(writer, { children });
+  return ERROR.ok;
 }
+
+/** As a part of a multiRead. */
+const getChildren = read(REQUESTS.watch, (asked, context, writer) =>
+  writeChildren(asked, false, context, writer),
+);
 
 const getAcl = read(REQUESTS.path, ({ path }, { tree, requester }, writer) => {
   const isAdmin = typeof tree.find(path, PERMISSION.admin, requester.identities) !== 'number';
@@ -140,8 +148,7 @@ const sync = read(REQUESTS.sync, ({ path }, _, writer) => {
 export const READS: ReadonlyMap<number, Read> = new Map<number, Read>([
   [OPCODE.exists, exists],
   [OPCODE.getData, getData],
-  [OPCODE.getChildren, getChildren(false)],
-  [OPCODE.getChildren2, getChildren(true)],
+  [OPCODE.getChildren, getChildren],
   [OPCODE.getAcl, getAcl],
   [OPCODE.sync, sync],
   [OPCODE.checkWatches, checkWatches],

@@ -1,4 +1,5 @@
 /** Carries out the requests of one client with a session, in their order, and writes the answers. */
+
 import { assert } from '@synod/consensus';
 import {
   singleWrite,
@@ -10,15 +11,19 @@ import {
 import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
 import { hasValidNumbers } from '@synod/coordination/tree/tree-imports.ts';
 import type { TreeReading } from '@synod/coordination/tree/tree-reading.ts';
+import { kindsOf } from '../../../base/admission/admission.ts';
+import type { RequestKind } from '../../../base/admission/lanes.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import { ERROR } from '../records/error-codes.ts';
 import { type JuteReader, type JuteWriter, UndecodableRecord } from '../records/jute.ts';
 import { OPCODE } from '../records/opcodes.ts';
 import { REQUESTS } from '../records/records.ts';
 import type { ZooKeeperSettings } from '../settings/settings.ts';
 import type { WatchTable } from '../watches/watch-table.ts';
+import { CHILD_BYTES, CHILDREN_A_STEP, childCount, longChildren } from './children.ts';
 import { multiRead, operationsOf, readMulti, writeEnd, writeMultiOutcomes } from './multi.ts';
 import { isSingleWrite, readOperation, writeOutcome } from './operations.ts';
-import { READS, type Read } from './reads.ts';
+import { READS, type Read, writeChildren } from './reads.ts';
 import { RequestOrder } from './request-order.ts';
 import type { Requester } from './requester.ts';
 import { setWatches } from './set-watches.ts';
@@ -30,6 +35,10 @@ export interface AnswerOutput {
   readonly isFull: boolean;
   /** @param write writes the record behind the header, and returns the error of the header */
   reply(xid: number, zxid: number, write: (writer: JuteWriter) => number): void;
+  /** Keeps events back until `replyInParts`. They are of changes that the answer does not show. */
+  holdEvents(): void;
+  /** A successful answer. `sent` is called when the parts are no longer needed. */
+  replyInParts(xid: number, zxid: number, parts: readonly Uint8Array[], sent: () => void): void;
 }
 
 export interface RequestHandlerOptions {
@@ -45,6 +54,8 @@ export interface RequestHandlerOptions {
   /** The client speaks the protocol of ZooKeeper 3.3, as Node's does. An error code of a later release ends its process. */
   readonly isOldClient: boolean;
   readonly output: AnswerOutput;
+  /** Begins the work of a request. */
+  readonly begin: (kind: RequestKind) => Work;
   /** Each request is reported once when it is over. */
   readonly onAnswered: (request: ClientRequest) => void;
   /** The session is about to end on the client's wish. */
@@ -68,6 +79,7 @@ export class RequestHandler {
   private readonly options: RequestHandlerOptions;
   private readonly order = new RequestOrder(() => !this.options.output.isFull);
   private readonly writes: TreeRequests;
+  private readonly underWay = new Set<Work>();
   /** Of the last answer. It never falls. */
   lastZxid: number;
 
@@ -89,6 +101,7 @@ export class RequestHandler {
 
   close(): void {
     this.order.close();
+    for (const work of this.underWay) work.end();
     this.writes.close();
   }
 
@@ -97,6 +110,7 @@ export class RequestHandler {
     const read = READS.get(opcode);
     if (this.options.attachment === undefined && needsLeader(opcode))
       this.answer(request, () => ERROR.notReadOnly);
+    else if (opcode === OPCODE.getChildren || opcode === OPCODE.getChildren2) this.children(request);
     else if (read !== undefined) this.read(request, read);
     else if (isSingleWrite(opcode)) this.write(request);
     else if (opcode === OPCODE.multi) this.multi(request);
@@ -110,18 +124,84 @@ export class RequestHandler {
     } else this.refuseUnknown(request);
   }
 
+  /** Puts a request in line. Its work ends with `done`. */
+  private add(request: ClientRequest, isWrite: boolean, start: (done: () => void, work: Work) => void): void {
+    let work: Work;
+    this.order.add({
+      isWrite,
+      admit: (go) => {
+        work = this.options.begin(kindOf(request.opcode));
+        this.underWay.add(work);
+        work.run(go);
+      },
+      start: (done) =>
+        start(() => {
+          this.underWay.delete(work);
+          work.end();
+          done();
+        }, work),
+    });
+  }
+
   private read(request: ClientRequest, read: Read): void {
     const { watches, requester, settings } = this.options;
     const isLinearizable = request.opcode === OPCODE.sync || settings.linearizableReads;
-    this.whenItsTurnComes(isLinearizable, (tree) =>
+    this.whenItsTurnComes(request, isLinearizable, (tree) =>
       this.reply(request, tree.zxid, (writer) => read(request.body, { tree, watches, requester }, writer)),
     );
+  }
+
+  /** A long list is written in steps. The requests behind it wait until its client has taken it. */
+  private children(request: ClientRequest): void {
+    const { tree, watches, requester, settings, output, onAnswered, onEnd } = this.options;
+    const asked = valueOrError(() => REQUESTS.watch.read(request.body));
+    if (typeof asked === 'number') {
+      this.answer(request, () => asked);
+      return;
+    }
+    const withStat = request.opcode === OPCODE.getChildren2;
+    this.add(request, false, (done, work) => {
+      const read = (isLinearizable: boolean, hasRoom: boolean): void =>
+        tree.read(
+          isLinearizable,
+          (state) => answer(state, hasRoom),
+          (failure) => failure && onEnd('atOnce'),
+        );
+      const answer = (state: TreeReading, hasRoom: boolean): void => {
+        const context = { tree: state, watches, requester };
+        const count = childCount(asked.path, context);
+        if (count <= CHILDREN_A_STEP) {
+          this.reply(request, state.zxid, (writer) => writeChildren(asked, withStat, context, writer));
+          done();
+        } else if (hasRoom) answerLong(state);
+        else
+          work.reserve(count * CHILD_BYTES).then(
+            () => work.later(() => read(false, true)),
+            () => onEnd('atOnce'),
+          );
+      };
+      const answerLong = (state: TreeReading): void => {
+        const { plan, tail } = longChildren(asked, withStat, { tree: state, watches, requester });
+        this.lastZxid = Math.max(this.lastZxid, state.zxid);
+        output.holdEvents();
+        work.build(plan, (outcome) => {
+          // The protocol has no refusal that clients retry. They do retry after a lost connection.
+          if (outcome instanceof Error) return onEnd('atOnce');
+          work.awaitClient(() => onEnd('atOnce'));
+          output.replyInParts(request.xid, this.lastZxid, [...outcome.parts, tail], () => {
+            onAnswered(request);
+            done();
+          });
+        });
+      };
+      read(settings.linearizableReads, false);
+    });
   }
 
   private setWatches(request: ClientRequest): void {
     const { watches, requester } = this.options;
     const format = request.opcode === OPCODE.setWatches ? REQUESTS.setWatches : REQUESTS.setWatches2;
-    this.whenItsTurnComes(false, (tree) => {
+    this.whenItsTurnComes(request, false, (tree) => {
       // What the client missed is told before the answer.
       const error = valueOrError(() => {
         setWatches(format.read(request.body), { tree, watches, requester });
@@ -133,38 +213,34 @@ export class RequestHandler {
 
   /** Answers a request that needs no state, after all before it. */
   private answer(request: ClientRequest, write: (writer: JuteWriter) => number): void {
-    this.order.add({
-      isWrite: false,
-      start: (done) => {
-        this.reply(request, this.lastZxid, write);
-        done();
-      },
+    this.add(request, false, (done) => {
+      this.reply(request, this.lastZxid, write);
+      done();
     });
   }
 
   /** Disconnects the client, after all requests before this one were answered. */
   private refuseUnknown(request: ClientRequest): void {
-    this.order.add({
-      isWrite: false,
-      start: () => {
-        const { output, onEnd } = this.options;
-        // A real server does not answer this one either.
-        if (request.opcode !== OPCODE.deleteContainer)
-          output.reply(request.xid, NO_ZXID, () => ERROR.unimplemented);
-        onEnd('afterAnswers');
-      },
+    this.add(request, false, () => {
+      const { output, onEnd } = this.options;
+      // A real server does not answer this one either.
+      if (request.opcode !== OPCODE.deleteContainer)
+        output.reply(request.xid, NO_ZXID, () => ERROR.unimplemented);
+      onEnd('afterAnswers');
     });
   }
 
-  private whenItsTurnComes(isLinearizable: boolean, answer: (tree: TreeReading) => void): void {
-    this.order.add({
-      isWrite: false,
-      start: (done) =>
-        this.options.tree.read(isLinearizable, answer, (failure) => {
-          if (failure === undefined) done();
-          else this.options.onEnd('atOnce');
-        }),
-    });
+  private whenItsTurnComes(
+    request: ClientRequest,
+    isLinearizable: boolean,
+    answer: (tree: TreeReading) => void,
+  ): void {
+    this.add(request, false, (done) =>
+      this.options.tree.read(isLinearizable, answer, (failure) => {
+        if (failure === undefined) done();
+        else this.options.onEnd('atOnce');
+      }),
+    );
   }
 
   private write(request: ClientRequest): void {
@@ -253,14 +329,12 @@ export class RequestHandler {
     command: () => TreeCommand,
     write: (result: TreeResult, writer: JuteWriter) => number,
   ): void {
-    this.order.add({
-      isWrite: true,
-      start: (done) =>
-        this.writes.submit(command(), (answer) => {
-          this.complete(request, answer, write);
-          done();
-        }),
-    });
+    this.add(request, true, (done) =>
+      this.writes.submit(command(), (answer) => {
+        this.complete(request, answer, write);
+        done();
+      }),
+    );
   }
 
   private complete(
@@ -293,6 +367,15 @@ export class RequestHandler {
     onAnswered(request);
     if (request.opcode === OPCODE.closeSession) onEnd('afterAnswers');
   }
+}
+
+const KINDS = kindsOf('zookeeper', /^closeSession$/);
+const KIND_OF_OPCODE = new Map<number, RequestKind>(
+  Object.entries(OPCODE).map(([name, opcode]) => [opcode, KINDS(name)]),
+);
+
+function kindOf(opcode: number): RequestKind {
+  return KIND_OF_OPCODE.get(opcode) ?? KINDS('other');
 }
 
 function needsLeader(opcode: number): boolean {

@@ -6,6 +6,8 @@
 
 export interface OrderedRequest {
   readonly isWrite: boolean;
+  /** Calls `go` when the request may use the member's time, possibly before it returns. */
+  admit(go: () => void): void;
   /** Carries out and answers the request, then calls `done`, possibly before it returns. Writes must be answered in their order. */
   start(done: () => void): void;
 }
@@ -17,6 +19,8 @@ export class RequestOrder {
   private writesUnderWay = 0;
   /** A request that is no write has started and is not answered. */
   private isReading = false;
+  /** The first request waits for its turn. */
+  private isAdmitting = false;
   private isProceeding = false;
   private isClosed = false;
   private readonly hasRoom: () => boolean;
@@ -28,7 +32,9 @@ export class RequestOrder {
 
   /** Requests that are not answered. */
   get outstanding(): number {
-    return this.waiting.length - this.next + this.writesUnderWay + (this.isReading ? 1 : 0);
+    return (
+      this.waiting.length - this.next + this.writesUnderWay + (this.isReading || this.isAdmitting ? 1 : 0)
+    );
   }
 
   add(request: OrderedRequest): void {
@@ -65,10 +71,19 @@ export class RequestOrder {
   }
 
   private mayStart({ isWrite }: OrderedRequest): boolean {
-    return !this.isReading && (isWrite || this.writesUnderWay === 0) && this.hasRoom();
+    return !this.isReading && !this.isAdmitting && (isWrite || this.writesUnderWay === 0) && this.hasRoom();
   }
 
   private start(request: OrderedRequest): void {
+    this.isAdmitting = true;
+    request.admit(() => {
+      this.isAdmitting = false;
+      this.carryOut(request);
+      if (this.waiting.length > 0) this.proceed();
+    });
+  }
+
+  private carryOut(request: OrderedRequest): void {
     if (request.isWrite) {
       this.writesUnderWay++;
       request.start(() => {

@@ -21,6 +21,8 @@ export interface ClientLoginParts {
 
 /** Any error ends the connection. */
 export interface LoginAnswer {
+  /** Defined if the client has tried a password. */
+  readonly tried?: { readonly user: string; readonly isRight: boolean } | undefined;
   readonly error: number;
   /** Only in answers of SASL. */
   readonly token?: Uint8Array | null;
@@ -30,6 +32,8 @@ const WRONG_PASSWORD =
   "its name or password is wrong. A password is in --zookeeper-jaas-file, or is the secret of one of the user's access keys";
 
 export class ClientLogin {
+  /** The last one whose password it has shown. */
+  user: string | undefined;
   private readonly parts: ClientLoginParts;
   identities: readonly ZkIdentity[];
   /** Of the challenge that waits for its answer. */
@@ -74,8 +78,8 @@ export class ClientLogin {
     }
     const isNew = known.length > this.identities.length;
     this.identities = known;
-    if (isNew && settings.requiresLogin) this.tryAsLogin(Buffer.from(packet.auth ?? []).toString());
-    return { error: ERROR.ok };
+    if (!isNew || !settings.requiresLogin) return { error: ERROR.ok };
+    return { error: ERROR.ok, tried: this.tryAsLogin(Buffer.from(packet.auth ?? []).toString()) };
   }
 
   sasl(token: Uint8Array | null): LoginAnswer {
@@ -91,18 +95,19 @@ export class ClientLogin {
     for (const secret of this.parts.users.secretsOf(claim.user)) {
       const confirmation = claim.confirmation(secret.password);
       if (confirmation !== undefined && this.grant(claim.user, secret))
-        return { error: ERROR.ok, token: confirmation };
+        return { error: ERROR.ok, token: confirmation, tried: { user: claim.user, isRight: true } };
     }
-    return this.refuseSasl(WRONG_PASSWORD, claim.user);
+    return { ...this.refuseSasl(WRONG_PASSWORD, claim.user), tried: { user: claim.user, isRight: false } };
   }
 
   /** A pair that is no login is still a digest: its client may log in by other means, and need it for access lists. */
-  private tryAsLogin(pair: string): void {
+  private tryAsLogin(pair: string): LoginAnswer['tried'] {
     const user = pair.split(':', 1)[0]!;
     const secrets = this.parts.users.secretsOf(user);
     const secret = secrets.find(({ password }) => isSameSecret(`${user}:${password}`, pair));
     if (secret !== undefined) this.grant(user, secret);
     else if (secrets.length > 0) this.parts.onFailed(WRONG_PASSWORD, user);
+    return secrets.length > 0 ? { user, isRight: secret !== undefined } : undefined;
   }
 
   /** False: the connection has too many identities. */
@@ -111,6 +116,7 @@ export class ClientLogin {
     if (known === undefined) return false;
     if (known.length > this.identities.length) this.secrets.push(secret);
     this.identities = known;
+    this.user = user;
     return true;
   }
 

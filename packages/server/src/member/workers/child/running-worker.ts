@@ -3,6 +3,7 @@
 import { flushCompileCache } from 'node:module';
 import { memberId } from '@synod/consensus';
 import { DEFAULT_LEADER_RANK } from '@synod/coordination';
+import { Admission } from '../../../base/admission/admission.ts';
 import { DiskFloor } from '../../../base/disk/disk-floor.ts';
 import type { Log, LogFacts } from '../../../base/log/log.ts';
 import { MetricFamilies } from '../../../base/metrics/families.ts';
@@ -13,6 +14,7 @@ import type { Capability, RunningCapability } from '../../../host/contract/capab
 import { HealthChecks } from '../../../host/health.ts';
 import type { BasicHost, Protocol } from '../../../host/host.ts';
 import { Listeners } from '../../../host/listeners.ts';
+import { memoryOfThread } from '../../../host/memory-limit.ts';
 import { follower } from '../../../host/service-calls.ts';
 import { serveImages } from '../../../services/backup/taking/member-backups.ts';
 import { findingsOf } from '../../../services/health/own-findings.ts';
@@ -253,6 +255,7 @@ export class RunningWorker {
       follow: follower(service, this.stopped.signal),
       clusterVersion: () => machine.clusterVersion,
       serving: this.serving.promise,
+      admission: new Admission(memoryOfThread(config)),
       listeners: new Listeners({
         log,
         tls: config.clientTls,

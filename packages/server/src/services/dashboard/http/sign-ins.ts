@@ -7,10 +7,10 @@ import { hash, randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
+import type { PasswordTry } from '../../../base/passwords/password-hasher.ts';
 import type { Host } from '../../../host/host.ts';
 import { certificateUser } from '../../../host/http/certificate-user.ts';
 import {
-  PASSWORDS_AT_ONCE_MAX,
   SIGN_IN_IDLE_MS,
   SIGN_IN_LIFE_MS,
   SIGN_INS_PER_USER_MAX,
@@ -44,7 +44,6 @@ export class SignIns {
   private readonly open = new Map<string, SignIn>();
   /** Recent tries that failed or still run, by a hash of address and name. */
   private readonly tries = new Map<string, { readonly count: number; readonly lastMs: number }>();
-  private comparing = 0;
 
   constructor(
     host: SignIns['host'],
@@ -70,7 +69,10 @@ export class SignIns {
     this.admitTry(source);
     const isLoginSecret = (): boolean => this.host.passwords.isLoginSecret(name, password);
     const hasKey = isLoginSecret();
-    if (!hasKey && (!(await this.matches(password, passwordHash)) || passwordHash === undefined)) {
+    if (
+      !hasKey &&
+      (!(await this.matches({ user: name, password, address }, passwordHash)) || passwordHash === undefined)
+    ) {
       this.host.log.warn('a sign-in to the dashboard failed', { 'remote-addr': address });
       throw new PageRefusal(403, 'The name or the password is wrong.');
     }
@@ -126,14 +128,11 @@ export class SignIns {
         429,
         `Too many wrong passwords. Try again in ${WRONG_PASSWORD_PAUSE_MS / 1000} seconds.`,
       );
-    if (this.comparing >= PASSWORDS_AT_ONCE_MAX) throw refusalFor('tooManyRequests');
     this.tries.set(source, { count: count + 1, lastMs: this.nowMs() });
   }
 
-  private async matches(password: string, passwordHash: string | undefined): Promise<boolean> {
-    this.comparing++;
-    const matches = await this.host.passwords.verify(password, passwordHash);
-    this.comparing--;
+  private async matches(signIn: PasswordTry, passwordHash: string | undefined): Promise<boolean> {
+    const matches = await this.host.passwords.verify(signIn, passwordHash);
     if (matches === undefined) throw refusalFor('tooManyRequests');
     return matches;
   }

@@ -1,4 +1,5 @@
 /** Metrics of watches, health checks and promotions, driven by calls. */
+
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -6,6 +7,7 @@ import { test } from 'node:test';
 import { key, NO_LEASE, revision, type WatchEvent } from '@synod/coordination';
 import { healthRoutes } from '../../../../src/capabilities/keys/routes.ts';
 import { connectedMetrics, metricWorld, scrape } from '../../../metrics/metric-world.ts';
+import { pageOf } from '../../../metrics/scraped.ts';
 import { call, open, setUp } from '../fake-calls.ts';
 import { FakeService } from '../fake-service.ts';
 import { handlerOf } from '../http-client.ts';
@@ -109,7 +111,7 @@ test('promotions of learners, and refusals by reason', async () => {
 test('health by result, and checks by type, name and result', async (t) => {
   const metrics = connectedMetrics(metricWorld());
   const service = new FakeService();
-  const routes = healthRoutes(service, { metrics: metrics.registry, etcdObserver: metrics.protocol });
+  const routes = healthRoutes(service, { ...pageOf(), etcdObserver: metrics.protocol });
   const server = createServer(handlerOf(routes));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   t.after(() => server.close());

@@ -1,0 +1,106 @@
+/**
+ * Shares one thread's time and memory among its clients (docs/internals/spec/admission.md). Every request of every protocol
+ * begins here.
+ */
+import type { ServerResponse } from 'node:http';
+import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
+import { ByteBudget } from './byte-budget.ts';
+import { Lanes, type LoadTables, type RequestKind } from './lanes.ts';
+import { ANSWER_SHARE, UNDER_WAY_BYTES_MAX, UNDER_WAY_SHARE } from './limits.ts';
+import { LongAnswers } from './long-answers.ts';
+import { type TurnClock, Turns } from './turns.ts';
+import { Work, type WorkParts } from './work.ts';
+
+const SYSTEM_TURN_CLOCK: TurnClock = {
+  nowMs: SYSTEM_CLOCK.nowMs,
+  defer: atTurnEnd,
+  // Node runs a tick that a promise has added only after all other promises.
+  afterPromises: (job) => queueMicrotask(() => process.nextTick(job)),
+};
+
+/** Plain data, so that other threads and processes can report theirs. */
+export interface AdmissionFigures {
+  /** Jobs that wait for time, and requests that wait for memory or for their client's earlier ones. */
+  readonly waiting: Readonly<Record<'time' | 'memory', number>>;
+  readonly heldBytes: number;
+  readonly bytesMax: number;
+  /** These only rise. */
+  readonly busyMs: number;
+  readonly waitedMs: number;
+  readonly refusals: Readonly<WorkParts['refusals']>;
+}
+
+export class Admission {
+  private readonly parts: WorkParts;
+  private readonly namespace: string = '';
+
+  /** @param memoryBytes this thread's part of the member's memory limit */
+  constructor(memoryBytes = Number.POSITIVE_INFINITY, timers: TimerClock = SYSTEM_CLOCK) {
+    const clock = timers === SYSTEM_CLOCK ? SYSTEM_TURN_CLOCK : timers;
+    const lanes = new Lanes(clock.nowMs());
+    const budget = new ByteBudget(Math.min(UNDER_WAY_SHARE * memoryBytes, UNDER_WAY_BYTES_MAX), timers);
+    this.parts = {
+      clock,
+      lanes,
+      budget,
+      turns: new Turns(clock, lanes),
+      answers: new LongAnswers(budget, ANSWER_SHARE * memoryBytes, timers),
+      refusals: { busy: 0, tooLarge: 0, stalled: 0 },
+    };
+  }
+
+  /** For the clients of a namespace. Together they get as much as the cluster's own clients. */
+  within(namespace: string): Admission {
+    return Object.create(this, { namespace: { value: namespace } });
+  }
+
+  /** The caller must `end` the result. @param user undefined without authentication */
+  begin(kind: RequestKind, address: string | undefined, user = ''): Work {
+    return new Work(this.parts, { namespace: this.namespace, user, address, kind });
+  }
+
+  /** As `begin`. The result ends with the response. */
+  overHttp(kind: RequestKind, response: ServerResponse): Work {
+    const work = this.begin(kind, response.req.socket.remoteAddress);
+    if (response.destroyed) work.end();
+    else response.once('close', () => work.end());
+    return work;
+  }
+
+  /** For bytes that have no request yet, or none any more. They count for their address. */
+  readonly memory = {
+    /** @returns false if the address now has more than its share */
+    take: (address: string | undefined, bytes: number): boolean =>
+      this.parts.budget.take(this.parts.lanes.sourceOf(address), bytes),
+    give: (address: string | undefined, bytes: number): void =>
+      this.parts.budget.give(this.parts.lanes.sourceOf(address), bytes),
+  };
+
+  get figures(): AdmissionFigures {
+    const { turns, budget, answers, refusals } = this.parts;
+    return {
+      waiting: { time: turns.waitingCount, memory: budget.waitingCount + answers.waitingCount },
+      heldBytes: budget.heldBytes,
+      bytesMax: budget.bytesMax,
+      busyMs: turns.busyMs,
+      waitedMs: turns.waitedMs,
+      refusals: { ...refusals },
+    };
+  }
+
+  /** The heaviest users, addresses and kinds of request of the last 10 to 20 seconds. */
+  load(): LoadTables {
+    return this.parts.lanes.tables(this.parts.clock.nowMs());
+  }
+}
+
+/** Kinds are compared by identity. So this makes one for each name, which must come from a table of the server. */
+export function kindsOf(protocol: string, urgent?: RegExp): (name: string) => RequestKind {
+  const kinds = new Map<string, RequestKind>();
+  return (name) => {
+    const kind = kinds.get(name) ?? { name: `${protocol} ${name}`, isUrgent: urgent?.test(name) === true };
+    kinds.set(name, kind);
+    return kind;
+  };
+}

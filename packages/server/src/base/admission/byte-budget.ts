@@ -1,0 +1,117 @@
+/**
+ * The memory of all requests and answers under way. An owner may hold at most as much as is still free, so a newcomer always finds
+ * room. One holding at a time may go beyond its owner's share. So waiting holdings cannot block each other, and an answer may be
+ * larger than the budget.
+ */
+import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { REVIEW_MS, SMALL_BYTES, STALL_MS_MAX, WAIT_MS_MAX } from './limits.ts';
+
+/** The bytes of one request or answer. Only the budget writes them. */
+export interface Holding {
+  readonly owner: string;
+  bytes: number;
+}
+
+/** A wait that ends by itself if it lasts too long. */
+export interface Wait {
+  readonly sinceMs: number;
+  readonly giveUp: () => void;
+}
+
+export class ByteBudget {
+  readonly bytesMax: number;
+  /** Holdings that wait for their client to read or send. The holder adds and deletes its own. */
+  readonly stalls = new Set<Wait>();
+  private readonly clock: TimerClock;
+  private sharedBytes = 0;
+  private readonly byOwner = new Map<string, number>();
+  /** Its bytes count neither for its owner nor in `sharedBytes`. */
+  private overdrawn: Holding | undefined;
+  /** Oldest first. */
+  private readonly waiting = new Map<Holding, Wait & { readonly go: () => void }>();
+  private isGranting = false;
+  private timer: Timer | undefined;
+
+  constructor(bytesMax: number, clock: TimerClock) {
+    this.bytesMax = bytesMax;
+    this.clock = clock;
+  }
+
+  get heldBytes(): number {
+    return this.sharedBytes + (this.overdrawn?.bytes ?? 0);
+  }
+
+  get waitingCount(): number {
+    return this.waiting.size;
+  }
+
+  /** Counts bytes that cannot wait, until `give`. @returns false if the owner now has more than its share */
+  take(owner: string, bytes: number): boolean {
+    const held = (this.byOwner.get(owner) ?? 0) + bytes;
+    if (held === 0) this.byOwner.delete(owner);
+    else this.byOwner.set(owner, held);
+    this.sharedBytes += bytes;
+    return this.isWithinShare(held);
+  }
+
+  give(owner: string, bytes: number): void {
+    this.take(owner, -bytes);
+    this.grantSoon();
+  }
+
+  /** Counts more bytes of a holding. Ask `hasRoom` before the next ones. */
+  grow(holding: Holding, bytes: number): void {
+    holding.bytes += bytes;
+    if (holding !== this.overdrawn) this.take(holding.owner, bytes);
+  }
+
+  hasRoom(holding: Holding): boolean {
+    if (holding === this.overdrawn || this.isWithinShare(this.byOwner.get(holding.owner) ?? 0)) return true;
+    if (this.overdrawn !== undefined) return false;
+    this.give(holding.owner, holding.bytes);
+    this.overdrawn = holding;
+    return true;
+  }
+
+  /** For a holding that has no room. Calls one of the two functions, unless the holding is released first. */
+  wait(holding: Holding, go: () => void, giveUp: () => void): void {
+    this.waiting.set(holding, { sinceMs: this.clock.nowMs(), go, giveUp });
+    this.timer ??= this.clock.setInterval(() => this.review(), REVIEW_MS);
+    this.timer.unref();
+  }
+
+  release(holding: Holding): void {
+    this.waiting.delete(holding);
+    if (holding === this.overdrawn) this.overdrawn = undefined;
+    else this.take(holding.owner, -holding.bytes);
+    holding.bytes = 0;
+    this.grantSoon();
+  }
+
+  private isWithinShare(heldBytes: number): boolean {
+    return heldBytes <= SMALL_BYTES || heldBytes <= this.bytesMax - this.sharedBytes;
+  }
+
+  private grantSoon(): void {
+    if (this.isGranting || this.waiting.size === 0) return;
+    this.isGranting = true;
+    this.clock.defer(() => {
+      this.isGranting = false;
+      for (const [holding, { go }] of [...this.waiting])
+        if (this.waiting.has(holding) && this.hasRoom(holding) && this.waiting.delete(holding)) go();
+    });
+  }
+
+  private review(): void {
+    const nowMs = this.clock.nowMs();
+    if (this.waiting.size === 0) {
+      this.clock.clear(this.timer);
+      this.timer = undefined;
+      return;
+    }
+    for (const stall of this.stalls)
+      if (nowMs - stall.sinceMs >= STALL_MS_MAX && this.stalls.delete(stall)) stall.giveUp();
+    for (const [holding, { sinceMs, giveUp }] of this.waiting)
+      if (nowMs - sinceMs >= WAIT_MS_MAX && this.waiting.delete(holding)) giveUp();
+  }
+}

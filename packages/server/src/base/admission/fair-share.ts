@@ -1,0 +1,67 @@
+/**
+ * A tree of queues that shares a resource. Of the children that have jobs, the one that has used least is served next. A child
+ * that was idle starts level with the others, so it is served at once and saves nothing up (start-time fair queueing).
+ */
+import { DeadlineHeap, type HeapItem, heapItem, isPlaced } from '@synod/coordination/leases/deadline-heap.ts';
+
+interface Link<Job> {
+  readonly job: Job;
+  next: Link<Job> | undefined;
+}
+
+export class FairShare<Job> {
+  readonly parent: FairShare<Job> | undefined;
+  /** The children that have jobs, by what they have used. Only a leaf has jobs of its own. */
+  private waiting: DeadlineHeap<FairShare<Job>> | undefined = undefined;
+  private readonly place: HeapItem<FairShare<Job>> = heapItem(this);
+  private used = 0;
+  /** What the child that was served last had used by then. */
+  private level = 0;
+  private first: Link<Job> | undefined = undefined;
+  private last: Link<Job> | undefined = undefined;
+
+  constructor(parent?: FairShare<Job>) {
+    this.parent = parent;
+  }
+
+  get hasJobs(): boolean {
+    return this.first !== undefined || (this.waiting !== undefined && this.waiting.size > 0);
+  }
+
+  add(job: Job): void {
+    const link = { job, next: undefined };
+    if (this.last === undefined) this.first = link;
+    else this.last.next = link;
+    this.last = link;
+    for (let share: FairShare<Job> = this; share.parent && !isPlaced(share.place); share = share.parent) {
+      share.used = Math.max(share.used, share.parent.level);
+      share.parent.waiting ??= new DeadlineHeap();
+      share.parent.waiting.place(share.place, share.used);
+    }
+  }
+
+  /** Removes the job whose turn it is. */
+  take(): Job | undefined {
+    const { first } = this;
+    if (first !== undefined) {
+      this.first = first.next;
+      if (this.first === undefined) this.last = undefined;
+      return first.job;
+    }
+    const child = this.waiting?.first()?.value;
+    if (child === undefined) return undefined;
+    this.level = child.used;
+    const job = child.take();
+    if (!child.hasJobs) this.waiting!.remove(child.place);
+    return job;
+  }
+
+  /** Counts what a job of this leaf has used. Use counts only at the levels where others wait. */
+  charge(cost: number): void {
+    for (let share: FairShare<Job> = this; share.parent; share = share.parent) {
+      if (!share.parent.hasJobs) continue;
+      share.used = Math.max(share.used, share.parent.level) + cost;
+      if (isPlaced(share.place)) share.parent.waiting!.place(share.place, share.used);
+    }
+  }
+}

@@ -1,0 +1,184 @@
+/** Who asks for what: a queue and a tally for each kind of request of each client, in bounded memory. */
+import { sourceOf } from '@synod/network/sockets/connection-budget.ts';
+import { FairShare } from './fair-share.ts';
+import { LANES_MAX, PERIOD_MS, REPORT_ROWS } from './limits.ts';
+
+export interface RequestKind {
+  /** With the protocol, such as `etcd Range`. It comes from a table of the server, and never from a client. */
+  readonly name: string;
+  /** Renewals, health checks and an operator's commands. They get half of the time, however many others wait. */
+  readonly isUrgent?: boolean;
+}
+
+export interface Requester {
+  /** Empty: the cluster itself. */
+  readonly namespace: string;
+  /** Empty: unknown, as without authentication. */
+  readonly user: string;
+  /** Undefined: a Unix socket, or a client in this process. */
+  readonly address: string | undefined;
+  readonly kind: RequestKind;
+}
+
+export interface Job {
+  readonly lane: Lane;
+  readonly run: () => void;
+}
+
+/** A user at one address. */
+export class Client extends FairShare<Job> {
+  /** With its namespace. */
+  readonly user: string;
+  readonly address: string;
+  /** Urgent requests have a `Client` of their own, with the same name. */
+  readonly name: string;
+  /** Whose share of the memory its requests take. */
+  readonly owner: string;
+  readonly lanes = new Map<RequestKind, Lane>();
+
+  constructor(parent: Group, user: string, address: string) {
+    super(parent);
+    this.user = user;
+    this.address = address;
+    this.name = `${user} ${address}`;
+    this.owner = user === '' || user.endsWith('/') ? address : user;
+  }
+}
+
+export class Lane extends FairShare<Job> {
+  readonly client: Client;
+  readonly kind: RequestKind;
+  /** Since the last period began. */
+  requests = 0;
+  busyMs = 0;
+  before = { requests: 0, busyMs: 0 };
+  /** A request that has waited for long must look its lane up again. */
+  isForgotten = false;
+
+  constructor(client: Client, kind: RequestKind) {
+    super(client);
+    this.client = client;
+    this.kind = kind;
+  }
+}
+
+class Group<Child = unknown> extends FairShare<Job> {
+  readonly children = new Map<string, Child>();
+}
+
+type User = Group<Client>;
+type Namespace = Group<User>;
+
+export interface LoadRow {
+  readonly name: string;
+  readonly requestsPerSecond: number;
+  /** The share of the thread's time, from 0 to 1. It leaves out replication, and the applying of writes. */
+  readonly busyShare: number;
+}
+
+/** The heaviest first. */
+export type LoadTables = Readonly<Record<'users' | 'addresses' | 'kinds', readonly LoadRow[]>>;
+
+const LOCAL = 'local';
+const OTHERS = 'others';
+
+export class Lanes {
+  readonly root = new FairShare<Job>();
+  private readonly urgent = new Group<Namespace>(this.root);
+  private readonly ordinary = new Group<Namespace>(this.root);
+  /** What addresses of IPv6 count as. */
+  private readonly sources = new Map<string, string>();
+  private readonly all = new Set<Lane>();
+  private periodBeganMs: number;
+  private lastPeriodBeganMs: number;
+
+  constructor(nowMs: number) {
+    this.periodBeganMs = nowMs;
+    this.lastPeriodBeganMs = nowMs;
+  }
+
+  of({ namespace, user, address, kind }: Requester): Lane {
+    const users = groupIn(groupIn(kind.isUrgent ? this.urgent : this.ordinary, namespace), user);
+    let source = this.sourceOf(address);
+    if (this.all.size >= LANES_MAX && !users.children.has(source)) source = OTHERS;
+    let client = users.children.get(source);
+    if (client === undefined) {
+      client = new Client(users, namespace === '' ? user : `${namespace}/${user}`, source);
+      users.children.set(source, client);
+    }
+    let lane = client.lanes.get(kind);
+    if (lane === undefined) {
+      lane = new Lane(client, kind);
+      client.lanes.set(kind, lane);
+      this.all.add(lane);
+    }
+    return lane;
+  }
+
+  sourceOf(address = LOCAL): string {
+    if (!address.includes(':')) return address;
+    let source = this.sources.get(address);
+    if (source === undefined) {
+      if (this.sources.size >= LANES_MAX) this.sources.clear();
+      source = sourceOf(address);
+      this.sources.set(address, source);
+    }
+    return source;
+  }
+
+  /** Begins a new period if one is due. */
+  age(nowMs: number): void {
+    if (nowMs - this.periodBeganMs < PERIOD_MS) return;
+    const wasIdle = nowMs - this.periodBeganMs >= 2 * PERIOD_MS;
+    this.lastPeriodBeganMs = wasIdle ? nowMs - PERIOD_MS : this.periodBeganMs;
+    this.periodBeganMs = nowMs;
+    for (const lane of this.all) {
+      const { requests, busyMs } = wasIdle ? { requests: 0, busyMs: 0 } : lane;
+      lane.before = { requests, busyMs };
+      lane.requests = 0;
+      lane.busyMs = 0;
+      if (requests > 0 || busyMs > 0 || lane.hasJobs) continue;
+      lane.isForgotten = true;
+      lane.client.lanes.delete(lane.kind);
+      this.all.delete(lane);
+    }
+    prune(this.urgent);
+    prune(this.ordinary);
+  }
+
+  tables(nowMs: number): LoadTables {
+    this.age(nowMs);
+    const spanMs = Math.max(1_000, nowMs - this.lastPeriodBeganMs);
+    const sum = (lanes: readonly Lane[], column: 'requests' | 'busyMs'): number =>
+      lanes.reduce((total, lane) => total + lane[column] + lane.before[column], 0) / spanMs;
+    const table = (nameOf: (lane: Lane) => string): LoadRow[] =>
+      Array.from(Map.groupBy(this.all, nameOf), ([name, lanes]) => ({
+        name,
+        requestsPerSecond: 1_000 * sum(lanes, 'requests'),
+        busyShare: sum(lanes, 'busyMs'),
+      }))
+        .sort((a, b) => b.busyShare - a.busyShare)
+        .slice(0, REPORT_ROWS);
+    return {
+      users: table(({ client }) => client.user),
+      addresses: table(({ client }) => client.address),
+      kinds: table(({ kind }) => kind.name),
+    };
+  }
+}
+
+function groupIn<Child>(parent: Group<Group<Child>>, name: string): Group<Child> {
+  let group = parent.children.get(name);
+  if (group === undefined) {
+    group = new Group(parent);
+    parent.children.set(name, group);
+  }
+  return group;
+}
+
+/** Removes the branches without lanes. @returns whether nothing is left */
+function prune(branch: Group | Client): boolean {
+  if (branch instanceof Client) return branch.lanes.size === 0;
+  for (const [name, child] of branch.children) if (prune(child as Group)) branch.children.delete(name);
+  return branch.children.size === 0;
+}

@@ -1,0 +1,38 @@
+/** The limits of admission, each with what happens there. docs/internals/spec/admission.md explains how they work together. */
+
+/** Clients' jobs may take this long in a turn of the event loop, plus one job. The others wait for the next turn. */
+export const TURN_MS = 10;
+/** The same while several clients are active. A write takes about six turns, so short turns keep it fast. */
+export const SHARED_TURN_MS = 1;
+/** A client counts as active for this long after a job. */
+export const ACTIVE_MS = 1_000;
+
+/** Reports cover one to two periods. A client that was idle for two periods is forgotten. */
+export const PERIOD_MS = 10_000;
+/** Past this many combinations of user, address and kind of request, further addresses count as one. */
+export const LANES_MAX = 20_000;
+/** Rows in each table of a report. */
+export const REPORT_ROWS = 10;
+
+/** The share of the memory limit for requests and answers under way. The garbage that they leave takes as much again. */
+export const UNDER_WAY_SHARE = 1 / 4;
+/** More than this would only make queues longer. */
+export const UNDER_WAY_BYTES_MAX = 512 * 2 ** 20;
+/** The share of the memory limit that one answer may take. A larger one is refused. */
+export const ANSWER_SHARE = 1 / 4;
+/** A request or an answer up to this size never waits for memory. The limit on connections bounds their sum. */
+export const SMALL_BYTES = 16 * 1024;
+
+/** A request that has waited this long for memory, or for the same client's earlier requests, is refused. */
+export const WAIT_MS_MAX = 10_000;
+/** While others wait for memory, a client that has neither read nor sent for this long loses its request. */
+export const STALL_MS_MAX = 3_000;
+/** How often waiting requests are checked against these two limits. */
+export const REVIEW_MS = 250;
+
+/** Long answers of one kind that are built for one client at a time. With more, all of them would be late. */
+export const BUILDS_A_LANE_MAX = 4;
+/** For this long after a request has given up waiting, the newest of its lane goes first. The oldest would soon give up too. */
+export const NEWEST_FIRST_MS = 1_000;
+/** The size of one part of a long answer. Encoding it takes about a millisecond. */
+export const PART_BYTES = 128 * 1024;

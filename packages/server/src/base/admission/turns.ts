@@ -1,0 +1,123 @@
+/**
+ * Gives clients' jobs a budget of time in each turn of the event loop. Consensus has no budget, so it runs in every turn. Jobs
+ * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
+ */
+import type { Lane, Lanes } from './lanes.ts';
+import { ACTIVE_MS, SHARED_TURN_MS, TURN_MS } from './limits.ts';
+
+export interface TurnClock {
+  nowMs(): number;
+  /** Runs the job at the end of this turn of the event loop. */
+  defer(job: () => void): void;
+  /** Runs the job once all resolved promises have continued. Undefined: their time is not counted. */
+  readonly afterPromises?: (job: () => void) => void;
+}
+
+export class Turns {
+  waitingCount = 0;
+  /** The jobs that the last turn left waiting. */
+  leftCount = 0;
+  /** For metrics. They only rise. */
+  busyMs = 0;
+  /** The sum of all jobs' waits. */
+  waitedMs = 0;
+  private readonly clock: TurnClock;
+  private readonly lanes: Lanes;
+  private spentMs = 0;
+  /** True while the end of a turn is planned or running. */
+  private isPlanned = false;
+  private jobBeganMs: number | undefined = undefined;
+  private lastClient: string | undefined = undefined;
+  private sharedUntilMs = Number.NEGATIVE_INFINITY;
+  private turnEndedMs: number;
+
+  constructor(clock: TurnClock, lanes: Lanes) {
+    this.clock = clock;
+    this.lanes = lanes;
+    this.turnEndedMs = clock.nowMs();
+  }
+
+  /** Whether several clients were active lately. */
+  get isShared(): boolean {
+    return this.turnEndedMs < this.sharedUntilMs;
+  }
+
+  /** Runs the job now if the turn has time left, and no earlier job of its lane waits. @returns whether it did */
+  runNow(lane: Lane, job: () => void): boolean {
+    if (lane.hasJobs || this.isSpent) return false;
+    // Inside another job it counts as a part of that one.
+    if (this.jobBeganMs !== undefined) job();
+    else {
+      this.plan();
+      this.jobBeganMs = this.clock.nowMs();
+      try {
+        job();
+      } finally {
+        this.endJob(lane);
+      }
+    }
+    return true;
+  }
+
+  /** Runs the job at the end of this turn or a later one. What it continues through promises counts as its time. */
+  later(lane: Lane, run: () => void): void {
+    lane.add({ lane, run });
+    this.waitingCount++;
+    this.plan();
+  }
+
+  private get isSpent(): boolean {
+    const runningMs = this.jobBeganMs === undefined ? 0 : this.clock.nowMs() - this.jobBeganMs;
+    return this.spentMs + runningMs >= (this.isShared ? SHARED_TURN_MS : TURN_MS);
+  }
+
+  private plan(): void {
+    if (this.isPlanned) return;
+    this.isPlanned = true;
+    this.clock.defer(this.endTurn);
+  }
+
+  private readonly endTurn = (): void => {
+    const nowMs = this.clock.nowMs();
+    this.waitedMs += this.leftCount * (nowMs - this.turnEndedMs);
+    this.turnEndedMs = nowMs;
+    this.lanes.age(nowMs);
+    this.spentMs = 0;
+    this.runWaiting(this.waitingCount);
+  };
+
+  /** @param countMax keeps a job that adds itself again from running for ever, if the clock stands still within a turn */
+  private runWaiting(countMax: number): void {
+    const { afterPromises } = this.clock;
+    for (let left = countMax; left > 0 && !this.isSpent; left--) {
+      const { lane, run } = this.lanes.root.take()!;
+      this.waitingCount--;
+      this.jobBeganMs = this.clock.nowMs();
+      // Before the job, so that the queue goes on if the job throws.
+      afterPromises?.(() => {
+        this.endJob(lane);
+        this.runWaiting(left - 1);
+      });
+      run();
+      if (afterPromises !== undefined) return;
+      this.endJob(lane);
+    }
+    this.spentMs = 0;
+    this.isPlanned = false;
+    this.leftCount = this.waitingCount;
+    if (this.waitingCount > 0) this.plan();
+  }
+
+  private endJob(lane: Lane): void {
+    const beganMs = this.jobBeganMs!;
+    const tookMs = this.clock.nowMs() - beganMs;
+    this.jobBeganMs = undefined;
+    this.spentMs += tookMs;
+    this.busyMs += tookMs;
+    lane.busyMs += tookMs;
+    if (this.waitingCount > 0) lane.charge(tookMs);
+    if (lane.client.name === this.lastClient) return;
+    if (this.lastClient !== undefined) this.sharedUntilMs = beganMs + ACTIVE_MS;
+    this.lastClient = lane.client.name;
+  }
+}

@@ -1,0 +1,220 @@
+/** One request of a client, from its arrival to its end. Whatever it costs in time or memory goes through here. */
+import type { PartSink } from '@synod/network/sockets/part-sink.ts';
+import type { ByteBudget, Holding, Wait } from './byte-budget.ts';
+import type { Lane, Lanes, Requester, RequestKind } from './lanes.ts';
+import { SMALL_BYTES } from './limits.ts';
+import type { AnswerPlan, AnswerReader, Build, LongAnswer, LongAnswers } from './long-answers.ts';
+import type { TurnClock, Turns } from './turns.ts';
+import { BUSY, CLIENT_GONE, WorkRefusal } from './work-refusal.ts';
+
+/** What all requests of a thread share. */
+export interface WorkParts {
+  readonly clock: TurnClock;
+  readonly lanes: Lanes;
+  readonly turns: Turns;
+  readonly budget: ByteBudget;
+  readonly answers: LongAnswers;
+  /** For metrics. */
+  readonly refusals: Record<'busy' | 'tooLarge' | 'stalled', number>;
+}
+
+export class Work {
+  /** It was answered, or its client has left. Monotonic. */
+  isOver = false;
+  private readonly parts: WorkParts;
+  private requester: Requester;
+  private knownLane: Lane | undefined = undefined;
+  private holding: Holding | undefined = undefined;
+  private stall: Wait | undefined = undefined;
+  private reading: { readonly build: Build; readonly reader: AnswerReader } | undefined = undefined;
+  /** Ends the wait for memory, or for a long answer. */
+  private interrupt: ((refusal: WorkRefusal) => void) | undefined = undefined;
+
+  constructor(parts: WorkParts, requester: Requester) {
+    this.parts = parts;
+    this.requester = requester;
+  }
+
+  /** For a protocol that learns the user or the kind later. Call it before the first job. */
+  identify(user: string | undefined, kind: RequestKind = this.requester.kind): void {
+    this.requester = { ...this.requester, user: user ?? '', kind };
+    if (this.knownLane !== undefined) this.knownLane = this.parts.lanes.of(this.requester);
+  }
+
+  /** Whether the last turn has left jobs waiting, and this request's lane has some. */
+  get isBehind(): boolean {
+    return this.parts.turns.leftCount > 0 && this.lane.hasJobs;
+  }
+
+  /** Runs the job now, or when its turn comes. It is dropped if the request is over by then. */
+  run(job: () => void): void {
+    if (!this.runNow(job)) this.later(job);
+  }
+
+  /** @returns false if the job has not run, because it must wait */
+  runNow(job: () => void): boolean {
+    return this.parts.turns.runNow(this.lane, job);
+  }
+
+  /** As `run`, but never before the end of this turn. For the next piece of long work, and for a job that uses promises. */
+  later(job: () => void): void {
+    this.parts.turns.later(this.lane, () => this.isOver || job());
+  }
+
+  /** Resolves when its turn comes. What follows counts as its time, until it waits again. Rejects with a WorkRefusal. */
+  turn(): Promise<void> {
+    return new Promise((resolve, reject) =>
+      this.parts.turns.later(this.lane, () => (this.isOver ? reject(CLIENT_GONE) : resolve())),
+    );
+  }
+
+  /** Takes the first step now, and each further one in a turn. Rejects as `turn`, or with what a step throws. */
+  async steps<Result>(steps: Generator<unknown, Result, void>): Promise<Result> {
+    try {
+      for (let step = steps.next(); ; step = steps.next()) {
+        if (step.done === true) return step.value;
+        await this.turn();
+      }
+    } finally {
+      steps.return(undefined as never);
+    }
+  }
+
+  /** Counts memory until the request is over. @returns false if it must take no more before `whenRoom` calls back */
+  hold(bytes: number): boolean {
+    if (this.isOver) return true;
+    const { budget, lanes } = this.parts;
+    this.holding ??= {
+      owner: this.knownLane?.client.owner ?? lanes.sourceOf(this.requester.address),
+      bytes: 0,
+    };
+    budget.grow(this.holding, bytes);
+    return this.holding.bytes <= SMALL_BYTES || budget.hasRoom(this.holding);
+  }
+
+  /** After `hold` has returned false. Calls back once, with a refusal if there will be no room. */
+  whenRoom(done: (refusal?: WorkRefusal) => void): void {
+    const end = this.once<WorkRefusal | undefined>(done);
+    this.parts.budget.wait(
+      this.holding!,
+      () => end(undefined),
+      () => end(BUSY),
+    );
+  }
+
+  /** As `hold` and `whenRoom`, for memory that the request is about to take. Rejects with a WorkRefusal. */
+  reserve(bytes: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.hold(bytes)) resolve();
+      else this.whenRoom((refusal) => (refusal === undefined ? resolve() : reject(refusal)));
+    });
+  }
+
+  /**
+   * Says that the request holds memory and waits for its client to read or send. If that lasts while others need the memory,
+   * `giveUp` must end the request. Undefined: the client has made progress.
+   */
+  awaitClient(giveUp: (() => void) | undefined): void {
+    const { budget, clock, refusals } = this.parts;
+    if (this.stall !== undefined) budget.stalls.delete(this.stall);
+    this.stall = undefined;
+    if (giveUp === undefined || this.isOver) return;
+    this.stall = {
+      sinceMs: clock.nowMs(),
+      giveUp() {
+        refusals.stalled++;
+        giveUp();
+      },
+    };
+    budget.stalls.add(this.stall);
+  }
+
+  /** Calls back once, perhaps before it returns. The answer's memory counts until the request is over, or builds another. */
+  build<Head>(plan: AnswerPlan<Head>, done: (outcome: LongAnswer<Head> | Error) => void): void {
+    this.stopReading();
+    if (this.isOver) {
+      done(CLIENT_GONE);
+      return;
+    }
+    const reader: AnswerReader = {
+      lane: this.lane,
+      queue: (job) => this.parts.turns.later(this.lane, job),
+      settle: this.once(done as AnswerReader['settle']),
+    };
+    const key = plan.key && `${this.requester.namespace} ${plan.key}`;
+    this.parts.answers.join({ ...plan, key }, reader, (build) => {
+      this.reading = { build, reader };
+    });
+  }
+
+  /** As `build`. */
+  built<Head>(plan: AnswerPlan<Head>): Promise<LongAnswer<Head>> {
+    return new Promise((resolve, reject) =>
+      this.build(plan, (outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome))),
+    );
+  }
+
+  /** Sends the first part now, and the others in turns, no faster than the client reads. */
+  send(parts: Iterable<Uint8Array>, sink: PartSink): void {
+    const iterator = parts[Symbol.iterator]();
+    let next = iterator.next();
+    const sendNext = (): void => {
+      const hasRoom = next.done === true || sink.write(next.value);
+      next = iterator.next();
+      if (next.done === true) sink.end();
+      else if (hasRoom) this.later(sendNext);
+      else {
+        this.awaitClient(() => sink.abort());
+        sink.whenDrained(() => {
+          this.awaitClient(undefined);
+          this.later(sendNext);
+        });
+      }
+    };
+    sendNext();
+  }
+
+  /** Counts a refusal that the protocol has decided on. */
+  refuse(): WorkRefusal {
+    this.parts.refusals.busy++;
+    return BUSY;
+  }
+
+  /** Call it when the request is answered, or its client has left. Drops its jobs and frees its memory. */
+  end(): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    if (this.stall !== undefined) this.awaitClient(undefined);
+    if (this.holding !== undefined) this.parts.budget.release(this.holding);
+    this.stopReading();
+    this.interrupt?.(CLIENT_GONE);
+  }
+
+  private get lane(): Lane {
+    if (this.knownLane?.isForgotten === false) return this.knownLane;
+    const lane = this.parts.lanes.of(this.requester);
+    if (this.knownLane === undefined) lane.requests++;
+    this.knownLane = lane;
+    return lane;
+  }
+
+  /** The result calls `done` at most once. So does the end of the request. */
+  private once<Outcome>(
+    done: (outcome: Outcome | WorkRefusal) => void,
+  ): (outcome: Outcome | WorkRefusal) => void {
+    const end = (outcome: Outcome | WorkRefusal): void => {
+      if (this.interrupt !== end) return;
+      this.interrupt = undefined;
+      if (outcome instanceof WorkRefusal && outcome.kind !== 'gone') this.parts.refusals[outcome.kind]++;
+      done(outcome);
+    };
+    this.interrupt = end;
+    return end;
+  }
+
+  private stopReading(): void {
+    const { reading } = this;
+    this.reading = undefined;
+    reading?.build.leave(reading.reader);
+  }
+}
