@@ -188,6 +188,11 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
     return this.store.services.inGroup(`name ${plain(name)}`);
   }
 
+  /** In arbitrary order. */
+  unsortedInstancesOf(name: string): Stored<CatalogueService>[] {
+    return this.store.services.unsortedInGroup(`name ${plain(name)}`);
+  }
+
   check(node: string, id: string): Stored<CatalogueCheck> | undefined {
     return this.store.checks.get(onNode(node, id));
   }
@@ -206,7 +211,7 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   }
 
   /** Checks that end by the leader's clock, in arbitrary order. */
-  timedChecks(): readonly Stored<CatalogueCheck>[] {
+  timedChecks(): Stored<CatalogueCheck>[] {
     return this.store.checks.keysInGroup('timed').map((key) => this.store.checks.get(key)!);
   }
 

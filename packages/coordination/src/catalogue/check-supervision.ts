@@ -16,6 +16,8 @@ import { onNode, type Stored } from './record-table.ts';
 export const SILENT_AFTER_MS = 10_000;
 /** How often the clocks of all checks are read. */
 const ROUND_MS = 500;
+/** A round with more checks takes several ticks. */
+const CHECKS_A_TICK = 2_000;
 /** How often the nodes of clients that have gone are removed, and how many at a time. */
 const SWEEP_MS = 60_000;
 const SWEPT_NODES_MAX = 500;
@@ -33,6 +35,8 @@ interface CheckTimes {
   reportedMs: number;
   /** Undefined: the check is not critical. */
   criticalSinceMs: number | undefined;
+  /** The last one in which the check was there. */
+  round: number;
 }
 
 export function superviseChecks(catalogue: Catalogue, host: LeaderHost): LeaderWork {
@@ -48,7 +52,10 @@ class CheckSupervision implements LeaderWork {
   private nextSweepMs = 0;
   /** By member, since when there is no link. */
   private readonly unlinkedSinceMs = new Map<string, number>();
-  private times = new Map<string, CheckTimes>();
+  private readonly times = new Map<string, CheckTimes>();
+  /** The checks that this round has yet to look at. */
+  private unseen: Stored<CatalogueCheck>[] = [];
+  private round = 0;
   /** The kinds of the commands on their way. */
   private readonly underWay = new Set<CatalogueCommand['kind']>();
   /** Checks whose expiry may still take effect. It is submitted again until its outcome is known. */
@@ -66,15 +73,23 @@ class CheckSupervision implements LeaderWork {
     };
   }
 
-  tick(): void {
+  tick(expiryMs: number = this.host.nowMs()): void {
     const nowMs = this.host.nowMs();
+    if (this.unseen.length > 0) {
+      this.superviseTimes(nowMs, expiryMs);
+      return;
+    }
     if (nowMs < this.nextRoundMs) return;
     this.nextRoundMs = nowMs + ROUND_MS;
     const members = this.catalogue.checkingMembers();
     const timed = this.catalogue.timedChecks();
     if (members.length === 0 && timed.length === 0 && this.renewals.length === 0) return;
     this.superviseMembers(members, nowMs);
-    if (this.isAnnounced) this.superviseTimes(timed, nowMs);
+    if (this.isAnnounced) {
+      this.round++;
+      this.unseen = timed;
+      this.superviseTimes(nowMs, expiryMs);
+    }
     if (nowMs >= this.nextSweepMs) this.sweep(nowMs);
   }
 
@@ -138,24 +153,28 @@ class CheckSupervision implements LeaderWork {
     if (steps.length > 0) this.submit({ module: 'catalogue', kind: 'change', steps });
   }
 
-  private superviseTimes(timed: readonly Stored<CatalogueCheck>[], nowMs: number): void {
-    const times = new Map<string, CheckTimes>();
+  private superviseTimes(nowMs: number, expiryMs: number): void {
+    const { times, round } = this;
     const late: CheckAtIndex[] = [];
     const hopeless: CheckAtIndex[] = [];
-    for (const { facts, createIndex, modifyIndex } of timed) {
+    for (const listed of this.unseen.splice(0, CHECKS_A_TICK)) {
+      const current = this.catalogue.check(listed.facts.node, listed.facts.id);
+      if (current === undefined) continue;
+      const { facts, createIndex, modifyIndex } = current;
       const key = onNode(facts.node, facts.id);
-      const known = this.times.get(key);
+      const known = times.get(key);
       const own =
         known?.createIndex === createIndex
           ? known
-          : { createIndex, reportedMs: nowMs, criticalSinceMs: undefined };
+          : { createIndex, reportedMs: nowMs, criticalSinceMs: undefined, round };
+      own.round = round;
       times.set(key, own);
       own.criticalSinceMs = facts.status === 'critical' ? (own.criticalSinceMs ?? nowMs) : undefined;
       const check = { node: facts.node, id: facts.id, index: modifyIndex };
-      if (isLate(facts, own, nowMs)) late.push(check);
-      else if (isHopeless(facts, own, nowMs)) hopeless.push(check);
+      if (isLate(facts, own, expiryMs)) late.push(check);
+      else if (isHopeless(facts, own, expiryMs)) hopeless.push(check);
     }
-    this.times = times;
+    if (this.unseen.length === 0) for (const [key, own] of times) if (own.round !== round) times.delete(key);
     if (this.expiring.length === 0) this.expiring = forOneCommand(late);
     this.end('expire', this.expiring, () => {
       this.expiring = [];

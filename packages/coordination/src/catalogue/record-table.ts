@@ -65,6 +65,11 @@ export class RecordTable<Facts> {
     return this.groups.has(group);
   }
 
+  /** In an order that differs between members. */
+  unsortedInGroup(group: string): Stored<Facts>[] {
+    return Array.from(this.groups.get(group) ?? [], (key) => this.records.get(key)!);
+  }
+
   /** Sorted by key, so that every member gives the same list. */
   inGroup(group: string): Stored<Facts>[] {
     return [...(this.groups.get(group) ?? [])].sort().map((key) => this.records.get(key)!);

@@ -56,6 +56,8 @@ export interface CoordinationMemberParts {
   readonly leaderRank?: number;
   /** Whether this member's own disk is below its floor. Default: false. */
   readonly isDiskFull?: () => boolean;
+  /** Whether the stored data has nearly filled the memory. Then no more is stored. Default: false. */
+  readonly isMemoryFull?: () => boolean;
   /** Those of group 0, if this is another group. */
   readonly voterReports?: VoterReports;
   readonly otherGroups?: OtherGroups;

@@ -26,9 +26,10 @@ import type { Command, CommandResult } from '../machine/commands.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
 import type { ProposalOrigin } from '../machine/machine-api.ts';
 import { observersModule } from '../observers/observers-module.ts';
-import { AutoCompaction, compactor } from '../service/auto-compaction.ts';
+import type { AutoCompaction } from '../service/auto-compaction.ts';
 import { CorruptionChecks, handOver } from '../service/corruption-checks/corruption-checks.ts';
 import { KeyspaceHashCalls } from '../service/corruption-checks/keyspace-hash-calls.ts';
+import { ExpiryTime } from '../service/expiry-time.ts';
 import { LeaderCalls } from '../service/leader-calls.ts';
 import { LeaderLeases } from '../service/leader-leases.ts';
 import { LeaderMoves } from '../service/leader-moves.ts';
@@ -44,7 +45,7 @@ import { DEFAULT_LEADER_RANK, type Hindrance } from '../service/placement/voter-
 import { VoterReports } from '../service/placement/voter-reports.ts';
 import type { ServiceFailure } from '../service/service-api.ts';
 import { SimpleTokens } from '../service/simple-tokens.ts';
-import { SpaceGuard } from '../service/space-guard.ts';
+import type { SpaceGuard } from '../service/space-guard.ts';
 import { StateBackups } from '../service/state-backups.ts';
 import { StateHashes } from '../service/state-hashes.ts';
 import { VersionAgreement } from '../service/version-agreement.ts';
@@ -62,6 +63,7 @@ import { ModuleLeadership } from './module-leadership.ts';
 import { ObserverWork } from './observer-work.ts';
 import { Publication } from './publication.ts';
 import { SessionWork } from './session-work.ts';
+import { makeAutoCompaction, makeSpaceGuard, type SpaceWorkParts } from './space-work.ts';
 import { Upkeep } from './upkeep.ts';
 
 /** After this many election timeouts without a leader, a member counts as cut off. */
@@ -91,6 +93,7 @@ export class CoordinationMember implements OutputReceivers {
   private readonly membershipKeeper: MembershipKeeper;
   private readonly hashes: StateHashes;
   private readonly backups: StateBackups;
+  private readonly expiryTime: ExpiryTime;
   private readonly leaseKeeper: LeaderLeases;
   /** Undefined if the state has no tree. */
   private readonly sessionWork: SessionWork | undefined;
@@ -145,7 +148,17 @@ export class CoordinationMember implements OutputReceivers {
     const { nowMs, measurements } = this;
     this.hashes = new StateHashes({ machine, pieces, nowMs, measurements });
     this.backups = new StateBackups({ machine, storedBytes: this.storedBytes });
-    this.space = this.makeSpaceGuard();
+    const stallMs = (paces.stallTicks ?? Number.POSITIVE_INFINITY) * parts.tickMs;
+    this.expiryTime = new ExpiryTime({ replica, machine, nowMs, stallMs });
+    const spaceParts: SpaceWorkParts = {
+      ...parts,
+      nowMs,
+      storedBytes: this.storedBytes,
+      leads: () => this.leader === id,
+      submit: this.submitAsMember,
+      reclaim: (done) => this.upkeep.reclaim(done),
+    };
+    this.space = makeSpaceGuard(spaceParts);
     this.sessionWork = this.makeSessionWork();
     this.service = this.makeService();
     this.observers = this.makeObserverWork();
@@ -166,7 +179,7 @@ export class CoordinationMember implements OutputReceivers {
       measurements,
       failed: (error) => parts.observe({ kind: 'commitFailed', detail: error.message }),
     });
-    this.autoCompaction = this.makeAutoCompaction();
+    this.autoCompaction = makeAutoCompaction(spaceParts);
     this.corruption = this.makeCorruptionChecks();
     this.leaderless = new LeaderlessNotice({
       peers: parts.peers,
@@ -216,9 +229,11 @@ export class CoordinationMember implements OutputReceivers {
     this.placement.tick();
     this.membershipKeeper.tick();
     this.memberChanges.tick();
-    this.leaseKeeper.tick();
-    this.sessionWork?.tick();
-    this.moduleLeadership.tick();
+    this.expiryTime.tick();
+    const { untilMs } = this.expiryTime;
+    this.leaseKeeper.tick(untilMs);
+    this.sessionWork?.tick(untilMs);
+    this.moduleLeadership.tick(untilMs);
     this.observers?.tick();
     this.versionAgreement.tick();
     this.space.tick();
@@ -425,19 +440,6 @@ export class CoordinationMember implements OutputReceivers {
     });
   }
 
-  private makeSpaceGuard(): SpaceGuard {
-    const { id, machine, replica, storeBytesMax, observe } = this.parts;
-    return new SpaceGuard({
-      self: id,
-      machine,
-      replica,
-      storeBytesMax,
-      storedBytes: this.storedBytes,
-      submit: this.submitAsMember,
-      raised: (storedBytes, quota) => observe({ kind: 'outOfSpace', storedBytes, storeBytesMax: quota }),
-    });
-  }
-
   private makeService(): MemberService {
     const { id, clusterId, machine, replica, backend, commandBytesMax } = this.parts;
     const { proposals, hub, leaderCalls, leaderMoves, memberChanges, hashes, backups, space } = this;
@@ -468,10 +470,10 @@ export class CoordinationMember implements OutputReceivers {
   }
 
   private makeLeaseKeeper(pieces: PieceQueue): LeaderLeases {
-    const { machine, replica, leaseExtensionMs, paces } = this.parts;
+    const { machine, leaseExtensionMs, paces } = this.parts;
     return new LeaderLeases({
       machine,
-      replica,
+      replica: this.expiryTime,
       leaderCalls: this.leaderCalls,
       nowMs: this.nowMs,
       extensionMs: leaseExtensionMs,
@@ -486,14 +488,14 @@ export class CoordinationMember implements OutputReceivers {
     if (!this.machine.modules.has(treeModule.name)) return undefined;
     const { leaderCalls, nowMs } = this;
     const submit: MemberService['submitTo'] = (...request) => this.service.submitTo(...request);
-    return new SessionWork({ ...this.parts, leaderCalls, nowMs, submit });
+    return new SessionWork({ ...this.parts, rounds: this.expiryTime, leaderCalls, nowMs, submit });
   }
 
   private makeModuleLeadership(): ModuleLeadership {
-    const { id, machine, replica } = this.parts;
+    const { id, machine } = this.parts;
     return new ModuleLeadership({
       machine,
-      replica,
+      replica: this.expiryTime,
       leaderCalls: this.leaderCalls,
       nowMs: this.nowMs,
       reaches: (member) =>
@@ -520,20 +522,6 @@ export class CoordinationMember implements OutputReceivers {
       admitted: (peer) => this.parts.agreedTransport.release(peer),
       tooOld: (peer, clusterVersion) => observe({ kind: 'peerTooOld', peer, clusterVersion }),
       releaseUnknown: (peer) => observe({ kind: 'peerReleaseUnknown', peer }),
-    });
-  }
-
-  private makeAutoCompaction(): AutoCompaction | undefined {
-    const { id, machine, autoCompaction: plan, observe } = this.parts;
-    if (plan === undefined) return undefined;
-    return new AutoCompaction({
-      plan,
-      nowMs: this.nowMs,
-      leads: () => this.leader === id,
-      revision: () => machine.revision,
-      compact: compactor(this.submitAsMember, (upTo, failure) =>
-        observe({ kind: 'autoCompacted', upTo, failure }),
-      ),
     });
   }
 

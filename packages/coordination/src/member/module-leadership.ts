@@ -42,8 +42,8 @@ export class ModuleLeadership {
     if (leads) this.begin(epoch);
   }
 
-  tick(): void {
-    for (const work of this.works.values()) work.tick();
+  tick(expiryMs: number): void {
+    for (const work of this.works.values()) work.tick(expiryMs);
   }
 
   stop(): void {

@@ -26,6 +26,8 @@ export interface MemberPaces {
   readonly sweepRowsATurn: number;
   readonly commitRows: number;
   readonly commitIntervalMs: number;
+  /** A tick that takes more ticks than this to come is a stall of the member. Undefined: ticks may be left out. */
+  readonly stallTicks?: number | undefined;
 }
 
 export const SHIPPED_PACES: MemberPaces = {
@@ -37,4 +39,5 @@ export const SHIPPED_PACES: MemberPaces = {
   sweepRowsATurn: SWEEP_ROWS_A_TURN,
   commitRows: COMMIT_ROWS,
   commitIntervalMs: COMMIT_INTERVAL_MS,
+  stallTicks: 3,
 };

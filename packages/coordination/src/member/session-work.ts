@@ -1,7 +1,9 @@
 /** What a member does for the tree's sessions: for the clients that are connected to it, and for all while it leads. */
+
 import type { Failure } from '../machine/commands.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
 import { AttendedSessions } from '../service/attended-sessions.ts';
+import type { LeadershipParts } from '../service/confirmed-leadership.ts';
 import type { LeaderCalls } from '../service/leader-calls.ts';
 import { LeaderSessions } from '../service/leader-sessions.ts';
 import type { CoordinationService, ServiceFailure } from '../service/service-api.ts';
@@ -13,6 +15,8 @@ import type { CoordinationMemberParts } from './coordination-member-parts.ts';
 export interface SessionWorkParts
   extends Pick<CoordinationMemberParts, 'replica' | 'leaseExtensionMs' | 'paces'> {
   readonly machine: CoordinationMachine;
+  /** The quorum rounds of renewals. */
+  readonly rounds: LeadershipParts['replica'];
   readonly leaderCalls: LeaderCalls;
   readonly nowMs: () => number;
   readonly submit: CoordinationService['submitTo'];
@@ -34,6 +38,7 @@ export class SessionWork {
     this.keeper = new LeaderSessions({
       ...parts,
       tree,
+      replica: parts.rounds,
       extensionMs: parts.leaseExtensionMs,
       expiriesATick: paces.leaseExpiriesATick,
       reapIntervalMs: paces.znodeReapIntervalMs,
@@ -45,8 +50,8 @@ export class SessionWork {
     });
   }
 
-  tick(): void {
+  tick(expiryMs: number): void {
     this.attended.tick();
-    this.keeper.tick();
+    this.keeper.tick(expiryMs);
   }
 }

@@ -20,6 +20,7 @@ export class QueueTimekeeper implements LeaderWork {
   private appliedMs: number;
   /** How long after the last tick the next one is needed. Undefined: the state has changed since that was computed. */
   private pauseMs: number | undefined;
+  private expiryMs: number | undefined;
   private isWriting = false;
 
   constructor(queues: Queues, leader: LeaderHost) {
@@ -30,8 +31,11 @@ export class QueueTimekeeper implements LeaderWork {
     queues.listeners.add(this.noteCommand);
   }
 
-  tick(): void {
-    if (this.isWriting) return;
+  /** A command that extends a message is ahead of the tick in the log. So time need only stand still while `expiryMs` does. */
+  tick(expiryMs?: number): void {
+    const standsStill = expiryMs !== undefined && expiryMs === this.expiryMs;
+    this.expiryMs = expiryMs;
+    if (this.isWriting || standsStill) return;
     const { ticks, stamp } = this.queues.store.clock;
     if (ticks !== this.last.ticks) this.last = { ticks, atMs: this.appliedMs };
     const nowMs = this.leader.nowMs();

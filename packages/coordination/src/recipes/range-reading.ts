@@ -2,20 +2,22 @@
  * Reads, sorts and filters a range of any size in steps, so that the member can serve other requests in between. All records are
  * of one revision. The steps read this member's own state: for a linearizable read, take the first after a quorum round.
  */
+
 import { assert } from '@synod/consensus';
 import type { PageQuery, PageResult, RangeQuery } from '../keyspace/keyspace-commands.ts';
 import { hasBounds, isWithinBounds, recordOrder, withoutValue } from '../keyspace/range.ts';
 import type { Failure } from '../machine/commands.ts';
 import { SortedRuns } from '../order/sorted-runs.ts';
-import type { ServiceFailure } from '../service/service-api.ts';
-import type { KeyRecord, KeySpan, Revision } from '../state/values.ts';
+import type { CoordinationService, ServiceFailure } from '../service/service-api.ts';
+import { MEMBER_CALLER } from '../state/caller.ts';
+import type { Key, KeyRecord, KeySpan, Revision } from '../state/values.ts';
 import type { CallerService, Outcome } from './caller-service.ts';
 import { RANGE_PIECE_KEYS_MAX, RANGE_PIECE_RECORDS_MAX, RECORD_OVERHEAD_BYTES } from './limits.ts';
 
 export type PageSource = Pick<CallerService, 'page'>;
 
 /** A page could not be read. */
-export class ReadFailure extends Error {
+export class PageFailure extends Error {
   readonly failure: Failure | ServiceFailure;
   /** The reader has asked for the current revision, and that was compacted meanwhile. It may begin again. */
   readonly isOvertaken: boolean;
@@ -44,7 +46,7 @@ export class PageReader {
     this.bytesMax = bytesMax;
   }
 
-  /** @throws ReadFailure */
+  /** @throws PageFailure */
   page(span: KeySpan, options: Partial<PageQuery> = {}): PageResult {
     const query = {
       span,
@@ -58,24 +60,49 @@ export class PageReader {
     this.source.page(query, false, { complete: (outcome) => outcomes.push(outcome) });
     const [page] = outcomes;
     assert(page !== undefined, 'a page without a quorum round is read at once');
-    if (page.kind !== 'page') throw new ReadFailure(page, this.asked === 0);
+    if (page.kind !== 'page') throw new PageFailure(page, this.asked === 0);
     this.current ||= page.revision;
     return page;
   }
 
-  /** Yields between pages. @throws ReadFailure */
+  /** Reads each page when it is asked for. @throws PageFailure */
+  *all({ from, to }: KeySpan, options?: Partial<PageQuery>): Generator<PageResult, void> {
+    for (let next: Key | undefined = from; next !== undefined; ) {
+      const page = this.page({ from: next, to }, options);
+      next = page.next;
+      yield page;
+    }
+  }
+
+  /** Yields between pages. @throws PageFailure */
   *count(span: KeySpan): Generator<undefined, number> {
     let found = 0;
-    for (let { from } = span; ; yield) {
-      const {
-        count,
-        keys = [],
-        next,
-      } = this.page({ from, to: span.to }, { skipsRecords: true, wantsCount: true });
+    for (const { count, keys = [], next } of this.all(span, { skipsRecords: true, wantsCount: true })) {
       found += count ?? keys.length;
-      if (count !== undefined || next === undefined) return found;
-      from = next;
+      if (count !== undefined || next === undefined) break;
+      yield;
     }
+    return found;
+  }
+}
+
+/** For a reader that checks the rights itself. */
+export function pagesOfMember(service: Pick<CoordinationService, 'page'>): PageSource {
+  return { page: (...page) => service.page(...page, MEMBER_CALLER) };
+}
+
+/** Whether a span has too many keys to read in one go. False if it cannot be read at all. */
+export function isLongSpan(service: Pick<CoordinationService, 'page'>, span: KeySpan): boolean {
+  try {
+    const { count, next } = new PageReader(pagesOfMember(service), 0, 1).page(span, {
+      skipsRecords: true,
+      wantsCount: true,
+      keysMax: 1,
+    });
+    return count === undefined ? next !== undefined : count > RANGE_PIECE_RECORDS_MAX;
+  } catch (error) {
+    if (error instanceof PageFailure) return false;
+    throw error;
   }
 }
 
@@ -88,7 +115,7 @@ export interface RangeEnd {
   readonly count: number;
 }
 
-/** Each step yields the next records of the answer, or the bytes of those that it keeps for sorting. @throws ReadFailure */
+/** Each step yields the next records of the answer, or the bytes of those that it keeps for sorting. @throws PageFailure */
 export function* rangeSteps(
   pages: PageReader,
   query: RangeQuery,
@@ -127,15 +154,12 @@ function* sortedSteps(
   const runs = new SortedRuns<KeyRecord>(sort === undefined ? () => 0 : recordOrder(sort), limit);
   let count = 0;
   let fitting = 0;
-  for (let { from } = span; ; ) {
-    const { records, next } = pages.page({ from, to: span.to });
+  for (const { records, next } of pages.all(span)) {
     const within = records.filter((record) => isWithinBounds(record, query));
     count += records.length;
     fitting += within.length;
     const kept = runs.add(within);
-    if (next === undefined) break;
-    yield kept.reduce((sum, record) => sum + bytesOf(record), 0);
-    from = next;
+    if (next !== undefined) yield bytesOfRecords(kept);
   }
   let piece: KeyRecord[] = [];
   let bytes = 0;
@@ -148,6 +172,11 @@ function* sortedSteps(
     bytes = 0;
   }
   return { records: shown(piece), more: fitting > limit, count };
+}
+
+/** What they take in memory. */
+export function bytesOfRecords(records: readonly KeyRecord[]): number {
+  return records.reduce((sum, record) => sum + bytesOf(record), 0);
 }
 
 function bytesOf({ key, value }: KeyRecord): number {

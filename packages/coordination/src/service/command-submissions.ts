@@ -69,7 +69,10 @@ export class CommandSubmissions {
     completion: Completion<CommandResult | ServiceFailure>,
     caller: Caller | undefined,
   ): void {
-    const submission = this.admit(command, completion, caller);
+    const submission = this.admit(command, completion, caller, () =>
+      this.submit(command, completion, caller),
+    );
+    if (submission === undefined) return;
     if ('code' in submission) this.refuse(submission, completion);
     else
       this.propose(submission.body.pieces(), (answer) =>
@@ -82,7 +85,20 @@ export class CommandSubmissions {
     command: StateCommand,
     completion: Completion<CommandAnswer>,
     caller: Caller | undefined,
-  ): Submission | ServiceFailure {
+  ): Submission | ServiceFailure;
+  /** @returns undefined if the command waits until history has made room. Then `retry` is called */
+  admit(
+    command: StateCommand,
+    completion: Completion<CommandAnswer>,
+    caller: Caller | undefined,
+    retry: () => void,
+  ): Submission | ServiceFailure | undefined;
+  admit(
+    command: StateCommand,
+    completion: Completion<CommandAnswer>,
+    caller: Caller | undefined,
+    retry?: () => void,
+  ): Submission | ServiceFailure | undefined {
     const { machine, commandBytesMax, space, admitToDisk, isCorrupt, nowMs } = this.parts;
     const module = machine.modules.named(command.module);
     if (isCorrupt() && module.mendsMembers !== true) return failed('corrupt');
@@ -92,7 +108,9 @@ export class CommandSubmissions {
     const bytes = module.spaceOf(command);
     const detail = bytes === 0 ? undefined : admitToDisk?.(bytes, module.isBulk?.(command) === true);
     if (detail !== undefined) return { ...failed('noSpace'), detail };
-    if (!space.admits(command)) return failed('noSpace');
+    const fits = space.admits(command, retry);
+    if (fits === 'later') return undefined;
+    if (!fits) return failed('noSpace');
     this.pendingBytes += body.length;
     return { command, body, startedMs: nowMs(), completion };
   }

@@ -85,15 +85,15 @@ export class LeaderLeases {
     this.clock.changed(change, this.parts.nowMs());
   }
 
-  /** Submits the commands that are due. */
-  tick(): void {
+  /** Submits the commands that are due. @param expiryMs see `ExpiryTime` */
+  tick(expiryMs: number = this.parts.nowMs()): void {
     if (this.announcementDue && this.leadingEpoch !== undefined) {
       this.announcementDue = false;
       this.announce(this.leadingEpoch);
     }
     if (!this.clock.isRunning) return;
     const nowMs = this.parts.nowMs();
-    for (const command of this.clock.dueExpiries(nowMs, this.parts.expiriesATick)) {
+    for (const command of this.clock.dueExpiries(expiryMs, this.parts.expiriesATick)) {
       if (command.kind !== 'revoke') continue;
       this.parts.submit(command, (result) => {
         if (result.kind === 'leaseRevoked') this.expiredCount++;

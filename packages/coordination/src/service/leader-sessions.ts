@@ -63,14 +63,14 @@ export class LeaderSessions {
     this.stopListening = undefined;
   }
 
-  /** Submits the commands that are due. */
-  tick(): void {
+  /** Submits the commands that are due. @param expiryMs see `ExpiryTime` */
+  tick(expiryMs: number = this.parts.nowMs()): void {
     const { tree, nowMs, expiriesATick } = this.parts;
     if (this.leadingEpoch === undefined) return;
     if (!this.clock.isRunning) {
       if (tree.sessionCount > 0 && !this.isAnnouncing) this.announce(this.leadingEpoch);
     } else
-      for (const command of this.clock.dueExpiries(nowMs(), expiriesATick))
+      for (const command of this.clock.dueExpiries(expiryMs, expiriesATick))
         this.parts.submit(command, (result) => {
           if (result?.kind === 'sessionEnded') this.expiredCount++;
           if (result === undefined) this.clock.expiryFailed(command, nowMs());

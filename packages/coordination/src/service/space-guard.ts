@@ -1,12 +1,15 @@
 /**
  * Keeps this member's store below its quota. Refuses commands that would not fit, raises the alarm that stops writes
  * in the whole cluster, and clears its own alarm once there is space again. The leader clears that of a former host.
+ * History under automatic compaction goes before any of that. A member whose memory is full counts as having a full store.
  */
+
 import { allMembers, memberId, type ReplicaApi } from '@synod/consensus';
 import type { Alarm, AlarmCommand } from '../alarms/alarm.ts';
 import { FULL_STORE_SHARE } from '../limits.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import type { StateCommand } from '../state/state-module.ts';
+import type { HistoryShedding } from './history-shedding.ts';
 
 export interface SpaceGuardParts {
   /** As 16 hex digits. */
@@ -17,6 +20,9 @@ export interface SpaceGuardParts {
   readonly storedBytes: () => number;
   /** Infinity: no quota. */
   readonly storeBytesMax: number;
+  /** Undefined: only clients compact. */
+  readonly history?: Pick<HistoryShedding, 'shed' | 'isUnderWay'> | undefined;
+  readonly isMemoryFull?: (() => boolean) | undefined;
   /** Submits a command of the member itself. `done` is called whatever the result. */
   readonly submit: (command: AlarmCommand, done: () => void) => void;
   readonly raised: (storedBytes: number, storeBytesMax: number) => void;
@@ -34,14 +40,19 @@ export class SpaceGuard {
   private asking: AlarmCommand['kind'] | undefined = undefined;
   /** Called once the alarm that is being raised is active. */
   private afterRaise: (() => void)[] = [];
+  /** The size after the last round of shedding. 0 once the store is not full. */
+  private shedToBytes = 0;
 
   constructor(parts: SpaceGuardParts) {
     this.parts = parts;
     this.storeBytesMax = parts.storeBytesMax;
   }
 
-  /** Whether the command fits into the store. If it does not and the store is nearly full, the alarm is raised. */
-  admits(command: StateCommand): boolean {
+  /**
+   * Whether the command fits into the store. If it does not and the store is nearly full, the alarm is raised.
+   * @param retry is called later if the answer is `later`: history has then made room
+   */
+  admits(command: StateCommand, retry?: () => void): boolean | 'later' {
     if (this.storeBytesMax === Number.POSITIVE_INFINITY) return true;
     const bytes = this.parts.machine.modules.named(command.module).spaceOf(command);
     if (bytes === 0) return true;
@@ -49,6 +60,7 @@ export class SpaceGuard {
       this.admittedBytes += bytes;
       return true;
     }
+    if (bytes < this.storeBytesMax && this.shed(retry)) return retry === undefined ? false : 'later';
     if (this.storedBytes + this.admittedBytes >= this.fullFrom) this.raise();
     return false;
   }
@@ -66,11 +78,40 @@ export class SpaceGuard {
   tick(): void {
     const hasAlarm = this.parts.machine.hasAlarm('noSpace');
     if (hasAlarm) this.clearOfFormerHost();
-    else if (this.storeBytesMax === Number.POSITIVE_INFINITY) return;
+    if (this.parts.isMemoryFull?.() === true) {
+      // The index of history takes memory too.
+      if (hasAlarm) this.shed();
+      if (this.own() === undefined) this.ask('raise');
+      return;
+    }
+    if (!hasAlarm && this.storeBytesMax === Number.POSITIVE_INFINITY) return;
+    this.measure();
+    if (this.storedBytes < this.fullFrom) {
+      this.shedToBytes = 0;
+      this.clear();
+      return;
+    }
+    // If current data fills most of the store, each round would free little, and take the history that watchers need.
+    const shedsFrom = (Math.max(this.fullFrom, this.shedToBytes) + this.storeBytesMax) / 2;
+    const isShedding = (hasAlarm || this.storedBytes >= shedsFrom) && this.shed();
+    if (!isShedding && this.storedBytes >= this.storeBytesMax) this.raise();
+  }
+
+  private measure(): void {
     this.storedBytes = this.parts.storedBytes();
     this.admittedBytes = 0;
-    if (this.storedBytes >= this.storeBytesMax) this.raise();
-    else if (this.storedBytes < this.fullFrom) this.clear();
+  }
+
+  /** @returns whether a round is under way */
+  private shed(then?: () => void): boolean {
+    const { history } = this.parts;
+    if (history === undefined) return false;
+    if (history.isUnderWay) return then === undefined || history.shed(then);
+    return history.shed(() => {
+      this.measure();
+      this.shedToBytes = this.storedBytes;
+      then?.();
+    });
   }
 
   private get fullFrom(): number {

@@ -170,8 +170,11 @@ export interface LeaderHost {
 }
 
 export interface LeaderWork {
-  /** One tick of the cluster's clock. */
-  tick(): void;
+  /**
+   * One tick of the cluster's clock.
+   * @param expiryMs end only what was due by then. It is behind `nowMs` while renewals may wait, because the cluster was busy
+   */
+  tick(expiryMs?: number): void;
   /**
    * Takes a message that a member passes on without the log (`CoordinationService.tellLeader`), and answers once, possibly later. The
    * leadership was confirmed after the message was sent. The answer undefined makes the sender ask the next leader.

@@ -71,7 +71,7 @@ function alarms({ alarms, members }: ClusterGlance): ClusterFinding[] {
           tone: 'bad',
           fact: `Alarm NOSPACE: the store of ${name} is full, so writes fail.`,
           advice:
-            'Delete keys and run `synod compaction`, or raise `--quota-backend-bytes`. If the alarm stays, run `synod alarm disarm`.',
+            'Delete keys and run `synod compaction now`, or raise `--quota-backend-bytes`. If the alarm stays, run `synod alarm disarm`.',
         }
       : {
           tone: 'bad',

@@ -11,6 +11,7 @@ import { type DnsAnswer, type DnsQuestion, decodeQuery, encodeAnswer } from './d
 /** How a question came, for handlers that answer less over UDP or pass it on to other servers. */
 export interface DnsRequest {
   readonly over: 'udp' | 'tcp';
+  readonly address?: string | undefined;
   /** The largest answer that the client takes. */
   readonly bytesMax: number;
   readonly recursionDesired: boolean;
@@ -94,14 +95,19 @@ export class DnsListener {
   private datagram(bytes: Uint8Array, from: RemoteInfo): void {
     // A sender without a port wants no answer (RFC 768), and `send` would throw.
     if (from.port === 0) return;
-    this.ask(bytes, 'udp', (answer) => {
+    this.ask(bytes, 'udp', from.address, (answer) => {
       // Errors are those of one client's address, and clients ask again.
       if (answer !== undefined && !this.isClosed) this.udp.send(answer, from.port, from.address, () => {});
     });
   }
 
   /** Calls `done` once, with undefined if the bytes must not be answered. */
-  private ask(bytes: Uint8Array, over: 'udp' | 'tcp', done: (answer: Uint8Array | undefined) => void): void {
+  private ask(
+    bytes: Uint8Array,
+    over: 'udp' | 'tcp',
+    address: string | undefined,
+    done: (answer: Uint8Array | undefined) => void,
+  ): void {
     const query = decodeQuery(bytes);
     if (query === undefined) {
       done(undefined);
@@ -115,6 +121,7 @@ export class DnsListener {
     else
       this.options.handler(query.question, respond, {
         over,
+        address,
         bytesMax,
         recursionDesired: query.recursionDesired,
         bytes,
@@ -144,7 +151,7 @@ export class DnsListener {
         const message = received.subarray(2, end);
         received = received.subarray(end);
         unanswered++;
-        this.ask(message, 'tcp', (answer) => {
+        this.ask(message, 'tcp', socket.remoteAddress, (answer) => {
           if (answer === undefined) socket.destroy();
           else if (!socket.destroyed) socket.write(withLength(answer), sent);
         });

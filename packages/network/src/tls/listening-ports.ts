@@ -10,14 +10,14 @@ import { FIRST_BYTE_TIMEOUT_MS } from './limits.ts';
 import type { SecureServer } from './secure-server.ts';
 
 /** `false`: there are too many connections, and this one was closed. */
-export type Admission = (socket: Socket) => boolean;
+export type SocketAdmission = (socket: Socket) => boolean;
 
 export interface PortOptions {
   /** Undefined: no limit on connections. */
-  readonly admit?: Admission | undefined;
+  readonly admit?: SocketAdmission | undefined;
   readonly onPlain: (socket: Socket) => void;
   /** Creates the TLS server of one port. It must call `admit` before a handshake. */
-  readonly secure: (admit: Admission | undefined) => SecureServer;
+  readonly secure: (admit: SocketAdmission | undefined) => SecureServer;
   /**
    * A connection could not be accepted, for example because there is no file descriptor left. The port stays open.
    */
@@ -87,7 +87,7 @@ export class ListeningPorts {
     });
   }
 
-  private secureServer(admit: Admission | undefined): SecureServer {
+  private secureServer(admit: SocketAdmission | undefined): SecureServer {
     const secure = this.options.secure(admit);
     this.secureServers.push(secure);
     return secure;

@@ -47,6 +47,7 @@ const CLIENT_COMMANDS = {
     'namespace create': ['namespaceCreate', 'give a team a server of its own, on a port of every member'],
     'namespace list': ['namespaceList', 'list the namespaces, with their ports, hosts and sizes'],
     'namespace set': ['namespaceSet', 'change the port, copies, quota, rate or root of a namespace'],
+    'namespace compact': ['namespaceCompact', 'delete the old revisions of a namespace'],
     'namespace delete': ['namespaceDelete', 'delete a namespace with all its data'],
   }),
   ...commandsOf(() => import('./client/commands/namespace-restore.ts'), {

@@ -3,6 +3,7 @@
  * on the addresses for clients, and keys that are computed instead of stored.
  */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ActionInput, ActionOutput, ActionRules, OwnService } from '@synod/client/own-calls.ts';
 import { assert } from '@synod/consensus';
 import type {
@@ -19,6 +20,7 @@ import type { CoordinationService, ServiceFailure } from '@synod/coordination/se
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import { kindsOf } from '../base/admission/admission.ts';
 import type { RequestKind } from '../base/admission/lanes.ts';
+import type { Work } from '../base/admission/work.ts';
 import { ConfigFailure } from '../base/flags/config-problem.ts';
 import { crashOnBug } from '../base/runtime/runtime.ts';
 import { read } from './service-calls.ts';
@@ -42,10 +44,24 @@ export interface OwnCall {
 export class WaitingClient {
   isGone = false;
   onGone: (() => void) | undefined;
+  /** For an action that needs further turns. Undefined in a worker. */
+  work: Work | undefined;
 
   hangUp(): void {
     this.isGone = true;
     this.onGone?.();
+  }
+}
+
+/** As `Work.steps`. Without a `Work`, each further step has a turn of the event loop. */
+export async function inSteps<Result>(
+  steps: Generator<unknown, Result, void>,
+  client: WaitingClient | undefined,
+): Promise<Result> {
+  if (client?.work !== undefined) return await client.work.steps(steps);
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) return step.value;
+    await nextTurn();
   }
 }
 

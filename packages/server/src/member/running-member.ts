@@ -44,6 +44,8 @@ export interface MemberTuning {
   /** How long a joining member asks for its cluster. */
   readonly joinPaces?: JoinPaces;
   readonly discoveryPaces?: DiscoveryPaces;
+  /** Nothing else runs in its process, so all of the process's memory is its own. */
+  readonly ownsProcess?: true;
   /** Ends a start that waits for other members. */
   readonly stopping?: AbortSignal;
   /** Names of the other members. A data directory of one of them is refused, instead of overriding this member's name. */

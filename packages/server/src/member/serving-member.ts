@@ -28,6 +28,7 @@ import type { Log } from '../base/log/log.ts';
 import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
 import { addObserverMetrics } from '../base/metrics/observer-metrics.ts';
 import type { PasswordHasher } from '../base/passwords/password-hasher.ts';
+import { collectGarbage, memoryUse } from '../base/runtime/memory-use.ts';
 import type { GroupSurroundings, SharedSettings } from '../engine/groups/group-surroundings.ts';
 import { HostedGroups } from '../engine/groups/hosted-groups.ts';
 import { MemberGroups } from '../engine/groups/member-groups.ts';
@@ -39,7 +40,7 @@ import { HttpRoutes } from '../host/http/http-routes.ts';
 import { Listeners } from '../host/listeners.ts';
 import type { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { memoryOfThread } from '../host/memory-limit.ts';
+import { memoryLimitOf, memoryOfThread } from '../host/memory-limit.ts';
 import { type OwnCall, OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
 import { tokensOf } from '../host/tokens/group-tokens.ts';
@@ -68,6 +69,7 @@ import { DRAIN_TIMEOUT_MS, HANDOVER_TIMEOUT_MS, SHUTDOWN_TIMEOUT_MS } from './li
 import type { LoadedProtocols } from './load-protocols.ts';
 import { DISK_GROUP, diskFindings, openDiskFloor } from './member-disk.ts';
 import { passwordHasher, sharedSettings } from './member-settings.ts';
+import { MemoryWatch } from './memory-watch.ts';
 import type { ObserverLife } from './observer-life.ts';
 import { openAudit } from './open-audit.ts';
 import type { PeerBook } from './peer-book.ts';
@@ -113,6 +115,7 @@ export class ServingMember {
   readonly capabilities: ReadonlyMap<string, RunningCapability>;
   private readonly parts: ServingMemberParts;
   private readonly id: MemberId;
+  private readonly memory: MemoryWatch | undefined;
   private readonly ownGroups: HostedGroups;
   private readonly workers: WorkerPool | undefined;
   private readonly host: Host;
@@ -131,7 +134,9 @@ export class ServingMember {
     this.id = toMemberId(identity.memberId);
     this.disk = openDiskFloor(parts);
     this.disk.expect(() => storage.backend.pendingBytes);
-    const settings = sharedSettings(parts, this.disk, () => transport.traffic());
+    this.memory = this.watchMemory();
+    const isMemoryFull = (): boolean => this.memory?.isFull === true;
+    const settings = { ...sharedSettings(parts, this.disk, () => transport.traffic()), isMemoryFull };
     this.member = new CoordinationMember({
       ...settings,
       ...this.ownSettings(),
@@ -178,6 +183,7 @@ export class ServingMember {
     );
     host.checks.ofMember.push(
       () => diskFindings(this.disk.ownFigures),
+      () => this.memory?.findings() ?? [],
       () => this.cloneFindings(),
     );
     watchAssertions(host, this.stopped.signal);
@@ -234,6 +240,24 @@ export class ServingMember {
     ];
   }
 
+  /** In an application's process, the memory is the application's business, unless it has given a limit. */
+  private watchMemory(): MemoryWatch | undefined {
+    const { config, tuning, log, metrics } = this.parts;
+    if (!tuning.ownsProcess && config.memoryBytesMax === undefined) return undefined;
+    const watch = new MemoryWatch({
+      limitBytes: memoryLimitOf(config),
+      measure: async () => [await memoryUse(), ...((await this.workers?.memoryUses()) ?? [])],
+      heldBytes: () => this.host.admission.figures.heldBytes,
+      collectGarbage: () => {
+        this.workers?.tellAll((worker) => worker.collectGarbage());
+        return collectGarbage();
+      },
+      log,
+    });
+    watch.addMetrics(metrics.families);
+    return watch;
+  }
+
   private cloneFindings(): HealthFinding[] {
     const { transport, peers } = this.parts;
     return [...transport.clones].map(([id, places]) =>
@@ -262,6 +286,7 @@ export class ServingMember {
       backend: storage.backend,
       journalSegmentBytes: tuning.journalSegmentBytes,
       capabilities: protocols.inWorkers,
+      isMemoryFull: () => this.memory?.isFull === true,
       damaged: (...damage) => parts.damaged(new Damage(...damage)),
     });
     this.ownGroups.elsewhere = (name) => workers.copyOf(name);
@@ -378,6 +403,7 @@ export class ServingMember {
     const tick = (): void => {
       if (!this.stopped.signal.aborted) {
         this.disk.tick();
+        void this.memory?.tick(CLOCK.nowMs());
         shrinker.tick(this.disk.figures(undefined));
       }
       this.member.tick();

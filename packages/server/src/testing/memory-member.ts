@@ -234,7 +234,7 @@ export class MemoryMember {
       autoCompaction: undefined,
       corruptionChecks: NO_CORRUPTION_CHECKS,
       simpleTokenTtlMs: TOKEN_TTL_MS,
-      paces: SHIPPED_PACES,
+      paces: { ...SHIPPED_PACES, stallTicks: undefined },
       membersChanged: () => {},
       observe: () => {},
     });

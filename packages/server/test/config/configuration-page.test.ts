@@ -113,6 +113,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'max-client-connections',
       'max-client-connections-per-address',
       'max-requests-per-second',
+      'memory-limit',
       'min-free-bytes',
       'observe',
       'workers',

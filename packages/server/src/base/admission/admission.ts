@@ -2,15 +2,17 @@
  * Shares one thread's time and memory among its clients (docs/internals/spec/admission.md). Every request of every protocol
  * begins here.
  */
+
 import type { ServerResponse } from 'node:http';
 import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
 import { ByteBudget } from './byte-budget.ts';
 import { Lanes, type LoadTables, type RequestKind } from './lanes.ts';
-import { ANSWER_SHARE, UNDER_WAY_BYTES_MAX, UNDER_WAY_SHARE } from './limits.ts';
+import { ANSWER_BYTES_MAX, ANSWER_SHARE, UNDER_WAY_BYTES_MAX, UNDER_WAY_SHARE } from './limits.ts';
 import { LongAnswers } from './long-answers.ts';
 import { type TurnClock, Turns } from './turns.ts';
 import { Work, type WorkParts } from './work.ts';
+import { WriteWindows } from './write-windows.ts';
 
 const SYSTEM_TURN_CLOCK: TurnClock = {
   nowMs: SYSTEM_CLOCK.nowMs,
@@ -40,12 +42,14 @@ export class Admission {
     const clock = timers === SYSTEM_CLOCK ? SYSTEM_TURN_CLOCK : timers;
     const lanes = new Lanes(clock.nowMs());
     const budget = new ByteBudget(Math.min(UNDER_WAY_SHARE * memoryBytes, UNDER_WAY_BYTES_MAX), timers);
+    const turns = new Turns(clock, lanes);
     this.parts = {
       clock,
       lanes,
       budget,
-      turns: new Turns(clock, lanes),
-      answers: new LongAnswers(budget, ANSWER_SHARE * memoryBytes, timers),
+      turns,
+      answers: new LongAnswers(budget, Math.min(ANSWER_SHARE * memoryBytes, ANSWER_BYTES_MAX), timers),
+      windows: new WriteWindows(turns),
       refusals: { busy: 0, tooLarge: 0, stalled: 0 },
     };
   }
@@ -78,9 +82,12 @@ export class Admission {
   };
 
   get figures(): AdmissionFigures {
-    const { turns, budget, answers, refusals } = this.parts;
+    const { turns, budget, answers, windows, refusals } = this.parts;
     return {
-      waiting: { time: turns.waitingCount, memory: budget.waitingCount + answers.waitingCount },
+      waiting: {
+        time: turns.waitingCount + windows.waitingCount,
+        memory: budget.waitingCount + answers.waitingCount,
+      },
       heldBytes: budget.heldBytes,
       bytesMax: budget.bytesMax,
       busyMs: turns.busyMs,

@@ -7,13 +7,13 @@ import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { REVIEW_MS, SMALL_BYTES, STALL_MS_MAX, WAIT_MS_MAX } from './limits.ts';
 
 /** The bytes of one request or answer. Only the budget writes them. */
-export interface Holding {
+export interface ByteHolding {
   readonly owner: string;
   bytes: number;
 }
 
 /** A wait that ends by itself if it lasts too long. */
-export interface Wait {
+export interface LimitedWait {
   readonly sinceMs: number;
   readonly giveUp: () => void;
 }
@@ -21,14 +21,14 @@ export interface Wait {
 export class ByteBudget {
   readonly bytesMax: number;
   /** Holdings that wait for their client to read or send. The holder adds and deletes its own. */
-  readonly stalls = new Set<Wait>();
+  readonly stalls = new Set<LimitedWait>();
   private readonly clock: TimerClock;
   private sharedBytes = 0;
   private readonly byOwner = new Map<string, number>();
   /** Its bytes count neither for its owner nor in `sharedBytes`. */
-  private overdrawn: Holding | undefined;
+  private overdrawn: ByteHolding | undefined;
   /** Oldest first. */
-  private readonly waiting = new Map<Holding, Wait & { readonly go: () => void }>();
+  private readonly waiting = new Map<ByteHolding, LimitedWait & { readonly go: () => void }>();
   private isGranting = false;
   private timer: Timer | undefined;
 
@@ -60,12 +60,12 @@ export class ByteBudget {
   }
 
   /** Counts more bytes of a holding. Ask `hasRoom` before the next ones. */
-  grow(holding: Holding, bytes: number): void {
+  grow(holding: ByteHolding, bytes: number): void {
     holding.bytes += bytes;
     if (holding !== this.overdrawn) this.take(holding.owner, bytes);
   }
 
-  hasRoom(holding: Holding): boolean {
+  hasRoom(holding: ByteHolding): boolean {
     if (holding === this.overdrawn || this.isWithinShare(this.byOwner.get(holding.owner) ?? 0)) return true;
     if (this.overdrawn !== undefined) return false;
     this.give(holding.owner, holding.bytes);
@@ -74,13 +74,13 @@ export class ByteBudget {
   }
 
   /** For a holding that has no room. Calls one of the two functions, unless the holding is released first. */
-  wait(holding: Holding, go: () => void, giveUp: () => void): void {
+  wait(holding: ByteHolding, go: () => void, giveUp: () => void): void {
     this.waiting.set(holding, { sinceMs: this.clock.nowMs(), go, giveUp });
     this.timer ??= this.clock.setInterval(() => this.review(), REVIEW_MS);
     this.timer.unref();
   }
 
-  release(holding: Holding): void {
+  release(holding: ByteHolding): void {
     this.waiting.delete(holding);
     if (holding === this.overdrawn) this.overdrawn = undefined;
     else this.take(holding.owner, -holding.bytes);

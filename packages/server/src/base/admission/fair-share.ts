@@ -4,23 +4,23 @@
  */
 import { DeadlineHeap, type HeapItem, heapItem, isPlaced } from '@synod/coordination/leases/deadline-heap.ts';
 
-interface Link<Job> {
-  readonly job: Job;
-  next: Link<Job> | undefined;
+interface Link<LaneJob> {
+  readonly job: LaneJob;
+  next: Link<LaneJob> | undefined;
 }
 
-export class FairShare<Job> {
-  readonly parent: FairShare<Job> | undefined;
+export class FairShare<LaneJob> {
+  readonly parent: FairShare<LaneJob> | undefined;
   /** The children that have jobs, by what they have used. Only a leaf has jobs of its own. */
-  private waiting: DeadlineHeap<FairShare<Job>> | undefined = undefined;
-  private readonly place: HeapItem<FairShare<Job>> = heapItem(this);
+  private waiting: DeadlineHeap<FairShare<LaneJob>> | undefined = undefined;
+  private readonly place: HeapItem<FairShare<LaneJob>> = heapItem(this);
   private used = 0;
   /** What the child that was served last had used by then. */
   private level = 0;
-  private first: Link<Job> | undefined = undefined;
-  private last: Link<Job> | undefined = undefined;
+  private first: Link<LaneJob> | undefined = undefined;
+  private last: Link<LaneJob> | undefined = undefined;
 
-  constructor(parent?: FairShare<Job>) {
+  constructor(parent?: FairShare<LaneJob>) {
     this.parent = parent;
   }
 
@@ -28,12 +28,12 @@ export class FairShare<Job> {
     return this.first !== undefined || (this.waiting !== undefined && this.waiting.size > 0);
   }
 
-  add(job: Job): void {
+  add(job: LaneJob): void {
     const link = { job, next: undefined };
     if (this.last === undefined) this.first = link;
     else this.last.next = link;
     this.last = link;
-    for (let share: FairShare<Job> = this; share.parent && !isPlaced(share.place); share = share.parent) {
+    for (let share: FairShare<LaneJob> = this; share.parent && !isPlaced(share.place); share = share.parent) {
       share.used = Math.max(share.used, share.parent.level);
       share.parent.waiting ??= new DeadlineHeap();
       share.parent.waiting.place(share.place, share.used);
@@ -41,7 +41,7 @@ export class FairShare<Job> {
   }
 
   /** Removes the job whose turn it is. */
-  take(): Job | undefined {
+  take(): LaneJob | undefined {
     const { first } = this;
     if (first !== undefined) {
       this.first = first.next;
@@ -58,7 +58,7 @@ export class FairShare<Job> {
 
   /** Counts what a job of this leaf has used. Use counts only at the levels where others wait. */
   charge(cost: number): void {
-    for (let share: FairShare<Job> = this; share.parent; share = share.parent) {
+    for (let share: FairShare<LaneJob> = this; share.parent; share = share.parent) {
       if (!share.parent.hasJobs) continue;
       share.used = Math.max(share.used, share.parent.level) + cost;
       if (isPlaced(share.place)) share.parent.waiting!.place(share.place, share.used);

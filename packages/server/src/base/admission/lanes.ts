@@ -10,7 +10,7 @@ export interface RequestKind {
   readonly isUrgent?: boolean;
 }
 
-export interface Requester {
+export interface RequestOrigin {
   /** Empty: the cluster itself. */
   readonly namespace: string;
   /** Empty: unknown, as without authentication. */
@@ -20,21 +20,21 @@ export interface Requester {
   readonly kind: RequestKind;
 }
 
-export interface Job {
-  readonly lane: Lane;
+export interface LaneJob {
+  readonly lane: RequestLane;
   readonly run: () => void;
 }
 
 /** A user at one address. */
-export class Client extends FairShare<Job> {
+export class LaneClient extends FairShare<LaneJob> {
   /** With its namespace. */
   readonly user: string;
   readonly address: string;
-  /** Urgent requests have a `Client` of their own, with the same name. */
+  /** Urgent requests have a `LaneClient` of their own, with the same name. */
   readonly name: string;
   /** Whose share of the memory its requests take. */
   readonly owner: string;
-  readonly lanes = new Map<RequestKind, Lane>();
+  readonly lanes = new Map<RequestKind, RequestLane>();
 
   constructor(parent: Group, user: string, address: string) {
     super(parent);
@@ -45,8 +45,8 @@ export class Client extends FairShare<Job> {
   }
 }
 
-export class Lane extends FairShare<Job> {
-  readonly client: Client;
+export class RequestLane extends FairShare<LaneJob> {
+  readonly client: LaneClient;
   readonly kind: RequestKind;
   /** Since the last period began. */
   requests = 0;
@@ -55,18 +55,18 @@ export class Lane extends FairShare<Job> {
   /** A request that has waited for long must look its lane up again. */
   isForgotten = false;
 
-  constructor(client: Client, kind: RequestKind) {
+  constructor(client: LaneClient, kind: RequestKind) {
     super(client);
     this.client = client;
     this.kind = kind;
   }
 }
 
-class Group<Child = unknown> extends FairShare<Job> {
+class Group<Child = unknown> extends FairShare<LaneJob> {
   readonly children = new Map<string, Child>();
 }
 
-type User = Group<Client>;
+type User = Group<LaneClient>;
 type Namespace = Group<User>;
 
 export interface LoadRow {
@@ -83,12 +83,12 @@ const LOCAL = 'local';
 const OTHERS = 'others';
 
 export class Lanes {
-  readonly root = new FairShare<Job>();
+  readonly root = new FairShare<LaneJob>();
   private readonly urgent = new Group<Namespace>(this.root);
   private readonly ordinary = new Group<Namespace>(this.root);
   /** What addresses of IPv6 count as. */
   private readonly sources = new Map<string, string>();
-  private readonly all = new Set<Lane>();
+  private readonly all = new Set<RequestLane>();
   private periodBeganMs: number;
   private lastPeriodBeganMs: number;
 
@@ -97,18 +97,18 @@ export class Lanes {
     this.lastPeriodBeganMs = nowMs;
   }
 
-  of({ namespace, user, address, kind }: Requester): Lane {
+  of({ namespace, user, address, kind }: RequestOrigin): RequestLane {
     const users = groupIn(groupIn(kind.isUrgent ? this.urgent : this.ordinary, namespace), user);
     let source = this.sourceOf(address);
     if (this.all.size >= LANES_MAX && !users.children.has(source)) source = OTHERS;
     let client = users.children.get(source);
     if (client === undefined) {
-      client = new Client(users, namespace === '' ? user : `${namespace}/${user}`, source);
+      client = new LaneClient(users, namespace === '' ? user : `${namespace}/${user}`, source);
       users.children.set(source, client);
     }
     let lane = client.lanes.get(kind);
     if (lane === undefined) {
-      lane = new Lane(client, kind);
+      lane = new RequestLane(client, kind);
       client.lanes.set(kind, lane);
       this.all.add(lane);
     }
@@ -149,9 +149,9 @@ export class Lanes {
   tables(nowMs: number): LoadTables {
     this.age(nowMs);
     const spanMs = Math.max(1_000, nowMs - this.lastPeriodBeganMs);
-    const sum = (lanes: readonly Lane[], column: 'requests' | 'busyMs'): number =>
+    const sum = (lanes: readonly RequestLane[], column: 'requests' | 'busyMs'): number =>
       lanes.reduce((total, lane) => total + lane[column] + lane.before[column], 0) / spanMs;
-    const table = (nameOf: (lane: Lane) => string): LoadRow[] =>
+    const table = (nameOf: (lane: RequestLane) => string): LoadRow[] =>
       Array.from(Map.groupBy(this.all, nameOf), ([name, lanes]) => ({
         name,
         requestsPerSecond: 1_000 * sum(lanes, 'requests'),
@@ -177,8 +177,8 @@ function groupIn<Child>(parent: Group<Group<Child>>, name: string): Group<Child>
 }
 
 /** Removes the branches without lanes. @returns whether nothing is left */
-function prune(branch: Group | Client): boolean {
-  if (branch instanceof Client) return branch.lanes.size === 0;
+function prune(branch: Group | LaneClient): boolean {
+  if (branch instanceof LaneClient) return branch.lanes.size === 0;
   for (const [name, child] of branch.children) if (prune(child as Group)) branch.children.delete(name);
   return branch.children.size === 0;
 }

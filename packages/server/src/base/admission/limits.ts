@@ -20,6 +20,8 @@ export const UNDER_WAY_SHARE = 1 / 4;
 export const UNDER_WAY_BYTES_MAX = 512 * 2 ** 20;
 /** The share of the memory limit that one answer may take. A larger one is refused. */
 export const ANSWER_SHARE = 1 / 4;
+/** No client of gRPC takes more. */
+export const ANSWER_BYTES_MAX = 2 ** 31;
 /** A request or an answer up to this size never waits for memory. The limit on connections bounds their sum. */
 export const SMALL_BYTES = 16 * 1024;
 
@@ -36,3 +38,10 @@ export const BUILDS_A_LANE_MAX = 4;
 export const NEWEST_FIRST_MS = 1_000;
 /** The size of one part of a long answer. Encoding it takes about a millisecond. */
 export const PART_BYTES = 128 * 1024;
+
+/** The weight of a write is its bytes, and this much for each key or other thing that it changes. */
+export const OPERATION_WEIGHT = 1024;
+/** While others are active, a client's writes wait if those under way weigh this much. They take about 10 ms to apply. */
+export const WINDOW_WEIGHT = 1024 * 1024;
+/** What a waiting request takes in memory besides its message. */
+export const REQUEST_BYTES = 2 * 1024;

@@ -4,8 +4,8 @@
  */
 import { lengthOfAll } from '@synod/consensus';
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
-import type { ByteBudget, Holding } from './byte-budget.ts';
-import type { Lane } from './lanes.ts';
+import type { ByteBudget, ByteHolding } from './byte-budget.ts';
+import type { RequestLane } from './lanes.ts';
 import { BUILDS_A_LANE_MAX, NEWEST_FIRST_MS, SMALL_BYTES, WAIT_MS_MAX } from './limits.ts';
 import { answerTooLarge, BUSY } from './work-refusal.ts';
 
@@ -36,7 +36,7 @@ export interface LongAnswer<Head> {
 
 /** A request that waits for an answer, or sends it. */
 export interface AnswerReader {
-  readonly lane: Lane;
+  readonly lane: RequestLane;
   /** Runs a step in the client's share of time, also if the client has left meanwhile. */
   queue(job: () => void): void;
   /** Called once. The error is a WorkRefusal, or what a step threw. */
@@ -57,7 +57,7 @@ export class LongAnswers {
   /** The newest build of each key. */
   private readonly byKey = new Map<string, Build>();
   /** Only lanes with an unfinished build. */
-  private readonly seats = new Map<Lane, Seats>();
+  private readonly seats = new Map<RequestLane, Seats>();
   waitingCount = 0;
 
   constructor(budget: ByteBudget, bytesMax: number, clock: TimerClock) {
@@ -120,7 +120,7 @@ export class LongAnswers {
     if (key !== undefined && this.byKey.get(key) === build) this.byKey.delete(key);
   }
 
-  private seatNext(lane: Lane, { running, waiting, newestFirstUntilMs }: Seats): void {
+  private seatNext(lane: RequestLane, { running, waiting, newestFirstUntilMs }: Seats): void {
     const isNewestFirst = this.clock.nowMs() < newestFirstUntilMs;
     let next: Build | undefined;
     do next = isNewestFirst ? waiting.pop() : waiting.shift();
@@ -140,7 +140,7 @@ export class LongAnswers {
 }
 
 export class Build {
-  readonly lane: Lane;
+  readonly lane: RequestLane;
   hasBegun = false;
   isOver = false;
   version: unknown;
@@ -150,7 +150,7 @@ export class Build {
   private readonly answers: LongAnswers;
   private readonly plan: AnswerPlan<unknown>;
   private readonly readers = new Set<AnswerReader>();
-  private readonly holding: Holding;
+  private readonly holding: ByteHolding;
   private readonly parts: Uint8Array[] = [];
   private steps: AnswerSteps<unknown> | undefined;
   private answer: LongAnswer<unknown> | undefined;

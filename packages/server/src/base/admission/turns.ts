@@ -2,7 +2,7 @@
  * Gives clients' jobs a budget of time in each turn of the event loop. Consensus has no budget, so it runs in every turn. Jobs
  * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
  */
-import type { Lane, Lanes } from './lanes.ts';
+import type { Lanes, RequestLane } from './lanes.ts';
 import { ACTIVE_MS, SHARED_TURN_MS, TURN_MS } from './limits.ts';
 
 export interface TurnClock {
@@ -43,7 +43,7 @@ export class Turns {
   }
 
   /** Runs the job now if the turn has time left, and no earlier job of its lane waits. @returns whether it did */
-  runNow(lane: Lane, job: () => void): boolean {
+  runNow(lane: RequestLane, job: () => void): boolean {
     if (lane.hasJobs || this.isSpent) return false;
     // Inside another job it counts as a part of that one.
     if (this.jobBeganMs !== undefined) job();
@@ -60,7 +60,7 @@ export class Turns {
   }
 
   /** Runs the job at the end of this turn or a later one. What it continues through promises counts as its time. */
-  later(lane: Lane, run: () => void): void {
+  later(lane: RequestLane, run: () => void): void {
     lane.add({ lane, run });
     this.waitingCount++;
     this.plan();
@@ -108,7 +108,7 @@ export class Turns {
     if (this.waitingCount > 0) this.plan();
   }
 
-  private endJob(lane: Lane): void {
+  private endJob(lane: RequestLane): void {
     const beganMs = this.jobBeganMs!;
     const tookMs = this.clock.nowMs() - beganMs;
     this.jobBeganMs = undefined;

@@ -1,11 +1,13 @@
 /** One request of a client, from its arrival to its end. Whatever it costs in time or memory goes through here. */
+
 import type { PartSink } from '@synod/network/sockets/part-sink.ts';
-import type { ByteBudget, Holding, Wait } from './byte-budget.ts';
-import type { Lane, Lanes, Requester, RequestKind } from './lanes.ts';
-import { SMALL_BYTES } from './limits.ts';
+import type { ByteBudget, ByteHolding, LimitedWait } from './byte-budget.ts';
+import type { Lanes, RequestKind, RequestLane, RequestOrigin } from './lanes.ts';
+import { OPERATION_WEIGHT, REQUEST_BYTES, SMALL_BYTES } from './limits.ts';
 import type { AnswerPlan, AnswerReader, Build, LongAnswer, LongAnswers } from './long-answers.ts';
 import type { TurnClock, Turns } from './turns.ts';
 import { BUSY, CLIENT_GONE, WorkRefusal } from './work-refusal.ts';
+import type { WindowedWrite, WriteWindows } from './write-windows.ts';
 
 /** What all requests of a thread share. */
 export interface WorkParts {
@@ -14,6 +16,7 @@ export interface WorkParts {
   readonly turns: Turns;
   readonly budget: ByteBudget;
   readonly answers: LongAnswers;
+  readonly windows: WriteWindows;
   /** For metrics. */
   readonly refusals: Record<'busy' | 'tooLarge' | 'stalled', number>;
 }
@@ -22,15 +25,16 @@ export class Work {
   /** It was answered, or its client has left. Monotonic. */
   isOver = false;
   private readonly parts: WorkParts;
-  private requester: Requester;
-  private knownLane: Lane | undefined = undefined;
-  private holding: Holding | undefined = undefined;
-  private stall: Wait | undefined = undefined;
+  private requester: RequestOrigin;
+  private knownLane: RequestLane | undefined = undefined;
+  private holding: ByteHolding | undefined = undefined;
+  private windowed: WindowedWrite | undefined = undefined;
+  private stall: LimitedWait | undefined = undefined;
   private reading: { readonly build: Build; readonly reader: AnswerReader } | undefined = undefined;
   /** Ends the wait for memory, or for a long answer. */
   private interrupt: ((refusal: WorkRefusal) => void) | undefined = undefined;
 
-  constructor(parts: WorkParts, requester: Requester) {
+  constructor(parts: WorkParts, requester: RequestOrigin) {
     this.parts = parts;
     this.requester = requester;
   }
@@ -39,6 +43,10 @@ export class Work {
   identify(user: string | undefined, kind: RequestKind = this.requester.kind): void {
     this.requester = { ...this.requester, user: user ?? '', kind };
     if (this.knownLane !== undefined) this.knownLane = this.parts.lanes.of(this.requester);
+  }
+
+  get isUrgent(): boolean {
+    return this.requester.kind.isUrgent === true;
   }
 
   /** Whether the last turn has left jobs waiting, and this request's lane has some. */
@@ -61,6 +69,15 @@ export class Work {
     this.parts.turns.later(this.lane, () => this.isOver || job());
   }
 
+  /** As `turn`, for a write: see `mayWrite`. */
+  writeTurn(bytes: number, operations: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const end = this.once<undefined>((refusal) => (refusal === undefined ? resolve() : reject(refusal)));
+      if (this.isOver) end(CLIENT_GONE);
+      else if (this.mayWrite(bytes, operations, () => end(undefined))) this.later(() => end(undefined));
+    });
+  }
+
   /** Resolves when its turn comes. What follows counts as its time, until it waits again. Rejects with a WorkRefusal. */
   turn(): Promise<void> {
     return new Promise((resolve, reject) =>
@@ -78,6 +95,25 @@ export class Work {
     } finally {
       steps.return(undefined as never);
     }
+  }
+
+  /**
+   * Before a write enters the log. It counts as under way until the request is over.
+   * @returns false if it must wait. Then `submit` is called in a later turn, unless the request is over by then
+   */
+  mayWrite(bytes: number, operations: number, submit: () => void): boolean {
+    const { turns, windows } = this.parts;
+    if (this.isOver || this.windowed !== undefined || (!turns.isShared && windows.waitingCount === 0))
+      return true;
+    const weight = bytes + operations * OPERATION_WEIGHT;
+    this.windowed = { client: this.lane.client.owner, weight, go: () => this.later(submit) };
+    return windows.enter(this.windowed);
+  }
+
+  /** For a protocol whose clients can send any number of requests. @returns false if there is no memory for one more that waits */
+  mayWait(): boolean {
+    this.hold(REQUEST_BYTES);
+    return this.holding === undefined || this.parts.budget.hasRoom(this.holding);
   }
 
   /** Counts memory until the request is over. @returns false if it must take no more before `whenRoom` calls back */
@@ -186,11 +222,12 @@ export class Work {
     this.isOver = true;
     if (this.stall !== undefined) this.awaitClient(undefined);
     if (this.holding !== undefined) this.parts.budget.release(this.holding);
+    if (this.windowed !== undefined) this.parts.windows.leave(this.windowed);
     this.stopReading();
     this.interrupt?.(CLIENT_GONE);
   }
 
-  private get lane(): Lane {
+  private get lane(): RequestLane {
     if (this.knownLane?.isForgotten === false) return this.knownLane;
     const lane = this.parts.lanes.of(this.requester);
     if (this.knownLane === undefined) lane.requests++;

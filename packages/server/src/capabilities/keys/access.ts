@@ -19,9 +19,9 @@ import { ETCD_ERRORS } from './calls/error-table.ts';
 import type { EtcdContext } from './calls/etcd-context.ts';
 import { ANYBODY, type Identity, INVALID, identify, tokenOf } from './calls/identity.ts';
 import type {
-  Call,
   CallMetadata,
   FailingCall,
+  OpenCall,
   RpcMethod,
   RpcTable,
   ServedMethod,
@@ -151,7 +151,7 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
     else context.fail(refusable(path, call), 'noLeader');
   };
   const kind = kindOf(path);
-  const begin = (call: Call, caller: ReturnType<Identity['caller']>): Work => {
+  const begin = (call: OpenCall, caller: ReturnType<Identity['caller']>): Work => {
     const user = typeof caller === 'object' && caller.kind === 'user' ? caller.name : undefined;
     const work = context.admission.begin(kind, call.peerAddress, user);
     call.atEnd(work);

@@ -24,6 +24,7 @@ export const keys: Capability<object> = {
   },
   namespace: {
     protocol: 'etcd',
+    readsHistory: true,
     alpn: ['http/1.1', 'h2'],
     tryIt: ({ urls, hasRoot, authorityFile }) =>
       [

@@ -12,7 +12,7 @@ import type { Http2Counters, Http2Listener } from '@synod/network/http2/listener
 import type { ConnectionBudget } from '@synod/network/sockets/connection-budget.ts';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
-import { ListeningPorts, type PortOptions } from '@synod/network/tls/listening-ports.ts';
+import { ListeningPorts, type SocketAdmission } from '@synod/network/tls/listening-ports.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { Admission } from '../../base/admission/admission.ts';
 import { REFUSAL_LOG_INTERVAL_MS } from '../../base/log/limits.ts';
@@ -143,7 +143,7 @@ function secureServer(
   listener: Http2Listener,
   refusals: Refusals,
   config: ClientListenerConfig,
-  admit: PortOptions['admit'],
+  admit: SocketAdmission | undefined,
 ): SecureServer {
   const { clientTls } = config;
   assert(clientTls !== undefined, 'the configuration has a certificate if an address is secure');

@@ -73,7 +73,7 @@ export async function runMember(
   });
   let member: StartedMember;
   try {
-    member = await start(log, { stopping: stopping.signal });
+    member = await start(log, { stopping: stopping.signal, ownsProcess: true });
   } catch (error) {
     if (!(error instanceof StartFailure)) throw error;
     if (stopping.signal.aborted) {

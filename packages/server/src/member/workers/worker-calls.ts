@@ -30,6 +30,7 @@ import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory
 import type { Audit } from '../../base/log/audit-entry.ts';
 import type { Log, LogFacts } from '../../base/log/log.ts';
 import type { CollectedFamily } from '../../base/metrics/families.ts';
+import type { MemoryUse } from '../../base/runtime/memory-use.ts';
 import type { CopyKeeper } from '../../engine/groups/member-groups.ts';
 import type { StreamVerdict } from '../../engine/transport/peer-streams.ts';
 import type { PartHead } from '../../host/contract/backup.ts';
@@ -88,6 +89,7 @@ export interface ParentFacts {
   readonly reports: readonly VoterReport[];
   readonly round: number;
   readonly diskTrouble: string | undefined;
+  readonly isMemoryFull: boolean;
   /** The members that it has a link to. */
   readonly peers: ReadonlyMap<string, PeerFacts>;
 }
@@ -127,6 +129,8 @@ export interface WorkerCalls extends Omit<CopyKeeper, 'copies' | 'refresh' | 'ke
   peerLost(peer: MemberId): void;
   diskFigures(from: MemberId, bytes: Uint8Array): void;
   copies(): readonly CopyFacts[];
+  memoryUse(): MemoryUse;
+  collectGarbage(): void;
   question(name: string, input: unknown): unknown;
   /** `id` is for `hangUp`. */
   ownCall(id: number, call: Omit<OwnCall, 'client'>): object;

@@ -11,6 +11,7 @@ import {
 } from '@synod/consensus';
 import type { CopyFacts } from '@synod/coordination/control/copy-facts.ts';
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
+import type { MemoryUse } from '../../base/runtime/memory-use.ts';
 import type { LmdbBackend } from '../../engine/storage/lmdb-backend.ts';
 import type { RemoteNotices } from '../../engine/threads/call-channel.ts';
 import { alpnOf } from '../../engine/transport/peer-streams.ts';
@@ -39,6 +40,7 @@ export interface WorkerPoolParts
   readonly backend: LmdbBackend;
   /** The names of the capabilities that run in workers. */
   readonly capabilities: readonly string[];
+  readonly isMemoryFull: () => boolean;
 }
 
 export class WorkerPool implements Protocol {
@@ -196,6 +198,14 @@ export class WorkerPool implements Protocol {
     };
   }
 
+  /** Of the workers that answer. */
+  async memoryUses(): Promise<MemoryUse[]> {
+    const answers = await Promise.all(
+      this.workers.map(({ process }) => process.channel && inTime(process.channel.remote.memoryUse())),
+    );
+    return answers.filter((answer) => answer !== undefined);
+  }
+
   private rows(): MirroredRow[] {
     return [...MIRRORED_TABLES].flatMap((table) =>
       Array.from(this.parts.backend.scan(table, {}), ({ key, value }) => [table, key, value] as const),
@@ -213,6 +223,7 @@ export class WorkerPool implements Protocol {
       reports: cluster.voterReports.current,
       round: cluster.voterReports.round,
       diskTrouble: host.health.diskTrouble(),
+      isMemoryFull: this.parts.isMemoryFull(),
       peers: new Map(transport.connectedPeers.map((peer) => [peer, this.peerFacts(peer)])),
     };
   }

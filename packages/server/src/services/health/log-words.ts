@@ -40,6 +40,6 @@ export function describeMove({ to, reason, merits }: PlacementMove): string {
 export function howToFree(group: string): string {
   const namespace = namespaceOfGroup(group);
   if (namespace !== undefined)
-    return `Delete data through its port, or run \`synod namespace set ${namespace} --quota\`.`;
-  return `${group === FIRST_GROUP ? 'Delete keys and run `synod compaction`' : 'Delete data'}, or raise \`--quota-backend-bytes\`.`;
+    return `Delete data through its port and run \`synod namespace compact ${namespace}\`, or run \`synod namespace set ${namespace} --quota\`.`;
+  return `${group === FIRST_GROUP ? 'Delete keys and run `synod compaction now`' : 'Delete data'}, or raise \`--quota-backend-bytes\`.`;
 }

@@ -17,6 +17,7 @@ export const NAMESPACE_CALLS = ownService<ReturnType<typeof namespaceActions>>({
     restore: CHANGE,
     fill: { ...CHANGE, audit: 'none', isRepeatable: false },
     set: CHANGE,
+    compact: CHANGE,
     delete: CHANGE,
   },
 });

@@ -9,7 +9,7 @@ import type { PlacedGroup } from '../../engine/groups/groups-api.ts';
 import type { Listener } from '../../host/listeners.ts';
 import { submit } from '../../host/service-calls.ts';
 import { SharedRate } from '../../host/shared-rate.ts';
-import { HOST_WAIT_MS, OWN_COPY_WAIT_MS, POLL_MS } from './limits.ts';
+import { BRIEF_HISTORY, HOST_WAIT_MS, OWN_COPY_WAIT_MS, POLL_MS } from './limits.ts';
 import { NAMESPACE_MODULES } from './namespace-backup.ts';
 import { openNamespacePort } from './namespace-port.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
@@ -44,7 +44,9 @@ export class KeptNamespace implements NamespaceKeeper {
         clusterId: hash('sha256', `${service.clusterId} ${group}`).slice(0, 16),
         // The quota may have changed when the copy opens, and `serve` sets it.
         storeBytesMax: Number.POSITIVE_INFINITY,
-        autoCompaction: config.autoCompaction,
+        autoCompaction: around.protocols.get(namespace.protocol)?.readsHistory
+          ? config.autoCompaction
+          : BRIEF_HISTORY,
         corruptionChecks: config.corruptionChecks,
       },
       serve: (state) => {

@@ -43,7 +43,11 @@ export class KeptNamespaces {
     }
   }
 
-  answer(question: NamespaceQuestion): NamespaceReport[] {
+  async answer(question: NamespaceQuestion): Promise<NamespaceReport[]> {
+    if (question.kind === 'compact') {
+      const kept = this.kept.get(question.group);
+      return (await kept?.served?.compact()) ? [this.reportOf(kept!)] : [];
+    }
     if (question.kind === 'report') {
       this.review();
       return [...this.kept.values()].map((kept) => this.reportOf(kept));

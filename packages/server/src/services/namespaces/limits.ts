@@ -28,3 +28,6 @@ export const IDLE_DISMISSED_MS = 1_000;
 export const PIECE_WAIT_MS = 60_000;
 /** As base64 it fits into a request of the usual limit. */
 export const PIECE_BYTES_MAX = 512 * 1024;
+
+/** For a protocol whose clients cannot read history. A long list needs its revision until it is built. */
+export const BRIEF_HISTORY = { kind: 'periodic', periodMs: 60_000 } as const;

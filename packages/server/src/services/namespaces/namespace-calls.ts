@@ -22,7 +22,7 @@ import { PIECE_WAIT_MS } from './limits.ts';
 import { countIn, invalid, nameIn, passwordIn, protocolIn, settingsIn } from './namespace-input.ts';
 import { askMembers, listNamespaces } from './namespace-list.ts';
 import type { PortPlace } from './namespace-port.ts';
-import { ABOUT_NEW, type FoundingQuestion } from './namespace-questions.ts';
+import { ABOUT_KEPT, ABOUT_NEW, type FoundingQuestion } from './namespace-questions.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 
 /** The output of `create`, `restore` and `set`. */
@@ -41,6 +41,15 @@ export function namespaceActions(around: NamespaceSurroundings) {
     restore: (_: object, call: OwnCall) => create(around, call, 'filling'),
     fill: (_: object, call: OwnCall) => fill(around, call),
     set: (_: object, call: OwnCall) => set(around, call),
+    async compact(_: object, call: OwnCall): Promise<NamespaceChanged> {
+      const { group } = namespaceOf(around, call);
+      const answers = await askMembers(around, ABOUT_KEPT, { kind: 'compact', group });
+      if (answers.some(({ answer }) => answer?.length)) return { group };
+      throw new OwnCallError(
+        STATUS.unavailable,
+        'no host of the namespace could compact it: see `synod health`',
+      );
+    },
     async delete(_: object, call: OwnCall): Promise<NamespaceChanged> {
       const { group } = namespaceOf(around, call);
       await change(around.host, { module: 'namespaces', kind: 'delete', group }, call);

@@ -15,6 +15,8 @@ export type FoundingQuestion =
 
 export type NamespaceQuestion =
   | /** Gives a NamespaceReport for each. */ { readonly kind: 'report' }
+  /** Gives the group's NamespaceReport if this member has compacted all its history. */
+  | { readonly kind: 'compact'; readonly group: string }
   /** The member stops, and has passed on connections. */
   | { readonly kind: 'dismiss'; readonly member: string };
 

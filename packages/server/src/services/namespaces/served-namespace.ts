@@ -1,8 +1,10 @@
 /** A namespace at one of its hosts, for as long as the copy is open: its protocol, its clients, and what it takes from group 0. */
+
 import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { MEMBER_CALLER } from '@synod/coordination';
+import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import {
   type Namespace,
   type NamespaceCommand,
@@ -11,7 +13,7 @@ import {
 import { dismiss } from '@synod/network/sockets/dismissal.ts';
 import type { GroupState, PlacedGroup, ServedCopy } from '../../engine/groups/groups-api.ts';
 import type { Protocol } from '../../host/host.ts';
-import { submit } from '../../host/service-calls.ts';
+import { isServiceFailure, read, submit } from '../../host/service-calls.ts';
 import type { SharedRate } from '../../host/shared-rate.ts';
 import { IDLE_DISMISSED_MS, POLL_MS } from './limits.ts';
 import { type NamespaceHost, namespaceHost } from './namespace-host.ts';
@@ -77,6 +79,20 @@ export class ServedNamespace implements ServedCopy {
       .finally(() => {
         this.isBusy = false;
       });
+  }
+
+  /** @returns whether all history is compacted now */
+  async compact(): Promise<boolean> {
+    const { service } = this.state;
+    const current = await read(service, keyspaceModule, true, ({ revision }) => revision);
+    if (isServiceFailure(current)) return false;
+    await submit(
+      service,
+      keyspaceModule,
+      { module: 'keyspace', kind: 'compact', revision: current },
+      MEMBER_CALLER,
+    );
+    return service.compactRevision >= current;
   }
 
   async vacate(): Promise<void> {

@@ -1,6 +1,9 @@
 /** The etcd protocol over a fake service, with calls that record their responses. */
+
 import assert from 'node:assert/strict';
 import { type TableMessage, tableDecode, tableEncode } from '@synod/client/test/wire/table-codec.ts';
+import { SYSTEM_CLOCK } from '@synod/network/timers/timer-clock.ts';
+import { Admission } from '../../../src/base/admission/admission.ts';
 import { readPeerUrls } from '../../../src/base/flags/urls.ts';
 import { PasswordHasher } from '../../../src/base/passwords/password-hasher.ts';
 import type { EtcdOptions } from '../../../src/capabilities/keys/calls/etcd-context.ts';
@@ -18,6 +21,10 @@ export const OPTIONS: EtcdOptions = {
   ...ETCD_DEFAULTS,
   electionTimeoutMs: 1000,
   readPeerUrls,
+  /** Its clock stands still, so that no call waits for a later turn. */
+  get admission() {
+    return new Admission(undefined, { ...SYSTEM_CLOCK, nowMs: () => 0 });
+  },
   randomBytes: () => Buffer.from('ff00000000000001', 'hex'),
 };
 

@@ -46,8 +46,8 @@ interface Asked<Question, Answer> {
 }
 
 export class FakeService implements CoordinationService {
-  /** Quorum rounds of their own. */
-  roundCount = 0;
+  /** The answers to pages that need no quorum round. After them, pages are empty. */
+  readonly nextPages: (PageResult | ServiceFailure)[] = [];
   readonly isCutOff = false;
   readonly clusterId = '2c0910e274d895df';
   readonly memberId = '22197522e0270d61';
@@ -113,7 +113,6 @@ export class FakeService implements CoordinationService {
     return this.authEnabled ? { code: 'userEmpty' } : undefined;
   }
   catchUp(done: () => void): void {
-    this.roundCount++;
     done();
   }
   auth(_completion: Completion<AuthKnown | ServiceFailure>): void {
@@ -165,7 +164,11 @@ export class FakeService implements CoordinationService {
     linearizable: boolean,
     completion: Completion<PageResult | Failure | ServiceFailure>,
   ): void {
-    this.pages.push({ question: { query, linearizable }, completion });
+    if (linearizable) this.pages.push({ question: { query, linearizable }, completion });
+    else
+      completion.complete(
+        this.nextPages.shift() ?? { kind: 'page', revision: this.revision, records: [], next: undefined },
+      );
   }
   reclaim(done: () => void): void {
     this.reclaims.push(done);

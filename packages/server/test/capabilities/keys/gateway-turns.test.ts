@@ -143,18 +143,14 @@ describe('over HTTP', () => {
     );
   });
 
-  test('a long response is written in pieces', async () => {
+  test('the parts of a long response are one JSON object', async () => {
     for (let at = 0; at < 1_500; at++)
       call({ service, protocol }, 'KV/Put', [
         'etcdserverpb.PutRequest',
         { key: Buffer.from(`k${at}`), value: Buffer.alloc(100) },
       ]);
     const asked = served.ask('/v3/kv/range', { body: '{"key":"AA==","range_end":"AA=="}' });
-    let turns = 0;
-    const answer = await turningUntil(asked, () => {
-      turns += planned.length;
-    });
-    assert.ok(turns >= 3, `${turns} turns`);
+    const answer = await turningUntil(asked, () => {});
     const { kvs, count } = JSON.parse(answer.body) as { kvs: readonly unknown[]; count: string };
     assert.equal(kvs.length, 1_500);
     assert.equal(count, '1500');

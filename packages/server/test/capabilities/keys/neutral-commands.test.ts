@@ -1,17 +1,20 @@
 /** How etcd's requests become commands and queries: spans, defaults, sorting, comparisons. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
+import { ProtobufReader } from '@synod/client/protobuf/reader.ts';
+import { type TableMessage, tableEncode } from '@synod/client/test/wire/table-codec.ts';
 import { ALL_AFTER, type TransactionCommand } from '@synod/coordination';
+import { decodeRangeRequest, rangeQueryOf } from '../../../src/capabilities/keys/messages/range.ts';
 import { call, setUp } from './fake-calls.ts';
 
 const bytes = (text: string) => Buffer.from(text, 'latin1');
 
 function queryOf(request: TableMessage) {
-  const setup = setUp();
-  call(setup, 'KV/Range', ['etcdserverpb.RangeRequest', { key: bytes('a'), ...request }]);
-  assert.equal(setup.service.ranges.length, 1);
-  return setup.service.ranges[0]!.question;
+  const reader = new ProtobufReader();
+  reader.open(tableEncode('etcdserverpb.RangeRequest', { key: bytes('a'), ...request }));
+  const decoded = decodeRangeRequest(reader);
+  return { linearizable: !decoded.serializable, query: rangeQueryOf(decoded) };
 }
 
 const DEFAULTS = {
@@ -28,7 +31,9 @@ const DEFAULTS = {
 };
 
 test('a range without options is linearizable and asks for the one key', () => {
-  assert.deepEqual(queryOf({}), { linearizable: true, query: DEFAULTS });
+  const setup = setUp();
+  call(setup, 'KV/Range', ['etcdserverpb.RangeRequest', { key: bytes('a') }]);
+  assert.deepEqual(setup.service.ranges[0]!.question, { linearizable: true, query: DEFAULTS });
 });
 
 test('every option of a range is translated', () => {

@@ -1,8 +1,10 @@
 /** An agent's copy of the nodes and healthy instances. DNS answers from it, also while the cluster is away. */
+
 import type { GuardedName } from '@synod/coordination';
 import { plain } from '@synod/coordination/state/plain-name.ts';
 import { ownersByAddress } from '../dns/address-owners.ts';
 import type { HealthyInstance, NamedNode, NameSource } from '../dns/name-source.ts';
+import { atRandom } from '../dns/name-source.ts';
 import type { NameChanges } from '../hosts/host-messages.ts';
 
 export class NameCopy implements NameSource {
@@ -37,8 +39,8 @@ export class NameCopy implements NameSource {
     return this.nodes.get(wanted) ?? [...this.nodes.values()].find(({ id }) => plain(id) === wanted);
   }
 
-  instances(service: string): readonly HealthyInstance[] {
-    return this.services.get(plain(service)) ?? [];
+  instances(service: string, isWanted: (instance: HealthyInstance) => boolean): Iterable<HealthyInstance> {
+    return atRandom((this.services.get(plain(service)) ?? []).filter(isWanted));
   }
 
   ownersOf(wanted: string): readonly GuardedName[] {

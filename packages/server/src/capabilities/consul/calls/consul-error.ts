@@ -49,7 +49,7 @@ const SERVICE_ERRORS: Readonly<Record<ServiceErrorCode, ConsulError>> = {
   learnerNotReady: new ConsulError(500, 'the learner is not in sync with the leader'),
   noSpace: new ConsulError(
     500,
-    'the store has reached its quota: compact, defragment, or raise --quota-backend-bytes',
+    'the store is full, so writes are refused. An operator finds the cause and the remedy with `synod health`',
   ),
   corrupt: new ConsulError(
     500,

@@ -24,8 +24,10 @@ export type ListSteps<End = ListEnd> = Generator<unknown, End, void>;
 export interface ListPlan {
   /** What the answer depends on besides the request's path, query and caller. */
   readonly key?: string;
-  /** Changes with the state that is read. */
-  readonly version: () => unknown;
+  /** Changes with the state that is read. Undefined: the answer is not shared. */
+  readonly version?: () => unknown;
+  /** The texts before and after the list. */
+  readonly around?: readonly [string, string];
   readonly begin: () => ListSteps | Promise<ListSteps>;
 }
 
@@ -33,13 +35,16 @@ export interface ListPlan {
 const TIMING_PARAMETERS = new Set(['index', 'wait', 'stale', 'consistent', 'cached', 'token']);
 
 /** Reads this member's own state, so call it after the quorum round. */
-export async function longJson(call: ConsulCall, { key, version, begin }: ListPlan): Promise<IndexedAnswer> {
+export async function longJson(
+  call: ConsulCall,
+  { key, version, around, begin }: ListPlan,
+): Promise<IndexedAnswer> {
   const { service, query, work } = call;
   const parameters = [...query].filter(([name]) => !TIMING_PARAMETERS.has(name));
   const body = await work.built({
-    key: JSON.stringify([call.caller, call.path, parameters, key]),
-    version: () => `${version()} ${service.authRevision}`,
-    begin: async () => jsonSteps(await begin(), wantsPretty(query)),
+    key: version && JSON.stringify([call.caller, call.path, parameters, key]),
+    version: () => `${version?.()} ${service.authRevision}`,
+    begin: async () => jsonSteps(await begin(), wantsPretty(query), around),
   });
   const { index, hasHidden, isAbsent } = body.head;
   const answer: IndexedAnswer = isAbsent
@@ -61,9 +66,13 @@ export function* shownInSteps<Item>(
   }
 }
 
-function* jsonSteps(list: ListSteps, isPretty: boolean): AnswerSteps<ListEnd> {
+function* jsonSteps(
+  list: ListSteps,
+  isPretty: boolean,
+  [before, after]: readonly string[] = ['', ''],
+): AnswerSteps<ListEnd> {
   const [indent, newline] = isPretty ? ['\n    ', '\n'] : ['', ''];
-  let text = '';
+  let text = before!;
   let isEmpty = true;
   try {
     for (;;) {
@@ -71,7 +80,7 @@ function* jsonSteps(list: ListSteps, isPretty: boolean): AnswerSteps<ListEnd> {
       if (done === true) {
         const { value: whole, ...head } = value;
         text += whole !== undefined ? toJson(whole, isPretty) : isEmpty ? '[]' : `${newline}]`;
-        return { head, last: Buffer.from(text + newline) };
+        return { head, last: Buffer.from(text + after + newline) };
       }
       if (value !== undefined) {
         const item = toJson(value, isPretty);

@@ -1,4 +1,4 @@
-/** What the caller of a request may do with services, nodes, sessions and events. Call `check` again after each pause. */
+/** What the caller of a request may do with services, nodes, sessions and events. After a change of rights it permits nothing, so a read with pauses must `check` at its end. */
 import {
   type Access,
   type Caller,

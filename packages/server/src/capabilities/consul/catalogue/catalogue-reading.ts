@@ -29,13 +29,13 @@ export interface CatalogueWait {
 }
 
 /** Yields the items of a list, or returns the whole answer. */
-export type CatalogueList = (catalogue: CatalogueView, permits: Permits) => ListSteps<unknown>;
+export type CatalogueSteps = (catalogue: CatalogueView, permits: Permits) => ListSteps<unknown>;
 
 /** Answers a read, which may block. Without `list` the answer is an empty list. */
 export async function readCatalogue(
   call: ConsulCall,
   waitOf: (catalogue: Catalogue) => CatalogueWait,
-  list?: CatalogueList,
+  list?: CatalogueSteps,
 ): Promise<ConsulAnswer> {
   const { service, caller, query } = call;
   const { mode, cacheHeaders } = call.options;
@@ -60,15 +60,11 @@ export async function readCatalogue(
   return { ...answer, headers: { ...headers, ...answer.headers } };
 }
 
-function* listed(view: CatalogueView, permits: Permits, index: number, list: CatalogueList): ListSteps {
+function* listed(view: CatalogueView, permits: Permits, index: number, list: CatalogueSteps): ListSteps {
   try {
-    const steps = list(view, permits);
-    for (;;) {
-      const { done, value } = steps.next();
-      if (done === true) return { index, value, hasHidden: permits.hasHidden };
-      yield value;
-      permits.check();
-    }
+    const value = yield* list(view, permits);
+    permits.check();
+    return { index, value, hasHidden: permits.hasHidden };
   } finally {
     view.close();
   }

@@ -9,7 +9,7 @@ import { ANONYMOUS, userOfToken } from '../acl/token-users.ts';
 import { AddressOwners } from './address-owners.ts';
 import { answerFrom, type CatalogueAnswer, type DnsSettings } from './dns-answers.ts';
 import { openNameServer } from './name-server.ts';
-import { healthyInstances, type NameSource } from './name-source.ts';
+import { atRandom, healthyInstance, type NameSource } from './name-source.ts';
 import type { Recursor } from './recursors.ts';
 
 export interface DnsConfig extends DnsSettings {
@@ -17,6 +17,8 @@ export interface DnsConfig extends DnsSettings {
   /** Servers for all other names. */
   readonly recursors: readonly Recursor[];
 }
+
+const QUESTION = { name: 'consul DNS' };
 
 export class ConsulDns {
   private readonly host: Host;
@@ -52,6 +54,18 @@ export class ConsulDns {
 
   private async lookUp(question: DnsQuestion, request: DnsRequest): Promise<CatalogueAnswer> {
     this.questionCount++;
+    const work = this.host.admission.begin(QUESTION, request.address);
+    try {
+      // UDP has no other way to slow a client down. Resolvers ask again.
+      if (work.isBehind && !work.mayWait()) return { failure: 'serverFailure' };
+      await work.turn();
+      return await this.find(question, request);
+    } finally {
+      work.end();
+    }
+  }
+
+  private async find(question: DnsQuestion, request: DnsRequest): Promise<CatalogueAnswer> {
     const found = await read(this.host.service, catalogueModule, false, (catalogue) => {
       const { caller } = this;
       const sees = (name: GuardedName): boolean =>
@@ -61,7 +75,13 @@ export class ConsulDns {
           const node = catalogue.node(wanted)?.facts;
           return node && sees({ kind: 'node', name: node.name }) ? node : undefined;
         },
-        instances: (service) => healthyInstances(catalogue, service, sees),
+        *instances(name, isWanted) {
+          if (!sees({ kind: 'service', name })) return;
+          for (const { facts } of atRandom(catalogue.unsortedInstancesOf(name))) {
+            const instance = isWanted(facts) && healthyInstance(catalogue, facts, sees);
+            if (instance) yield instance;
+          }
+        },
         ownersOf: (address) => this.owners.of(catalogue, address).filter(sees),
       };
       return answerFrom(source, this.settings, question, request);

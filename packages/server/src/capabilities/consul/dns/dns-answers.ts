@@ -29,6 +29,8 @@ export interface DnsSettings extends DnsPlace {
 }
 
 interface CatalogueNamesParts {
+  /** Of the answer. */
+  readonly bytesMax: number;
   readonly settings: DnsSettings;
   /** That of the question, which the names in the answer get too. */
   readonly domain: string;
@@ -50,6 +52,9 @@ interface Instance {
   readonly node: NamedNode;
 }
 
+/** An A record whose name refers to the question. */
+const RECORD_BYTES_MIN = 16;
+
 type Kind = 'A' | 'AAAA' | 'SRV' | 'TXT' | 'CNAME' | 'ANY' | 'other';
 
 export function answerFrom(
@@ -60,7 +65,10 @@ export function answerFrom(
 ): CatalogueAnswer {
   const domain = domainOf(question.name, settings) ?? settings.domain;
   const nowSeconds = Math.floor(Date.now() / 1000);
-  return new CatalogueNames(source, { settings, domain, nowSeconds }).answer(question, request);
+  return new CatalogueNames(source, { settings, domain, nowSeconds, bytesMax: request.bytesMax }).answer(
+    question,
+    request,
+  );
 }
 
 /** Answers one question. */
@@ -145,7 +153,7 @@ class CatalogueNames {
   private ofDomain(type: number): DnsAnswer {
     const { domain } = this.parts;
     const { nodeTtlSeconds } = this.settings;
-    const servers = this.instances('consul', '')
+    const servers = this.instances('consul', '', 'SRV')
       .filter(({ node }) => isDnsName(this.nodeName(node)))
       .slice(0, 3);
     const targets = servers.map(({ node }) => this.nodeName(node));
@@ -180,7 +188,7 @@ class CatalogueNames {
     { service, tag }: { readonly service: string; readonly tag: string },
     kind: Kind,
   ): DnsAnswer {
-    const instances = this.instances(service, tag);
+    const instances = this.instances(service, tag, kind);
     // `_TAG.service` is on the way to `_SERVICE._TAG.service`.
     if (instances.length === 0)
       return tag === '' && service.startsWith('_') ? this.noData() : this.noSuchName();
@@ -227,16 +235,22 @@ class CatalogueNames {
     return `${beginning}.${this.settings.datacenter}.${this.parts.domain}`;
   }
 
-  /** Instances without a critical check, in random order, so that clients that take the first one spread. */
-  private instances(name: string, tag: string): readonly Instance[] {
-    const found = this.source.instances(name).flatMap((service): readonly Instance[] => {
-      if (tag !== '' && !service.tags.some((one) => one.toLowerCase() === tag)) return [];
+  /** Instances without a critical check, in random order. Of a large service, more than the answer has room for. */
+  private instances(name: string, tag: string, kind: Kind): readonly Instance[] {
+    const found: Instance[] = [];
+    const hasTag = ({ tags }: Pick<HealthyInstance, 'tags'>) =>
+      tag === '' || tags.some((one) => one.toLowerCase() === tag);
+    const places = new Set<string>();
+    for (const service of this.source.instances(name, hasTag)) {
       const node = this.source.node(service.node);
-      return node === undefined || (service.hasWarning && this.settings.onlyPassing)
-        ? []
-        : [{ service, node }];
-    });
-    return shuffled(found);
+      if (node === undefined || (service.hasWarning && this.settings.onlyPassing)) continue;
+      found.push({ service, node });
+      const place = service.address || node.address;
+      if (kind === 'SRV' || (isIP(place) !== 0 && this.addresses(name, place, kind).length > 0))
+        places.add(place);
+      if (places.size * RECORD_BYTES_MIN > this.parts.bytesMax) break;
+    }
+    return found;
   }
 
   private ttlOf(service: string): number {
@@ -302,11 +316,4 @@ function kindOf(type: number): Kind {
     name === 'ANY'
     ? name
     : 'other';
-}
-
-function shuffled<Item>(items: readonly Item[]): readonly Item[] {
-  return items
-    .map((item) => ({ item, place: Math.random() }))
-    .sort((a, b) => a.place - b.place)
-    .map(({ item }) => item);
 }

@@ -12,33 +12,34 @@ export interface HealthyInstance extends Pick<CatalogueService, 'node' | 'tags' 
 /** What the asker may not read does not exist. */
 export interface NameSource {
   node(nameOrId: string): NamedNode | undefined;
-  instances(service: string): readonly HealthyInstance[];
+  /** In random order, so that clients that take the first one spread. Each is looked up when it is asked for. */
+  instances(
+    service: string,
+    isWanted: (instance: Pick<HealthyInstance, 'tags'>) => boolean,
+  ): Iterable<HealthyInstance>;
   /** Nodes first. */
   ownersOf(address: string): readonly GuardedName[];
 }
 
-export function healthyInstances(
-  catalogue: Catalogue,
-  name: string,
+/** Undefined if a check is critical, or the asker may not read the node. */
+export function healthyInstance(
+  catalogue: Pick<Catalogue, 'checksOf'>,
+  { node, id, tags, address, port, warningWeight, passingWeight }: CatalogueService,
   sees: (name: GuardedName) => boolean,
-): readonly HealthyInstance[] {
-  if (!sees({ kind: 'service', name })) return [];
-  return catalogue.instancesOf(name).flatMap(({ facts }) => {
-    const { node, id, tags, address, port } = facts;
-    const statuses = [...catalogue.checksOf(node, ''), ...catalogue.checksOf(node, id)].map(
-      (check) => check.facts.status,
-    );
-    if (statuses.includes('critical') || !sees({ kind: 'node', name: node })) return [];
-    const hasWarning = statuses.includes('warning');
-    return [
-      {
-        node,
-        tags,
-        address,
-        port,
-        hasWarning,
-        weight: hasWarning ? facts.warningWeight : facts.passingWeight,
-      },
-    ];
-  });
+): HealthyInstance | undefined {
+  const statuses = [...catalogue.checksOf(node, ''), ...catalogue.checksOf(node, id)].map(
+    (check) => check.facts.status,
+  );
+  if (statuses.includes('critical') || !sees({ kind: 'node', name: node })) return undefined;
+  const hasWarning = statuses.includes('warning');
+  return { node, tags, address, port, hasWarning, weight: hasWarning ? warningWeight : passingWeight };
+}
+
+/** Shuffles the list only as far as it is read. */
+export function* atRandom<Item>(items: Item[]): Generator<Item> {
+  for (let left = items.length; left > 0; left--) {
+    const at = Math.floor(Math.random() * left);
+    yield items[at]!;
+    items[at] = items[left - 1]!;
+  }
 }

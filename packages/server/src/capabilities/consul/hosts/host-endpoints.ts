@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import type { CatalogueNode, Stored } from '@synod/coordination';
 import {
   type Catalogue,
   type CheckReport,
@@ -12,10 +13,13 @@ import {
   NODE_ALIVE,
   plain,
 } from '@synod/coordination';
+import type { CatalogueView } from '@synod/coordination/catalogue/catalogue-view.ts';
 import { type ConsulAnswer, empty, json } from '../calls/answer.ts';
-import { type CallingAgent, ConsulCall } from '../calls/consul-call.ts';
+import { type CallingAgent, ConsulCall, readModule } from '../calls/consul-call.ts';
 import { badRequest, ConsulError, permissionDenied, serviceError } from '../calls/consul-error.ts';
-import type { Permits } from '../calls/permits.ts';
+import { RECORDS_A_STEP } from '../calls/limits.ts';
+import { type ListSteps, longJson } from '../calls/long-json.ts';
+import { Permits } from '../calls/permits.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 import { uuidFrom } from '../calls/uuid.ts';
 import { clusterOf } from '../catalogue/agent-endpoints.ts';
@@ -23,7 +27,7 @@ import { checksAt, readNow } from '../catalogue/agent-state.ts';
 import { ofTables } from '../catalogue/catalogue-reading.ts';
 import { changeCatalogue, renewCheck, reportChecks } from '../catalogue/changes.ts';
 import { STATUSES } from '../catalogue/check-definition.ts';
-import { healthyInstances } from '../dns/name-source.ts';
+import { type HealthyInstance, healthyInstance } from '../dns/name-source.ts';
 import { describedNode, isAlive, stepsToClaim } from './host-claim.ts';
 import { HOST_API, type HostHeartbeatAnswer, type HostRecords, type NameChanges } from './host-messages.ts';
 
@@ -117,46 +121,70 @@ async function names(call: ConsulCall, agent: CallingAgent, run: string): Promis
     false,
   );
   const since = call.query.get('origin') === origin ? call.options.index : 0;
-  return new ConsulCall({ ...call, options: { ...call.options, index: since } }).readState(
+  await new ConsulCall({ ...call, options: { ...call.options, index: since } }).readState(
     catalogueModule,
-    (catalogue, permits) => {
+    (catalogue) => {
       const { index, topics } = ofTables('nodes', 'services', 'checks')(catalogue);
-      const own = [...catalogue.servicesOn(agent.name), ...catalogue.checksOn(agent.name)];
-      const changes: NameChanges = {
-        ...changesSince(since, catalogue, permits),
-        origin,
-        index,
-        datacenter: call.member.datacenter,
-        ownMark: uuidFrom(origin + own.map(({ modifyIndex }) => modifyIndex).join()),
-      };
-      return { answer: json(changes, { index }), topics };
+      return { answer: empty({ index }), topics };
     },
   );
+  const begin = () =>
+    readModule(call.service, catalogueModule, false, (catalogue) => {
+      const own = [...catalogue.servicesOn(agent.name), ...catalogue.checksOn(agent.name)];
+      const permits = new Permits(catalogue.rights, call.caller, call.service.authEnabled);
+      return changesSince(since, catalogue, permits, {
+        origin,
+        index: ofTables('nodes', 'services', 'checks')(catalogue).index,
+        datacenter: call.member.datacenter,
+        ownMark: uuidFrom(origin + own.map(({ modifyIndex }) => modifyIndex).join()),
+      });
+    });
+  return await longJson(call, { begin });
 }
 
+/** Takes what it needs of the catalogue now, and reads that in steps. */
 function changesSince(
   since: number,
   catalogue: Catalogue,
   permits: Permits,
-): Pick<NameChanges, 'nodeNames' | 'nodes' | 'serviceNames' | 'services'> {
+  facts: Pick<NameChanges, 'origin' | 'index' | 'datacenter' | 'ownMark'>,
+): ListSteps {
   const sees = (name: GuardedName): boolean => permits.has('read', name);
-  const isSeen = (name: string): boolean => sees({ kind: 'service', name });
-  const all = catalogue.serviceNames();
-  const nodes =
-    catalogue.indexes.nodes > since
-      ? catalogue.nodes().filter(({ facts }) => sees({ kind: 'node', name: facts.name }))
-      : undefined;
-  return {
-    nodeNames: nodes?.map(({ facts }) => plain(facts.name)),
-    nodes: (nodes ?? [])
+  const all = catalogue.serviceNames().filter((name) => sees({ kind: 'service', name }));
+  const changed = all.filter((name) => catalogue.serviceIndex(name) > since);
+  const hasNewNodes = catalogue.indexes.nodes > since;
+  // No service has the empty name, so its index is that of the last one that has gone.
+  const serviceNames = since === 0 || catalogue.serviceIndex('') > since ? all : undefined;
+  function* steps(view: CatalogueView): ListSteps {
+    const seen: Stored<CatalogueNode>[] = [];
+    const services: [string, HealthyInstance[]][] = [];
+    let count = 0;
+    try {
+      for (const node of hasNewNodes ? yield* view.nodes() : []) {
+        if (sees({ kind: 'node', name: node.facts.name })) seen.push(node);
+        if (++count % RECORDS_A_STEP === 0) yield;
+      }
+      for (const name of changed) {
+        const instances: HealthyInstance[] = [];
+        services.push([name, instances]);
+        for (const one of yield* view.instancesOf(name)) {
+          const instance = healthyInstance(view, one.facts, sees);
+          if (instance !== undefined) instances.push(instance);
+          if (++count % RECORDS_A_STEP === 0) yield;
+        }
+      }
+    } finally {
+      view.close();
+    }
+    permits.check();
+    const nodeNames = hasNewNodes ? seen.map((node) => plain(node.facts.name)) : undefined;
+    const nodes = seen
       .filter(({ modifyIndex }) => modifyIndex > since)
-      .map(({ facts: { name, id, address, meta } }) => ({ name, id, address, meta })),
-    // No service has the empty name, so its index is that of the last one that has gone.
-    serviceNames: since === 0 || catalogue.serviceIndex('') > since ? all.filter(isSeen) : undefined,
-    services: all
-      .filter((name) => catalogue.serviceIndex(name) > since && isSeen(name))
-      .map((name) => [name, healthyInstances(catalogue, name, sees)]),
-  };
+      .map(({ facts: { name, id, address, meta } }) => ({ name, id, address, meta }));
+    const value: NameChanges = { nodeNames, nodes, serviceNames, services, ...facts };
+    return { index: facts.index, hasHidden: false, value };
+  }
+  return steps(catalogue.view());
 }
 
 async function permitControl(call: ConsulCall, { name }: CallingAgent): Promise<ConsulAnswer> {

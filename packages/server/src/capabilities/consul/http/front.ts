@@ -64,6 +64,8 @@ const KINDS = kindsOf(
   /\/v1\/(session\/renew|agent\/check\/(pass|warn|fail|update)|status|operator)\//,
 );
 
+/** The body is not parsed yet. An operation of a transaction has about this size. */
+const BYTES_AN_OPERATION = 100;
 const NO_BODY = new Uint8Array(0);
 const BODY_STATUS = { tooLarge: 413, busy: 429, incomplete: 400, late: 408 } as const;
 
@@ -175,7 +177,10 @@ export class ConsulFront {
       audited?.identified(caller, body);
       this.admit(route, caller);
       work.identify(caller?.kind === 'user' ? caller.name : undefined);
-      await work.turn();
+      const isWrite = route.method !== 'GET' && !work.isUrgent && !route.streamsBody;
+      await (isWrite
+        ? work.writeTurn(body.length, route.path === '/v1/txn' ? body.length / BYTES_AN_OPERATION : 1)
+        : work.turn());
       const blocking = options.index > 0 ? 1 : 0;
       this.blockingCount += blocking;
       try {

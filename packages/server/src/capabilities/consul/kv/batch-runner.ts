@@ -67,16 +67,29 @@ export class BatchRunner {
     throw new ConsulError(500, 'too many sessions end at this moment: try again');
   }
 
+  /** As `run`, for operations that only read. It leaves out the records of `getAll`, which are to be read at the revision. */
+  readWithoutTrees(
+    call: ConsulCall,
+    operations: readonly BatchOperation[],
+    catalogue: readonly CatalogueOperation[],
+  ): Promise<Outcomes & { readonly revision: number }> {
+    const batch: BatchCommand = { module: 'batches', kind: 'run', operations, catalogue, knownDelays: 0 };
+    const short = operations.map((one) => (one.kind === 'getAll' ? { ...one, spans: [] } : one));
+    return this.ifPermitted(call, batch, (batches) => batches.read(short, catalogue));
+  }
+
   /** Answers without the log. @throws ConsulError if the caller may not submit the command */
-  private async ifPermitted(
-    { service, caller, options }: ConsulCall,
+  private async ifPermitted<Answer extends Outcomes>(
+    call: ConsulCall,
     command: BatchCommand,
-    answer: (batches: Batches) => Outcomes,
-  ): Promise<Outcomes> {
+    answer: (batches: Batches) => Answer,
+  ): Promise<Answer> {
+    const { service, caller, options } = call;
+    await call.awaitTurn(options.mode !== 'stale');
     const result = await readModule(
       service,
       batchesModule,
-      options.mode !== 'stale',
+      false,
       (batches) => (service.authEnabled ? batches.refusal(caller, command) : undefined) ?? answer(batches),
     );
     if ('code' in result) throw refusalError(result.code);

@@ -6,7 +6,7 @@ import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
 import type { WaitingReader } from '@synod/coordination/recipes/blocking-read.ts';
 import type { KeyWaits } from '@synod/coordination/recipes/key-waits.ts';
 import { RANGE_RESTARTS_MAX } from '@synod/coordination/recipes/limits.ts';
-import { PageReader, type PageSource, ReadFailure } from '@synod/coordination/recipes/range-reading.ts';
+import { PageFailure, PageReader, pagesOfMember } from '@synod/coordination/recipes/range-reading.ts';
 import { PART_BYTES } from '../../../base/admission/limits.ts';
 import { type ConsulAnswer, empty, type IndexedAnswer, json } from '../calls/answer.ts';
 import { type ConsulCall, readModule } from '../calls/consul-call.ts';
@@ -79,7 +79,7 @@ export class KvReads {
             readModule(service, batchesModule, false, (batches) => this.steps(call, batches, listing)),
         });
       } catch (error) {
-        if (!(error instanceof ReadFailure)) throw error;
+        if (!(error instanceof PageFailure)) throw error;
         const { failure, isOvertaken } = error;
         if (!isOvertaken)
           throw failure.kind === 'failure' ? refusalError(failure.reason.code) : serviceError(failure.code);
@@ -91,20 +91,16 @@ export class KvReads {
     const { service, query } = call;
     // Consul takes both spellings.
     const separator = query.get('separator') ?? query.get('seperator') ?? '';
-    const source: PageSource = { page: (...page) => service.page(...page, MEMBER_CALLER) };
-    const pages = new PageReader(source, 0, PART_BYTES);
+    const pages = new PageReader(pagesOfMember(service), 0, PART_BYTES);
     const limits = {
       skipsRecords: shows !== 'records',
       recordsMax: RECORDS_A_STEP,
       ...(shows === 'names' && { keysMax: 4 * RECORDS_A_STEP }),
     };
     let [lastChange, hasHidden, last] = [0, false, undefined as string | undefined];
-    for (const { from: first, to } of spans)
-      for (let from: Key | undefined = first; from !== undefined; ) {
-        if (from !== first) yield;
+    for (const span of spans)
+      for (const page of pages.all(span, limits)) {
         const mayRead = readerOf(batches, call);
-        const page = pages.page({ from, to }, limits);
-        from = page.next;
         lastChange = Math.max(lastChange, page.lastChange ?? 0);
         for (const found of shows === 'records' ? page.records : shows === 'names' ? page.keys! : []) {
           const key = typeof found === 'string' ? found : found.key;
@@ -117,6 +113,7 @@ export class KvReads {
             yield typeof found === 'string' ? shown : kvPair(name, found);
           }
         }
+        if (page.next !== undefined) yield;
       }
     // A compaction forgets deletions, and a client must not miss one. For everything, the index is that of the whole keyspace.
     const index =

@@ -1,10 +1,20 @@
 /** PUT /v1/txn: several operations on keys, nodes, services and checks, all or none. */
+
+import type { KeySpan } from '@synod/coordination';
 import { type BatchOperation, type BatchRefusal, type KeyRecord, NO_SESSION } from '@synod/coordination';
+import {
+  isLongSpan,
+  PageFailure,
+  PageReader,
+  pagesOfMember,
+} from '@synod/coordination/recipes/range-reading.ts';
+import { PART_BYTES } from '../../../base/admission/limits.ts';
 import { type ConsulAnswer, json } from '../calls/answer.ts';
 import type { ConsulCall } from '../calls/consul-call.ts';
 import { badRequest, ConsulError } from '../calls/consul-error.ts';
 import { JsonFields } from '../calls/json.ts';
-import { TRANSACTION_OPERATIONS_MAX } from '../calls/limits.ts';
+import { RECORDS_A_STEP, TRANSACTION_OPERATIONS_MAX } from '../calls/limits.ts';
+import { type ListSteps, longJson } from '../calls/long-json.ts';
 import { flagsOf, revisionOf } from '../calls/unsigned.ts';
 import { NOBODYS_SESSION, sessionOfUuid, uuidOf } from '../calls/uuid.ts';
 import { type CatalogueVerb, catalogueVerbOf, judgeCatalogueVerb } from '../catalogue/catalogue-verbs.ts';
@@ -43,11 +53,11 @@ export class Transactions {
     if (impossible.length > 0) return conflict(impossible);
     const ofKeys = given.filter((one) => one.subject === 'KV');
     const ofCatalogue = given.filter((one) => one.subject !== 'KV');
-    const { outcomes, catalogue } = await this.runner.run(
-      call,
-      ofKeys.flatMap(possible),
-      ofCatalogue.flatMap(possible),
-    );
+    const isRead = given.every(({ verb }) => /^(get|check)/.test(verb));
+    const operations = [ofKeys.flatMap(possible), ofCatalogue.flatMap(possible)] as const;
+    const isLong = isRead && given.flatMap(treeOf).some((span) => isLongSpan(call.service, span));
+    const long = isLong ? await this.runner.readWithoutTrees(call, ...operations) : undefined;
+    const { outcomes, catalogue } = long ?? (await this.runner.run(call, ...operations));
     const verdicts = given.map((one) => {
       if (one.subject !== 'KV')
         return judgeCatalogueVerb(one, catalogue[ofCatalogue.indexOf(one)], call.member.datacenter);
@@ -56,8 +66,31 @@ export class Transactions {
     });
     const errors = errorsIn(verdicts);
     if (errors.length > 0) return conflict(errors);
-    const isRead = given.every(({ verb }) => /^(get|check)/.test(verb));
+    if (long !== undefined) {
+      const begin = () => this.withTrees(call, given, verdicts, long.revision);
+      return await longJson(call, { begin, around: ['{"Results":', ',"Errors":null}'] }).catch((error) => {
+        throw error instanceof PageFailure ? call.work.refuse() : error;
+      });
+    }
     return json({ Results: verdicts.flat(), Errors: null }, isRead ? { index: call.service.revision } : {});
+  }
+
+  private *withTrees(
+    { service }: ConsulCall,
+    given: readonly (Translated | CatalogueVerb)[],
+    results: readonly (string | readonly unknown[])[],
+    index: number,
+  ): ListSteps {
+    const pages = new PageReader(pagesOfMember(service), index, PART_BYTES);
+    for (const [at, one] of given.entries()) {
+      yield* results[at]!;
+      for (const span of treeOf(one))
+        for (const { records } of pages.all(span, { recordsMax: RECORDS_A_STEP })) {
+          yield* this.resultsOf({ kind: 'done', records }, one as Translated);
+          yield;
+        }
+    }
+    return { index, hasHidden: false };
   }
 
   private resultsOf(outcome: KvOutcome, { verb, name }: Translated): unknown[] {
@@ -200,4 +233,10 @@ function refusalText(why: BatchRefusal, { verb, session, index }: Translated, na
       if (verb === 'get') return `key ${name} doesn't exist`;
       return `failed to check ${verb === 'check-index' ? 'index' : 'session'}, key ${name} doesn't exist`;
   }
+}
+
+function treeOf(one: Translated | CatalogueVerb): readonly KeySpan[] {
+  return one.subject === 'KV' && typeof one.operation !== 'string' && one.operation.kind === 'getAll'
+    ? one.operation.spans
+    : [];
 }

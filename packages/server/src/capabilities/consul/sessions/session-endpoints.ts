@@ -1,4 +1,5 @@
 /** /v1/session: creating, renewing, ending and listing lock sessions. */
+
 import {
   plain,
   type SessionFacts,
@@ -6,11 +7,14 @@ import {
   type SessionRefusal,
   sessionId,
 } from '@synod/coordination';
+import type { Sessions } from '@synod/coordination/sessions/sessions.ts';
 import { leaseOfSession, SESSIONS_CHANGED } from '@synod/coordination/sessions/sessions.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
-import { type ConsulAnswer, json } from '../calls/answer.ts';
-import { type ConsulCall, promised } from '../calls/consul-call.ts';
+import { type ConsulAnswer, empty, json } from '../calls/answer.ts';
+import { type ConsulCall, promised, readModule } from '../calls/consul-call.ts';
 import { badRequest, ConsulError } from '../calls/consul-error.ts';
+import { type ListSteps, longJson, shownInSteps } from '../calls/long-json.ts';
+import { Permits } from '../calls/permits.ts';
 import { refusalError } from '../calls/refusal-error.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 import { sessionOfUuid, uuidOf } from '../calls/uuid.ts';
@@ -110,14 +114,26 @@ function find(call: ConsulCall, id: SessionId): Promise<SessionFacts | undefined
   );
 }
 
-function list(call: ConsulCall, isWanted: (session: SessionFacts) => boolean): Promise<ConsulAnswer> {
-  return call.readState(sessionsModule, (sessions, permits) => ({
-    answer: json(
-      [...sessions.list()].filter((one) => isWanted(one) && permits.sees('session', one.node)).map(shown),
-      { index: sessions.index },
-    ),
-    topics: [SESSIONS_CHANGED],
-  }));
+async function list(call: ConsulCall, isWanted: (session: SessionFacts) => boolean): Promise<ConsulAnswer> {
+  const { service, caller } = call;
+  let known!: Sessions;
+  await call.readState(sessionsModule, (sessions) => {
+    known = sessions;
+    return { answer: empty({ index: sessions.index }), topics: [SESSIONS_CHANGED] };
+  });
+  function* steps(all: readonly SessionFacts[], index: number): ListSteps {
+    const permits = new Permits(known.rights, caller, service.authEnabled);
+    yield* shownInSteps(all, (one) =>
+      isWanted(one) && permits.sees('session', one.node) ? shown(one) : undefined,
+    );
+    permits.check();
+    return { index, hasHidden: permits.hasHidden };
+  }
+  return await longJson(call, {
+    version: () => known.index,
+    begin: () =>
+      readModule(service, sessionsModule, false, (sessions) => steps([...sessions.list()], sessions.index)),
+  });
 }
 
 /** Undefined: no session has such an id. @throws ConsulError */

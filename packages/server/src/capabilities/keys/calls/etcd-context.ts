@@ -9,7 +9,7 @@ import { lengthOfAll } from '@synod/consensus';
 import { MalformedBytes } from '@synod/consensus/bytes/malformed.ts';
 import type { Caller, Failure } from '@synod/coordination';
 import { CallerService } from '@synod/coordination/recipes/caller-service.ts';
-import { ReadFailure } from '@synod/coordination/recipes/range-reading.ts';
+import { PageFailure } from '@synod/coordination/recipes/range-reading.ts';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
@@ -170,7 +170,7 @@ export class EtcdContext {
 
   /** etcd's clients repeat a read that ends with UNAVAILABLE, and no other. */
   failLong(call: FailingCall, error: Error): void {
-    if (error instanceof ReadFailure) this.failWith(call, error.failure);
+    if (error instanceof PageFailure) this.failWith(call, error.failure);
     else if (!(error instanceof WorkRefusal)) throw error;
     else if (error.kind !== 'gone')
       call.fail(error.kind === 'busy' ? STATUS.unavailable : STATUS.resourceExhausted, error.message);

@@ -21,13 +21,13 @@ export interface FailingCall {
   fail(code: StatusCode, text: string): void;
 }
 
-export interface Call extends CallMetadata, FailingCall {
+export interface OpenCall extends CallMetadata, FailingCall {
   /** Tells the listener when the call has ended, for whatever reason. */
   atEnd(listener: EndListener): void;
 }
 
 /** A call with one response. Exactly one of `respond`, `respondInParts` and `fail` is called, once. */
-export interface UnaryCall extends Call {
+export interface UnaryCall extends OpenCall {
   /** The request. Views on its bytes may be kept. */
   readonly message: Uint8Array;
   /** Hears who calls, before the call is served or refused. */
@@ -47,7 +47,7 @@ export interface LongMessage extends MessageInParts {
   readonly isCutAtFields: boolean;
 }
 
-export interface StreamCall extends Call {
+export interface StreamCall extends OpenCall {
   /** @returns false if the client reads slowly: the message is sent all the same, and `onDrain` tells when it has caught up */
   send(message: Uint8Array): boolean;
   /**

@@ -72,7 +72,7 @@ function recordsOf(result: Exclude<TransactionOperationResult, TransactionResult
 export function* longResultParts(
   writer: ProtobufWriter,
   result: LongResult,
-): Generator<void, readonly Uint8Array[]> {
+): Generator<undefined, readonly Uint8Array[]> {
   const message = new Parts(writer);
   yield* result.kind === 'transaction' ? writeTransaction(message, result) : writeDeletion(message, result);
   message.cut();
@@ -113,7 +113,7 @@ class Parts {
   }
 }
 
-function* writeTransaction(message: Parts, result: TransactionResult): Generator<void, void> {
+function* writeTransaction(message: Parts, result: TransactionResult): Generator<undefined, void> {
   const { writer } = message;
   writer.boolField(RESPONSE_SUCCEEDED, result.succeeded);
   for (const inner of result.results) {
@@ -133,7 +133,7 @@ function* writeTransaction(message: Parts, result: TransactionResult): Generator
   }
 }
 
-function* writeOperation(operation: Parts, result: TransactionOperationResult): Generator<void, void> {
+function* writeOperation(operation: Parts, result: TransactionOperationResult): Generator<undefined, void> {
   const { writer } = operation;
   const body = new Parts(writer);
   switch (result.kind) {
@@ -161,17 +161,21 @@ function* writeOperation(operation: Parts, result: TransactionOperationResult): 
   }
 }
 
-function* writeRange(message: Parts, result: RangeResult): Generator<void, void> {
+function* writeRange(message: Parts, result: RangeResult): Generator<undefined, void> {
   yield* writeRecords(message, RESPONSE_RECORDS, result.records);
   writeRangeBody(message.writer, { ...result, records: [] });
 }
 
-function* writeDeletion(message: Parts, result: DeleteRangeResult): Generator<void, void> {
+function* writeDeletion(message: Parts, result: DeleteRangeResult): Generator<undefined, void> {
   message.writer.int64Field(RESPONSE_DELETED, result.deleted);
   yield* writeRecords(message, RESPONSE_PREVIOUS, result.previous);
 }
 
-function* writeRecords(message: Parts, field: number, records: readonly KeyRecord[]): Generator<void, void> {
+function* writeRecords(
+  message: Parts,
+  field: number,
+  records: readonly KeyRecord[],
+): Generator<undefined, void> {
   for (const record of records) {
     writeKeyValue(message.writer, field, record);
     if (!message.isFull) continue;

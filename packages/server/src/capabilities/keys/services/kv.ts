@@ -3,6 +3,7 @@
 import { RPC } from '@synod/client/rpc.ts';
 import type {
   Caller,
+  Command,
   CommandResult,
   DeleteRangeResult,
   Failure,
@@ -35,6 +36,7 @@ import {
 import { answerLongRange } from './long-range.ts';
 import { answerWith, refusesComputed } from './own-call.ts';
 import { openRangeStream } from './range-stream.ts';
+import { answerWithRanges, withoutLongRanges } from './transaction-ranges.ts';
 
 type Handler = (context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work) => void;
 
@@ -87,7 +89,7 @@ function put(context: EtcdContext, call: UnaryCall, caller: Caller | undefined, 
   const error = checkPut(request) ?? context.sizeError(call.message);
   if (error !== undefined) context.fail(call, error);
   else if (!refusesComputed(context, call, request.key))
-    context.service.submit(putCommandOf(request), new CommandAnswer(context, call, work), caller);
+    new CommandAnswer(context, call, work).submit(putCommandOf(request), 1, caller);
 }
 
 function deleteRange(context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work): void {
@@ -96,7 +98,7 @@ function deleteRange(context: EtcdContext, call: UnaryCall, caller: Caller | und
   const error = checkDeleteRange(request) ?? context.sizeError(call.message);
   if (error !== undefined) context.fail(call, error);
   else if (!refusesComputed(context, call, request.key))
-    context.service.submit(deleteRangeCommandOf(request), new CommandAnswer(context, call, work), caller);
+    new CommandAnswer(context, call, work).submit(deleteRangeCommandOf(request), 1, caller);
 }
 
 function transaction(context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work): void {
@@ -108,17 +110,21 @@ function transaction(context: EtcdContext, call: UnaryCall, caller: Caller | und
     context.fail(call, error);
     return;
   }
-  const command = transactionCommandOf(request);
-  const answer = new CommandAnswer(context, call, work);
-  const computed = context.options.ownCalls?.keys?.transact(command, caller);
+  const asked = transactionCommandOf(request);
+  const computed = context.options.ownCalls?.keys?.transact(asked, caller);
   if (computed !== undefined) {
-    answerWith(context, call, computed, answer);
+    answerWith(context, call, computed, new CommandAnswer(context, call, work));
     return;
   }
+  const command = withoutLongRanges(context, asked);
+  const answer = new CommandAnswer(context, call, work);
+  if (command !== asked)
+    answer.completeRanges = (result) =>
+      answerWithRanges(context, { call, caller, work }, { asked, command, result });
   const operations = [...request.success, ...request.failure];
   const ranges = operations.flatMap((operation) => (operation.kind === 'range' ? [operation.request] : []));
   if (ranges.length < operations.length) {
-    context.service.submit(command, answer, caller);
+    answer.submit(command, operations.length, caller);
     return;
   }
   // A transaction with comparisons only asks what holds now, so it is linearizable.
@@ -193,6 +199,8 @@ type KeyspaceResult =
   | { readonly kind: 'compacted'; readonly revision: Revision };
 
 class CommandAnswer implements Completion<CommandResult | ServiceFailure> {
+  /** Set if the transaction has left out long ranges. */
+  completeRanges: ((result: TransactionResult) => void) | undefined = undefined;
   private readonly context: EtcdContext;
   private readonly call: UnaryCall;
   private readonly work: Work;
@@ -201,6 +209,17 @@ class CommandAnswer implements Completion<CommandResult | ServiceFailure> {
     this.work = work;
     this.context = context;
     this.call = call;
+  }
+
+  submit(command: Command, operations: number, caller: Caller | undefined): void {
+    const { context, call, work } = this;
+    const submit = (): void => context.service.submit(command, this, caller);
+    if (work.mayWrite(call.message.length, operations, submit)) submit();
+    else if (work.mayWait()) call.slowDown?.();
+    else {
+      work.refuse();
+      context.fail(call, 'tooManyRequests');
+    }
   }
 
   complete(result: CommandResult | ServiceFailure): void {
@@ -223,6 +242,10 @@ class CommandAnswer implements Completion<CommandResult | ServiceFailure> {
   private respond(result: KeyspaceResult): void {
     const { context, call } = this;
     const { writer } = context;
+    if (result.kind === 'transaction' && this.completeRanges !== undefined) {
+      this.completeRanges(result);
+      return;
+    }
     if ((result.kind === 'deleteRange' || result.kind === 'transaction') && isLong(result)) {
       context.respondInSteps(call, this.work, result.revision, longResultParts(writer, result));
       return;

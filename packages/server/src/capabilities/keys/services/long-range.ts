@@ -1,7 +1,7 @@
 /** A range of several keys, which may have any size. It is built in steps, and equal requests share it. */
 import type { Caller, KeyRecord, RangeQuery } from '@synod/coordination';
 import { RANGE_RESTARTS_MAX } from '@synod/coordination/recipes/limits.ts';
-import { PageReader, ReadFailure, rangeSteps } from '@synod/coordination/recipes/range-reading.ts';
+import { PageFailure, PageReader, rangeSteps } from '@synod/coordination/recipes/range-reading.ts';
 import { PART_BYTES } from '../../../base/admission/limits.ts';
 import type { AnswerPlan, AnswerSteps } from '../../../base/admission/long-answers.ts';
 import type { Work } from '../../../base/admission/work.ts';
@@ -29,7 +29,7 @@ export function answerLongRange(context: EtcdContext, asked: AskedRange, lineari
   };
   const build = (restarts: number): void =>
     work.build(plan, (outcome) => {
-      const isOvertaken = outcome instanceof ReadFailure && outcome.isOvertaken;
+      const isOvertaken = outcome instanceof PageFailure && outcome.isOvertaken;
       if (isOvertaken && restarts < RANGE_RESTARTS_MAX) return work.later(() => build(restarts + 1));
       report(!(outcome instanceof Error));
       if (outcome instanceof Error) context.failLong(call, isOvertaken ? work.refuse() : outcome);

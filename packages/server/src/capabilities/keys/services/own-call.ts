@@ -5,6 +5,7 @@ import type { Caller } from '@synod/coordination';
 import type { Completion } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { Work } from '../../../base/admission/work.ts';
+import { WorkRefusal } from '../../../base/admission/work-refusal.ts';
 import { JSON_INPUT_RULE, parseJsonInput } from '../../../host/json-input.ts';
 import {
   type OwnCall,
@@ -33,6 +34,7 @@ export function answerWith<Result>(
     (result) => completion.complete(result),
     (error: Error) => {
       if (error instanceof StaleCaller) context.fail(call, 'authRevisionOld');
+      else if (error instanceof WorkRefusal) context.failLong(call, error);
       else call.fail(error instanceof OwnCallError ? error.status : STATUS.internal, error.message);
     },
   );
@@ -60,13 +62,14 @@ function answer(
   if (request === undefined || context.refuses(call, calls.isLocal(request.service))) return;
   work.identify(caller?.kind === 'user' ? caller.name : undefined, calls.kindOf(request));
   if (work.isBehind) call.slowDown?.();
-  work.later(() => serve(context, calls, call, { ...request, caller }));
+  work.later(() => serve(context, calls, call, work, { ...request, caller }));
 }
 
 function serve(
   context: EtcdContext,
   calls: OwnCalls,
   call: UnaryCall,
+  work: Work,
   request: OwnCall & { readonly input: string },
 ): void {
   const input = parseJsonInput(request.input);
@@ -75,6 +78,7 @@ function serve(
     return;
   }
   const client = new WaitingClient();
+  client.work = work;
   call.onCancel = () => client.hangUp();
   answerWith(context, call, calls.call({ ...request, input, client }), {
     complete(output) {

@@ -9,7 +9,7 @@ import type { Failure, Key, KeyRecord, KeySpan, PageResult, Revision } from '@sy
 import { key, withoutValue } from '@synod/coordination';
 import type { CallerService, Outcome } from '@synod/coordination/recipes/caller-service.ts';
 import { RANGE_PIECE_KEYS_MAX, RANGE_PIECE_RECORDS_MAX } from '@synod/coordination/recipes/limits.ts';
-import { PageReader, ReadFailure } from '@synod/coordination/recipes/range-reading.ts';
+import { PageFailure, PageReader } from '@synod/coordination/recipes/range-reading.ts';
 import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { PART_BYTES } from '../../../base/admission/limits.ts';
@@ -221,7 +221,7 @@ class StreamedRange {
         if (step.done === true) done(step.value);
         else this.work.later(count);
       } catch (error) {
-        if (!(error instanceof ReadFailure)) throw error;
+        if (!(error instanceof PageFailure)) throw error;
         this.fail(error.failure);
       }
     };

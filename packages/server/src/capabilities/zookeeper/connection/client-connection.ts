@@ -370,7 +370,7 @@ export class ClientConnection implements Requester {
     } else {
       this.lastXid = xid;
       this.holdBack(this.host.rate?.borrow() ?? 0);
-      this.requests?.handle({ xid, opcode, body, receivedMs: performance.now() });
+      this.requests?.handle({ xid, opcode, body, bytes: frame.length, receivedMs: performance.now() });
     }
   }
 

@@ -68,9 +68,13 @@ export interface ClientRequest {
   readonly xid: number;
   readonly opcode: number;
   readonly receivedMs: number;
+  readonly bytes: number;
   /** What follows the header. */
   readonly body: JuteReader;
 }
+
+/** An operation of a multi has about this size. */
+const BYTES_AN_OPERATION = 100;
 
 /** The zxid in the answer to an unknown request. */
 const NO_ZXID = -1;
@@ -132,7 +136,9 @@ export class RequestHandler {
       admit: (go) => {
         work = this.options.begin(kindOf(request.opcode));
         this.underWay.add(work);
-        work.run(go);
+        const { bytes, opcode } = request;
+        const operations = opcode === OPCODE.multi ? bytes / BYTES_AN_OPERATION : 1;
+        if (!isWrite || work.isUrgent || work.mayWrite(bytes, operations, go)) work.run(go);
       },
       start: (done) =>
         start(() => {

@@ -115,6 +115,21 @@ export const namespaceSet = clientCommand({
   },
 });
 
+export const namespaceCompact = clientCommand({
+  usage: '<name>',
+  description:
+    'Deletes all history of its keys, which can then no longer be read or watched. The current keys stay.',
+  flags: {},
+  examples: ['synod namespace compact events'],
+  graceMs: NAMESPACE_GRACE_MS,
+  async run(context) {
+    const name = firstWord(context, 'the name of a namespace');
+    return report(context, await callService(context, NAMESPACE_CALLS, 'compact', { name }), [
+      `Namespace ${name} compacted`,
+    ]);
+  },
+});
+
 export const namespaceDelete = clientCommand({
   usage: '<name> [options]',
   description: 'Closes its port and deletes all its data. Backups keep it.',

@@ -8,6 +8,7 @@ import { DiskFloor } from '../../../base/disk/disk-floor.ts';
 import type { Log, LogFacts } from '../../../base/log/log.ts';
 import { MetricFamilies } from '../../../base/metrics/families.ts';
 import { addProcessMetrics } from '../../../base/metrics/process-metrics.ts';
+import { collectGarbage, memoryUse } from '../../../base/runtime/memory-use.ts';
 import { HostedGroups } from '../../../engine/groups/hosted-groups.ts';
 import type { CallChannel, LocalCalls } from '../../../engine/threads/call-channel.ts';
 import type { Capability, RunningCapability } from '../../../host/contract/capability.ts';
@@ -116,7 +117,7 @@ export class RunningWorker {
       groupSurroundings({
         ...owner,
         cluster,
-        settings,
+        settings: { ...settings, isMemoryFull: () => cluster.facts.isMemoryFull },
         peers,
         log,
         disk,
@@ -149,6 +150,8 @@ export class RunningWorker {
       peerLost: (peer) => this.streams.destroyAllOf(peer),
       diskFigures: (from, bytes) => this.disk.hear(from, bytes),
       copies: () => groups.copies(),
+      memoryUse,
+      collectGarbage,
       catchUp: (name) => groups.catchUp(name),
       sumAt: (name, index) => groups.sumAt(name, index),
       tryWrite: (name) => groups.tryWrite(name),

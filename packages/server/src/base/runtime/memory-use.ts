@@ -1,0 +1,47 @@
+/** What this process takes of the memory, with all its threads. Mapped files do not count, because the system can drop their pages. */
+import { readFileSync } from 'node:fs';
+import { getHeapStatistics } from 'node:v8';
+import type { Worker } from 'node:worker_threads';
+
+export interface MemoryUse {
+  /** As the system counts it. It falls little when data is deleted, because the allocator keeps the pages. */
+  readonly privateBytes: number;
+  /** Objects and buffers, with the garbage that is not collected yet. */
+  readonly liveBytes: number;
+  /** Of the fullest heap, from 0 to 1. At 1 the process ends, however much memory the machine has. */
+  readonly heapShare: number;
+}
+
+const threads = new Set<Worker>();
+process.on('worker', (thread) => {
+  threads.add(thread.once('exit', () => threads.delete(thread)));
+});
+
+export async function memoryUse(): Promise<MemoryUse> {
+  // A thread may end meanwhile, and Node before 22.16 cannot ask one.
+  const asked = await Promise.allSettled(Array.from(threads, async (thread) => thread.getHeapStatistics()));
+  const heaps = [
+    getHeapStatistics(),
+    ...asked.flatMap((one) => (one.status === 'fulfilled' ? one.value : [])),
+  ];
+  return {
+    privateBytes: privateBytes(),
+    liveBytes: heaps.reduce((sum, heap) => sum + heap.used_heap_size + heap.external_memory, 0),
+    heapShare: Math.max(...heaps.map((heap) => heap.used_heap_size / heap.heap_size_limit)),
+  };
+}
+
+/** Holds the thread for as long as a full collection takes. */
+export async function collectGarbage(): Promise<void> {
+  const session = new (await import('node:inspector/promises')).Session();
+  session.connect();
+  await session.post('HeapProfiler.collectGarbage').finally(() => session.disconnect());
+}
+
+function privateBytes(): number {
+  try {
+    return 1024 * Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'))![1]);
+  } catch {
+    return process.memoryUsage.rss();
+  }
+}
