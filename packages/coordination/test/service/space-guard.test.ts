@@ -1,9 +1,11 @@
 /** The quota of a member's store: which commands are refused, and when the alarm is raised and cleared. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Alarm, type AlarmCommand, type Command, key, putCommand } from '@synod/coordination';
+import { type Alarm, type AlarmCommand, type Command, key, putCommand, revision } from '@synod/coordination';
 import { SHIPPED_MODULES } from '../../src/machine/registry.ts';
-import { SpaceGuard } from '../../src/service/space-guard.ts';
+import { HistoryShedding } from '../../src/service/history-shedding.ts';
+import { SpaceGuard, type SpaceGuardParts } from '../../src/service/space-guard.ts';
 
 const SELF = '00000000000000aa';
 const MEMBERSHIP = { voters: [SELF], outgoingVoters: [], learners: ['00000000000000bb'], learnersNext: [] };
@@ -20,10 +22,11 @@ const DELETE: Command = {
   previous: false,
 };
 
-function subject(storeBytesMax = MAX) {
+function subject(storeBytesMax = MAX, more: Partial<SpaceGuardParts> = {}) {
   const world = { stored: 0, alarms: [] as Alarm[], notices: [] as number[], role: 'follower' };
   const asked: { readonly command: AlarmCommand; readonly done: () => void }[] = [];
   const guard = new SpaceGuard({
+    ...more,
     self: SELF,
     machine: {
       modules: SHIPPED_MODULES,
@@ -161,4 +164,68 @@ test('without a quota nothing is measured', () => {
   });
   guard.tick();
   assert.equal(guard.admits(put(2 ** 20)), true);
+});
+
+/** Each revision has 100 bytes of history. */
+function withHistory(currentBytes: number, revisions: number) {
+  const facts = { revision: revision(revisions), compactRevision: revision(0) };
+  const rounds: (() => void)[] = [];
+  const history = new HistoryShedding({
+    revisions: () => facts,
+    compact(upTo, done) {
+      facts.compactRevision = upTo;
+      done(true);
+    },
+    reclaim: (done) => rounds.push(done),
+  });
+  const guarded = subject(MAX, { history });
+  const stored = (): number => currentBytes + 100 * (facts.revision - facts.compactRevision);
+  const endRounds = (): void => {
+    for (const end of rounds) {
+      guarded.world.stored = stored();
+      end();
+    }
+    rounds.length = 0;
+  };
+  guarded.tickAt(stored());
+  return { ...guarded, facts, endRounds };
+}
+
+test('V12 near the quota the older half of the history goes, and not before', () => {
+  assert.equal(withHistory(1_000, 70).facts.compactRevision, 0);
+  const { facts, endRounds, tickAt, world, kinds } = withHistory(1_000, 100);
+  endRounds();
+  tickAt(world.stored);
+  assert.deepEqual([facts.compactRevision, kinds()], [50, []]);
+});
+
+test('V12 a write waits while history goes, and is refused only when none is left', () => {
+  for (const [bytes, expected] of [
+    [1_500, true],
+    [2_500, false],
+  ] as const) {
+    const { guard, facts, endRounds, kinds } = withHistory(8_000, 8);
+    let answer: boolean | 'later' = 'later';
+    const submit = (): void => {
+      answer = guard.admits(put(bytes), submit);
+    };
+    submit();
+    assert.deepEqual([answer, kinds()], ['later', []]);
+    endRounds();
+    assert.deepEqual(
+      [answer, facts.compactRevision, kinds()],
+      expected ? [true, 6, []] : [false, 8, ['raise']],
+    );
+  }
+});
+
+test('a full memory raises the alarm, also without a quota, until there is room', () => {
+  let isFull = true;
+  const { tickAt, applied, kinds } = subject(Number.POSITIVE_INFINITY, { isMemoryFull: () => isFull });
+  tickAt(0);
+  applied();
+  tickAt(0);
+  isFull = false;
+  tickAt(0);
+  assert.deepEqual(kinds(), ['raise', 'clear']);
 });

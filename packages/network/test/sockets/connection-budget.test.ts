@@ -8,6 +8,8 @@ import { ConnectionBudget, openFilesLimit, sourceOf } from '../../src/sockets/co
 class FakeSocket extends EventEmitter {
   readonly remoteAddress: string | undefined;
   destroyed = false;
+  bytesRead = 1;
+  _handle = { fd: 3 };
 
   constructor(remoteAddress?: string) {
     super();
@@ -27,8 +29,9 @@ function budgetOf(connectionsMax: number | undefined, connectionsPerAddressMax: 
     (address, reason) => refused.push(`${address}: ${reason}`),
     () => descriptors,
   );
-  const connect = (address?: string): FakeSocket => {
+  const connect = (address?: string, fd = 3): FakeSocket => {
     const socket = new FakeSocket(address);
+    socket._handle.fd = fd;
     assert.equal(budget.admit(socket as unknown as Socket), !socket.destroyed);
     return socket;
   };
@@ -107,4 +110,23 @@ test('what counts as one client', () => {
     ['::1', '0:0:0:0::/64'],
   ] as const)
     assert.equal(sourceOf(address), source, address);
+});
+
+test('when all are taken, a newcomer displaces a connection of the address with the most, an unused one first', () => {
+  const { connect } = budgetOf(40, Number.POSITIVE_INFINITY);
+  const many = Array.from({ length: 40 }, () => connect('10.0.0.1'));
+  many[7]!.bytesRead = 0;
+  assert.ok(connect('10.0.0.1').destroyed);
+  assert.ok(!connect('10.0.0.2').destroyed && !connect('10.0.0.2').destroyed);
+  assert.deepEqual(
+    many.flatMap(({ destroyed }, at) => (destroyed ? at : [])),
+    [7, 39],
+  );
+});
+
+test('files that the process has open for other reasons leave fewer connections', () => {
+  const { connect, refused } = budgetOf(100, Number.POSITIVE_INFINITY);
+  for (let at = 0; at < 20; at++) connect('10.0.0.1');
+  assert.ok(connect('10.0.0.1', openFilesLimit() - 100).destroyed);
+  assert.match(refused[0]!, /needs the rest for itself \(ulimit -n\)/);
 });

@@ -1,7 +1,13 @@
 /** Passwords are hashed and verified outside the main loop (A14). */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { PasswordHasher, type PasswordHasherOptions } from '../../src/base/passwords/password-hasher.ts';
+import {
+  PasswordHasher,
+  type PasswordHasherOptions,
+  type PasswordTry,
+} from '../../src/base/passwords/password-hasher.ts';
+import { SignInPace } from '../../src/base/passwords/sign-in-pace.ts';
 
 const LIMIT = { timeout: 300_000 };
 
@@ -90,4 +96,75 @@ test('a task that kills its worker fails, and the next one gets a new worker', L
   const hasher = hasherOf(t, { workersMax: 1 });
   assert.equal(await matches(hasher, 'x', 7 as unknown as string), undefined);
   assert.match((await hash(hasher, 'x'))!, /^\$2/);
+});
+
+/** In the order of their answers. */
+function answersOf(hasher: PasswordHasher, tries: readonly (PasswordTry & { of: string | undefined })[]) {
+  const answers: string[] = [];
+  const done = tries.map(async ({ of, ...tried }) =>
+    answers.push(`${tried.user} ${await hasher.verify(tried, of)}`),
+  );
+  return { answers, done };
+}
+
+test('AD9 copies of an application need one comparison, from any number of addresses', LIMIT, async (t) => {
+  // A second comparison would be refused.
+  const hasher = hasherOf(t, { workersMax: 1, waitingMax: 1 });
+  const of = await hash(hasher, 'right');
+  const tries = Array.from({ length: 600 }, (_, at) => ({
+    user: 'u',
+    password: 'right',
+    address: `10.0.0.${at % 3}`,
+    of,
+  }));
+  const { answers, done } = answersOf(hasher, tries);
+  await Promise.all(done);
+  assert.deepEqual(new Set(answers), new Set(['u true']));
+});
+
+test(
+  'AD9 tries whose clients have left are dropped, and another user does not wait behind the rest',
+  LIMIT,
+  async (t) => {
+    const hasher = hasherOf(t, { workersMax: 1 });
+    const of = await hash(hasher, 'right');
+    const guess = (at: number) => ({
+      user: `guess${at}`,
+      password: `${at}`,
+      address: '10.0.0.1',
+      of: undefined,
+      isGone: () => at >= 20,
+    });
+    const root = { user: 'root', password: 'right', address: '10.0.0.1', of };
+    const { answers, done } = answersOf(hasher, [...Array.from({ length: 40 }, (_, at) => guess(at)), root]);
+    await Promise.all(done);
+    assert.ok(answers.indexOf('root true') <= 2, `${answers}`);
+    assert.equal(answers.filter((answer) => answer.endsWith('undefined')).length, 20);
+  },
+);
+
+test('AD9 a guesser is refused, even with the right password, and nobody else is', LIMIT, async (t) => {
+  const hasher = hasherOf(t);
+  const of = await hash(hasher, 'right');
+  const signIn = (password: string, address: string, user = 'u') =>
+    hasher.verify({ user, password, address }, of);
+  assert.equal(await signIn('right', '10.0.0.1'), true);
+  for (const address of ['10.0.0.1', '10.0.0.2'])
+    for (let at = 0; at < 30; at++) void signIn(`${at}`, address);
+  assert.equal(await signIn('right', '10.0.0.2'), undefined);
+  assert.equal(await signIn('right', '10.0.0.1'), true, 'it has shown the password before');
+  assert.equal(await signIn('right', '10.0.0.2', 'other'), true);
+  assert.equal(await signIn('right', '10.0.0.3'), true);
+});
+
+test('AD9 after a few wrong passwords each answer waits longer, until the sender pauses', () => {
+  let nowMs = 0;
+  const pace = new SignInPace(() => nowMs);
+  const waits = (isRight: boolean, length: number) =>
+    Array.from({ length }, () => pace.after('sender', isRight));
+  assert.deepEqual(new Set(waits(true, 100)), new Set([0]));
+  assert.deepEqual(waits(false, 7), [0, 0, 0, 0, 0, 1_000, 2_000]);
+  assert.deepEqual(waits(true, 2), [3_000, 3_000]);
+  nowMs += 10_000;
+  assert.deepEqual(waits(false, 1), [0]);
 });

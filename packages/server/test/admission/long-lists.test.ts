@@ -1,0 +1,135 @@
+/** Lists that take many steps, in each protocol: they are whole, of one moment, and in their protocol's order. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
+import { OPEN_ACL } from '@synod/coordination/tree/znode.ts';
+import { OPCODE } from '../../src/capabilities/zookeeper/records/opcodes.ts';
+import { REPLIES, REQUESTS } from '../../src/capabilities/zookeeper/records/records.ts';
+import { CHILDREN_A_STEP } from '../../src/capabilities/zookeeper/requests/children.ts';
+import { type ConsulClient, clientOf, SETTINGS } from '../capabilities/consul/consul-client.ts';
+import { FrameClient, multiOf } from '../capabilities/zookeeper/frame-client.ts';
+import { servedCluster, zookeeperPort } from '../capabilities/zookeeper/served-cluster.ts';
+import type { TestMember } from '../member/test-cluster.ts';
+
+const COUNT = 3_000;
+const NAMES = Array.from({ length: COUNT }, (_, at) => `${at}`.padStart(4, '0'));
+const KEYS = NAMES.map((name) => `long/${name}`);
+const ALL = { key: Buffer.from('long/'), range_end: Buffer.from('long0') };
+
+let member: TestMember;
+let consul: ConsulClient;
+const ending: (() => unknown)[] = [];
+
+async function transact(operations: readonly object[]): Promise<void> {
+  for (let from = 0; from < operations.length; from += 100)
+    await consul.json('PUT /v1/txn', { body: JSON.stringify(operations.slice(from, from + 100)) });
+}
+
+before(async () => {
+  member = (await servedCluster({ after: (job) => void ending.push(job) }, {}, { consul: SETTINGS }))
+    .members[0]!;
+  consul = clientOf(member);
+  await transact(KEYS.map((Key) => ({ KV: { Verb: 'set', Key, Value: 'AAAA'.repeat(50) } })));
+});
+after(async () => {
+  for (const job of ending) await job();
+});
+
+test("Consul's lists of keys are whole, also as pretty JSON and in a transaction", async () => {
+  assert.deepEqual(await consul.json('/v1/kv/long/?keys'), KEYS);
+  assert.deepEqual(await consul.json('/v1/kv/?keys&separator=/'), ['long/']);
+  const pairs = (await consul.json('/v1/kv/long/?recurse')) as { Key: string }[];
+  assert.deepEqual(
+    pairs.map(({ Key }) => Key),
+    KEYS,
+  );
+  assert.equal(
+    (await consul.send('/v1/kv/long/?recurse&pretty')).text,
+    `${JSON.stringify(pairs, undefined, 4)}\n`,
+  );
+  const body = JSON.stringify([
+    { KV: { Verb: 'get-tree', Key: 'long/' } },
+    { KV: { Verb: 'get', Key: KEYS[7] } },
+  ]);
+  assert.deepEqual(await consul.json('PUT /v1/txn', { body }), {
+    Results: [...pairs, pairs[7]].map((KV) => ({ KV })),
+    Errors: null,
+  });
+});
+
+test('watchers of a long service all get the change that woke them', async () => {
+  const instance = (ID: string) => ({ Service: { Verb: 'set', Node: 'n', Service: { ID, Service: 'web' } } });
+  await transact([
+    { Node: { Verb: 'set', Node: { Node: 'n', Address: '10.0.0.1' } } },
+    ...NAMES.slice(0, 999).map(instance),
+  ]);
+  const { index } = await consul.send('/v1/health/service/web');
+  const watchers = Array.from({ length: 20 }, () => consul.send(`/v1/health/service/web?index=${index}`));
+  await transact([instance(NAMES[999]!)]);
+  for (const answer of await Promise.all(watchers)) {
+    assert.ok(answer.index > index);
+    const entries = JSON.parse(answer.text) as { Service: { ID: string } }[];
+    assert.deepEqual(
+      entries.map(({ Service }) => Service.ID),
+      NAMES.slice(0, 1_000),
+    );
+  }
+});
+
+test('a long range in a transaction shows the writes before it, and not those behind it', async () => {
+  const range = { request_range: { ...ALL, keys_only: true } };
+  const put = (key: string) => ({ request_put: { key: Buffer.from(key) } });
+  type Found = { kvs: { key: Uint8Array }[]; count: bigint; more?: boolean };
+  const rangesOf = async (...success: TableMessage[]): Promise<Found[]> => {
+    const { responses } = await member.client.call('KV', 'Txn', { success });
+    return (responses as unknown as { response_range?: Found }[]).flatMap((one) => one.response_range ?? []);
+  };
+  const found = [
+    ...(await rangesOf(range)),
+    ...(await rangesOf(range, put('long/a'), range, put('long/b'), range)),
+  ];
+  assert.deepEqual(
+    found.map(({ kvs, count }) => [kvs.length, Number(count)]),
+    [0, 0, 1, 2].map((more) => [COUNT + more, COUNT + more]),
+  );
+  const [newest] = await rangesOf(put('long/0005'), {
+    request_range: { ...ALL, limit: 1n, sort_order: 2n, sort_target: 3n },
+  });
+  assert.deepEqual(
+    [newest!.kvs.map(({ key }) => `${Buffer.from(key)}`), newest!.more],
+    [['long/0005'], true],
+  );
+});
+
+test("ZooKeeper's long list of children comes before the event of a change that it lacks, and before later answers", async (t) => {
+  const [lister, writer] = [new FrameClient(zookeeperPort(member)), new FrameClient(zookeeperPort(member))];
+  t.after(() => [lister.socket.destroy(), writer.socket.destroy()]);
+  await Promise.all([lister.begin(), writer.begin()]);
+  const znode = (path: string) => ({ path, data: null, acl: OPEN_ACL, flags: 0 });
+  await writer.ask(OPCODE.create, REQUESTS.create, znode('/d'));
+  const steps = 6;
+  for (let step = 0; step < steps; step++) {
+    const children = Array.from({ length: CHILDREN_A_STEP }, (_, at) => znode(`/d/${step}-${at}`));
+    assert.equal((await writer.ask(OPCODE.multi, multiOf(OPCODE.create, REQUESTS.create), children)).err, 0);
+  }
+  // Each list sets a watch. So behind it, and only behind it, one event is due.
+  let isListing = true;
+  const creating = (async () => {
+    for (let at = 0; isListing; at++) await writer.ask(OPCODE.create, REQUESTS.create, znode(`/d/new-${at}`));
+  })();
+  for (let round = 1; round <= 5; round++) {
+    const heardBefore = lister.heard.all.length;
+    const listed = lister.send(OPCODE.getChildren2, REQUESTS.watch, { path: '/d', watch: true });
+    const later = lister.send(OPCODE.exists, REQUESTS.watch, { path: '/d', watch: false });
+    const { children, stat } = REPLIES.childrenAndStat.read((await lister.reply(listed)).body);
+    assert.ok(children.length >= steps * CHILDREN_A_STEP && children.includes('0-0'));
+    assert.equal(new Set(children).size, stat.childCount);
+    await lister.reply(later);
+    await lister.heard.until(
+      () => lister.heard.all.filter((line) => line.startsWith('event')).length === round,
+    );
+    assert.equal(lister.heard.all[heardBefore], `xid ${listed}`);
+  }
+  isListing = false;
+  await creating;
+});

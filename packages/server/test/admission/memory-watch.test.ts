@@ -1,0 +1,56 @@
+/** When stored data counts as having filled the memory. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MemoryWatch } from '../../src/member/memory-watch.ts';
+
+function watched() {
+  const world = { privateBytes: 0, liveBytes: 0, heapShare: 0, held: 0, garbage: 0, nowMs: 0 };
+  const watch = new MemoryWatch({
+    limitBytes: 1_000,
+    // The member, and a worker.
+    measure: async () => [
+      { ...world, liveBytes: world.liveBytes + world.garbage },
+      { privateBytes: 100, liveBytes: 50, heapShare: 0 },
+    ],
+    heldBytes: () => world.held,
+    collectGarbage: async () => {
+      world.garbage = 0;
+    },
+    log: { info() {}, warn() {} },
+  });
+  const after = async (seconds: number, changes: Partial<typeof world>): Promise<string> => {
+    Object.assign(world, changes);
+    for (let left = seconds; left > 0; left--) {
+      world.nowMs += 1_000;
+      await watch.tick(world.nowMs);
+    }
+    const [finding] = watch.findings();
+    assert.equal(finding?.severity === 'failure', watch.isFull);
+    return finding?.severity ?? 'fine';
+  };
+  return { watch, after };
+}
+
+test('AD8 it warns, then refuses, and takes writes again once data is deleted', async () => {
+  const { after } = watched();
+  assert.equal(await after(9, { privateBytes: 500, liveBytes: 400 }), 'fine');
+  assert.equal(await after(9, { privateBytes: 600, liveBytes: 450 }), 'warning');
+  assert.equal(await after(9, { privateBytes: 720, liveBytes: 550 }), 'failure');
+  // The allocator keeps its pages, and nothing has collected the garbage yet.
+  assert.equal(await after(3, { liveBytes: 100, garbage: 450 }), 'failure');
+  assert.equal(await after(30, {}), 'fine');
+});
+
+test('a peak, garbage, and answers under way are not stored data', async () => {
+  const { after } = watched();
+  await after(9, { privateBytes: 300, liveBytes: 200 });
+  assert.equal(await after(3, { privateBytes: 850, liveBytes: 700 }), 'fine');
+  assert.equal(await after(9, { held: 400 }), 'fine');
+  assert.equal(await after(9, { held: 0, liveBytes: 200, garbage: 500 }), 'fine');
+});
+
+test("a heap near V8's limit is full too, and the finding names that limit", async () => {
+  const { watch, after } = watched();
+  assert.equal(await after(9, { privateBytes: 100, liveBytes: 100, heapShare: 0.85 }), 'failure');
+  assert.match(watch.findings()[0]!.problem, /--max-old-space-size/);
+});

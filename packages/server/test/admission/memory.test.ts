@@ -1,0 +1,140 @@
+/** How memory is shared among clients, and how long answers are built and sent. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { BUILDS_A_LANE_MAX, STALL_MS_MAX, WAIT_MS_MAX } from '../../src/base/admission/limits.ts';
+import { WorkRefusal } from '../../src/base/admission/work-refusal.ts';
+import { type Asked, KINDS, MIB, SteppedAdmission } from './stepped-admission.ts';
+
+/** The budget is a quarter of it, and so is the largest answer. */
+const MEMORY = 256 * MIB;
+
+const stateOf = ({ outcome }: Asked): string =>
+  outcome === undefined ? 'waits' : outcome instanceof WorkRefusal ? outcome.kind : 'built';
+
+test('AD5 whatever clients ask and whenever they leave, memory is bounded, nothing is stuck, and all is given back', () => {
+  const request = fc.record({
+    user: fc.nat(3),
+    mebibytes: fc.nat(60),
+    key: fc.nat(5),
+    leaves: fc.boolean(),
+    turns: fc.nat(9),
+  });
+  fc.assert(
+    fc.property(fc.array(request, { maxLength: 30 }), (requests) => {
+      const world = new SteppedAdmission(MEMORY);
+      const all: Asked[] = [];
+      const turn = (): void => {
+        world.turns();
+        // The budget, one answer beyond it, and a part for each build.
+        assert.ok(world.admission.figures.heldBytes <= (64 + 60 + requests.length) * MIB);
+        for (const asked of all) if (stateOf(asked) !== 'waits') asked.work.end();
+      };
+      for (const [at, { user, mebibytes, key, leaves, turns }] of requests.entries()) {
+        all.push(world.ask(world.begin(`u${user}`), mebibytes, { key: `${key}`, version: () => at >> 1 }));
+        for (let left = turns; left > 0; left--) turn();
+        if (leaves) all[at >> 1]!.work.end();
+      }
+      for (let left = 70 * requests.length; left > 0; left--) turn();
+      assert.deepEqual(
+        all.map(stateOf).filter((state) => state !== 'built' && state !== 'gone'),
+        [],
+      );
+      assert.ok(all.every(({ hasBegun, isClosed }) => hasBegun === isClosed));
+      const { heldBytes, waiting } = world.admission.figures;
+      assert.deepEqual({ heldBytes, waiting }, { heldBytes: 0, waiting: { time: 0, memory: 0 } });
+    }),
+    { numRuns: 200 },
+  );
+});
+
+test('AD5 a user that takes all it can leaves room for another, waits, and is then refused', () => {
+  const world = new SteppedAdmission(MEMORY);
+  const greedy = Array.from({ length: 3 }, () => world.ask(world.begin('a'), 60));
+  world.turns(200);
+  assert.deepEqual(greedy.map(stateOf).sort(), ['built', 'waits', 'waits']);
+  const quiet = world.ask(world.begin('b'), 10);
+  world.turns(20);
+  assert.equal(stateOf(quiet), 'built');
+  world.pass(WAIT_MS_MAX + 500);
+  assert.deepEqual(greedy.map(stateOf).sort(), ['built', 'busy', 'busy']);
+  assert.equal(world.admission.figures.refusals.busy, 2);
+});
+
+test('an answer that could never fit is refused, with the remedy', () => {
+  const world = new SteppedAdmission(MEMORY);
+  const asked = world.ask(world.begin('a'), 100);
+  world.turns(100);
+  assert.match(String(asked.outcome), /more than 64 MiB: ask for less at a time, or raise --memory-limit/);
+});
+
+test('AD6 a client that does not read loses its answer, but only if others wait for the memory', () => {
+  const world = new SteppedAdmission(MEMORY);
+  const stalled = world.ask(world.begin('a'), 60);
+  world.turns(100);
+  const sink = {
+    write: () => false,
+    whenDrained() {},
+    end: () => assert.fail(),
+    abort: () => stalled.work.end(),
+  };
+  stalled.work.send([new Uint8Array(1), new Uint8Array(1)], sink);
+  world.pass(2 * STALL_MS_MAX);
+  assert.equal(stalled.work.isOver, false);
+  const other = world.ask(world.begin('b'), 60);
+  world.pass(5_000);
+  assert.deepEqual([stalled.work.isOver, stateOf(other)], [true, 'built']);
+});
+
+test('AD7 equal answers are built once, and none is older than its request', () => {
+  const world = new SteppedAdmission();
+  let version = 1;
+  const ask = (at: number): Asked =>
+    world.ask(world.begin('a', 'list', `10.0.0.${at}`), 5, { key: 'k', version: () => version });
+  const first = [ask(1), ask(2)];
+  version = 2;
+  const second = ask(3);
+  version = 3;
+  const all = [...first, second, ask(4)];
+  first[0]!.work.end();
+  world.turns(30);
+  assert.deepEqual(
+    all.map(({ hasBegun }) => hasBegun),
+    [true, false, true, false],
+  );
+  assert.deepEqual(
+    all.slice(1).map(({ outcome }) => (outcome as { head: number }).head),
+    [1, 3, 3],
+  );
+  assert.equal(world.admission.figures.heldBytes, 10 * MIB);
+});
+
+test('AD7 namespaces share no answer', () => {
+  const world = new SteppedAdmission();
+  const shared = { key: 'k', version: () => 1 };
+  world.ask(world.begin('a'), 5, shared);
+  const other = world.ask(world.admission.within('team').begin(KINDS('read'), '10.0.0.1', 'a'), 5, shared);
+  assert.equal(other.hasBegun, true);
+});
+
+test('AD3 a build ends when its last client leaves', () => {
+  const world = new SteppedAdmission();
+  const asked = world.ask(world.begin('a'), 50);
+  world.turns(3);
+  asked.work.end();
+  world.turns(60);
+  assert.deepEqual([asked.steps, asked.isClosed, world.admission.figures.heldBytes], [3, true, 0]);
+});
+
+test("a client's builds go in order, and newest first once one has given up", () => {
+  const world = new SteppedAdmission();
+  const all = Array.from({ length: BUILDS_A_LANE_MAX + 4 }, () => world.ask(world.begin('a'), 50));
+  const begunAfter = (leaving: number): boolean[] => {
+    all[leaving]!.work.end();
+    world.turns();
+    return all.slice(BUILDS_A_LANE_MAX).map(({ hasBegun }) => hasBegun);
+  };
+  assert.deepEqual(begunAfter(0), [true, false, false, false]);
+  assert.deepEqual(begunAfter(BUILDS_A_LANE_MAX + 1), [true, false, false, false]);
+  assert.deepEqual(begunAfter(1), [true, false, false, true]);
+});
