@@ -179,6 +179,7 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
         'groups set (of an unknown one)': { name: 'unknown', copies: 3 },
         'groups drain (of an unknown one)': { member: 'unknown' },
         'namespaces set (of an unknown one)': { name: 'unknown' },
+        'namespaces compact (of an unknown one)': { name: 'unknown' },
         'namespaces delete (of an unknown one)': { name: 'unknown' },
         'services healthy': { name: 'web' },
         'access-keys add': { user: 'root' },

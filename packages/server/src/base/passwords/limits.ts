@@ -15,5 +15,7 @@ export const REMEMBERED_MAX = 10_000;
 /** A sender may try so many wrong passwords for a name at once, and then one in each interval. */
 export const FREE_TRIES = 5;
 export const TRY_INTERVAL_MS = 1_000;
+/** The interval for a wrong password that is sent again. That is no guess, and needs no comparison. */
+export const REPEAT_INTERVAL_MS = 50;
 /** A try that would have to wait longer is refused with "too many requests". */
 export const TRY_WAIT_MS_MAX = 5_000;

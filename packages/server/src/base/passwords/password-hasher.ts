@@ -1,7 +1,9 @@
 /** Hashes and verifies passwords. Equal tries share one comparison, and its outcome is remembered. */
+
 import { createHmac, randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { sourceOf } from '@synod/network/sockets/connection-budget.ts';
+import { REPEAT_INTERVAL_MS, TRY_WAIT_MS_MAX } from './limits.ts';
 import { type PasswordWorkerLimits, PasswordWorkers } from './password-workers.ts';
 import { remember, SignInPace, senderOf } from './sign-in-pace.ts';
 
@@ -78,7 +80,8 @@ export class PasswordHasher {
     // Some clients send their password with every request.
     if (this.sentRight.has(sent)) return true;
     // An outdated password is no guess, so it does not slow down the sender's other passwords.
-    if (this.sentWrong.has(sent)) return delay(this.pace.after(sent, false), false, { ref: false });
+    if (this.sentWrong.has(sent))
+      return delay(this.pace.take(sent, REPEAT_INTERVAL_MS) ?? TRY_WAIT_MS_MAX, false, { ref: false });
     return await this.shared(
       sent,
       () => isGone?.() !== true,

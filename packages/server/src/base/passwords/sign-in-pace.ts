@@ -14,9 +14,9 @@ export class SignInPace {
   }
 
   /** Counts a try. @returns how long it must wait. Undefined: too long, and it does not count */
-  take(sender: string): number | undefined {
+  take(sender: string, intervalMs = TRY_INTERVAL_MS): number | undefined {
     const nowMs = this.nowMs();
-    const paidAtMs = Math.max(this.paidAtMs.get(sender) ?? 0, nowMs) + TRY_INTERVAL_MS;
+    const paidAtMs = Math.max(this.paidAtMs.get(sender) ?? 0, nowMs) + intervalMs;
     const waitMs = Math.max(0, paidAtMs - nowMs - FREE_TRIES * TRY_INTERVAL_MS);
     if (waitMs > 0) this.slowedCount++;
     if (waitMs > TRY_WAIT_MS_MAX) return undefined;

@@ -449,9 +449,13 @@ export class ClientConnection implements Requester {
     this.regulate();
   }
 
+  private get waitsForMember(): boolean {
+    return this.outstanding >= WAITING_REQUESTS_MAX || this.requests?.isBackedUp === true;
+  }
+
   /** A session must not expire because the member is busy. A client that does not read gets no such help. */
   private vouch(): void {
-    if (this.outstanding < WAITING_REQUESTS_MAX) {
+    if (!this.waitsForMember) {
       clearInterval(this.vouching);
       this.vouching = undefined;
     } else if (this.socket.writableLength === 0) this.connected?.heard();
@@ -460,7 +464,7 @@ export class ClientConnection implements Requester {
   /** Reads on only while the client reads its answers, few of its requests wait, and its share of the turn lasts. */
   private regulate(): void {
     if (this.phase !== 'served') return;
-    const waitsForMember = this.outstanding >= WAITING_REQUESTS_MAX;
+    const { waitsForMember } = this;
     if (waitsForMember) this.vouching ??= setInterval(() => this.vouch(), VOUCHING_MS).unref();
     const isBusy = waitsForMember || this.output.isFull || this.share.isUsedUp || this.isHeldBack;
     if (isBusy && !this.socket.isPaused()) this.socket.pause();

@@ -98,6 +98,10 @@ export class RequestHandler {
     return this.order.outstanding;
   }
 
+  get isBackedUp(): boolean {
+    return this.order.isBackedUp;
+  }
+
   /** Goes on with the requests that waited for room in the output. */
   proceed(): void {
     this.order.proceed();

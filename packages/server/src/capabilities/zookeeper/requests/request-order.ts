@@ -37,6 +37,11 @@ export class RequestOrder {
     );
   }
 
+  /** A request waits for its turn, and others have come behind it. */
+  get isBackedUp(): boolean {
+    return this.isAdmitting && this.next < this.waiting.length;
+  }
+
   add(request: OrderedRequest): void {
     if (this.isClosed) return;
     if (this.waiting.length === 0 && !this.isProceeding && this.mayStart(request)) {
