@@ -157,10 +157,7 @@ class CheckSupervision implements LeaderWork {
     const { times, round } = this;
     const late: CheckAtIndex[] = [];
     const hopeless: CheckAtIndex[] = [];
-    for (const listed of this.unseen.splice(0, CHECKS_A_TICK)) {
-      const current = this.catalogue.check(listed.facts.node, listed.facts.id);
-      if (current === undefined) continue;
-      const { facts, createIndex, modifyIndex } = current;
+    for (const { facts, createIndex, modifyIndex } of this.unseen.splice(0, CHECKS_A_TICK)) {
       const key = onNode(facts.node, facts.id);
       const known = times.get(key);
       const own =
@@ -169,6 +166,8 @@ class CheckSupervision implements LeaderWork {
           : { createIndex, reportedMs: nowMs, criticalSinceMs: undefined, round };
       own.round = round;
       times.set(key, own);
+      // The next round sees a check that has changed since this one began.
+      if (this.catalogue.check(facts.node, facts.id)?.modifyIndex !== modifyIndex) continue;
       own.criticalSinceMs = facts.status === 'critical' ? (own.criticalSinceMs ?? nowMs) : undefined;
       const check = { node: facts.node, id: facts.id, index: modifyIndex };
       if (isLate(facts, own, expiryMs)) late.push(check);

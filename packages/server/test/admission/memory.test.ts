@@ -86,6 +86,16 @@ test('AD6 a client that does not read loses its answer, but only if others wait 
   assert.deepEqual([stalled.work.isOver, stateOf(other)], [true, 'built']);
 });
 
+test('AD6 a slow client keeps its small answer while a greedy one waits', () => {
+  const world = new SteppedAdmission(MEMORY);
+  const slow = world.ask(world.begin('a'), 2);
+  for (let count = 0; count < 3; count++) world.ask(world.begin('b'), 60);
+  world.turns(200);
+  slow.work.awaitClient(() => assert.fail('it has lost its answer'));
+  world.pass(2 * STALL_MS_MAX);
+  assert.equal(world.admission.figures.waiting.memory, 2);
+});
+
 test('AD7 equal answers are built once, and none is older than its request', () => {
   const world = new SteppedAdmission();
   let version = 1;

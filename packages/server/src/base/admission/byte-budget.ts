@@ -14,6 +14,7 @@ export interface ByteHolding {
 
 /** A wait that ends by itself if it lasts too long. */
 export interface LimitedWait {
+  readonly owner: string;
   readonly sinceMs: number;
   readonly giveUp: () => void;
 }
@@ -75,7 +76,7 @@ export class ByteBudget {
 
   /** For a holding that has no room. Calls one of the two functions, unless the holding is released first. */
   wait(holding: ByteHolding, go: () => void, giveUp: () => void): void {
-    this.waiting.set(holding, { sinceMs: this.clock.nowMs(), go, giveUp });
+    this.waiting.set(holding, { owner: holding.owner, sinceMs: this.clock.nowMs(), go, giveUp });
     this.timer ??= this.clock.setInterval(() => this.review(), REVIEW_MS);
     this.timer.unref();
   }
@@ -86,6 +87,10 @@ export class ByteBudget {
     else this.take(holding.owner, -holding.bytes);
     holding.bytes = 0;
     this.grantSoon();
+  }
+
+  private heldBy(owner: string): number {
+    return (this.byOwner.get(owner) ?? 0) + (this.overdrawn?.owner === owner ? this.overdrawn.bytes : 0);
   }
 
   private isWithinShare(heldBytes: number): boolean {
@@ -109,8 +114,17 @@ export class ByteBudget {
       this.timer = undefined;
       return;
     }
+    // A client that has taken much must not cost a slow one with less its request.
+    const least = this.waiting
+      .values()
+      .reduce((bytes, { owner }) => Math.min(bytes, this.heldBy(owner)), Number.POSITIVE_INFINITY);
     for (const stall of this.stalls)
-      if (nowMs - stall.sinceMs >= STALL_MS_MAX && this.stalls.delete(stall)) stall.giveUp();
+      if (
+        nowMs - stall.sinceMs >= STALL_MS_MAX &&
+        this.heldBy(stall.owner) >= least &&
+        this.stalls.delete(stall)
+      )
+        stall.giveUp();
     for (const [holding, { sinceMs, giveUp }] of this.waiting)
       if (nowMs - sinceMs >= WAIT_MS_MAX && this.waiting.delete(holding)) giveUp();
   }

@@ -156,6 +156,7 @@ export class Work {
     this.stall = undefined;
     if (giveUp === undefined || this.isOver) return;
     this.stall = {
+      owner: this.holding?.owner ?? this.lane.client.owner,
       sinceMs: clock.nowMs(),
       giveUp() {
         refusals.stalled++;
