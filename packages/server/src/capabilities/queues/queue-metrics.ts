@@ -1,10 +1,14 @@
 /** The metrics of queues. Those of messages come from the replicated state, so all hosts of a part report the same. */
+
 import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
 import type { Labels } from '../../base/metrics/distribution.ts';
 import type { MetricFamilies } from '../../base/metrics/families.ts';
 import type { QueueMember } from './actions/action-call.ts';
 import { oldestAgeMs } from './broker/part-reads.ts';
+import type { QueueGroup } from './broker/queue-group.ts';
 import type { DefinedQueue } from './model/queue-definition.ts';
+
+type Rows = Generator<readonly [Labels, number]>;
 
 const STATES = [
   ['ready', 'ready'],
@@ -24,28 +28,29 @@ export function addQueueMetrics(metrics: MetricFamilies, member: QueueMember): v
   const labelOf = ({ id, name }: DefinedQueue): string =>
     auth.isEnabled && !settings.publishesNames ? `#${id}` : name;
   /** One series for each queue. If no member need have all its parts, one for each part. */
-  const byQueue = (read: (parts: readonly QueuePart[]) => number, labels?: Labels): [Labels, number][] =>
-    broker.all().flatMap((queue) => {
+  function* byQueue(read: (parts: readonly QueuePart[]) => number, labels?: Labels): Rows {
+    for (const queue of broker.all()) {
       const { groups } = queue.definition;
       const isSpread = groups.length > 1 && groups.some((group) => broker.groups.hasPlacement(group));
-      const series = Map.groupBy(broker.copiesOf(queue), ({ number }) =>
-        isSpread ? String(number) : undefined,
-      );
-      return Array.from(series, ([group, copies]): [Labels, number] => [
-        { queue: labelOf(queue), ...(group && { group }), ...labels },
-        read(copies.flatMap((copy) => copy.partOf(queue) ?? [])),
-      ]);
-    });
-  metrics.gauges('synod_queue_messages', 'Messages in a queue, by state.', () =>
-    STATES.flatMap(([status, state]) =>
-      byQueue((parts) => parts.reduce((sum, { counts }) => sum + counts[status], 0), { state }),
-    ),
-  );
-  metrics.counters('synod_queue_events_total', 'What happened to the messages of a queue.', () =>
-    EVENTS.flatMap(([total, event]) =>
-      byQueue((parts) => parts.reduce((sum, { facts }) => sum + facts[total], 0), { event }),
-    ),
-  );
+      const copies = broker.copiesOf(queue);
+      const valueIn = (some: readonly QueueGroup[]): number =>
+        read(some.map((copy) => copy.partOf(queue)).filter((part) => part !== undefined));
+      if (isSpread)
+        yield* copies.map(
+          (copy) =>
+            [{ queue: labelOf(queue), group: String(copy.number), ...labels }, valueIn([copy])] as const,
+        );
+      else if (copies.length > 0) yield [{ queue: labelOf(queue), ...labels }, valueIn(copies)];
+    }
+  }
+  metrics.gauges('synod_queue_messages', 'Messages in a queue, by state.', function* () {
+    for (const [status, state] of STATES)
+      yield* byQueue((parts) => parts.reduce((sum, { counts }) => sum + counts[status], 0), { state });
+  });
+  metrics.counters('synod_queue_events_total', 'What happened to the messages of a queue.', function* () {
+    for (const [total, event] of EVENTS)
+      yield* byQueue((parts) => parts.reduce((sum, { facts }) => sum + facts[total], 0), { event });
+  });
   metrics.gauges(
     'synod_queue_oldest_message_age_seconds',
     'How long ago the oldest message of a queue was sent.',
@@ -54,8 +59,12 @@ export function addQueueMetrics(metrics: MetricFamilies, member: QueueMember): v
         (parts) => Math.max(0, ...parts.map((part) => oldestAgeMs(part, broker.clock.dateMs()))) / 1000,
       ),
   );
-  metrics.gauges('synod_queue_waiting_receives', 'Receives that wait for a message at this member.', () =>
-    broker.all().map((queue) => [{ queue: labelOf(queue) }, broker.receivers.waitingAt(queue)]),
+  metrics.gauges(
+    'synod_queue_waiting_receives',
+    'Receives that wait for a message at this member.',
+    function* (): Rows {
+      for (const queue of broker.all()) yield [{ queue: labelOf(queue) }, broker.receivers.waitingAt(queue)];
+    },
   );
   metrics.gauges('synod_queue_store_bytes', 'Bytes in use in the store of a group of queues.', () =>
     Array.from(broker.groups.served.values(), ({ number, service }) => [

@@ -10,8 +10,11 @@ import { present } from '@synod/coordination/state/present.ts';
 import { type TopicDirectory, topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
+import { kindsOf } from '../../base/admission/admission.ts';
+import { WorkRefusal } from '../../base/admission/work-refusal.ts';
 import { Counts, Distributions, doubling } from '../../base/metrics/distribution.ts';
 import type { BasicHost } from '../../host/host.ts';
+import { longRead } from '../../host/long-read.ts';
 import { type OwnCall, OwnCallError, WaitingClient } from '../../host/own-calls.ts';
 import { unreadiness } from '../../host/readiness.ts';
 import type { ActionCall, QueueMember } from './actions/action-call.ts';
@@ -37,6 +40,10 @@ import { TopicRegistry } from './topics/topic-registry.ts';
 /** The second path is also that of the port of S3, where the first could be a bucket. */
 const HEALTH_REQUEST = /^(GET|HEAD) \/_?health$/;
 
+/** Their cost grows with the number of queues, topics or messages. */
+const LONG_READ = /^(List(?!QueueTags|TagsFor|MessageMove)|Describe(Queues|Topics)|Peek)/;
+const OWN_WORK = kindsOf('synod')('queues: long answers');
+
 /** All other errors are invalid arguments. */
 const CALL_STATUS: Partial<Record<SqsErrorName, StatusCode>> = {
   AccessDenied: STATUS.permissionDenied,
@@ -50,7 +57,8 @@ const CALL_STATUS: Partial<Record<SqsErrorName, StatusCode>> = {
 
 /** What a simulated member has too. */
 type QueueServerHost = BrokerHost &
-  Pick<BasicHost, 'serving' | 'calls' | 'log' | 'metrics'> & {
+  Pick<BasicHost, 'serving' | 'calls' | 'log' | 'metrics'> &
+  Partial<Pick<BasicHost, 'admission'>> & {
     readonly config: Pick<BasicHost['config'], 'accessKeyPassphrases'>;
   };
 
@@ -116,7 +124,8 @@ export class QueueServer implements SqsFrontParts {
       : ACTIONS.get(name);
     if (action === undefined) throw new SqsError('InvalidAction', `Queues have no action ${shown(name)}.`);
     const startedMs = performance.now();
-    const output = await action(call);
+    const { work } = call;
+    const output = await (work && LONG_READ.test(name) ? longRead(work, () => action(call)) : action(call));
     this.seconds.observe(name, (performance.now() - startedMs) / 1000);
     return output;
   }
@@ -125,6 +134,10 @@ export class QueueServer implements SqsFrontParts {
     if (error instanceof SqsError) {
       this.errors.add(error.name);
       return error;
+    }
+    if (error instanceof WorkRefusal) {
+      const refusal = new SqsError('RequestThrottled', `The request was refused: ${error.message}.`);
+      return error.kind === 'gone' ? refusal : this.failed(refusal);
     }
     this.host.log.error('a request for a queue met a bug', {
       error: (error as Error).stack ?? String(error),
@@ -147,8 +160,14 @@ export class QueueServer implements SqsFrontParts {
         invocation,
         mayBeRepeated: true,
         client,
+        // The call has had its first turn where it arrived, which may be another process.
+        work: this.host.admission?.begin(OWN_WORK, undefined, user),
       };
-      return (await this.run(action, call, EVENT_ACTIONS.get(action))) ?? {};
+      try {
+        return (await this.run(action, call, EVENT_ACTIONS.get(action))) ?? {};
+      } finally {
+        call.work?.end();
+      }
     });
   }
 

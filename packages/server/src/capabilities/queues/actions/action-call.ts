@@ -1,8 +1,10 @@
 /** One call of an action, from an SQS client or Synod's own, and the rights of its caller. */
+
 import { hash } from 'node:crypto';
 import type { Access } from '@synod/coordination/auth/auth-commands.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
 import { keyOfQueue } from '@synod/coordination/auth/guarded-names.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import type { Log } from '../../../base/log/log.ts';
 import type { WaitingClient } from '../../../host/own-calls.ts';
 import type { QueueBroker } from '../broker/broker.ts';
@@ -36,6 +38,8 @@ export interface ActionCall extends QueueCaller {
   /** Goes with each sent message that has no AWSTraceHeader of its own (Q31). */
   readonly traceHeader?: string | undefined;
   readonly client: WaitingClient;
+  /** Undefined in a simulated member. */
+  readonly work: Work | undefined;
 }
 
 /** Rejects with SqsError. */

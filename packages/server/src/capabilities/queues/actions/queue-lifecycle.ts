@@ -136,11 +136,10 @@ function newDefinition(call: ActionCall, { name, attributes, tags }: WantedQueue
 }
 
 function emptiestGroup({ broker, settings }: QueueMember): number {
-  const used = broker.all().flatMap(({ definition }) => definition.groups);
-  const counts = Array.from(
-    { length: settings.groups },
-    (_, at) => used.filter((group) => group === at + 1).length,
-  );
+  const used = new Map<number, number>();
+  for (const { definition } of broker.all())
+    for (const group of definition.groups) used.set(group, (used.get(group) ?? 0) + 1);
+  const counts = Array.from({ length: settings.groups }, (_, at) => used.get(at + 1) ?? 0);
   return counts.indexOf(Math.min(...counts)) + 1;
 }
 

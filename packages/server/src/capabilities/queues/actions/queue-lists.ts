@@ -1,10 +1,9 @@
 /** The actions that find queues. A list has only those that the caller has a right to. */
 
 import type { DescribedQueue } from '@synod/client/queue-messages.ts';
-import { byBytes } from '@synod/coordination/state/values.ts';
 import { MessageCounts } from '../broker/message-counts.ts';
 import { catchUp } from '../broker/service-calls.ts';
-import { RESULTS_A_LIST } from '../model/limits.ts';
+import { QUEUES_A_STEP, RESULTS_A_LIST } from '../model/limits.ts';
 import { type DefinedQueue, deadLetterName } from '../model/queue-definition.ts';
 import { invalidValue } from '../model/sqs-error.ts';
 import { type ActionCall, demand, isPermitted, permittedName, urlOf } from './action-call.ts';
@@ -35,11 +34,15 @@ export async function listDeadLetterSourceQueues(call: ActionCall): Promise<obje
 export async function describeQueues(call: ActionCall): Promise<object> {
   const { broker } = call.member;
   const queues = await visibleQueues(call);
-  const counts = await MessageCounts.of(
-    broker,
-    queues.flatMap((queue) => [queue, broker.named(deadLetterName(queue)) ?? []].flat()),
-  );
-  return { Queues: queues.map((queue) => describe(call, queue, counts)) };
+  const described: DescribedQueue[] = [];
+  for (let from = 0; from < queues.length; from += QUEUES_A_STEP) {
+    const some = queues.slice(from, from + QUEUES_A_STEP);
+    const dead = some.flatMap((queue) => broker.named(deadLetterName(queue)) ?? []);
+    const counts = await MessageCounts.of(broker, [...some, ...dead]);
+    await call.work?.turn();
+    described.push(...some.map((queue) => describe(call, queue, counts)));
+  }
+  return { Queues: described };
 }
 
 function describe(call: ActionCall, queue: DefinedQueue, counts: MessageCounts): DescribedQueue {
@@ -68,10 +71,10 @@ async function visibleQueues(call: ActionCall): Promise<DefinedQueue[]> {
   const { broker } = call.member;
   const prefix = call.input.text('QueueNamePrefix') ?? '';
   await catchUp(broker.service);
+  await call.work?.turn();
   return broker
-    .all()
-    .filter(({ name }) => name.startsWith(prefix) && isPermitted(call, name, 'read or write'))
-    .sort((one, other) => byBytes(one.name, other.name));
+    .byName()
+    .filter(({ name }) => name.startsWith(prefix) && isPermitted(call, name, 'read or write'));
 }
 
 function pageOf(
@@ -82,7 +85,8 @@ function pageOf(
   const token = call.input.text('NextToken') || TOKEN_PREFIX;
   if (!token.startsWith(TOKEN_PREFIX))
     throw invalidValue('NextToken', token, 'Must be the NextToken of an earlier answer');
-  const rest = queues.filter(({ name }) => name > token.slice(TOKEN_PREFIX.length));
+  const after = token.slice(TOKEN_PREFIX.length);
+  const rest = queues.filter(({ name }) => name > after);
   const page = rest.slice(0, count ?? RESULTS_A_LIST.max);
   const last = count !== undefined && rest.length > count ? page.at(-1) : undefined;
   return {

@@ -1,4 +1,6 @@
 /** ReceiveMessage, and the way to undo it. */
+import { SMALL_BYTES } from '../../../base/admission/limits.ts';
+import type { ReceivedMessage } from '../broker/receivers.ts';
 import { MESSAGES_A_RECEIVE, VISIBILITY_SECONDS, WAIT_SECONDS } from '../model/limits.ts';
 import type { DefinedQueue } from '../model/queue-definition.ts';
 import { handleOf } from '../model/receipt-handle.ts';
@@ -41,9 +43,33 @@ async function receive(call: ActionCall, queue: DefinedQueue): Promise<object> {
     checkRights: () => demand(call, queue.name, 'readwrite'),
   });
   if (messages.length === 0) return {};
+  await admitAnswer(call, queue, messages);
   return {
     Messages: messages.map((message) =>
       messageOutput(view, message, handleOf(queue, message.group, message.taken)),
     ),
   };
+}
+
+/** A large answer waits for a turn. If the client has no memory left, or leaves meanwhile, its messages go back at once. */
+async function admitAnswer(
+  { work, member: { broker } }: ActionCall,
+  queue: DefinedQueue,
+  messages: readonly ReceivedMessage[],
+): Promise<void> {
+  const bytes = messages.reduce((sum, { content }) => sum + content.length, 0);
+  if (work === undefined || bytes <= SMALL_BYTES) return;
+  try {
+    if (!work.hold(bytes)) throw work.refuse();
+    await work.turn();
+  } catch (refusal) {
+    for (const [group, ofGroup] of Map.groupBy(messages, ({ group }) => group)) {
+      const receipts = ofGroup.map(({ taken }) => taken);
+      await broker.run(group, queue, { kind: 'giveBack', queue: queue.id, receipts });
+    }
+    throw refusal;
+  } finally {
+    // The front counts the text of the answer instead.
+    work.hold(-bytes);
+  }
 }

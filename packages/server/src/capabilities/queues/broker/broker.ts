@@ -8,6 +8,7 @@ import {
   queueDirectoryModule,
 } from '@synod/coordination/queues/queue-directory.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import { byBytes } from '@synod/coordination/state/values.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { clockOf } from '../../../host/service-calls.ts';
@@ -45,12 +46,17 @@ export class QueueBroker {
   private readonly host: BrokerHost;
   private readonly routes: LetterRoutes;
   private readonly parsed = new WeakMap<QueueListing, DefinedQueue>();
+  /** Until the directory changes. */
+  private lists: { all?: readonly DefinedQueue[]; byName?: readonly DefinedQueue[] } = {};
 
   constructor(host: BrokerHost, directory: QueueDirectory) {
     this.host = host;
     this.service = host.service;
     this.clock = clockOf(host.service);
     this.directory = directory;
+    directory.listeners.add(() => {
+      this.lists = {};
+    });
     this.reaches = (member) => host.reaches(member);
     this.groups = new GroupCopies(host);
     this.router = new GroupRouter(this, host.streams);
@@ -78,10 +84,16 @@ export class QueueBroker {
   }
 
   /** In the order of their creation. */
-  all(): DefinedQueue[] {
-    return [...this.directory.byId.values()].flatMap((listing) =>
-      listing.name === SKIPPING_NAME ? [] : this.parse(listing),
-    );
+  all(): readonly DefinedQueue[] {
+    this.lists.all ??= [...this.directory.byId.values()]
+      .filter(({ name }) => name !== SKIPPING_NAME)
+      .map((listing) => this.parse(listing));
+    return this.lists.all;
+  }
+
+  byName(): readonly DefinedQueue[] {
+    this.lists.byName ??= this.all().toSorted((one, other) => byBytes(one.name, other.name));
+    return this.lists.byName;
   }
 
   /** The queue as the cluster knows it now. */

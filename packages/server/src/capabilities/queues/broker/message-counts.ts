@@ -28,9 +28,10 @@ export class MessageCounts {
 
   /** @param source counts only those that failed there */
   deadLetters(queue: DefinedQueue, source?: DefinedQueue): number {
-    return this.partsOf(queue)
-      .flatMap(({ deadLetters }) => deadLetters)
-      .reduce((sum, [id, count]) => (source === undefined || id === source.id ? sum + count : sum), 0);
+    let sum = 0;
+    for (const { deadLetters } of this.partsOf(queue))
+      for (const [id, count] of deadLetters) if (source === undefined || id === source.id) sum += count;
+    return sum;
   }
 
   oldestAgeMs(queue: DefinedQueue): number {

@@ -3,10 +3,12 @@
  * makes it follow the directory, and brings its letters to other groups. Each step may be repeated, also by two members at once.
  */
 
+import type { PartSettings } from '@synod/coordination/queues/queue-commands.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import type { Timer } from '@synod/network/timers/timer-clock.ts';
 import type { Log } from '../../../base/log/log.ts';
 import type { HostHolds } from '../../../services/backup/taking/backup-holds.ts';
+import { QUEUES_A_STEP } from '../model/limits.ts';
 import { activeTask, type DefinedQueue, inletsOf } from '../model/queue-definition.ts';
 import { SqsError } from '../model/sqs-error.ts';
 import type { QueueBroker } from './broker.ts';
@@ -32,6 +34,12 @@ export class QueueUpkeep {
   private readonly timer: Timer;
   /** The names of the jobs that run. */
   private readonly running = new Set<string>();
+  /** Settings of parts that were found to agree with a version of their queue. A change replaces either object. */
+  private readonly agreed = new WeakMap<PartSettings, DefinedQueue>();
+  /** The list whose groups are kept, and those of its queues that need regular work. */
+  private followed:
+    | { readonly all: readonly DefinedQueue[]; readonly busy: readonly DefinedQueue[] }
+    | undefined;
   private isStopped = false;
 
   constructor(broker: QueueBroker, log: Log, letters: LetterHolds) {
@@ -54,24 +62,33 @@ export class QueueUpkeep {
   }
 
   private review(): void {
-    this.followDirectory();
+    const busy = this.followDirectory().map(({ id }) => id);
     for (const group of this.broker.groups.served.values()) {
       this.emptyOutbox(group);
-      this.emptyInlets(group, group.state.store.parts.keys());
+      this.emptyInlets(
+        group,
+        busy.filter((id) => group.state.store.parts.has(id)),
+      );
       if (group.leads) this.begin(`parts of group ${group.number}`, () => this.mendParts(group));
     }
   }
 
-  private followDirectory(): void {
+  /** @returns the queues that have a move task or an inlet */
+  private followDirectory(): readonly DefinedQueue[] {
     const { broker } = this;
     for (const number of broker.groups.founded()) broker.groups.keep(number);
-    for (const { id, name, definition } of broker.all()) {
-      for (const number of definition.groups) broker.groups.keep(number);
+    const all = broker.all();
+    if (this.followed?.all !== all) {
+      for (const { definition } of all) for (const number of definition.groups) broker.groups.keep(number);
+      const busy = all.filter(({ definition }) => activeTask(definition) || inletsOf(definition).length > 0);
+      this.followed = { all, busy };
+    }
+    for (const { id, name, definition } of this.followed.busy)
       if (activeTask(definition) !== undefined)
         this.begin(`move task of ${name}`, () =>
           runMoveTask(broker, id, () => !this.isStopped && broker.groups.served.get(0)?.leads === true),
         );
-    }
+    return this.followed.busy;
   }
 
   private emptyOutbox(group: QueueGroup): void {
@@ -106,12 +123,17 @@ export class QueueUpkeep {
     const { store } = group.state;
     const ids = [...store.parts.keys()];
     await skipLostIds(this.broker, store.highestQueue);
-    for (const id of ids) {
+    for (const [at, id] of ids.entries()) {
+      if (at > 0 && at % QUEUES_A_STEP === 0) await this.broker.clock.pause(0);
       if (!group.isServed) return;
+      const settings = store.parts.get(id)?.facts.settings;
+      const seen = this.broker.withId(id);
+      if (settings !== undefined && seen !== undefined && this.agreed.get(settings) === seen) continue;
       await skipLostVersions(this.broker, group, id);
       const queue = this.broker.withId(id);
       if (this.broker.directory.wasDeleted(id)) await group.submit({ kind: 'drop', queue: id });
       else if (queue !== undefined && !group.isConfigured(queue)) await group.configure(queue);
+      else if (settings !== undefined && seen !== undefined) this.agreed.set(settings, seen);
     }
   }
 

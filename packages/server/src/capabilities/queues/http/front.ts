@@ -5,8 +5,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { answersForAccess, type WebAccess } from '@synod/network/http1/web-access.ts';
 import { type Admission, kindsOf } from '../../../base/admission/admission.ts';
+import { SMALL_BYTES } from '../../../base/admission/limits.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import type { Audit } from '../../../base/log/audit-entry.ts';
 import type { BasicHost } from '../../../host/host.ts';
+import { holdAnswer } from '../../../host/http/large-answer.ts';
 import { type BodyProblem, receiveWholeBody } from '../../../host/http/whole-body.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
 import type { ActionCall, QueueMember } from '../actions/action-call.ts';
@@ -33,7 +36,9 @@ export interface SqsFrontParts {
   failed(error: unknown): SqsError;
 }
 
-const KINDS = kindsOf('sqs');
+const KINDS = { sqs: kindsOf('sqs', /^ChangeMessageVisibility/), sns: kindsOf('sns') } as const;
+/** The answer to any other action must be sent, because the action has had its effect. */
+const READ = /^(Get|List|Describe|Peek)/;
 
 export class SqsFront {
   private readonly parts: SqsFrontParts;
@@ -68,16 +73,20 @@ export class SqsFront {
       response.writeHead(status, headers).end(text);
     };
     const audited = this.audit && new AuditedAction(this.audit, request.socket.remoteAddress);
-    const work = this.admission.overHttp(KINDS('request'), response);
+    const work = this.admission.overHttp(KINDS.sqs('request'), response);
     try {
       const body = await receiveWholeBody(request, work, {
         bytesMax: REQUEST_BYTES_MAX,
         errorOf: errorOfBody,
       });
+      // Hashing and parsing it takes time too.
+      if (body.length > SMALL_BYTES) await work.turn();
       if (form === XML_FORM && asksForSns(request, body)) form = SNS_FORM;
-      const { action, output } = await this.answer(request, body, form, client, audited);
+      const { action, output } = await this.answer(request, body, form, { client, work }, audited);
+      const text = form.writeAnswer(action, output, requestId);
+      if (!holdAnswer(work, response, text.length) && READ.test(action)) throw work.refuse();
       audited?.answered(form, output);
-      send(200, form.writeAnswer(action, output, requestId));
+      send(200, text);
     } catch (thrown) {
       const failure = this.parts.failed(thrown);
       const error = form === SNS_FORM ? failure.forTopics() : failure;
@@ -93,13 +102,15 @@ export class SqsFront {
     request: IncomingMessage,
     body: Buffer,
     form: WireForm,
-    client: WaitingClient,
+    { client, work }: { readonly client: WaitingClient; readonly work: Work },
     audited: AuditedAction | undefined,
   ): Promise<{ action: string; output: object | undefined }> {
     const { member, signers } = await this.parts.served();
     const { user, sender } = await signers.find(request, body, form.service);
     const { action, input } = form.read(request, body);
     audited?.asked(user, action, input);
+    work.identify(user, KINDS[form.service](action));
+    await work.turn();
     const { headers } = request;
     const invocation = headers['amz-sdk-invocation-id'] as string | undefined;
     const isSecure = request.socket instanceof TLSSocket || headers['x-forwarded-proto'] === 'https';
@@ -113,6 +124,7 @@ export class SqsFront {
       mayBeRepeated: invocation !== undefined && !/\battempt=1\b/.test(String(headers['amz-sdk-request'])),
       traceHeader: traceHeaderOf(request),
       client,
+      work,
     });
     return { action, output };
   }

@@ -48,6 +48,8 @@ export const RATE_LIMIT = {
 } as const;
 /** A page of messages that are only looked at ends after this many bytes. */
 export const PEEK_BYTES_MAX = 2 * MESSAGE_BYTES_MAX;
+/** Work for all queues looks at this many, and then lets the member do other work. */
+export const QUEUES_A_STEP = 200;
 /** How long a request waits for a member to start, a group to open, or a leader to be elected. Past it: 503. */
 export const UNAVAILABLE_AFTER_MS = 5_000;
 /** Fields of a form. A full batch has less than half as many. */

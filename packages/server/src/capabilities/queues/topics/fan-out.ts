@@ -74,7 +74,9 @@ export async function fanOut(
     filtered_out: messages.length * topic.subscriptions.length - copies.length,
     queue_missing: copies.length - delivered,
   };
-  for (const [event, count] of Object.entries(counts)) call.counts.add(`${topic.id} ${event}`, count);
+  const totals = call.counts.get(topic.id) ?? {};
+  for (const [event, count] of Object.entries(counts)) totals[event] = (totals[event] ?? 0) + count;
+  call.counts.set(topic.id, totals);
   return accepted;
 }
 

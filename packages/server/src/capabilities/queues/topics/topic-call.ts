@@ -1,16 +1,15 @@
 /** One call of an action of topics, and the rights of its caller. */
 import { keyOfTopic } from '@synod/coordination/auth/guarded-names.ts';
-import type { Counts } from '../../../base/metrics/distribution.ts';
 import type { ActionCall, QueueCaller, QueueRight } from '../actions/action-call.ts';
 import { SqsError } from '../model/sqs-error.ts';
+import type { TopicCounts } from './topic-metrics.ts';
 import { topicNameIn } from './topic-names.ts';
 import type { TopicRegistry } from './topic-registry.ts';
 
 /** What all calls of topics at a member share. */
 export interface TopicParts {
   readonly topics: TopicRegistry;
-  /** By the id of a topic, a space, and an event. */
-  readonly counts: Counts;
+  readonly counts: TopicCounts;
 }
 
 export interface TopicCall extends ActionCall, TopicParts {}

@@ -1,35 +1,37 @@
 /** The metrics of topics. A member counts the messages that were published through it. */
-import { Counts, type Labels } from '../../../base/metrics/distribution.ts';
 import type { MetricFamilies } from '../../../base/metrics/families.ts';
 import type { QueueMember } from '../actions/action-call.ts';
 import type { DefinedTopic, TopicRegistry } from './topic-registry.ts';
 
 const EVENTS = ['published', 'delivered', 'filtered_out', 'queue_missing'];
 
-/** @returns the counts of TopicParts */
-export function addTopicMetrics(metrics: MetricFamilies, member: QueueMember, topics: TopicRegistry): Counts {
+/** By the id of a topic, and then by event. */
+export type TopicCounts = Map<string, Record<string, number>>;
+
+export function addTopicMetrics(
+  metrics: MetricFamilies,
+  member: QueueMember,
+  topics: TopicRegistry,
+): TopicCounts {
   const { broker, auth, settings } = member;
   const labelOf = ({ id, name }: DefinedTopic): string =>
     auth.isEnabled && !settings.publishesNames ? `#${id.slice(0, 8)}` : name;
-  let labels = new Map<string, Labels>();
-  const counts = new Counts((key) => labels.get(key) ?? {});
+  const counts: TopicCounts = new Map();
   metrics.counters(
     'synod_topic_events_total',
     'Messages of a topic, and what became of their copies.',
-    () => {
-      labels = new Map(
-        topics
-          .all()
-          .flatMap((topic) =>
-            EVENTS.map((event) => [`${topic.id} ${event}`, { topic: labelOf(topic), event }]),
-          ),
-      );
-      return counts.only(new Set(labels.keys()));
+    function* () {
+      const all = topics.all();
+      const ids = new Set(all.map(({ id }) => id));
+      for (const id of counts.keys()) if (!ids.has(id)) counts.delete(id);
+      for (const topic of all)
+        for (const event of EVENTS)
+          yield [{ topic: labelOf(topic), event }, counts.get(topic.id)?.[event] ?? 0];
     },
   );
-  metrics.gauges('synod_topic_subscriptions', 'Subscriptions of a topic.', () =>
-    topics.all().map((topic) => [{ topic: labelOf(topic) }, topic.subscriptions.length]),
-  );
+  metrics.gauges('synod_topic_subscriptions', 'Subscriptions of a topic.', function* () {
+    for (const topic of topics.all()) yield [{ topic: labelOf(topic) }, topic.subscriptions.length];
+  });
   metrics.gauges(
     'synod_queue_outbox_messages',
     'Messages that wait in a group for a queue of another group.',

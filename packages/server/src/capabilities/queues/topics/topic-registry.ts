@@ -51,18 +51,25 @@ export class TopicRegistry {
   private readonly filters = new WeakMap<StoredSubscription, MessageFilter | undefined>();
   /** By name: the end of the changes that wait at this member. At the same time, all but one would be in vain. */
   private readonly changing = new Map<string, Promise<unknown>>();
+  /** Until the directory changes. */
+  private sorted: readonly DefinedTopic[] | undefined;
 
   constructor(broker: QueueBroker, directory: TopicDirectory) {
     this.broker = broker;
     this.directory = directory;
-    directory.listeners.add(() => queueMicrotask(() => this.keepGroups()));
+    directory.listeners.add(() => {
+      this.sorted = undefined;
+      queueMicrotask(() => this.keepGroups());
+    });
     this.keepGroups();
   }
 
   /** As far as this member knows, by name. */
-  all(): DefinedTopic[] {
-    const topics = Array.from(this.directory.byName.values(), (listing) => this.parse(listing));
-    return topics.sort((one, other) => byBytes(one.name, other.name));
+  all(): readonly DefinedTopic[] {
+    this.sorted ??= Array.from(this.directory.byName.values(), (listing) => this.parse(listing)).sort(
+      (one, other) => byBytes(one.name, other.name),
+    );
+    return this.sorted;
   }
 
   /** The topic as the cluster knows it now. Afterwards this member also knows all queues. */

@@ -136,6 +136,7 @@ export function attributeIn(input: RequestParameters): [string, string] {
 /** By name. */
 export async function visibleTopics(call: TopicCall): Promise<DefinedTopic[]> {
   await catchUp(call.member.broker.service);
+  await call.work?.turn();
   return call.topics.all().filter(({ name }) => mayUseTopic(call, name, 'read or write'));
 }
 
