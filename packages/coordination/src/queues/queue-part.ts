@@ -115,12 +115,12 @@ export class QueuePart {
   /** When the next hidden message becomes ready, or the rate limit has room again, in queue time. */
   get nextReadyMs(): number {
     const { delayed, inFlight } = this.deadlines;
-    return Math.min(firstRank(delayed) + this.sharedDelayMs, firstRank(inFlight), this.gate.nextRoomMs);
+    return Math.min(delayed.firstRank + this.sharedDelayMs, inFlight.firstRank, this.gate.nextRoomMs);
   }
 
   /** When the next message is too old, in queue time. */
   get nextExpiryMs(): number {
-    return firstRank(this.births) + this.facts.settings.retentionMs;
+    return this.births.firstRank + this.facts.settings.retentionMs;
   }
 
   /** The delay that is not part of `dueMs`, so that a change affects all delayed messages at once (Q16). */
@@ -318,8 +318,4 @@ export class QueuePart {
 
 function birthOf({ bornMs, broughtAgeMs }: MessageState): number {
   return bornMs - broughtAgeMs;
-}
-
-function firstRank(pairs: SortedPairs): number {
-  return pairs.first()?.rank ?? Number.POSITIVE_INFINITY;
 }

@@ -71,14 +71,19 @@ export class QueueTimekeeper implements LeaderWork {
 
   private neededPauseMs(): number {
     const { parts, windows, stories, clock, hasOldShelves } = this.queues.store;
-    const ageing = [...parts.values(), ...windows, stories];
-    if (hasOldShelves || ageing.some(({ awaitsTick }) => awaitsTick)) return 0;
-    let pauseMs = Number.POSITIVE_INFINITY;
-    const heed = (dueMs: number, paceMs: number): void => {
-      if (Number.isFinite(dueMs)) pauseMs = Math.min(pauseMs, paceMs, dueMs - clock.nowMs);
-    };
-    for (const { nextReadyMs } of parts.values()) heed(nextReadyMs, HIDDEN_PACE_MS);
-    for (const { nextExpiryMs } of ageing) heed(nextExpiryMs, AGEING_PACE_MS);
-    return pauseMs;
+    if (hasOldShelves) return 0;
+    let [readyMs, expiryMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+    for (const part of parts.values()) {
+      if (part.awaitsTick) return 0;
+      readyMs = Math.min(readyMs, part.nextReadyMs);
+      expiryMs = Math.min(expiryMs, part.nextExpiryMs);
+    }
+    for (const ids of [...windows, stories]) {
+      if (ids.awaitsTick) return 0;
+      expiryMs = Math.min(expiryMs, ids.nextExpiryMs);
+    }
+    const pauseUntil = (dueMs: number, paceMs: number): number =>
+      Number.isFinite(dueMs) ? Math.min(paceMs, dueMs - clock.nowMs) : Number.POSITIVE_INFINITY;
+    return Math.min(pauseUntil(readyMs, HIDDEN_PACE_MS), pauseUntil(expiryMs, AGEING_PACE_MS));
   }
 }

@@ -20,9 +20,15 @@ export class SortedPairs {
   /** In order, and none is empty. */
   private readonly runs: Run[] = [];
   private count = 0;
+  private lowestRank = Number.POSITIVE_INFINITY;
 
   get size(): number {
     return this.count;
+  }
+
+  /** Infinity if there is no pair. It needs no search, because every tick asks it of every queue. */
+  get firstRank(): number {
+    return this.lowestRank;
   }
 
   /** The pair must not be in the set. */
@@ -38,6 +44,7 @@ export class SortedPairs {
     }
     run.insert(rank, number);
     this.count++;
+    this.lowestRank = Math.min(this.lowestRank, rank);
   }
 
   /** Ignores a pair that is not in the set. */
@@ -47,6 +54,7 @@ export class SortedPairs {
     if (run === undefined || !run.remove(rank, number)) return;
     this.count--;
     if (run.size === 0) this.runs.splice(index, 1);
+    if (rank === this.lowestRank) this.lowestRank = this.runs[0]?.pairAt(0).rank ?? Number.POSITIVE_INFINITY;
   }
 
   /** The first pair with this rank or a higher one. */

@@ -22,6 +22,7 @@ test('pairs stay sorted while runs are split and emptied', () => {
         model.push({ rank, number });
         model.sort((one, other) => one.rank - other.rank || one.number - other.number);
       }
+      assert.equal(pairs.firstRank, model[0]?.rank ?? Number.POSITIVE_INFINITY);
       const within = model.filter((one) => one.rank >= rank && one.rank <= rank + 2).map((one) => one.number);
       assert.deepEqual(
         [pairs.size, pairs.first(rank), pairs.last(rank), pairs.numbers(30, { from: rank, to: rank + 2 })],
