@@ -14,15 +14,28 @@ export interface CollectedFamily {
   readonly values: readonly Omit<Sample, 'le'>[];
 }
 
+/** A family with its rows as they stand on the page, in pieces. */
+export interface WrittenFamily extends Omit<CollectedFamily, 'values'> {
+  readonly pieces: readonly string[];
+}
+
+/** The families of another process. It writes their rows itself, because so many objects would hold up both sides. */
+export interface OtherFamilies {
+  collect(name: string): Promise<readonly CollectedFamily[]>;
+  written(labels: Labels): Promise<readonly WrittenFamily[]>;
+}
+
 /** Rows of the page in one step. */
 const ROWS_A_STEP = 500;
+/** Small families share a step until they have this much text. */
+const PIECE_CHARACTERS = 16 * 1024;
 
 export class MetricFamilies {
   readonly registry: Registry;
   /** By the name of a family: where its samples come from. */
   private readonly sources = new Map<string, Set<Family['read']>>();
   private readonly own = new Set<string>();
-  private readonly included: (() => Promise<CollectedFamily[]>)[] = [];
+  private readonly included = new Map<OtherFamilies, Labels>();
   private readonly added: ((family: Family) => void) | undefined;
 
   /** @param added only for `part` */
@@ -48,66 +61,52 @@ export class MetricFamilies {
   }
 
   /** Adds the families of another process, whose rows get these labels. */
-  include(labels: Labels, collect: () => Promise<readonly CollectedFamily[]>): void {
-    this.included.push(async () =>
-      (await collect()).map((family) => ({
+  include(labels: Labels, other: OtherFamilies): void {
+    this.included.set(other, labels);
+  }
+
+  /** The family of this name, if there is one. With the rows of other processes. */
+  async collect(name: string): Promise<CollectedFamily[]> {
+    const others = Array.from(this.included, async ([other, labels]) =>
+      (await other.collect(name)).map((family) => ({
         ...family,
         values: family.values.map((row) => ({ ...row, labels: { ...row.labels, ...labels } })),
       })),
     );
-  }
-
-  /** With the rows of other processes. Undefined: all families. */
-  async collect(name?: string): Promise<CollectedFamily[]> {
-    const metrics = this.registry
-      .getMetricsAsArray()
-      .filter((one) => name === undefined || one.name === name);
-    const own = metrics.map(
-      async (one) => [await this.registry.getSingleMetric(one.name)!.get()] as unknown as CollectedFamily[],
-    );
-    const families = (await Promise.all([...own, ...this.included.map((source) => source())])).flat();
-    return Array.from(Map.groupBy(families, (family) => family.name).values(), (alike) => ({
-      ...alike[0]!,
-      values: alike.flatMap(({ values }) => values),
-    })).filter((family) => name === undefined || family.name === name);
+    const alike = (await Promise.all([this.fromRegistry(name), ...others])).flat();
+    return alike.slice(0, 1).map((first) => ({ ...first, values: alike.flatMap(({ values }) => values) }));
   }
 
   /** The page in Prometheus's format, in pieces. Each step reads the next rows, so a family with many should yield them one by one. */
   async page(): Promise<Generator<string, void, void>> {
-    const listed = this.registry.getMetricsAsArray() as unknown as CollectedFamily[];
-    const ofLibrary = listed
-      .filter(({ name }) => !this.sources.has(name))
-      .map(
-        async ({ name }) => (await this.registry.getSingleMetric(name)!.get()) as unknown as CollectedFamily,
-      );
-    const collected = (await Promise.all([...ofLibrary, ...this.included.map((source) => source())])).flat();
-    return this.pieces([...listed, ...collected]);
+    const others = Array.from(this.included, ([other, labels]) => other.written(labels));
+    return pageOf((await Promise.all([this.unwritten(NO_LABELS), ...others])).flat());
   }
 
-  private *pieces(families: readonly CollectedFamily[]): Generator<string, void, void> {
-    let text = '';
-    let rows = 0;
-    for (const [name, alike] of Map.groupBy(families, (family) => family.name)) {
-      const { help, type } = alike[0]!;
-      text += `${rows > 0 ? '\n' : ''}# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n`;
-      rows++;
-      const reads = [
-        ...(this.sources.get(name) ?? []),
-        ...alike.map(
-          ({ values = [] }) =>
-            () =>
-              values,
-        ),
-      ];
-      for (const read of reads)
-        for (const sample of read()) {
-          text += rowOf(name, sample);
-          if (++rows % ROWS_A_STEP !== 0) continue;
-          yield text;
-          text = '';
-        }
-    }
-    yield text;
+  /** For the process that includes this one. Its steps are those of `page`. */
+  async written(labels: Labels): Promise<Generator<void, WrittenFamily[], void>> {
+    return writeAll(await this.unwritten(labels));
+  }
+
+  private async fromRegistry(name: string): Promise<CollectedFamily[]> {
+    const metric = this.registry.getSingleMetric(name);
+    return metric === undefined ? [] : [(await metric.get()) as unknown as CollectedFamily];
+  }
+
+  private unwritten(labels: Labels): Promise<UnwrittenFamily[]> {
+    const listed = this.registry.getMetricsAsArray() as unknown as CollectedFamily[];
+    return Promise.all(
+      listed.map(async ({ name, help, type }) => {
+        const reads =
+          this.sources.get(name) ??
+          (await this.fromRegistry(name)).map(
+            ({ values }) =>
+              () =>
+                values,
+          );
+        return { name, help, type, pieces: piecesOf(name, reads, labels) };
+      }),
+    );
   }
 
   gauge(name: string, help: string, read: () => number): void {
@@ -190,9 +189,61 @@ interface Sample {
   readonly value: number;
 }
 
-function rowOf(name: string, { metricName = name, le, labels, value }: Sample): string {
-  let pairs = le === undefined ? '' : `,le="${le}"`;
+/** Its rows are read when its pieces are. */
+type UnwrittenFamily = Omit<WrittenFamily, 'pieces'> & { readonly pieces: Iterable<string> };
+
+function* piecesOf(name: string, reads: Iterable<Family['read']>, labels: Labels): Generator<string> {
+  const lastPairs = pairsOf(labels);
+  let text = '';
+  let rows = 0;
+  for (const read of [...reads])
+    for (const sample of read()) {
+      text += rowOf(name, sample, lastPairs);
+      if (++rows % ROWS_A_STEP !== 0) continue;
+      yield text;
+      text = '';
+    }
+  yield text;
+}
+
+function* writeAll(families: readonly UnwrittenFamily[]): Generator<void, WrittenFamily[], void> {
+  const written: WrittenFamily[] = [];
+  for (const family of families) {
+    const pieces: string[] = [];
+    // A piece that follows another one ends a step. Reading it as bytes makes one text of its rows.
+    for (const piece of family.pieces) if (pieces.push(Buffer.from(piece).toString()) > 1) yield;
+    written.push({ ...family, pieces });
+  }
+  return written;
+}
+
+function* pageOf(families: readonly UnwrittenFamily[]): Generator<string, void, void> {
+  let text = '';
+  let gap = '';
+  for (const [name, alike] of Map.groupBy(families, (family) => family.name)) {
+    const { help, type } = alike[0]!;
+    text += `${gap}# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n`;
+    gap = '\n';
+    for (const { pieces } of alike)
+      for (const piece of pieces) {
+        text += piece;
+        if (text.length < PIECE_CHARACTERS) continue;
+        yield text;
+        text = '';
+      }
+  }
+  yield text;
+}
+
+/** Each with a comma before it. */
+function pairsOf(labels: Labels): string {
+  let pairs = '';
   for (const label in labels) pairs += `,${label}="${escaped(String(labels[label])).replaceAll('"', '\\"')}"`;
+  return pairs;
+}
+
+function rowOf(name: string, { metricName = name, le, labels, value }: Sample, lastPairs: string): string {
+  const pairs = `${le === undefined ? '' : `,le="${le}"`}${pairsOf(labels)}${lastPairs}`;
   const number = Number.isFinite(value) || Number.isNaN(value) ? value : value > 0 ? '+Inf' : '-Inf';
   return `${metricName}${pairs === '' ? '' : `{${pairs.slice(1)}}`} ${number}\n`;
 }

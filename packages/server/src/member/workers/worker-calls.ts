@@ -29,7 +29,8 @@ import type { CoordinationService, MemberStatus } from '@synod/coordination/serv
 import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
 import type { Audit } from '../../base/log/audit-entry.ts';
 import type { Log, LogFacts } from '../../base/log/log.ts';
-import type { CollectedFamily } from '../../base/metrics/families.ts';
+import type { Labels } from '../../base/metrics/distribution.ts';
+import type { CollectedFamily, WrittenFamily } from '../../base/metrics/families.ts';
 import type { MemoryUse } from '../../base/runtime/memory-use.ts';
 import type { CopyKeeper } from '../../engine/groups/member-groups.ts';
 import type { StreamVerdict } from '../../engine/transport/peer-streams.ts';
@@ -138,7 +139,8 @@ export interface WorkerCalls extends Omit<CopyKeeper, 'copies' | 'refresh' | 'ke
   route(path: string): TextAnswer;
   ownFindings(triesWrites: boolean): readonly HealthFinding[];
   health(capability: string, without: readonly string[]): readonly HealthFinding[];
-  metrics(): readonly CollectedFamily[];
+  metrics(labels: Labels): readonly WrittenFamily[];
+  metricFamily(name: string): readonly CollectedFamily[];
   beforeBackup(capability: string): void;
   /** The steps of a `BackupShare`. The first one with an id makes the share. */
   backupGroups(id: number, capability: string, takesStored: boolean): readonly string[];

@@ -241,9 +241,9 @@ export class WorkerLink implements CopyKeeper {
 }
 
 /** Undefined: the worker is down, or does not answer soon. */
-export function inTime<Output>(answer: Promise<Output>): Promise<Output | undefined> {
+export function inTime<Output>(answer: Promise<Output>, waitMs = REFRESH_MS): Promise<Output | undefined> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(undefined), REFRESH_MS);
+    const timer = setTimeout(() => resolve(undefined), waitMs);
     void answer.then(resolve, () => resolve(undefined)).finally(() => clearTimeout(timer));
   });
 }

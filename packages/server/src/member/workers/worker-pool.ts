@@ -33,6 +33,9 @@ import { inTime, WorkerLink, type WorkerLinkParts } from './worker-link.ts';
 
 const MIRRORED_TABLES = new Set(MIRRORED_MODULES.flatMap(({ tables }) => tables.map(({ number }) => number)));
 
+/** A busy worker writes the rows of 10,000 queues in this time. Prometheus waits twice as long by default. */
+const METRICS_WAIT_MS = 5_000;
+
 export interface WorkerPoolParts
   extends Omit<WorkerLinkParts, 'start'>,
     Pick<WorkerStart, 'identity' | 'journalSegmentBytes' | 'electionTicks' | 'webTokenKeys'> {
@@ -279,7 +282,12 @@ export class WorkerPool implements Protocol {
     for (const worker of this.workers)
       metrics.include(
         { worker: `${worker.number}` },
-        async () => (await inTime(worker.remote.metrics())) ?? [],
+        {
+          collect: async (name) => (await inTime(worker.remote.metricFamily(name))) ?? [],
+          written: async (labels) =>
+            (await inTime(worker.remote.metrics(labels), worker.process.isSilent ? 0 : METRICS_WAIT_MS)) ??
+            [],
+        },
       );
   }
 }

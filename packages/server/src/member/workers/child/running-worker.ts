@@ -7,6 +7,7 @@ import { Admission } from '../../../base/admission/admission.ts';
 import { DiskFloor } from '../../../base/disk/disk-floor.ts';
 import type { Log, LogFacts } from '../../../base/log/log.ts';
 import { MetricFamilies } from '../../../base/metrics/families.ts';
+import { SCRAPE } from '../../../base/metrics/metrics-page.ts';
 import { addProcessMetrics } from '../../../base/metrics/process-metrics.ts';
 import { collectGarbage, memoryUse } from '../../../base/runtime/memory-use.ts';
 import { HostedGroups } from '../../../engine/groups/hosted-groups.ts';
@@ -162,7 +163,11 @@ export class RunningWorker {
       route: (path) => this.routes.answer(path),
       ownFindings: (triesWrites) => findingsOf(host.checks.ofMember, triesWrites),
       health: (name, without) => capabilities.get(name)?.health?.(without) ?? [],
-      metrics: () => host.metrics.collect(),
+      async metrics(labels) {
+        const work = host.admission.begin(SCRAPE, undefined);
+        return await work.steps(await host.metrics.written(labels)).finally(() => work.end());
+      },
+      metricFamily: (name) => host.metrics.collect(name),
       beforeBackup: (name) => capabilities.get(name)?.beforeBackup?.(),
       ...backupCalls((name) => capabilities.get(name)),
     };
