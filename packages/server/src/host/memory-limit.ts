@@ -1,15 +1,17 @@
-/** How much memory a member may use, and how its processes divide it. */
+/** How much memory a member may use, and how its processes and threads divide it. */
 import { totalmem } from 'node:os';
 import type { MemberConfig } from './member-config.ts';
 
-type MemoryConfig = Pick<MemberConfig, 'memoryBytesMax' | 'workers'>;
+type MemoryConfig = Pick<MemberConfig, 'memoryBytesMax' | 'workers' | 'capabilities'>;
 
 /** `--memory-limit`, or else the limit of the container or the machine. It includes the workers. */
 export function memoryLimitOf({ memoryBytesMax }: MemoryConfig): number {
   return memoryBytesMax ?? Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());
 }
 
-/** The part that each process bases its budget of requests and answers on. */
+/** The part that each process, and the file store's thread, bases its budget of requests and answers on. */
 export function memoryOfThread(config: MemoryConfig): number {
-  return memoryLimitOf(config) / (1 + (config.workers ?? 0));
+  return (
+    memoryLimitOf(config) / (1 + (config.workers ?? 0) + Number(config.capabilities['files'] !== undefined))
+  );
 }

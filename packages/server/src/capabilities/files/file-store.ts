@@ -7,17 +7,20 @@ import { isSpare } from '@synod/coordination';
 import { keepingDisks } from '@synod/coordination/files/blobs/copy-plans.ts';
 import { haveLastCopy, isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts';
 import { FileService } from '@synod/coordination/files/file-service.ts';
+import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.ts';
 import { FileRefusal, ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { kindsOf } from '../../base/admission/admission.ts';
 import { type GroupState, remainsQuestion } from '../../engine/groups/groups-api.ts';
 import type { BackupShare, BackupUnderWay } from '../../host/contract/backup.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import { degraded, failure, type HealthFinding, membersOf } from '../../host/health.ts';
 import type { BasicHost } from '../../host/host.ts';
+import { memoryOfThread } from '../../host/memory-limit.ts';
 import { type OwnCall, OwnCallError } from '../../host/own-calls.ts';
 import { unreadiness } from '../../host/readiness.ts';
 import { HostHolds } from '../../services/backup/taking/backup-holds.ts';
@@ -25,7 +28,7 @@ import type { S3MemberCalls } from './api/door-api.ts';
 import { BLOBS, GROUP } from './backup/blob-record.ts';
 import { FileBackup } from './backup/file-backup.ts';
 import { BlobStreams, serveBlobs } from './core/blob-streams.ts';
-import type { FileThreadCalls, KeeperReport, MemberThreadCalls } from './core/core-calls.ts';
+import type { FileThreadCalls, KeeperReport, MemberThreadCalls, ThreadLoad } from './core/core-calls.ts';
 import { FILE_CALLS } from './core/declared-calls.ts';
 import { EventDelivery } from './core/event-delivery.ts';
 import { addStoreMetrics } from './core/store-metrics.ts';
@@ -35,6 +38,19 @@ import type { FileSettings } from './doors/door-config.ts';
 import { FileThread, type FileThreadSettings } from './file-thread.ts';
 
 const TRIAL_WAIT_MS = 1_000;
+/** Each of these questions looks at up to some thousand rows. */
+const LONG_QUESTIONS = new Set([
+  'listSome',
+  'versions',
+  'uploads',
+  'parts',
+  'trash',
+  'trashWeight',
+  'unreadable',
+  'held',
+  'verdicts',
+]);
+const KINDS = kindsOf('files');
 
 export class FileStoreServer implements RunningCapability {
   private readonly host: BasicHost;
@@ -62,6 +78,7 @@ export class FileStoreServer implements RunningCapability {
       tls: clientTls,
       isAudited: host.audit !== undefined,
       connections: { connectionsMax, connectionsPerAddressMax },
+      memoryBytes: memoryOfThread(host.config),
       passphrases: accessKeyPassphrases,
     };
     this.threadSettings = { config, floorBytes: host.config.diskFloorBytes, peerTls: host.config.peerTls };
@@ -111,6 +128,11 @@ export class FileStoreServer implements RunningCapability {
     if (this.report === undefined)
       return [failure('The file store has not opened yet.', 'If that lasts, read the log of the member.')];
     return [...(await this.calls.remote.findings(without)), ...(await this.events.findings())];
+  }
+
+  /** What the clients of S3 and WebDAV ask of the file store's thread. Undefined: it does not run. */
+  async load(): Promise<ThreadLoad | undefined> {
+    return await this.thread?.calls.remote.load().catch(() => undefined);
   }
 
   private async diskFindings(triesWrites: boolean): Promise<HealthFinding[]> {
@@ -237,9 +259,21 @@ export class FileStoreServer implements RunningCapability {
   private memberCalls(): MemberThreadCalls {
     const { host } = this;
     const state = (): FileService => this.openState();
+    const answer =
+      (how: 'ask' | 'peek'): FileStatePort['ask'] =>
+      async (kind, question) => {
+        const service = state();
+        if (!LONG_QUESTIONS.has(kind)) return await service[how](kind, question);
+        // One quorum round wakes many questions, so each then waits for its own turn.
+        if (how === 'ask') await service.ask('layout', {});
+        const work = host.admission.begin(KINDS(kind), undefined);
+        await work.turn().finally(() => work.end());
+        if (service !== this.state) throw new FileRefusal('unavailable');
+        return await service.peek(kind, question);
+      };
     return {
-      ask: async (kind, question) => state().ask(kind, question),
-      peek: async (kind, question) => state().peek(kind, question),
+      ask: answer('ask'),
+      peek: answer('peek'),
       change: async (kind, change) => state().change(kind, change),
       routeTo: (member) => host.streams.routeTo(member),
       members: (isLinearizable) => this.members(isLinearizable),

@@ -4,6 +4,7 @@ import { flushCompileCache } from 'node:module';
 import { getPriority, setPriority } from 'node:os';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
+import { Admission } from '../../base/admission/admission.ts';
 import type { Log, LogFacts } from '../../base/log/log.ts';
 import { ThreadStreams } from '../../engine/threads/thread-streams.ts';
 import { adminActions } from './core/admin-actions.ts';
@@ -30,6 +31,8 @@ const NICENESS = 5;
 
 const { config, floorBytes, peerTls, corePort, doorPort } = workerData as FileThreadData;
 
+const admission = new Admission(config.memoryBytes);
+
 const served: FileThreadCalls = {
   async listen(name) {
     const ports = await doors.listen(name);
@@ -51,6 +54,7 @@ const served: FileThreadCalls = {
       without,
     }),
   writeTrouble: async (mustTry) => (await keeper.whenOpen()).life.shelf.writeTrouble(mustTry),
+  load: () => ({ tables: admission.load(), figures: admission.figures }),
   shutDown: () => doors.shutDown(),
 };
 
@@ -62,7 +66,10 @@ const streams = new ThreadStreams(peerTls, calls.remote.routeTo);
 const keeper = new ThreadKeeper(calls, new BlobStreams(streams), log);
 const actions = adminActions(keeper, calls.remote);
 const member = new ThreadCalls<DoorCalls>(doorPort, {}).remote;
-const doors = openDoors({ files: keeper.files, member, log, isLeader: calls.remote.isLeader }, config);
+const doors = openDoors(
+  { files: keeper.files, member, log, admission, isLeader: calls.remote.isLeader },
+  config,
+);
 
 /** Only Linux has a priority for each thread. */
 function giveWayToConsensus(): void {

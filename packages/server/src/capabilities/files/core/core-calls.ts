@@ -10,6 +10,8 @@ import type {
   KeeperPorts,
 } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.ts';
+import type { AdmissionFigures } from '../../../base/admission/admission.ts';
+import type { LoadTables } from '../../../base/admission/lanes.ts';
 import type { Log, LogFacts } from '../../../base/log/log.ts';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import type { HealthFinding } from '../../../host/health.ts';
@@ -19,6 +21,12 @@ export interface KeeperReport {
   readonly view: StoreView;
   /** Bytes, or files for the events that have no size. */
   readonly totals: Readonly<Partial<Record<KeeperEvent['kind'], number>>>;
+}
+
+/** Of the admission in the file store's thread. */
+export interface ThreadLoad {
+  readonly tables: LoadTables;
+  readonly figures: AdmissionFigures;
 }
 
 export interface MemberThreadCalls extends FileStatePort, Required<Pick<KeeperPorts, 'storeSize'>> {
@@ -49,5 +57,6 @@ export interface FileThreadCalls {
   findings(without: readonly string[]): Promise<HealthFinding[]>;
   /** See `BlobShelf.writeTrouble`. */
   writeTrouble(mustTry: boolean): Promise<string | undefined>;
+  load(): ThreadLoad;
   shutDown(): Promise<void>;
 }

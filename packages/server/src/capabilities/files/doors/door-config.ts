@@ -20,6 +20,8 @@ export interface DoorConfig extends FileSettings {
   readonly tls: ClientTls | undefined;
   readonly isAudited: boolean;
   readonly connections: ConnectionLimits;
+  /** The thread's part of the member's memory limit. */
+  readonly memoryBytes: number;
   /** Secret. They decrypt access keys. */
   readonly passphrases: readonly string[];
 }

@@ -1,12 +1,15 @@
 /** Listens for clients of S3 and WebDAV in the thread of the file store. */
 
 import { openFilesLimit } from '@synod/network/sockets/connection-budget.ts';
+import type { Admission } from '../../../base/admission/admission.ts';
+import { WorkRefusal } from '../../../base/admission/work-refusal.ts';
 import { outcomeOfHttp, SIGN_IN } from '../../../base/log/audit-entry.ts';
 import type { HttpHandler } from '../../../host/http/http-routes.ts';
 import { Listeners } from '../../../host/listeners.ts';
 import { DoorAdmission } from '../access/admission.ts';
 import type { DoorHost, OpenDoors } from '../api/door-api.ts';
 import { type Door, DoorExchange } from '../exchange/door-exchange.ts';
+import { DoorRefusal } from '../exchange/door-refusal.ts';
 import { LifecycleSweeps } from '../s3/rules/lifecycle-sweeps.ts';
 import { S3Door } from '../s3/s3-door.ts';
 import { WebdavDoor } from '../webdav/webdav-door.ts';
@@ -16,23 +19,25 @@ import { countRequest, emptyCounts } from './door-metrics.ts';
 
 const READING_METHODS = ['GET', 'HEAD', 'OPTIONS', 'PROPFIND'];
 const REPORT_DELAY_MS = 500;
-/** The doors' connections may take this share of the process's file descriptors. Each may have blobs open too. */
+/** The doors' connections may take this share of the process's file descriptors. Blobs take only a few: see NodeBlobDisk. */
 const DESCRIPTOR_SHARE = 0.25;
 
-export function openDoors(host: DoorHost<DoorCalls>, config: DoorConfig): OpenDoors {
+type DoorsHost = DoorHost<DoorCalls> & { readonly admission: Admission };
+
+export function openDoors(host: DoorsHost, config: DoorConfig): OpenDoors {
   return new ListeningDoors(host, config);
 }
 
 class ListeningDoors implements OpenDoors {
   private readonly counts = emptyCounts();
-  private readonly host: DoorHost<DoorCalls>;
+  private readonly host: DoorsHost;
   private readonly doors: Readonly<Record<'s3' | 'webdav', readonly [Door, urls: readonly string[]]>>;
   private readonly listeners: Listeners;
   private readonly openRequests = new Set<Promise<void>>();
   private readonly isAudited: boolean;
   private reportTimer: NodeJS.Timeout | undefined;
 
-  constructor(host: DoorHost<DoorCalls>, config: DoorConfig) {
+  constructor(host: DoorsHost, config: DoorConfig) {
     const { files, log } = host;
     const admission = new DoorAdmission((claim) => host.member.account(claim), config);
     const sweeps = new LifecycleSweeps(host);
@@ -54,8 +59,8 @@ class ListeningDoors implements OpenDoors {
 
   async listen(name: 's3' | 'webdav'): Promise<readonly number[]> {
     const [door, urls] = this.doors[name];
-    const handler: HttpHandler = (request, response) => {
-      const exchange = new DoorExchange(request, response);
+    const handler: HttpHandler = (_, response) => {
+      const exchange = new DoorExchange(name, response, this.host.admission);
       const served = (
         this.isAudited ? this.serveAudited(door, exchange) : this.serve(door, exchange)
       ).finally(() => this.openRequests.delete(served));
@@ -108,7 +113,10 @@ class ListeningDoors implements OpenDoors {
     if (response.headersSent) {
       // Only a broken connection tells the client that the answer is incomplete.
       response.destroy();
-      response.statusCode = 500;
+      if (!(error instanceof WorkRefusal)) response.statusCode = 500;
+    } else if (error instanceof WorkRefusal) {
+      const code = error.kind === 'gone' ? 'incompleteBody' : 'busy';
+      door.refuse(exchange, new DoorRefusal(code, `The request was refused: ${error.message}.`));
     } else door.refuse(exchange, error);
     if (response.statusCode === 500)
       this.host.log.error('a request for files failed', {

@@ -1,11 +1,24 @@
 /** One HTTP request and its answer, with bodies of any size in both directions. */
+
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
+import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import { type Admission, kindsOf } from '../../../base/admission/admission.ts';
+import { SMALL_BYTES } from '../../../base/admission/limits.ts';
+import type { Work } from '../../../base/admission/work.ts';
+import { holdAnswer } from '../../../host/http/large-answer.ts';
+import { longRead } from '../../../host/long-read.ts';
 import { DoorRefusal } from './door-refusal.ts';
+import { LISTED_ENTRY_BYTES, PIECE_BYTES, UPLOAD_BUFFER_BYTES } from './limits.ts';
+
+const KINDS = { s3: kindsOf('s3'), webdav: kindsOf('webdav', /^LOCK$/) } as const;
+/** The questions whose answers have many entries. */
+const LISTINGS = new Set(['list', 'versions', 'uploads', 'parts']);
 
 /** A wire protocol of the file store. */
 export interface Door {
-  readonly name: string;
+  readonly name: keyof typeof KINDS;
   answer(exchange: DoorExchange): Promise<void>;
   /** Answers with what `answer` has thrown. An unexpected error gets status 500. */
   refuse(exchange: DoorExchange, error: unknown): void;
@@ -20,6 +33,7 @@ export interface Door {
 export class DoorExchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
+  readonly work: Work;
   readonly method: string;
   /** The path and the query, as the client sent them. */
   readonly url: string;
@@ -29,8 +43,13 @@ export class DoorExchange {
   user: string | undefined;
   /** Only with an audit log: takes the names that are in the body. */
   noteNames: ((names: object) => void) | undefined;
+  private readonly door: Door['name'];
+  private reservedBytes = 0;
 
-  constructor(request: IncomingMessage, response: ServerResponse) {
+  constructor(door: Door['name'], response: ServerResponse, admission: Admission) {
+    const request = response.req;
+    this.door = door;
+    this.work = admission.overHttp(KINDS[door](this.operation), response);
     this.request = request;
     this.response = response;
     this.method = present(request.method, 'a request to a server has a method');
@@ -46,17 +65,68 @@ export class DoorExchange {
     return this.request.headers[name]?.toString();
   }
 
+  /** Call it when `operation` and `user` are set. This and all that follows may reject with a WorkRefusal. */
+  firstTurn(): Promise<void> {
+    this.work.identify(this.user, KINDS[this.door](this.operation));
+    return this.work.turn();
+  }
+
+  /** Waits until the request may have buffers of this size in all. They count until it ends. */
+  async reserve(bytes: number): Promise<void> {
+    const { work } = this;
+    const more = bytes - this.reservedBytes;
+    if (more <= 0) return;
+    this.reservedBytes = bytes;
+    if (work.hold(more)) return;
+    // A request that waits has no buffers yet. If they counted, a crowd would leave no room for anybody.
+    work.hold(-more);
+    await new Promise((resolve, reject) =>
+      work.whenRoom((refusal) => (refusal === undefined ? resolve(work.hold(more)) : reject(refusal))),
+    );
+  }
+
+  /** As `reserve`, for a body of which the request keeps at most so much. */
+  reserveBody(bytesMax: number): Promise<void> {
+    const length = this.header('content-length') ?? (this.header('transfer-encoding') ? bytesMax : 0);
+    return this.reserve(Math.min(Number(length), bytesMax));
+  }
+
+  /** The store, whose listings and reads take this request's time and memory. */
+  paced(files: FileAccess): FileAccess {
+    const bytesOf = (page: object): number => LISTED_ENTRY_BYTES * (page as { entries: [] }).entries.length;
+    return {
+      ...files,
+      ask: (kind, question) =>
+        LISTINGS.has(kind)
+          ? longRead(this.work, () => files.ask(kind, question), bytesOf)
+          : files.ask(kind, question),
+      read: (file, range) => this.blocks(file.size, files.read(file, range)),
+    };
+  }
+
   /** A client that expects `100 Continue` sends nothing before this is read. */
   async *body(): AsyncGenerator<Buffer> {
-    if (this.header('expect') !== undefined && this.request.httpVersion === '1.1')
-      this.response.writeContinue();
+    const { request, work } = this;
+    await this.reserveBody(UPLOAD_BUFFER_BYTES);
+    if (this.header('expect') !== undefined && request.httpVersion === '1.1') this.response.writeContinue();
+    let bytes = 0;
     try {
-      yield* this.request.iterator({ destroyOnReturn: false });
+      this.awaitClient();
+      for await (const chunk of request.iterator({ destroyOnReturn: false })) {
+        work.awaitClient(undefined);
+        bytes += chunk.length;
+        if (bytes >= PIECE_BYTES) await work.turn();
+        bytes %= PIECE_BYTES;
+        yield chunk;
+        this.awaitClient();
+      }
     } catch {
       throw new DoorRefusal(
         'incompleteBody',
         'The connection ended before the body did. Send the request again.',
       );
+    } finally {
+      work.awaitClient(undefined);
     }
   }
 
@@ -72,6 +142,7 @@ export class DoorExchange {
       ...headers,
       'content-length': status === 204 || status === 304 ? undefined : bytes.length,
     });
+    holdAnswer(this.work, this.response, bytes.length);
     this.response.end(bytes);
   }
 
@@ -85,10 +156,25 @@ export class DoorExchange {
     for await (const chunk of request.method === 'HEAD' ? [] : chunks()) {
       if (request.socket.destroyed) return;
       if (!response.headersSent) this.begin(status, headers);
-      if (!response.write(chunk)) await this.drained();
+      if (response.write(chunk)) continue;
+      this.work.awaitClient(() => response.destroy());
+      await this.drained();
+      this.work.awaitClient(undefined);
+      await this.work.turn();
     }
     if (!response.headersSent) this.begin(status, headers);
     response.end();
+  }
+
+  /** Even a short range keeps a whole block. */
+  private async *blocks(size: number, blocks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    await this.reserve(Math.min(size, BLOB_TUNING.blockBytes));
+    for await (const block of blocks)
+      for (let at = 0; at < block.length; at += PIECE_BYTES) yield block.subarray(at, at + PIECE_BYTES);
+  }
+
+  private awaitClient(): void {
+    if (this.reservedBytes > SMALL_BYTES) this.work.awaitClient(() => this.response.destroy());
   }
 
   private begin(status: number, headers: OutgoingHttpHeaders): void {

@@ -1,7 +1,9 @@
 /** Reads the XML of requests, within limits and without document types. */
+
 import { type QualifiedTag, SAXParser } from 'sax';
+import type { DoorExchange } from './door-exchange.ts';
 import { DoorRefusal } from './door-refusal.ts';
-import { ARRIVING_XML_BYTES_MAX, XML_BYTES_MAX, XML_DEPTH_MAX, XML_ELEMENTS_MAX } from './limits.ts';
+import { XML_BYTES_MAX, XML_DEPTH_MAX, XML_ELEMENTS_MAX } from './limits.ts';
 import { XmlElement } from './xml-element.ts';
 
 /** XML 1.0 has no references to control characters, but S3 writes keys with them. */
@@ -13,47 +15,45 @@ const CONTROL_REFERENCES = Object.fromEntries(
     ]),
   ),
 );
-/** The length of an unfinished tag is checked between pieces. */
+/** The length of an unfinished tag is checked between pieces, and other requests run there. */
 const PIECE_CHARACTERS = 16 * 1024;
 /** Bounds the attributes and namespaces of one element. */
 const TAG_CHARACTERS_MAX = 8 * 1024;
 
-/** Of all requests in this thread. */
-let arrivingBytes = 0;
-
 /** Undefined if the body is empty. */
 export async function receiveXml(
+  exchange: DoorExchange,
   body: AsyncIterable<Uint8Array>,
   bytesMax = XML_BYTES_MAX,
 ): Promise<XmlElement | undefined> {
-  const text = await receiveText(body, bytesMax);
-  return text === undefined ? undefined : parseXml(text);
+  const text = await receiveText(exchange, body, bytesMax);
+  return text === undefined ? undefined : await exchange.work.steps(parseInSteps(text));
 }
 
 /** A document in UTF-8, or in UTF-16 with a byte order mark. Undefined if the body is empty. */
 export async function receiveText(
+  exchange: DoorExchange,
   body: AsyncIterable<Uint8Array>,
   bytesMax: number,
 ): Promise<string | undefined> {
+  await exchange.reserveBody(bytesMax);
   const chunks: Uint8Array[] = [];
   let bytes = 0;
-  try {
-    for await (const chunk of body) {
-      chunks.push(chunk);
-      bytes += chunk.length;
-      arrivingBytes += chunk.length;
-      if (bytes > bytesMax)
-        throw new DoorRefusal('xmlTooLarge', `The document has more than ${bytesMax} bytes.`);
-      if (arrivingBytes > ARRIVING_XML_BYTES_MAX)
-        throw new DoorRefusal('busy', 'Too many requests are arriving. Try again.');
-    }
-  } finally {
-    arrivingBytes -= bytes;
+  for await (const chunk of body) {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > bytesMax)
+      throw new DoorRefusal('xmlTooLarge', `The document has more than ${bytesMax} bytes.`);
   }
   return bytes === 0 ? undefined : decode(Buffer.concat(chunks));
 }
 
 export function parseXml(text: string): XmlElement {
+  const steps = parseInSteps(text);
+  for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
+}
+
+function* parseInSteps(text: string): Generator<void, XmlElement, void> {
   const document = new XmlElement({ namespace: '', name: '' });
   const open = [document];
   const innermost = (): XmlElement => open.at(-1) ?? document;
@@ -78,6 +78,7 @@ export function parseXml(text: string): XmlElement {
     open.push(element);
   };
   for (let at = 0; at < text.length; at += PIECE_CHARACTERS) {
+    if (at > 0) yield;
     parser.write(text.slice(at, at + PIECE_CHARACTERS));
     if (isInTag && parser.position - parser.startTagPosition > TAG_CHARACTERS_MAX)
       refuseXml('a tag is too long');

@@ -62,10 +62,12 @@ export class S3Door implements Door {
     exchange.user = signer.visitor.user;
     const operation = operationOf(request);
     exchange.operation = operation.name;
+    await exchange.firstTurn();
     if (!operation.readsPast) requirePresent(request.place);
     if (operation.right !== 'own') await signer.visitor.require(operation.right, request.place);
     refuseUnsupportedHeaders(request);
-    await operation.run({ ...this.parts, ...signer, request, exchange, place: request.place });
+    const files = exchange.paced(this.parts.files);
+    await operation.run({ ...this.parts, files, ...signer, request, exchange, place: request.place });
   }
 
   describe(exchange: DoorExchange): ReturnType<Door['describe']> {

@@ -60,7 +60,7 @@ export function depthOf<Depth extends string>({ exchange }: DavCall, allowed: re
 
 /** Undefined if the request has no body. */
 export async function davDocument({ exchange }: DavCall, root: string): Promise<XmlElement | undefined> {
-  const element = await receiveXml(exchange.body(), DOCUMENT_BYTES_MAX);
+  const element = await receiveXml(exchange, exchange.body(), DOCUMENT_BYTES_MAX);
   if (element === undefined) return undefined;
   if (element.name !== root || element.namespace !== DAV)
     refuseXml(`its root must be ${root} in the namespace ${DAV}`);

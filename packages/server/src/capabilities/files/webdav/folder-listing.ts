@@ -19,6 +19,7 @@ export async function* describeChildren(
     if (text.length < LISTING_PIECE_CHARACTERS) continue;
     yield text;
     text = '';
+    await call.exchange.work.turn();
   }
   yield text;
 }

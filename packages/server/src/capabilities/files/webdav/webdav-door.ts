@@ -68,9 +68,11 @@ export class WebdavDoor implements Door {
     exchange.user = visitor.user;
     const method = METHODS[exchange.method];
     if (method === undefined) throw new DavError(405, `The methods are ${ALLOW}.`);
+    await exchange.firstTurn();
     const resource = await this.findVisible(visitor, exchange.url);
     await method({
       ...this.parts,
+      files: exchange.paced(this.parts.files),
       exchange,
       visitor,
       resource,

@@ -48,7 +48,8 @@ export async function getAcl(call: S3Call): Promise<void> {
 
 export async function putAcl(call: S3Call): Promise<void> {
   const { files, place, request, visitor } = call;
-  const grants = (await receiveXml(bodyOf(call).bytes()))?.child('AccessControlList')?.all('Grant') ?? [];
+  const grants =
+    (await receiveXml(call.exchange, bodyOf(call).bytes()))?.child('AccessControlList')?.all('Grant') ?? [];
   const isPublic = grants.map(isPublicGrant).includes(true) || asksForPublic(call);
   if (isPublic) {
     // Otherwise a user who may only write could read.
@@ -71,7 +72,7 @@ export async function getPolicy({ files, place, exchange }: S3Call): Promise<voi
 }
 
 export async function putPolicy(call: S3Call): Promise<void> {
-  const text = (await receiveText(bodyOf(call).bytes(), POLICY_BYTES_MAX)) ?? '';
+  const text = (await receiveText(call.exchange, bodyOf(call).bytes(), POLICY_BYTES_MAX)) ?? '';
   const access = await accessOf(call);
   if (readBucketPolicy(text, call.place.bucket).length > 0) {
     await call.visitor.require('readAll', call.place);
@@ -91,7 +92,7 @@ export function getBlock(call: S3Call): Promise<void> {
 }
 
 export async function putBlock(call: S3Call): Promise<void> {
-  const document = await documentOf(bodyOf(call), 'PublicAccessBlockConfiguration');
+  const document = await documentOf(call, 'PublicAccessBlockConfiguration');
   const switches: Record<string, string> = Object.fromEntries(BLOCK_SWITCHES.map((name) => [name, 'false']));
   for (const { name, text } of document.elements) {
     if (!Object.hasOwn(switches, name)) refuseXml(`${name} is none of ${BLOCK_SWITCHES.join(', ')}`);
@@ -107,7 +108,7 @@ export async function getOwnership({ files, place, exchange }: S3Call): Promise<
 }
 
 export async function putOwnership(call: S3Call): Promise<void> {
-  const document = await documentOf(bodyOf(call), 'OwnershipControls');
+  const document = await documentOf(call, 'OwnershipControls');
   await saveGuard(
     call,
     'ownershipControls',

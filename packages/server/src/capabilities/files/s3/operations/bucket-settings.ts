@@ -4,7 +4,7 @@ import { XML_DECLARATION, XML_HEADERS } from '../../exchange/xml-writer.ts';
 import { readCorsRules } from '../rules/cors-rules.ts';
 import { readLifecycleRules } from '../rules/lifecycle-rules.ts';
 import { notImplemented, S3Error, type S3ErrorCode } from '../wire/s3-error.ts';
-import { bodyOf, documentOf, type S3Call, type S3Handler } from './s3-call.ts';
+import { documentOf, type S3Call, type S3Handler } from './s3-call.ts';
 
 type SettingName = 'cors' | 'lifecycle' | 'tags' | 'policy' | 'publicAccessBlock' | 'ownershipControls';
 
@@ -16,7 +16,7 @@ export async function getVersioning({ files, place, request }: S3Call): Promise<
 }
 
 export async function putVersioning(call: S3Call): Promise<void> {
-  const document = await documentOf(bodyOf(call), 'VersioningConfiguration');
+  const document = await documentOf(call, 'VersioningConfiguration');
   if (document.textOf('MfaDelete') === 'Enabled') throw notImplemented('MfaDelete');
   const versioning = (['enabled', 'suspended'] as const).find(
     (name) => STATUSES[name] === document.textOf('Status'),
@@ -32,7 +32,7 @@ export function getCors(call: S3Call): Promise<void> {
 }
 
 export async function putCors(call: S3Call): Promise<void> {
-  const document = await documentOf(bodyOf(call), 'CORSConfiguration');
+  const document = await documentOf(call, 'CORSConfiguration');
   readCorsRules(document);
   await saveSetting(call, 'cors', document.serialize());
   call.exchange.send(200);
@@ -48,7 +48,7 @@ export function getLifecycle(call: S3Call): Promise<void> {
 }
 
 export async function putLifecycle(call: S3Call): Promise<void> {
-  const document = await documentOf(bodyOf(call), 'LifecycleConfiguration');
+  const document = await documentOf(call, 'LifecycleConfiguration');
   readLifecycleRules(document);
   await saveSetting(call, 'lifecycle', document.serialize());
   call.sweeps.sweepSoon(call.place.bucket);

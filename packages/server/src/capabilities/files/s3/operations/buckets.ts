@@ -34,7 +34,7 @@ export async function createBucket(call: S3Call): Promise<void> {
   const { files, place, visitor, exchange } = call;
   // A user without any right does not learn whether the bucket exists, and is told the right to create it.
   await visitor.require('see', place).catch(() => visitor.require('writeAll', place));
-  const tags = (await receiveXml(bodyOf(call).bytes()))?.child('Tags');
+  const tags = (await receiveXml(call.exchange, bodyOf(call).bytes()))?.child('Tags');
   // Some clients create the bucket before each upload. That must not stop a user who may write only a part of it.
   if (
     !visitor.may('writeAll', place) &&

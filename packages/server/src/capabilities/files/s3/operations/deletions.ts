@@ -9,7 +9,7 @@ import type { XmlElement } from '../../exchange/xml-element.ts';
 import { refuseXml } from '../../exchange/xml-reader.ts';
 import type { XmlFields } from '../../exchange/xml-writer.ts';
 import { notImplemented, s3ErrorOf } from '../wire/s3-error.ts';
-import { bodyOf, documentOf, type S3Call, writeCondition } from './s3-call.ts';
+import { documentOf, type S3Call, writeCondition } from './s3-call.ts';
 
 export async function deleteObject({ files, place, request, exchange }: S3Call): Promise<void> {
   const removal = { key: place.key, versionId: request.versionId, ...writeCondition(request) };
@@ -28,7 +28,7 @@ export async function deleteObject({ files, place, request, exchange }: S3Call):
 
 export async function deleteObjects(call: S3Call): Promise<void> {
   const { bucket } = call.place;
-  const document = await documentOf(bodyOf(call), 'Delete');
+  const document = await documentOf(call, 'Delete');
   const removals = document.all('Object').map(readRemoval);
   if (removals.length === 0 || removals.length > REMOVALS_MAX)
     refuseXml(`it must list 1 to ${REMOVALS_MAX} objects`);

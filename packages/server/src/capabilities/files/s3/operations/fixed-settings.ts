@@ -1,7 +1,7 @@
 /** Settings that tools read and that cannot be changed here. Each is answered as by a bucket that does not use it. */
 import type { XmlFields } from '../../exchange/xml-writer.ts';
 import { notImplemented, S3Error, type S3ErrorCode } from '../wire/s3-error.ts';
-import { bodyOf, documentOf, type S3Call, type S3Handler } from './s3-call.ts';
+import { documentOf, type S3Call, type S3Handler } from './s3-call.ts';
 
 /** By the parameter that asks for them. */
 export const FIXED_SETTINGS: Readonly<Record<string, S3Handler>> = {
@@ -30,7 +30,7 @@ export async function deleteNeverSet(call: S3Call): Promise<void> {
 
 function acceptOnly(root: string, values: Readonly<Record<string, string>>): S3Handler {
   return async (call) => {
-    const { elements } = await documentOf(bodyOf(call), root);
+    const { elements } = await documentOf(call, root);
     const other = elements.find(({ name, text }) => values[name] !== text.trim());
     if (other !== undefined) throw notImplemented(`this ${other.name} in ${root}`);
     await call.files.ask('bucket', call.place);

@@ -47,6 +47,7 @@ export async function postObject(
 async function storeForm(call: S3Call, form: FormBody): Promise<void> {
   const { files, request } = call;
   call.exchange.user = call.visitor.user;
+  await call.exchange.firstTurn();
   requirePresent(call.place);
   const fields = filledFields(form, call.place.bucket);
   call.exchange.noteNames?.({ key: fields.get('key') });

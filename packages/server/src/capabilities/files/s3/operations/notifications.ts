@@ -3,7 +3,7 @@ import { ATTRIBUTE } from '../../exchange/attribute-names.ts';
 import { Markup, toXml } from '../../exchange/xml-writer.ts';
 import { readEventRules } from '../rules/event-rules.ts';
 import { S3Error } from '../wire/s3-error.ts';
-import { bodyOf, documentOf, requireWebVersion, type S3Call } from './s3-call.ts';
+import { documentOf, requireWebVersion, type S3Call } from './s3-call.ts';
 
 const ROOT = 'NotificationConfiguration';
 const FOR_MINIO_USERS =
@@ -16,7 +16,7 @@ export async function getNotification({ files, place, request }: S3Call): Promis
 
 export async function putNotification(call: S3Call): Promise<void> {
   const { files, place, visitor, member } = call;
-  const { rules, fields } = readEventRules(await documentOf(bodyOf(call), ROOT));
+  const { rules, fields } = readEventRules(await documentOf(call, ROOT));
   const { attributes } = await files.ask('bucket', place);
   if (rules.length > 0) {
     // Events tell the names of the files.

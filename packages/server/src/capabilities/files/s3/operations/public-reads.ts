@@ -27,8 +27,10 @@ export async function answerPublicly(parts: S3Parts, request: S3Request): Promis
   if (found === undefined) return false;
   const { bucket, file } = found;
   const access = new PublicAccess(bucket);
-  const call: S3Call = { ...parts, visitor: EVERYBODY, ...PLAIN_BODY, request, exchange, place };
+  const files = exchange.paced(parts.files);
+  const call: S3Call = { ...parts, files, visitor: EVERYBODY, ...PLAIN_BODY, request, exchange, place };
   exchange.operation = operation.name;
+  await exchange.firstTurn();
   if (place.key === '') {
     const isPublic = LISTINGS.includes(operation.name)
       ? access.byAcl('', bucket.attributes) ||

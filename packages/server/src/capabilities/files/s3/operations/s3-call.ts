@@ -76,8 +76,8 @@ export function dataOf(call: S3Call, algorithm: ChecksumAlgorithm | undefined): 
   return body;
 }
 
-export async function documentOf(body: CheckedBody, root: string): Promise<XmlElement> {
-  const element = await receiveXml(body.bytes());
+export async function documentOf(call: S3Call, root: string, body = bodyOf(call)): Promise<XmlElement> {
+  const element = await receiveXml(call.exchange, body.bytes());
   return element?.name === root ? element : refuseXml(`its root must be ${root}`);
 }
 

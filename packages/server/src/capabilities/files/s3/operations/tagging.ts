@@ -7,7 +7,7 @@ import { BUCKET_TAGS_MAX, OBJECT_TAGS_MAX } from '../wire/limits.ts';
 import { encodeTags, storedTags, tagsIn } from '../wire/object-headers.ts';
 import { S3Error } from '../wire/s3-error.ts';
 import { saveSetting } from './bucket-settings.ts';
-import { bodyOf, documentOf, findObject, type S3Call, versionHeader } from './s3-call.ts';
+import { documentOf, findObject, type S3Call, versionHeader } from './s3-call.ts';
 
 export async function getObjectTags(call: S3Call): Promise<void> {
   const { file, bucket } = await findObject(call);
@@ -35,7 +35,7 @@ export async function putBucketTags(call: S3Call): Promise<void> {
 }
 
 async function receiveTags(call: S3Call, countMax: number): Promise<string> {
-  const document = await documentOf(bodyOf(call), 'Tagging');
+  const document = await documentOf(call, 'Tagging');
   return encodeTags(tagsIn(document.child('TagSet') ?? refuseXml('it needs a TagSet')), countMax);
 }
 

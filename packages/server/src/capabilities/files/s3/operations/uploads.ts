@@ -1,4 +1,5 @@
 /** Uploads in parts. Each request of an upload may go to another member. */
+
 import { hash } from 'node:crypto';
 import type { UploadPlace } from '@synod/coordination/files/model/file-changes.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
@@ -6,6 +7,7 @@ import type { FileAttributes, StoredFile } from '@synod/coordination/files/model
 import { PAGE_ENTRIES_MAX, PARTS_MAX } from '@synod/coordination/files/model/limits.ts';
 import { ATTRIBUTE } from '../../exchange/attribute-names.ts';
 import type { FileRange } from '../../exchange/file-download.ts';
+import { UPLOAD_BUFFER_BYTES } from '../../exchange/limits.ts';
 import { quotedEtag, unquoted } from '../../exchange/preconditions.ts';
 import type { XmlElement } from '../../exchange/xml-element.ts';
 import { refuseXml } from '../../exchange/xml-reader.ts';
@@ -90,6 +92,7 @@ export async function copyPart(call: S3Call): Promise<void> {
   const range = copiedRange(call.request, file);
   requireBodySize(range.end - range.start);
   call.exchange.allowSilence();
+  await call.exchange.reserve(Math.min(file.size, UPLOAD_BUFFER_BYTES));
   await storePart(call, sums.through(call.files.read(file, range)), sums);
   call.request.sendXml(
     'CopyPartResult',
@@ -106,7 +109,7 @@ export async function completeUpload(call: S3Call): Promise<void> {
   const { files, request, place } = call;
   // A checksum in the headers is that of the object, not of this body.
   const listed = readParts(
-    await documentOf(new CheckedBody(request, call, undefined), 'CompleteMultipartUpload'),
+    await documentOf(call, 'CompleteMultipartUpload', new CheckedBody(request, call, undefined)),
   );
   const patch = await checkParts(call, listed).catch((error) => {
     // The request may be a repetition, which the store recognizes.
