@@ -20,6 +20,7 @@ import { EMPTY_STATE, foundedDatabase } from './log/log-state.ts';
 import { addPostgresMetrics } from './postgres-metrics.ts';
 import { SqlPorts } from './proxy/client-ports.ts';
 import { ProxiedSession } from './proxy/client-session.ts';
+import { loginPace } from './proxy/login-pace.ts';
 import { OperatorDesk } from './proxy/operator.ts';
 import { OPERATOR_PARAMETER, type PostgresStatus } from './proxy/operator-requests.ts';
 import { hangUp, PrimaryRouter } from './proxy/router.ts';
@@ -288,13 +289,14 @@ export class Postgres implements RunningCapability {
       ...readStartup(opening),
       client: host === undefined ? undefined : { host, port },
     };
-    if (OPERATOR_PARAMETER in startup.parameters) return desk.serve(client, startup);
+    const pace = loginPace(this.host.passwords.pace, stream, startup);
+    if (OPERATOR_PARAMETER in startup.parameters) return desk.serve(client, startup, pace);
     if (isForReads)
       startup = { ...startup, parameters: { ...startup.parameters, default_transaction_read_only: 'on' } };
     const upstream = await (isForReads
       ? router.toOwnCopy(stream, startup)
       : router.toPrimary(stream, startup));
-    const session = new ProxiedSession(client.release(), startup, router, upstream);
+    const session = new ProxiedSession(client.release(), startup, router, upstream, pace);
     if (stream.destroyed) return;
     this.sessions.add(session);
     stream.once('close', () => this.sessions.delete(session));

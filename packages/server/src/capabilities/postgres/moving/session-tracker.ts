@@ -35,6 +35,8 @@ export class SessionTracker {
   private unparsed = 0;
   private maySetCustomParameter = false;
   private maySetHiddenState = false;
+  /** The server's next message tells whether the password is right. */
+  awaitsVerdict = false;
   /** The last message of either side explains why the connection ends. */
   isEndExplained = false;
   /** The server streams WAL or changes, so the session will not become idle. */
@@ -96,6 +98,7 @@ export class SessionTracker {
 
   private answered(type: string, body: Buffer): void {
     this.isEndExplained = type === ANSWER.error;
+    this.awaitsVerdict = type === ANSWER.authentication && body.readInt32BE() === AUTHENTICATION.saslContinue;
     if (type === ANSWER.copyIn) this.isCopying = true;
     else if (type === ANSWER.parsed) this.unparsed--;
     else if (type === ANSWER.copyBoth) this.isStreaming = true;
@@ -108,8 +111,7 @@ export class SessionTracker {
       this.unparsed = 0;
       this.unnamedStatement = undefined;
     } else if (type === ANSWER.cancelKey) this.cancelKey = body.toString('hex');
-    else if (type === ANSWER.authentication && body.readInt32BE() === AUTHENTICATION.saslContinue)
-      this.login.push(body.toString('utf8', 4));
+    else if (this.awaitsVerdict) this.login.push(body.toString('utf8', 4));
   }
 
   /** After a failure the server may or may not have read the Sync, and the session counts as busy. */

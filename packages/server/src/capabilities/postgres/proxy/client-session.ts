@@ -7,8 +7,9 @@ import { cannotMove, captureSession, type MovedSession } from '../moving/session
 import { SessionTracker } from '../moving/session-tracker.ts';
 import { DRAIN_MS } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
-import { fatal, report, SQL_STATE, SqlFailure, type StartupRequest } from '../wire/messages.ts';
+import { ANSWER, fatal, report, SQL_STATE, SqlFailure, type StartupRequest } from '../wire/messages.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
+import type { LoginPace } from './login-pace.ts';
 import { hangUp, type PrimaryRouter, type SessionUpstream } from './router.ts';
 
 const LOST = 'the database server has changed, or no quorum of members confirms its answers';
@@ -28,13 +29,21 @@ export class ProxiedSession {
   private readonly client: Duplex;
   private readonly startup: StartupRequest;
   private readonly router: PrimaryRouter;
+  private readonly pace: LoginPace;
   private readonly tracker = new SessionTracker();
-  /** Undefined while the session moves, and after its end. */
+  /** Undefined while the session moves or its login is held back, and after its end. */
   private upstream: SessionUpstream | undefined;
   private isMemberStopping = false;
   private hasCommitNotice = false;
 
-  constructor(client: Duplex, startup: StartupRequest, router: PrimaryRouter, upstream: SessionUpstream) {
+  constructor(
+    client: Duplex,
+    startup: StartupRequest,
+    router: PrimaryRouter,
+    upstream: SessionUpstream,
+    pace: LoginPace,
+  ) {
+    this.pace = pace;
     this.client = client;
     this.startup = startup;
     this.router = router;
@@ -107,10 +116,27 @@ export class ProxiedSession {
   }
 
   private readonly answered = (chunk: Buffer): void => {
+    const isVerdict = this.tracker.awaitsVerdict && this.tracker.answers.isBetweenMessages;
+    const waitMs = isVerdict ? this.pace(chunk.toString('latin1', 0, 1) !== ANSWER.error) : 0;
+    if (waitMs > 0) this.holdBack(chunk, waitMs);
+    else this.pass(chunk);
+  };
+
+  /** The session is detached meanwhile, because the end of the server's connection would give the outcome away. */
+  private holdBack(verdict: Buffer, waitMs: number): void {
+    const upstream = present(this.upstream, 'only an attached session gets answers');
+    this.detach();
+    setTimeout(() => {
+      if (this.client.writable) this.pass(verdict);
+      this.attach(upstream);
+    }, waitMs).unref();
+  }
+
+  private pass(chunk: Buffer): void {
     if (!writeDirectly(this.client, chunk)) this.upstream?.stream.pause();
     this.tracker.answers.scan(chunk);
     this.review();
-  };
+  }
 
   private readonly lost = (): void => {
     if (this.tracker.isEndExplained) this.end();

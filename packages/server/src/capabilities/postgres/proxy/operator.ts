@@ -1,7 +1,7 @@
 /** Answers `synod postgres`. The member's own PostgreSQL checks the password, so the status needs no quorum. */
 
 import type { Socket } from 'node:net';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
 import { type MemberId, memberId } from '@synod/consensus';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { present } from '@synod/coordination/state/present.ts';
@@ -28,10 +28,12 @@ import {
   message,
   OPENING,
   READY,
+  readFailure,
   SQL_STATE,
   SqlFailure,
   type StartupRequest,
 } from '../wire/messages.ts';
+import type { LoginPace } from './login-pace.ts';
 import {
   type BackupPosition,
   OPERATOR_PARAMETER,
@@ -59,12 +61,12 @@ export class OperatorDesk {
   }
 
   /** Rejects when the connection ends or a request fails. */
-  async serve(client: MessageStream, { parameters }: StartupRequest): Promise<void> {
+  async serve(client: MessageStream, { parameters }: StartupRequest, pace: LoginPace): Promise<void> {
     if (parameters[OPERATOR_PARAMETER] !== OPERATOR_VERSION)
       throw new SqlFailure(SQL_STATE.notSupported, 'this command needs a newer member');
     const user = parameters['user'] ?? '';
     const from = { protocol: 'postgres', address: (client.stream as Socket).remoteAddress };
-    await this.logIn(client, user).catch((error: unknown) => {
+    await this.logIn(client, user, pace).catch((error: unknown) => {
       const code = error instanceof SqlFailure ? error.code : undefined;
       this.audit?.({ ...from, action: SIGN_IN, target: { user }, outcome: code ? 'denied' : 'failed', code });
       throw error;
@@ -121,7 +123,7 @@ export class OperatorDesk {
     };
   }
 
-  private async logIn(client: MessageStream, user: string): Promise<void> {
+  private async logIn(client: MessageStream, user: string, pace: LoginPace): Promise<void> {
     const { supervisor } = this.router;
     await supervisor.parts.changes.until(
       () => supervisor.standby !== undefined || client.stream.destroyed,
@@ -136,7 +138,9 @@ export class OperatorDesk {
       parameters: { user, database: MEMBER_NAME },
     });
     try {
-      if (!(await inTime(relayLogin(client, new MessageStream(socket)), STARTUP_TIMEOUT_MS, 'the login')))
+      if (
+        !(await inTime(relayLogin(client, new MessageStream(socket), pace), STARTUP_TIMEOUT_MS, 'the login'))
+      )
         throw NEEDS_SUPERUSER;
     } catch (error) {
       throw error instanceof SqlFailure && error.code === SQL_STATE.noPrivilege ? NEEDS_SUPERUSER : error;
@@ -218,15 +222,17 @@ export class OperatorDesk {
 }
 
 /** Resolves to whether the client has logged in as a superuser. */
-async function relayLogin(client: MessageStream, server: MessageStream): Promise<boolean> {
+async function relayLogin(client: MessageStream, server: MessageStream, pace: LoginPace): Promise<boolean> {
   let isSuperuser = false;
-  for (;;) {
-    const { type, body } = await server.next();
+  for (let step: number | undefined; ; ) {
+    const { type, body } = await server.nextOfAnyType();
+    if (step === AUTHENTICATION.saslContinue) await delay(pace(type !== ANSWER.error));
+    if (type === ANSWER.error) throw readFailure(body);
     if (type === ANSWER.ready) return isSuperuser;
     if (type === ANSWER.parameter && body.toString() === 'is_superuser\0on\0') isSuperuser = true;
     if (type !== ANSWER.authentication) continue;
     await client.send(message(type, body));
-    const step = body.readInt32BE();
+    step = body.readInt32BE();
     if (step !== AUTHENTICATION.sasl && step !== AUTHENTICATION.saslContinue) continue;
     const reply = await client.nextOfAnyType(STARTUP_BYTES_MAX);
     await server.send(message(reply.type, reply.body));

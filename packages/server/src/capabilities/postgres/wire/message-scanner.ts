@@ -6,6 +6,8 @@ import { HEADER_BYTES } from './messages.ts';
 type Scanned = (type: string, body: Buffer, isWhole: boolean) => void;
 
 const NO_BYTES = Buffer.alloc(0);
+/** More pieces are joined, because each takes memory of its own, however short it is. */
+const PIECES_MAX = 256;
 
 export class MessageScanner {
   private readonly inspected: readonly string[];
@@ -37,6 +39,7 @@ export class MessageScanner {
       const count = Math.min(length - this.bodyBytes, chunk.length - at);
       if (this.bodyBytes < INSPECTED_BYTES_MAX && this.inspected.includes(type))
         this.kept.push(chunk.subarray(at, at + count));
+      if (this.kept.length > PIECES_MAX) this.kept = [Buffer.concat(this.kept)];
       at += count;
       this.bodyBytes += count;
       if (this.bodyBytes === length) this.finish(type, length);
