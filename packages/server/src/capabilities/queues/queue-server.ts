@@ -42,7 +42,7 @@ const HEALTH_REQUEST = /^(GET|HEAD) \/_?health$/;
 
 /** Their cost grows with the number of queues, topics or messages. */
 const LONG_READ = /^(List(?!QueueTags|TagsFor|MessageMove)|Describe(Queues|Topics)|Peek)/;
-const OWN_WORK = kindsOf('synod')('queues: long answers');
+const OWN_WORK = kindsOf('synod')('queues in a worker');
 
 /** All other errors are invalid arguments. */
 const CALL_STATUS: Partial<Record<SqsErrorName, StatusCode>> = {
@@ -151,6 +151,8 @@ export class QueueServer implements SqsFrontParts {
       const { auth } = member;
       if (EVENT_ACTIONS.has(action) && auth.isEnabled && auth.rights.refusalOfRoot(caller) !== undefined)
         throw new SqsError('AccessDenied', `Only root may call ${action}.`);
+      // In a worker, the call has had only its first turn at the member.
+      const ownWork = client.work ? undefined : this.host.admission?.begin(OWN_WORK, undefined, user);
       const call = {
         member,
         user,
@@ -160,13 +162,12 @@ export class QueueServer implements SqsFrontParts {
         invocation,
         mayBeRepeated: true,
         client,
-        // The call has had its first turn where it arrived, which may be another process.
-        work: this.host.admission?.begin(OWN_WORK, undefined, user),
+        work: client.work ?? ownWork,
       };
       try {
         return (await this.run(action, call, EVENT_ACTIONS.get(action))) ?? {};
       } finally {
-        call.work?.end();
+        ownWork?.end();
       }
     });
   }

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
-import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
+import { BLOB_TUNING, FOLDER_FILES_MAX } from '@synod/coordination/files/model/limits.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { type Admission, kindsOf } from '../../../base/admission/admission.ts';
 import { SMALL_BYTES } from '../../../base/admission/limits.ts';
@@ -91,7 +91,7 @@ export class DoorExchange {
     return this.reserve(Math.min(Number(length), bytesMax));
   }
 
-  /** The store, whose listings and reads take this request's time and memory. */
+  /** The store, whose listings, reads and changes of many files take this request's time and memory. */
   paced(files: FileAccess): FileAccess {
     const bytesOf = (page: object): number => LISTED_ENTRY_BYTES * (page as { entries: [] }).entries.length;
     return {
@@ -100,6 +100,12 @@ export class DoorExchange {
         LISTINGS.has(kind)
           ? longRead(this.work, () => files.ask(kind, question), bytesOf)
           : files.ask(kind, question),
+      change: async (kind, change) => {
+        const { isFolder, files: removed } = change as { isFolder?: boolean; files?: unknown[] };
+        const count = isFolder ? FOLDER_FILES_MAX : (removed?.length ?? 1);
+        if (count > 1) await this.work.writeTurn(0, count);
+        return await files.change(kind, change);
+      },
       read: (file, range) => this.blocks(file.size, files.read(file, range)),
     };
   }

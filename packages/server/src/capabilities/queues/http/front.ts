@@ -39,6 +39,7 @@ export interface SqsFrontParts {
 const KINDS = { sqs: kindsOf('sqs', /^ChangeMessageVisibility/), sns: kindsOf('sns') } as const;
 /** The answer to any other action must be sent, because the action has had its effect. */
 const READ = /^(Get|List|Describe|Peek)/;
+const SEND = /^(Send|Publish)/;
 
 export class SqsFront {
   private readonly parts: SqsFrontParts;
@@ -110,7 +111,7 @@ export class SqsFront {
     const { action, input } = form.read(request, body);
     audited?.asked(user, action, input);
     work.identify(user, KINDS[form.service](action));
-    await work.turn();
+    await (SEND.test(action) ? work.writeTurn(body.length, 1) : work.turn());
     const { headers } = request;
     const invocation = headers['amz-sdk-invocation-id'] as string | undefined;
     const isSecure = request.socket instanceof TLSSocket || headers['x-forwarded-proto'] === 'https';
