@@ -138,6 +138,13 @@ groups:
         annotations:
           summary: Writes reach {{ $labels.instance }} faster than they are committed.
           description: Check the disks and the network, or reduce the load.
+      - alert: SynodRefusesClients
+        expr: sum by (job, instance) (rate(synod_admission_refusals_total{job=~".*synod.*"}[2m])) > 0 or sum by (job, instance) (rate(synod_refused_connections_total{job=~".*synod.*"}[2m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refuses requests or connections."
+          description: Run `synod top`. It shows who loads the cluster.
       - alert: SynodRequestsFail
         expr: rate(etcd_server_proposals_failed_total{job=~".*synod.*"}[5m]) > 0 or rate(grpc_server_handled_total{job=~".*synod.*", grpc_code="Unavailable"}[5m]) > 0
         for: 10m

@@ -38,3 +38,15 @@ tests:
             exp_annotations:
               summary: No member answers.
               description: Start the members, or repair the network.
+  - interval: 1m
+    input_series:
+      - { series: 'synod_admission_refusals_total{job="synod",instance="m1",reason="busy"}', values: 0 9x9 9+9x10 }
+    alert_rule_test:
+      - { eval_time: 7m, alertname: SynodRefusesClients, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: SynodRefusesClients
+        exp_alerts:
+          - exp_labels: { job: synod, instance: m1, severity: warning }
+            exp_annotations:
+              summary: m1 refuses requests or connections.
+              description: Run `synod top`. It shows who loads the cluster.

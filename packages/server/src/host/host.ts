@@ -15,6 +15,7 @@ import type { Groups, MemberStreams } from '../engine/groups/groups-api.ts';
 import type { ClusterHealth, HealthChecks } from './health.ts';
 import type { HttpRoutes } from './http/http-routes.ts';
 import type { Listeners } from './listeners.ts';
+import type { Loads } from './loads.ts';
 import type { MemberConfig } from './member-config.ts';
 import type { OwnCalls } from './own-calls.ts';
 import type { Follow } from './service-calls.ts';
@@ -37,6 +38,8 @@ export interface BasicHost {
   readonly serving: Promise<void>;
   /** Every request of a client begins here, so that it gets no more than its share of time and memory. */
   readonly admission: Admission;
+  /** A capability that serves clients in a further thread adds that thread's admission here. */
+  readonly loads: Loads;
   /** Opens ports. The member reports and closes them. */
   readonly listeners: Listeners;
   /** Whether this member has a link to the one with this id. True for itself. */

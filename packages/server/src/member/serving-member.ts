@@ -38,6 +38,7 @@ import { degraded, HealthChecks, type HealthFinding } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import { HttpRoutes } from '../host/http/http-routes.ts';
 import { Listeners } from '../host/listeners.ts';
+import { Loads } from '../host/loads.ts';
 import type { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { memoryLimitOf, memoryOfThread } from '../host/memory-limit.ts';
@@ -326,15 +327,22 @@ export class ServingMember {
       ),
     );
     serveImports(calls, service);
+    const loaded = {
+      admission: new Admission(memoryOfThread(config)),
+      listeners: this.listeners,
+      passwords: this.passwords,
+      metrics: metrics.families,
+      checks: new HealthChecks(),
+    };
     return {
+      ...loaded,
+      loads: new Loads(loaded, this.stopped.signal),
       config,
       process: config.workers ? 'member' : undefined,
       service,
       follow: follower(service, this.stopped.signal),
       clusterVersion: () => this.parts.machine.clusterVersion,
       serving: this.serving.promise,
-      admission: new Admission(memoryOfThread(config)),
-      listeners: this.listeners,
       links: this.member.voterReports,
       reaches: (member) =>
         member === this.id || this.parts.transport.connectedPeers.includes(toMemberId(member)),
@@ -342,16 +350,13 @@ export class ServingMember {
       groups: this.ownGroups,
       streams: this.parts.transport.streams,
       members: this.parts.members,
-      checks: new HealthChecks(),
       health: this.health,
       log,
       audit: openAudit(config, log, metrics.families),
       disk: this.disk,
-      metrics: metrics.families,
       metricsPage: metrics.page,
       routes: new HttpRoutes(),
       calls,
-      passwords: this.passwords,
       tokens: tokensOf(this.parts.webTokenKeys, this.member),
       failed: this.parts.failed,
       rangeAnswered: (query, milliseconds, succeeded) =>

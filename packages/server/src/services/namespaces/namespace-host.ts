@@ -87,6 +87,7 @@ export function namespaceHost(
     streams: host.streams,
     members: host.members,
     disk: host.disk,
+    loads: host.loads,
   };
 }
 
