@@ -5,6 +5,7 @@
 
 import type { ClusterGlance } from '../glance/glance.ts';
 import type { GroupList } from '../glance/group-list.ts';
+import type { Heaviest } from '../glance/heaviest.ts';
 import type { MemberLoad } from '../glance/member-load.ts';
 import type { ListedNamespace } from '../glance/namespace-list.ts';
 import type { ListedObserver } from '../glance/observer-tree.ts';
@@ -38,6 +39,7 @@ export interface DashboardCalls {
   signOut(request: Nothing): Nothing;
   /** `historyMs`: how far back the samples reach. */
   overview(request: { historyMs: number }): OverviewFacts;
+  load(request: Nothing): Heaviest;
   observers(request: Nothing): { readonly observers: readonly ListedObserver[] };
   groups(request: Nothing): GroupList;
   namespaces(request: Nothing): { readonly namespaces: readonly ListedNamespace[] };

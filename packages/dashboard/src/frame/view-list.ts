@@ -10,6 +10,7 @@ import { Files } from '../views/files.tsx';
 import { Groups } from '../views/groups.tsx';
 import { Keys } from '../views/keys.tsx';
 import { Leases } from '../views/leases.tsx';
+import { Load } from '../views/load.tsx';
 import { Locks } from '../views/locks.tsx';
 import { Namespaces } from '../views/namespaces.tsx';
 import { Observers } from '../views/observers.tsx';
@@ -37,6 +38,7 @@ export interface ListedView {
 
 export const VIEWS: readonly ListedView[] = [
   { section: 'Cluster', name: '', title: 'Overview', icon: 'overview', View: Overview, showsOverview: true },
+  { section: 'Cluster', name: 'load', title: 'Load', icon: 'load', View: Load },
   { section: 'Cluster', name: 'groups', title: 'Groups', icon: 'groups', View: Groups, showsOverview: true },
   {
     section: 'Cluster',

@@ -1,5 +1,6 @@
 /** The cluster at a glance, as the dashboard and `synod top` gather it. */
 
+import type { Heaviest } from './heaviest.ts';
 import type { MemberLoad } from './member-load.ts';
 import type { HealthVerdict, MemberSite } from './verdict.ts';
 
@@ -8,6 +9,8 @@ export interface ClusterGlance {
   readonly alarms: readonly { readonly member: string; readonly kind: 'noSpace' | 'corrupt' }[];
   /** Undefined: no member gave one. */
   readonly health?: HealthVerdict | undefined;
+  /** Only in `synod top`, and only for root. */
+  readonly heaviest?: Heaviest | undefined;
 }
 
 export interface GlanceMember {

@@ -194,6 +194,7 @@ export class ShownCluster {
 /** The address of each view, with something selected where that is possible. */
 export const SHOWN_VIEWS = {
   overview: '',
+  load: 'load',
   groups: 'groups',
   namespaces: 'namespaces',
   observers: 'observers',

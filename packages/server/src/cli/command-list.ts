@@ -71,6 +71,9 @@ const CLIENT_COMMANDS = {
   ...commandsOf(() => import('./client/commands/top.ts'), {
     top: ['top', 'show the members, their load and what is wrong, until you press q'],
   }),
+  ...commandsOf(() => import('./client/commands/debug.ts'), {
+    debug: ['debug', 'write one archive about all members, for a bug report'],
+  }),
   ...commandsOf(() => import('./client/commands/alarm.ts'), {
     'alarm list': ['alarmList', 'list active alarms'],
     'alarm disarm': ['alarmDisarm', 'clear all alarms'],

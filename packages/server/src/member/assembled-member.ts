@@ -22,7 +22,7 @@ import { updateOwnUrls } from '@synod/coordination/control/recovery/list-changes
 import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
-import type { Log } from '../base/log/log.ts';
+import type { RecentLog } from '../base/log/recent-log.ts';
 import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
 import { forgetAwaitedState, isStateAwaited } from '../engine/storage/replaced-state.ts';
 import type { ClusterFacts } from '../engine/transport/cluster-question.ts';
@@ -59,7 +59,7 @@ interface MemberParts {
   readonly config: MemberConfig;
   readonly protocols: LoadedProtocols;
   readonly identity: MemberIdentity;
-  readonly log: Log;
+  readonly log: RecentLog;
   readonly metrics: MemberMetrics;
   readonly storage: MemberStorage;
   readonly tuning: MemberTuning;
@@ -77,7 +77,7 @@ export class AssembledMember implements MemberLife {
   private readonly config: MemberConfig;
   private readonly protocols: LoadedProtocols;
   readonly identity: MemberIdentity;
-  private readonly log: Log;
+  private readonly log: RecentLog;
   private readonly metrics: MemberMetrics;
   private readonly storage: MemberStorage;
   private readonly tuning: MemberTuning;

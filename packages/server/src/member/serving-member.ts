@@ -24,7 +24,7 @@ import type { MemberRecovery } from '@synod/coordination/control/recovery/member
 import { Admission } from '../base/admission/admission.ts';
 import type { DiskFloor } from '../base/disk/disk-floor.ts';
 import { StoreShrinker } from '../base/disk/store-shrinker.ts';
-import type { Log } from '../base/log/log.ts';
+import type { RecentLog } from '../base/log/recent-log.ts';
 import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
 import { addObserverMetrics } from '../base/metrics/observer-metrics.ts';
 import type { PasswordHasher } from '../base/passwords/password-hasher.ts';
@@ -51,6 +51,7 @@ import { ACCESS_KEY_CALLS } from '../services/access-keys/declared-calls.ts';
 import { MemberBackups } from '../services/backup/taking/member-backups.ts';
 import { controlPorts } from '../services/control/control-ports.ts';
 import { GROUP_CALLS, RECOVER_CALLS, recoverActions } from '../services/control/declared-calls.ts';
+import { serveDiagnostics } from '../services/diagnostics/diagnostics.ts';
 import { OBSERVER_CALLS } from '../services/health/declared-calls.ts';
 import { HealthDesk } from '../services/health/health-desk.ts';
 import { serveImports } from '../services/imports/serve-imports.ts';
@@ -86,7 +87,7 @@ export interface ServingMemberParts {
   readonly identity: MemberIdentity;
   readonly tuning: MemberTuning;
   readonly peers: PeerBook;
-  readonly log: Log;
+  readonly log: RecentLog;
   readonly metrics: MemberMetrics;
   readonly machine: CoordinationMachine;
   readonly replica: Replica;
@@ -193,6 +194,7 @@ export class ServingMember {
     const own = capabilities.map(([name, open]) => [name, open(host)] as const);
     const workers = this.makeWorkers();
     this.workers = workers;
+    serveDiagnostics(host, parts.log, workers?.workers ?? []);
     this.capabilities = new Map([
       ...inWorkers.map((name) => [name, workers!.standIn(name)] as const),
       ...own,

@@ -2,6 +2,7 @@
 
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
 import type { Log } from '../base/log/log.ts';
+import { type RecentLog, recentLog } from '../base/log/recent-log.ts';
 import { SlowRequests } from '../base/log/slow-requests.ts';
 import { MemberMetrics } from '../base/metrics/member-metrics.ts';
 import type { Capability } from '../host/contract/capability.ts';
@@ -24,9 +25,10 @@ import { takePlaces } from './take-places.ts';
 export async function startMember(
   offered: readonly Capability[],
   config: MemberConfig,
-  log: Log,
+  output: Log,
   tuning: MemberTuning = {},
 ): Promise<RunningMember> {
+  const log = recentLog(output);
   const member = new RepairingMember({
     config,
     log,
@@ -47,7 +49,7 @@ export async function startMember(
 async function startLife(
   offered: readonly Capability[],
   config: MemberConfig,
-  log: Log,
+  log: RecentLog,
   tuning: MemberTuning,
   history: RepairHistory,
 ): Promise<MemberLife> {

@@ -181,6 +181,7 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
         'namespaces set (of an unknown one)': { name: 'unknown' },
         'namespaces compact (of an unknown one)': { name: 'unknown' },
         'namespaces delete (of an unknown one)': { name: 'unknown' },
+        'diagnostics report': { member: member.host.service.memberId, profileMs: 0 },
         'services healthy': { name: 'web' },
         'access-keys add': { user: 'root' },
         'access-keys delete': { id },

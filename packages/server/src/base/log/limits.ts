@@ -29,3 +29,6 @@ export const REFUSALS_REMEMBERED_MAX = 256;
 
 /** The interval between two log lines about refused connections of one source and kind. */
 export const REFUSAL_LOG_INTERVAL_MS = 10_000;
+
+/** Lines that a member keeps in memory for `synod debug`. Beyond that the oldest are dropped. */
+export const RECENT_LINES_MAX = 1_000;

@@ -4,6 +4,12 @@ import { styleText } from 'node:util';
 import { diagnose } from '@synod/dashboard/glance/diagnosis.ts';
 import { type ClusterGlance, roleOf } from '@synod/dashboard/glance/glance.ts';
 import { clusterFigures, MEMBER_FIGURES } from '@synod/dashboard/glance/glance-figures.ts';
+import {
+  type Heaviest,
+  type HeaviestTable,
+  heaviestTables,
+  missingText,
+} from '@synod/dashboard/glance/heaviest.ts';
 import { countText, decimalText, UNKNOWN } from '@synod/dashboard/text/quantities.ts';
 import { alignedRows, printable } from '../../terminal/process/help-layout.ts';
 import { observerLines } from '../client/observer-lines.ts';
@@ -40,7 +46,59 @@ export function glanceLines(glance: ClusterGlance, width: number): string[] {
       styleText(at === 0 ? 'inverse' : 'reset', line.slice(0, width)),
     ),
   );
-  return [...findings, '', ...filled(figures, GAP, width), '', ...memberTable(glance, width), ...observers];
+  const heaviest = glance.heaviest === undefined ? [] : heaviestLines(glance.heaviest, width);
+  return [
+    ...findings,
+    '',
+    ...filled(figures, GAP, width),
+    '',
+    ...memberTable(glance, width),
+    ...observers,
+    ...heaviest,
+  ];
+}
+
+/** As many tables beside each other as fit. */
+function heaviestLines(heaviest: Heaviest, width: number): string[] {
+  const bands: string[][][] = [];
+  const widthOf = (band: readonly string[][]): number =>
+    band.reduce((sum, [titles]) => sum + titles!.length + GAP.length, -GAP.length);
+  for (const table of heaviestTables(heaviest).filter(({ rows }) => rows.length > 0)) {
+    const lines = tableLines(table, width);
+    if (bands.length > 0 && widthOf([...bands.at(-1)!, lines]) <= width) bands.at(-1)!.push(lines);
+    else bands.push([lines]);
+  }
+  const lines = bands.flatMap((band) => [
+    '',
+    ...Array.from({ length: Math.max(...band.map(({ length }) => length)) }, (_, row) =>
+      band
+        .map((table) =>
+          row === 0 ? styleText('inverse', table[0]!) : (table[row] ?? ' '.repeat(table[0]!.length)),
+        )
+        .join(GAP)
+        .trimEnd(),
+    ),
+  ]);
+  return [...lines, ...filled(missingText(heaviest)?.split(' ') ?? [], ' ', width)];
+}
+
+/** All have one length. Names are cut so that they fit. */
+function tableLines({ titles, rows }: HeaviestTable, width: number): string[] {
+  const cells = [titles.map((title) => title.toUpperCase()), ...rows.map((row) => row.map(printable))];
+  const [longest, ...widths] = titles.map((_, at) => Math.max(...cells.map((row) => row[at]!.length)));
+  const room = Math.max(
+    1,
+    Math.min(
+      longest!,
+      widths.reduce((left, one) => left - one - GAP.length, width),
+    ),
+  );
+  return cells.map(([name = '', ...numbers]) =>
+    [
+      name.length > room ? `${name.slice(0, room - 1)}…` : name.padEnd(room),
+      ...numbers.map((number, at) => number.padStart(widths[at]!)),
+    ].join(GAP),
+  );
 }
 
 /** Leaves out the columns that do not fit. */

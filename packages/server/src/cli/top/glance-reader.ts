@@ -5,10 +5,12 @@ import { CallFailure } from '@synod/client/call-failure.ts';
 import { type Endpoint, parseEndpoint } from '@synod/client/endpoint.ts';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import type { Member, StatusResponse } from '@synod/client/etcd-messages.ts';
+import { callOwn } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { byName, type ClusterGlance, type MemberVitals, siteOf } from '@synod/dashboard/glance/glance.ts';
 import { connectedPeers, loadBetween, type MetricReading } from '@synod/dashboard/glance/member-load.ts';
 import { timerMs } from '@synod/network/timers/timer-ms.ts';
+import { DIAGNOSTIC_CALLS } from '../../services/diagnostics/declared-calls.ts';
 import { askHealth } from '../client/ask-health.ts';
 import { scrapeMetrics } from './scrape-metrics.ts';
 
@@ -64,8 +66,14 @@ export class GlanceReader {
     const { id: asked } =
       observer ?? answers.find(({ id, vitals }) => vitals.leader === id) ?? answers[0] ?? {};
     const judge = [...this.sources.values()].find(({ id }) => asked !== undefined && id === asked);
-    const health =
-      judge && (await askHealth(judge.client, { without: [] }, interrupted).catch(ignoreFailedCall));
+    const [health, heaviest] = await Promise.all([
+      judge && askHealth(judge.client, { without: [] }, interrupted).catch(ignoreFailedCall),
+      // Older releases lack the call, and only root may make it.
+      judge &&
+        callOwn(judge.client, DIAGNOSTIC_CALLS, 'heaviest', {}, { signal: interrupted }).catch(
+          ignoreFailedCall,
+        ),
+    ]);
     const members = this.members.map(({ ID: id, name, isLearner, peerURLs }) => {
       const vitals = answers.find((answer) => answer.id === id)?.vitals;
       return {
@@ -81,6 +89,7 @@ export class GlanceReader {
     return {
       members: members.sort(byName),
       health,
+      heaviest,
       alarms: alarmsIn(answers.flatMap(({ errors }) => errors)),
     };
   }

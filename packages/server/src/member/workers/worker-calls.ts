@@ -27,6 +27,7 @@ import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory
 import type { VoterReport } from '@synod/coordination/service/placement/voter-report.ts';
 import type { CoordinationService, MemberStatus } from '@synod/coordination/service/service-api.ts';
 import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
+import type { LoadTables } from '../../base/admission/lanes.ts';
 import type { Audit } from '../../base/log/audit-entry.ts';
 import type { Log, LogFacts } from '../../base/log/log.ts';
 import type { Labels } from '../../base/metrics/distribution.ts';
@@ -141,6 +142,9 @@ export interface WorkerCalls extends Omit<CopyKeeper, 'copies' | 'refresh' | 'ke
   health(capability: string, without: readonly string[]): readonly HealthFinding[];
   metrics(labels: Labels): readonly WrittenFamily[];
   metricFamily(name: string): readonly CollectedFamily[];
+  loads(): LoadTables[];
+  /** See `cpuProfile`. */
+  profile(milliseconds: number): string;
   beforeBackup(capability: string): void;
   /** The steps of a `BackupShare`. The first one with an id makes the share. */
   backupGroups(id: number, capability: string, takesStored: boolean): readonly string[];

@@ -67,6 +67,7 @@ function ownCalls({ host, settings, capabilities, clock, reports, backups }: Das
       optionalViews: capabilities.flatMap(({ optionalView }) => optionalView ?? []),
     }),
     overview: ({ fields }) => reports.overview(fields.count('historyMs')),
+    load: (call) => actionsOf(host.calls, 'diagnostics')(call, 'heaviest'),
     observers: (call) => actionsOf(host.calls, 'observers')(call, 'list'),
     groups: (call) => actionsOf(host.calls, 'groups')(call, 'list'),
     namespaces: (call) => actionsOf(host.calls, 'namespaces')(call, 'list'),

@@ -3,6 +3,7 @@
 import type { MemberId } from '@synod/consensus';
 import type { HostDisk } from '../../../base/disk/disk-api.ts';
 import type { Log } from '../../../base/log/log.ts';
+import { WRITTEN_BY } from '../../../base/log/recent-log.ts';
 import type { GroupLog } from '../../../engine/groups/groups-api.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import type { WalArchive } from '../log/archive.ts';
@@ -50,5 +51,8 @@ export function isAlone(parts: RoleParts): boolean {
 
 /** Passes PostgreSQL's own log on. */
 export function printTo(log: Log): (line: string) => void {
-  return (line) => log[complaintIn(line)?.startsWith('PANIC') ? 'error' : 'info'](`PostgreSQL: ${line}`);
+  return (line) =>
+    log[complaintIn(line)?.startsWith('PANIC') ? 'error' : 'info'](`PostgreSQL: ${line}`, {
+      [WRITTEN_BY]: 'postgres',
+    });
 }

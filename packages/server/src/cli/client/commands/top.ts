@@ -18,7 +18,7 @@ const PRINTED_COLUMNS = 120;
 export const top = clientCommand({
   usage: '',
   description:
-    'Asks every member of the cluster, and needs no dashboard. Without a terminal it prints once, and fails if `synod health` finds a failure.',
+    'Asks every member of the cluster, and needs no dashboard. Root also sees the heaviest users, addresses and kinds of request, and the largest prefixes. Without a terminal it prints once, and fails if `synod health` finds a failure.',
   flags: {
     interval: durationFlag('time between two readings', { default: 2_000 }),
     once: booleanFlag('print once, also on a terminal'),

@@ -19,6 +19,7 @@ import { Listeners } from '../../../host/listeners.ts';
 import { memoryOfThread } from '../../../host/memory-limit.ts';
 import { follower } from '../../../host/service-calls.ts';
 import { serveImages } from '../../../services/backup/taking/member-backups.ts';
+import { cpuProfile } from '../../../services/diagnostics/cpu-profile.ts';
 import { findingsOf } from '../../../services/health/own-findings.ts';
 import { Namespaces } from '../../../services/namespaces/namespaces.ts';
 import { protocolsOf } from '../../../services/namespaces/protocols.ts';
@@ -168,6 +169,8 @@ export class RunningWorker {
         return await work.steps(await host.metrics.written(labels)).finally(() => work.end());
       },
       metricFamily: (name) => host.metrics.collect(name),
+      loads: () => host.loads.tables(),
+      profile: cpuProfile,
       beforeBackup: (name) => capabilities.get(name)?.beforeBackup?.(),
       ...backupCalls((name) => capabilities.get(name)),
     };
