@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RevisionClock } from '../../src/services/dashboard/history/revision-clock.ts';
+import { SETTINGS as CONSUL_SETTINGS, clientOf } from '../capabilities/consul/consul-client.ts';
 import { TestCluster } from '../member/test-cluster.ts';
 import { DashboardClient, SETTINGS } from './dashboard-client.ts';
 
@@ -105,4 +106,33 @@ test('the age of a revision stays within 3 % after days of writes', () => {
     );
   }
   assert.equal(clock.ageOf(5).isAtLeast, true);
+});
+
+test('long lists count all their rows, and show the least healthy first', async (t) => {
+  const options = { size: 1, dashboard: SETTINGS, consul: CONSUL_SETTINGS };
+  const [member] = (await TestCluster.started(t, options)).members;
+  const page = new DashboardClient(member!);
+  const { ID: lease } = await member!.client.call('Lease', 'LeaseGrant', { TTL: 600n });
+  await Promise.all(
+    Array.from({ length: 450 }, (_, at) =>
+      member!.client.call('KV', 'Put', {
+        key: Buffer.from(`services/${at < 390 ? 'web' : `api${at}`}/host${at}`),
+        value: Buffer.from('{"Addr":"a"}'),
+        lease: lease!,
+      }),
+    ),
+  );
+  for (const [Node, Status] of Object.entries({ n1: 'passing', n2: 'critical' })) {
+    const check = { Check: { Name: 'up', ServiceID: 'web', Status }, Service: { Service: 'web' } };
+    await clientOf(member!).send('PUT /v1/catalog/register', {
+      body: JSON.stringify({ Node, Address: '127.0.0.1', ...check }),
+    });
+  }
+  const { rows, total } = await page.call('services', { filter: '' });
+  assert.deepEqual([rows.length, total, rows[1]!.name], [50, 61, 'api390']);
+  const { instances, ...web } = rows[0]!;
+  assert.deepEqual(web, { name: 'web', health: 'critical', passingCount: 391, instanceCount: 392 });
+  assert.deepEqual([instances.rows.length, instances.total, instances.rows[0]!.node], [20, 392, 'n2']);
+  const [leased] = (await page.call('leases', { filter: 'host449' })).rows;
+  assert.deepEqual([leased!.keys.rows.length, leased!.keys.total], [20, 450]);
 });

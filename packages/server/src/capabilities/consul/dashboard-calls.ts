@@ -5,7 +5,9 @@ import { addressOfInstance, isCopyOfKey, SERVICE_KEYS } from '@synod/client/serv
 import { byBytes, catalogueModule, type KeyRecord } from '@synod/coordination';
 import type { Catalogue } from '@synod/coordination/catalogue/catalogue.ts';
 import type { CatalogueCheck, CatalogueService } from '@synod/coordination/catalogue/catalogue-records.ts';
+import type { CatalogueView, RecordSteps } from '@synod/coordination/catalogue/catalogue-view.ts';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
+import { sortedInSteps } from '@synod/coordination/order/sorted-runs.ts';
 import type {
   ShownHealth,
   ShownInstance,
@@ -16,7 +18,8 @@ import type {
 import type { DashboardPart } from '../../host/contract/capability.ts';
 import { INNER_ROWS_MAX, ROWS_MAX } from '../../host/page-calls/limits.ts';
 import type { PageCall, PageCallTable } from '../../host/page-calls/page-call.ts';
-import { firstRows, previewOf, shortened, spanOfPrefix } from '../../host/page-calls/shown-values.ts';
+import { FirstRows, previewOf, shortened, spanOfPrefix } from '../../host/page-calls/shown-values.ts';
+import { keysInPieces } from '../../host/read-in-steps.ts';
 
 const WORST_FIRST: readonly ShownHealth[] = ['critical', 'warning', 'passing'];
 
@@ -28,47 +31,114 @@ export const DASHBOARD_PART: DashboardPart = {
   calls: { services: listServices, nodes: listNodes } satisfies PageCallTable,
 };
 
+/** Keeps the first rows of each health, so that a long list needs no sorting. */
+class WorstFirst<Row extends { readonly health: ShownHealth }> {
+  private readonly byHealth = WORST_FIRST.map(() => new FirstRows<Row>());
+  private readonly rowsMax: number;
+
+  constructor(rowsMax: number) {
+    this.rowsMax = rowsMax;
+  }
+
+  add(row: Row): void {
+    this.byHealth[WORST_FIRST.indexOf(row.health)]!.add(row, this.rowsMax);
+  }
+
+  shown(): ShownRows<Row> {
+    return {
+      rows: this.byHealth.flatMap(({ rows }) => rows).slice(0, this.rowsMax),
+      total: this.byHealth.reduce((sum, { total }) => sum + total, 0),
+    };
+  }
+}
+
+interface Tally {
+  readonly name: string;
+  health: ShownHealth;
+  passingCount: number;
+  instanceCount: number;
+  /** Undefined: none matches the filter. */
+  instances?: WorstFirst<NamedInstance>;
+}
+
 async function listServices(call: PageCall): Promise<ShownRows<ShownService>> {
+  const { visitor } = call;
   const filter = call.fields.text('filter').toLowerCase();
-  const instances = [...(await ofCatalogue(call)), ...(await ofKeys(call))].sort(byHealth);
-  const matches = ({ service, id, address, node, tags }: NamedInstance): boolean =>
-    [service, id, address, node, ...tags].some((text) => text.toLowerCase().includes(filter));
-  const services = [...Map.groupBy(instances, ({ service }) => service)]
-    .map(([name, own]) => ({
-      name,
-      health: own[0]!.health,
-      passingCount: own.filter(({ health }) => health === 'passing').length,
-      instanceCount: own.length,
-      instances: firstRows(own.filter(matches), INNER_ROWS_MAX),
-    }))
-    .filter((service) => service.instances.total > 0);
-  return firstRows(
-    services.sort((a, b) => byHealth(a, b) || byBytes(a.name, b.name)),
-    ROWS_MAX,
+  const tallies = new Map<string, Tally>();
+  const matching: Tally[] = [];
+  const count = (instance: NamedInstance): void => {
+    const { service: name, id, address, node, tags, health } = instance;
+    const tally: Tally = tallies.get(name) ?? { name, health, passingCount: 0, instanceCount: 0 };
+    tallies.set(name, tally);
+    if (byHealth(instance, tally) < 0) tally.health = health;
+    if (health === 'passing') tally.passingCount++;
+    tally.instanceCount++;
+    if (![name, id, address, node, ...tags].some((text) => text.toLowerCase().includes(filter))) return;
+    if (tally.instances === undefined) matching.push(tally);
+    tally.instances ??= new WorstFirst(INNER_ROWS_MAX);
+    tally.instances.add(instance);
+  };
+  await eachRecord(
+    call,
+    (view) => view.services(),
+    (facts, view) => {
+      const isVisible = visitor.maySee(
+        { kind: 'service', name: facts.name },
+        { kind: 'node', name: facts.node },
+      );
+      if (isVisible && !isCopyOfKey(facts)) count(checkedInstance(view, facts));
+    },
   );
+  return await call.steps(keyspaceModule, function* (keyspace) {
+    for (const part of visitor.readableParts(spanOfPrefix(SERVICE_KEYS)))
+      for (const keys of keysInPieces(keyspace, part))
+        for (const key of keys) {
+          for (const instance of registeredInstance(keyspace.recordOf(key))) count(instance);
+          yield;
+        }
+    const sorted = yield* sortedInSteps(matching, (a, b) => byHealth(a, b) || byBytes(a.name, b.name));
+    const rows = sorted
+      .slice(0, ROWS_MAX)
+      .map((tally) => ({ ...tally, instances: tally.instances!.shown() }));
+    return { rows, total: sorted.length };
+  });
 }
 
 async function listNodes(call: PageCall): Promise<ShownRows<ShownNode>> {
   const filter = call.fields.text('filter').toLowerCase();
-  const all = await call.read(catalogueModule, (catalogue) => catalogue.nodes());
-  const nodes = await call.scan(
-    catalogueModule,
-    all,
-    (catalogue, { facts: { name, address, member } }): ShownNode[] => {
+  const nodes = new WorstFirst<ShownNode>(ROWS_MAX);
+  await eachRecord(
+    call,
+    (view) => view.nodes(),
+    ({ name, address, member }, view, catalogue) => {
       const isWatched = member !== '' || catalogue.hasAgent(name);
       const isWanted = [name, address].some((text) => text.toLowerCase().includes(filter));
-      if (!isWatched || !isWanted || !call.visitor.maySee({ kind: 'node', name })) return [];
-      return [
-        {
+      if (isWatched && isWanted && call.visitor.maySee({ kind: 'node', name }))
+        nodes.add({
           name,
           address,
           runs: member === '' ? 'agent' : 'member',
-          ...healthOf(catalogue.checksOf(name, '')),
-        },
-      ];
+          ...healthOf(view.checksOf(name, '')),
+        });
     },
   );
-  return firstRows(nodes.toSorted(byHealth), ROWS_MAX);
+  return nodes.shown();
+}
+
+/** In steps, from one view. */
+function eachRecord<Facts>(
+  call: PageCall,
+  list: (view: CatalogueView) => RecordSteps<Facts>,
+  look: (facts: Facts, view: CatalogueView, catalogue: Catalogue) => void,
+): Promise<void> {
+  return call.steps(catalogueModule, function* (catalogue) {
+    const view = catalogue.view();
+    try {
+      for (const { facts } of yield* list(view)) yield look(facts, view, catalogue);
+    } finally {
+      view.close();
+    }
+  });
 }
 
 function healthOf(all: readonly { readonly facts: CatalogueCheck }[]): Pick<ShownNode, 'health' | 'checks'> {
@@ -87,18 +157,8 @@ function byHealth(a: { readonly health: ShownHealth }, b: { readonly health: Sho
   return WORST_FIRST.indexOf(a.health) - WORST_FIRST.indexOf(b.health);
 }
 
-async function ofCatalogue(call: PageCall): Promise<NamedInstance[]> {
-  const all = await call.read(catalogueModule, (catalogue) => catalogue.services());
-  return call.scan(catalogueModule, all, (catalogue, { facts }) =>
-    !isCopyOfKey(facts) &&
-    call.visitor.maySee({ kind: 'service', name: facts.name }, { kind: 'node', name: facts.node })
-      ? [checkedInstance(catalogue, facts)]
-      : [],
-  );
-}
-
 function checkedInstance(
-  catalogue: Catalogue,
+  catalogue: CatalogueView,
   { name, id, node, address, port, tags }: CatalogueService,
 ): NamedInstance {
   const host = address || (catalogue.node(node)?.facts.address ?? '');
@@ -110,13 +170,6 @@ function checkedInstance(
     tags,
     ...healthOf([...catalogue.checksOf(node, ''), ...catalogue.checksOf(node, id)]),
   };
-}
-
-async function ofKeys(call: PageCall): Promise<NamedInstance[]> {
-  const keys = await call.read(keyspaceModule, (keyspace) =>
-    call.visitor.readableParts(spanOfPrefix(SERVICE_KEYS)).flatMap((part) => [...keyspace.keysOf(part)]),
-  );
-  return call.scan(keyspaceModule, keys, (keyspace, key) => registeredInstance(keyspace.recordOf(key)));
 }
 
 /** The SDK removes the key of an instance whose check fails, so every key is a healthy instance. */

@@ -25,6 +25,7 @@ import { BRANCHES_MAX } from '../../host/page-calls/limits.ts';
 import type { PageCall, PageCallTable } from '../../host/page-calls/page-call.ts';
 import { PageRefusal } from '../../host/page-calls/page-refusal.ts';
 import { byteString } from '../../host/page-calls/shown-values.ts';
+import type { ReadSteps } from '../../host/read-in-steps.ts';
 
 export function dashboardPart(settings: ZooKeeperSettings | undefined): DashboardPart {
   const calls = {
@@ -41,29 +42,30 @@ function listZnodes(call: PageCall, settings: ZooKeeperSettings | undefined): Pr
   const from = call.fields.bytes('from');
   const slash = prefix.lastIndexOf('/');
   const parent = prefix.slice(0, Math.max(0, slash));
-  return call.read(treeModule, (tree) => {
+  return call.steps(treeModule, function* (tree) {
     readable(tree, parent, identities);
-    const names = firstNames(tree.childNames(parent), { beginning: prefix.slice(slash + 1), from });
-    const branches = names.slice(0, BRANCHES_MAX).map((name): TreeBranch => {
-      const path = `${parent}/${name}`;
+    const beginning = `${parent}/${prefix.slice(slash + 1)}`;
+    const paths = yield* firstPaths(tree.childPaths(parent), { beginning, from: `${parent}/${from}` });
+    const branches = paths.slice(0, BRANCHES_MAX).map((path): TreeBranch => {
       const child = tree.find(path, PERMISSION.read, identities);
       const count = typeof child === 'number' ? 0 : child.childCount;
       return count === 0 ? { path } : { path, below: { prefix: `${path}/`, count } };
     });
-    return { branches, next: names[BRANCHES_MAX] };
+    return { branches, next: paths[BRANCHES_MAX]?.slice(parent.length + 1) };
   });
 }
 
-/** At least one name more than a page, in order. Sorting all children of a large znode would stall the member. */
-function firstNames(
-  names: Iterable<string>,
+/** At least one path more than a page, in order. Sorting all children of a large znode would stall the member. */
+function* firstPaths(
+  paths: readonly string[],
   { beginning, from }: { beginning: string; from: string },
-): string[] {
+): ReadSteps<string[]> {
   let first: string[] = [];
   let bound: string | undefined;
-  for (const name of names) {
-    if (name < from || !name.startsWith(beginning) || (bound !== undefined && name > bound)) continue;
-    if (first.push(name) < 4 * BRANCHES_MAX) continue;
+  for (const path of paths) {
+    yield;
+    if (path < from || !path.startsWith(beginning) || (bound !== undefined && path > bound)) continue;
+    if (first.push(path) < 4 * BRANCHES_MAX) continue;
     first = first.sort().slice(0, BRANCHES_MAX + 1);
     bound = first.at(-1);
   }

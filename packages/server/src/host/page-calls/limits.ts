@@ -17,8 +17,6 @@ export const INNER_ROWS_MAX = 20;
 export const PREVIEW_BYTES_MAX = 200;
 /** The body of a message and the output of a check are cut here. */
 export const TEXT_CHARACTERS_MAX = 1_000;
-/** A long scan lets other work run after this many items. */
-export const ITEMS_PER_TURN = 1_000;
 
 /** A watch sends at most one line in this time, with the latest changes and the number of the others. */
 export const WATCH_LINE_INTERVAL_MS = 250;

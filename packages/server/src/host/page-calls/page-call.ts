@@ -1,12 +1,12 @@
 /** One call of a page: who asks what, and how it reads the member's state. */
 
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ModuleState, StateCommand, StateModule, StateResult } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { DashboardCallName, PageAnswer } from '@synod/dashboard/api/calls.ts';
+import type { Work } from '../../base/admission/work.ts';
+import { type ReadSteps, readInSteps } from '../read-in-steps.ts';
 import { isServiceFailure, read } from '../service-calls.ts';
 import type { CallFields } from './call-fields.ts';
-import { ITEMS_PER_TURN } from './limits.ts';
 import { refusalFor } from './page-refusal.ts';
 import type { PageTickets } from './tickets.ts';
 import type { Visitor } from './visitor.ts';
@@ -16,10 +16,18 @@ export class PageCall {
   readonly visitor: Visitor;
   readonly fields: CallFields;
   readonly tickets: PageTickets;
+  private readonly work: Work;
   /** The time spent in reads. The page repeats a costly call less often. */
   workMs = 0;
 
-  constructor(service: CoordinationService, visitor: Visitor, fields: CallFields, tickets: PageTickets) {
+  constructor(
+    service: CoordinationService,
+    visitor: Visitor,
+    fields: CallFields,
+    tickets: PageTickets,
+    work: Work,
+  ) {
+    this.work = work;
     this.tickets = tickets;
     this.service = service;
     this.visitor = visitor;
@@ -45,25 +53,22 @@ export class PageCall {
     return answer;
   }
 
-  /** As `flatMap`, over several turns of the event loop. The state may change between two items. */
-  async scan<
+  /** As `read`, for work that grows with the data. It ends with a WorkRefusal when the visitor leaves. */
+  steps<
     Command extends StateCommand,
     Result extends StateResult,
     State extends ModuleState<Command, Result>,
-    Item,
-    Found,
+    Answer,
   >(
     module: StateModule<Command, Result, State>,
-    items: readonly Item[],
-    look: (state: State, item: Item) => readonly Found[],
-  ): Promise<Found[]> {
-    const pieces: Found[][] = [];
-    for (let at = 0; at < items.length; at += ITEMS_PER_TURN) {
-      const some = items.slice(at, at + ITEMS_PER_TURN);
-      pieces.push(await this.read(module, (state) => some.flatMap((item) => look(state, item))));
-      await nextTurn();
-    }
-    return pieces.flat();
+    begin: (state: State) => ReadSteps<Answer>,
+  ): Promise<Answer> {
+    return readInSteps<State, Answer>(this.work, (look) => this.read(module, look), begin);
+  }
+
+  /** The same call, for a read that goes on after its answer. */
+  within(work: Work): PageCall {
+    return new PageCall(this.service, this.visitor, this.fields, this.tickets, work);
   }
 }
 

@@ -32,6 +32,16 @@ export function shownChange({ kind, record }: KeyEvent): ShownChange {
   };
 }
 
+/** Collects the first rows of a list, and only counts the others. */
+export class FirstRows<Row> implements ShownRows<Row> {
+  readonly rows: Row[] = [];
+  total = 0;
+
+  add(row: Row, rowsMax: number): void {
+    if (this.total++ < rowsMax) this.rows.push(row);
+  }
+}
+
 export function firstRows<Row>(rows: readonly Row[], rowsMax: number): ShownRows<Row> {
   return { rows: rows.slice(0, rowsMax), total: rows.length };
 }

@@ -47,7 +47,7 @@ export function callTable(parts: DashboardParts): ReadonlyMap<string, PageHandle
 function ownCalls({ host, settings, capabilities, clock, reports, backups }: DashboardParts): PageCallTable {
   const { config } = host;
   const { allowed } = settings;
-  const schedules = new ScheduleViews();
+  const schedules = new ScheduleViews(host.admission);
   const keyOf = ({ fields }: PageCall) => ({ key: escaped(fields.key()) });
   const edit = (message: string, change: (call: PageCall) => Promise<void>) =>
     asEdit(keyOf, async (call) => {

@@ -139,7 +139,7 @@ export class DashboardFront {
     }
     work.identify(visitor.caller?.name);
     await work.turn();
-    return new PageCall(service, visitor, fields, this.tickets);
+    return new PageCall(service, visitor, fields, this.tickets, work);
   }
 }
 

@@ -15,7 +15,7 @@ export function listKeys(call: PageCall): Promise<TreeLevel> {
   const prefix = fields.bytes('prefix');
   const from = key(fields.bytes('from'));
   const span = spanOfPrefix(prefix);
-  return call.read(keyspaceModule, (keyspace) => {
+  return call.steps(keyspaceModule, function* (keyspace) {
     const firstFrom = (start: Key): Key | undefined =>
       firstKey(keyspace, visitor.readableParts({ from: start, to: span.to }));
     const branches: TreeBranch[] = [];
@@ -31,6 +31,7 @@ export function listKeys(call: PageCall): Promise<TreeLevel> {
         branches.push({ below: { prefix: folder.from, count } });
         next = firstFrom(folder.to!);
       }
+      yield;
     }
     return { branches, next };
   });

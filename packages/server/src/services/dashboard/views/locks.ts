@@ -5,12 +5,13 @@
 import { byBytes, type Key, type LeaseId } from '@synod/coordination';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import { leasesModule } from '@synod/coordination/leases/leases-module.ts';
+import { sortedInSteps } from '@synod/coordination/order/sorted-runs.ts';
 import { contenderKey, contenderSpan } from '@synod/coordination/recipes/ownership.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
 import type { ShownLock, ShownRows } from '@synod/dashboard/api/calls.ts';
 import { INNER_ROWS_MAX, ROWS_MAX } from '../../../host/page-calls/limits.ts';
 import type { PageCall } from '../../../host/page-calls/page-call.ts';
-import { firstRows, previewOf } from '../../../host/page-calls/shown-values.ts';
+import { FirstRows, firstRows, previewOf } from '../../../host/page-calls/shown-values.ts';
 import type { RevisionClock } from '../history/revision-clock.ts';
 
 /** The SDK's readers and writers of one lock have a folder each. Its keys may begin with an application's prefix. */
@@ -32,24 +33,41 @@ async function queuedLocks(
   clock: RevisionClock,
   filter: string,
 ): Promise<ShownRows<ShownLock>> {
-  const ids = await call.read(leasesModule, (leases) => [...leases.ids()]);
-  const keys = await call.scan(leasesModule, ids, (leases, id) =>
-    contendersAmong(leases.keysOf(id), id).filter((key) => {
-      const name = lockNameOf(key);
-      // A contender's place says something about all others.
-      return name.includes(filter) && call.visitor.mayReadAll(contenderSpan(name));
-    }),
-  );
-  const queues = Map.groupBy(keys, lockNameOf);
+  const { queues, names } = await call.steps(leasesModule, function* (leases) {
+    const queues = new Map<string, Key[]>();
+    for (const id of leases.ids()) {
+      const isContender = contendersOf(id);
+      for (const key of leases.attached(id)) {
+        const name = isContender(key) ? lockNameOf(key) : undefined;
+        // A contender's place says something about all others.
+        if (name?.includes(filter) && call.visitor.mayReadAll(contenderSpan(name))) {
+          if (!queues.has(name)) queues.set(name, []);
+          queues.get(name)!.push(key);
+        }
+        yield;
+      }
+      yield;
+    }
+    return { queues, names: yield* sortedInSteps([...queues.keys()], byBytes) };
+  });
   const rows: ShownLock[] = [];
-  for (const name of [...queues.keys()].sort(byBytes).slice(0, ROWS_MAX)) {
-    const records = await call.scan(keyspaceModule, queues.get(name)!, (keyspace, key) => {
-      const record = keyspace.recordOf(key);
-      return record === undefined
-        ? []
-        : [{ key, lease: record.lease, revision: record.createRevision, label: previewOf(record.value) }];
+  for (const name of names.slice(0, ROWS_MAX)) {
+    const records = await call.steps(keyspaceModule, function* (keyspace) {
+      const found = [];
+      for (const key of queues.get(name)!) {
+        const record = keyspace.recordOf(key);
+        if (record !== undefined)
+          found.push({
+            key,
+            lease: record.lease,
+            revision: record.createRevision,
+            label: previewOf(record.value),
+          });
+        yield;
+      }
+      return yield* sortedInSteps(found, (a, b) => a.revision - b.revision);
     });
-    const first = records.sort((a, b) => a.revision - b.revision).slice(0, INNER_ROWS_MAX);
+    const first = records.slice(0, INNER_ROWS_MAX);
     const contenders = first.map(({ revision, ...contender }, at) => ({
       ...contender,
       holds: at === 0 || first.slice(0, at + 1).every(({ key }) => isReader(key)),
@@ -64,10 +82,10 @@ async function queuedLocks(
   return { rows, total: queues.size };
 }
 
-function contendersAmong(keys: readonly Key[], lease: LeaseId): Key[] {
+function contendersOf(lease: LeaseId): (key: Key) => boolean {
   // Clients write the lease's id in hex, signed or not, or in decimal.
   const endings = [contenderKey('', lease), `/${lease.replace(/^0+/, '')}`, `/${BigInt(`0x${lease}`)}`];
-  return keys.filter((key) => endings.some((ending) => key.endsWith(ending)) && !OTHER_RECIPES.test(key));
+  return (key) => endings.some((ending) => key.endsWith(ending)) && !OTHER_RECIPES.test(key);
 }
 
 function lockNameOf(key: Key): string {
@@ -90,19 +108,23 @@ async function sessionLocks(
   filter: string,
 ): Promise<ShownRows<ShownLock>> {
   const { visitor } = call;
-  const all = await call.read(sessionsModule, (sessions) => [...sessions.list()]);
-  const held = await call.scan(sessionsModule, all, (sessions, { id, name, node }) => {
-    const holder = visitor.maySee({ kind: 'session', name: node })
-      ? `${name || 'a session'} on ${node}`
-      : 'a session';
-    return [...sessions.keysLockedBy(id)]
-      .filter((key) => key.includes(filter) && visitor.may('read', [key]))
-      .map((key) => ({ key, label: previewOf(Buffer.from(holder)) }));
+  const held = await call.steps(sessionsModule, function* (sessions) {
+    const found = new FirstRows<{ key: Key; holder: string }>();
+    for (const { id, name, node } of sessions.list()) {
+      const holder = visitor.maySee({ kind: 'session', name: node })
+        ? `${name || 'a session'} on ${node}`
+        : 'a session';
+      for (const key of sessions.keysLockedBy(id)) {
+        if (key.includes(filter) && visitor.may('read', [key])) found.add({ key, holder }, ROWS_MAX);
+        yield;
+      }
+      yield;
+    }
+    return found;
   });
-  const rows = await call.scan(
-    keyspaceModule,
-    held.slice(0, ROWS_MAX),
-    (keyspace, { key, label }): ShownLock[] => {
+  const rows = await call.read(keyspaceModule, (keyspace) =>
+    held.rows.flatMap(({ key, holder }): ShownLock[] => {
+      const label = previewOf(Buffer.from(holder));
       const record = keyspace.recordOf(key);
       if (record === undefined) return [];
       const { seconds, isAtLeast } = clock.ageOf(record.modRevision);
@@ -115,7 +137,7 @@ async function sessionLocks(
           contenders: firstRows([{ key, label, lease: '', holds: true, age }], 1),
         },
       ];
-    },
+    }),
   );
-  return { rows, total: held.length };
+  return { rows, total: held.total };
 }

@@ -1,6 +1,6 @@
 /** The SDK's schedules with their runs, below any prefix. A visitor sees those whose keys they may all read. */
 import { randomUUID } from 'node:crypto';
-import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import {
   isAskedFor,
   readScheduleKey,
@@ -8,96 +8,112 @@ import {
   type StoredRun,
   stateOfRun,
 } from '@synod/client/schedule-keys.ts';
-import { type Command, type CommandResult, type Key, key, putCommand } from '@synod/coordination';
+import { type Command, type CommandResult, key, putCommand } from '@synod/coordination';
 import type { Keyspace } from '@synod/coordination/keyspace/keyspace.ts';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import type { ShownRun, ShownSchedule, ShownTrouble } from '@synod/dashboard/api/application.ts';
 import type { ShownRows } from '@synod/dashboard/api/calls.ts';
 import { escaped } from '@synod/dashboard/text/byte-text.ts';
-import {
-  INNER_ROWS_MAX,
-  ITEMS_PER_TURN,
-  ROWS_MAX,
-  TROUBLES_MAX,
-  UNATTENDED_MS,
-} from '../../../host/page-calls/limits.ts';
+import type { Admission } from '../../../base/admission/admission.ts';
+import { INNER_ROWS_MAX, ROWS_MAX, TROUBLES_MAX, UNATTENDED_MS } from '../../../host/page-calls/limits.ts';
 import type { PageCall } from '../../../host/page-calls/page-call.ts';
 import { PageRefusal, resultOf } from '../../../host/page-calls/page-refusal.ts';
-import { firstRows, shortened, spanOfPrefix } from '../../../host/page-calls/shown-values.ts';
+import { FirstRows, shortened, spanOfPrefix } from '../../../host/page-calls/shown-values.ts';
+import { keysInPieces, type ReadSteps } from '../../../host/read-in-steps.ts';
 import { nextDueMs } from './schedule-due.ts';
 
 /** The search through all keys rests so many times as long as it worked. */
 const SEARCH_REST_FACTOR = 200;
 /** After this time a call answers with the schedules of the previous search. */
 const SEARCH_WAIT_MS = 2_000;
+const SEARCH = { name: 'dashboard search for schedules' };
 const RUN_STATES: readonly unknown[] = ['running', 'done', 'failed', 'missed', 'interrupted'];
 
 export class ScheduleViews {
+  private readonly admission: Admission;
   /** Those of all visitors. */
   private bases: readonly string[] = [];
   private searching: Promise<void> | undefined;
   private restsUntilMs = 0;
 
+  constructor(admission: Admission) {
+    this.admission = admission;
+  }
+
   async list(call: PageCall): Promise<ShownRows<ShownSchedule>> {
     const filter = call.fields.bytes('filter');
-    const bases = (await this.visibleBases(call)).filter((base) => base.includes(filter));
-    return { rows: await readSchedules(call, bases.slice(0, ROWS_MAX)), total: bases.length };
+    const bases = await this.knownBases(call);
+    return await call.steps(keyspaceModule, function* (keyspace) {
+      const rows: ShownSchedule[] = [];
+      let total = 0;
+      for (const base of bases) {
+        const isWanted = base.includes(filter) && call.visitor.mayReadAll(spanOfPrefix(base));
+        if (isWanted && total++ < ROWS_MAX) rows.push(...(yield* scheduleAt(keyspace, base)));
+        yield;
+      }
+      return { rows, total };
+    });
   }
 
   async troubles(call: PageCall): Promise<ShownRows<ShownTrouble>> {
-    const schedules = await readSchedules(call, await this.visibleBases(call));
-    return firstRows(schedules.flatMap(troublesOfSchedule), TROUBLES_MAX);
+    const bases = await this.knownBases(call);
+    return await call.steps(keyspaceModule, function* (keyspace) {
+      const troubles = new FirstRows<ShownTrouble>();
+      for (const base of bases) {
+        const schedules = call.visitor.mayReadAll(spanOfPrefix(base))
+          ? yield* scheduleAt(keyspace, base)
+          : [];
+        for (const trouble of schedules.flatMap(troublesOfSchedule)) troubles.add(trouble, TROUBLES_MAX);
+        yield;
+      }
+      return troubles;
+    });
   }
 
-  private async visibleBases(call: PageCall): Promise<string[]> {
-    if (performance.now() >= this.restsUntilMs)
-      this.searching ??= this.search(call).finally(() => {
+  private async knownBases(call: PageCall): Promise<readonly string[]> {
+    if (this.searching === undefined && performance.now() >= this.restsUntilMs) {
+      const work = this.admission.begin(SEARCH, undefined);
+      this.searching = this.search(call.within(work)).finally(() => {
+        work.end();
         this.searching = undefined;
       });
+    }
     if (this.searching)
       await Promise.race([this.searching, delay(SEARCH_WAIT_MS, undefined, { ref: false })]);
-    return this.bases.filter((base) => call.visitor.mayReadAll(spanOfPrefix(base)));
+    return this.bases;
   }
 
   /** No list of prefixes exists, so it looks at the name of every key. */
   private async search(call: PageCall): Promise<void> {
-    const all = spanOfPrefix('');
-    const bases: string[] = [];
-    const lookFrom = (from: Key) => (keyspace: Keyspace) => {
-      let count = 0;
-      for (const name of keyspace.keysOf({ from, to: all.to })) {
-        if (count++ === ITEMS_PER_TURN) return name;
-        const found = name.endsWith('/decided') ? readScheduleKey(name) : undefined;
-        if (found?.part === 'decided') bases.push(found.base);
+    this.bases = await call.steps(keyspaceModule, function* (keyspace) {
+      const bases: string[] = [];
+      for (const names of keysInPieces(keyspace, spanOfPrefix(''))) {
+        for (const name of names) {
+          const found = name.endsWith('/decided') ? readScheduleKey(name) : undefined;
+          if (found?.part === 'decided') bases.push(found.base);
+        }
+        yield;
       }
-      return undefined;
-    };
-    for (let from: Key | undefined = all.from; from !== undefined; await nextTurn())
-      from = await call.read(keyspaceModule, lookFrom(from));
-    this.bases = bases;
+      return bases;
+    });
     this.restsUntilMs = performance.now() + SEARCH_REST_FACTOR * call.workMs;
   }
 }
 
-async function readSchedules(call: PageCall, bases: readonly string[]): Promise<ShownSchedule[]> {
-  const schedules: ShownSchedule[] = [];
-  for (const base of bases) {
-    schedules.push(...(await call.read(keyspaceModule, (keyspace) => scheduleAt(keyspace, base))));
-    await nextTurn();
-  }
-  return schedules;
-}
-
-function scheduleAt(keyspace: Keyspace, base: string): ShownSchedule[] {
+function* scheduleAt(keyspace: Keyspace, base: string): ReadSteps<ShownSchedule[]> {
   const textOf = (part: string): string | undefined => {
     const record = keyspace.recordOf(key(base + part));
     return record && Buffer.from(record.value).toString();
   };
-  const timesOf = (folder: string): string[] =>
-    Array.from(keyspace.keysOf(spanOfPrefix(base + folder)), (name) => name.slice((base + folder).length));
+  let times: string[] = [];
+  for (const folder of [`${base}runs/`, `${base}owed/`])
+    for (const names of keysInPieces(keyspace, spanOfPrefix(folder))) {
+      const more = names.map((name) => name.slice(folder.length));
+      times = [...new Set([...times, ...more])].sort().slice(-INNER_ROWS_MAX);
+      yield;
+    }
   const decided = textOf('decided');
   if (decided === undefined) return [];
-  const times = [...new Set([...timesOf('runs/'), ...timesOf('owed/')])].sort().slice(-INNER_ROWS_MAX);
   const runs = times
     .reverse()
     .flatMap((time) => shownRun(time, textOf(`runs/${time}`), textOf(`running/${time}`) !== undefined));
@@ -108,7 +124,8 @@ function scheduleAt(keyspace: Keyspace, base: string): ShownSchedule[] {
     dueMs ?? Infinity,
     ...runs.flatMap((run) => (run.state === 'waiting' ? run.dueMs : [])),
   );
-  const isUnattended = owedMs < Date.now() - UNATTENDED_MS && timesOf('running/').length === 0;
+  const isUnattended =
+    owedMs < Date.now() - UNATTENDED_MS && keyspace.countOf(spanOfPrefix(`${base}running/`)) === 0;
   const { prefix, name } = readScheduleKey(Buffer.from(`${base}decided`, 'latin1').toString())!;
   return [{ base, name: prefix + name, pattern, nextDueMs: dueMs, isUnattended, runs }];
 }
