@@ -40,7 +40,10 @@ tests:
               description: Start the members, or repair the network.
   - interval: 1m
     input_series:
-      - { series: 'synod_admission_refusals_total{job="synod",instance="m1",reason="busy"}', values: 0 9x9 9+9x10 }
+      - {
+          series: 'synod_admission_refusals_total{job="synod",instance="m1",reason="busy"}',
+          values: 0 9x9 9+9x10,
+        }
     alert_rule_test:
       - { eval_time: 7m, alertname: SynodRefusesClients, exp_alerts: [] }
       - eval_time: 20m

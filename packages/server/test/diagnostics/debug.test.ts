@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
 import { printTo } from '../../src/capabilities/postgres/roles/role-parts.ts';
 import type { Host } from '../../src/host/host.ts';
+import { cpuProfile } from '../../src/services/diagnostics/cpu-profile.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { TestCluster } from '../member/test-cluster.ts';
 
@@ -19,6 +20,7 @@ test('the archive has every member that runs, and no secret, value or name of a 
   const hosts = new Map<string, Host>();
   const cluster = await TestCluster.create(t, {
     keepsPorts: true,
+    electionTimeoutMs: 1_500,
     sqs: { publishesNames: true },
     slowRequests: { applyMs: 0, requestMs: 0 },
     onHost: (host) => void hosts.set(host.config.name, host),
@@ -79,7 +81,7 @@ test('the archive has every member that runs, and no secret, value or name of a 
     'health.json',
     'log.jsonl',
     'member.cpuprofile',
-    'metrics.txt',
+    'metrics.prom',
     'settings.json',
     'version.json',
   ];
@@ -92,7 +94,7 @@ test('the archive has every member that runs, and no secret, value or name of a 
   assert.equal(JSON.parse(files.get('m1/settings.json')!).laterSetting.bytes, '(hidden)');
   assert.match(files.get('m1/log.jsonl')!, /"request":"put \\"…\\", 10 bytes"/);
   assert.match(
-    files.get('m2/metrics.txt')!,
+    files.get('m2/metrics.prom')!,
     /^synod_admission_refusals_total\{reason="busy",worker="1"\} 0$/m,
   );
   assert.ok(JSON.parse(files.get('m2/worker-1.cpuprofile')!).nodes.length > 0);
@@ -103,3 +105,6 @@ test('the archive has every member that runs, and no secret, value or name of a 
   await until(() => !hosts.get('m1')!.service.hasLeader);
   assert.match((await unpacked('second', '0s')).get('summary.json')!, /m1: It has no leader/);
 });
+
+test('no profile is taken if its start could cause an election', () =>
+  assert.rejects(cpuProfile(1, 3), /could cause an election/));

@@ -8,7 +8,7 @@ export const WRITTEN_BY = 'written-by';
 
 /** The facts whose texts are kept. */
 const PUBLIC_FACTS =
-  /-(id|urls|dir|duration)$|^(error|stack|reason|why|problem|remedy|what-to-do|detail|took|request|operation|work|door|part|kind|signal|group|namespace|consensus|directory|members?|peer|parent|leader|to|from|voters|outgoing-voters|learners|remote-addr)$/;
+  /-(id|urls|dir|duration)$|^(error|stack|reason|why|problem|remedy|what-to-do|detail|took|request|operation|work|door|part|kind|role|signal|group|namespace|consensus|directory|members?|peer|parent|leader|to|from|voters|outgoing-voters|learners|remote-addr)$/;
 
 export interface RecentLog extends Log {
   /** JSON with a line feed, oldest first. Lines of the level debug are not kept. */

@@ -1,17 +1,27 @@
 /** A profile of this process's main thread, in the format that Chrome's developer tools open. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { getHeapStatistics } from 'node:v8';
 
 /** With the default of 1 ms, a long profile of a busy member would exceed a message between members. */
 const SAMPLE_MICROSECONDS = 4_000;
+/** The profiler walks the heap when it starts, and holds the thread meanwhile. */
+const START_MS_A_MIB = 1;
+/** A start that would take a larger share of the election timeout is refused. */
+const START_SHARE_MAX = 1 / 3;
 
 let running: Promise<string> | undefined;
 
 /** Resolves to JSON. While one is taken, further callers get that one. */
-export function cpuProfile(milliseconds: number): Promise<string> {
+export async function cpuProfile(milliseconds: number, electionTimeoutMs: number): Promise<string> {
+  const heapMiB = Math.round(getHeapStatistics().used_heap_size / 2 ** 20);
+  if (heapMiB * START_MS_A_MIB > START_SHARE_MAX * electionTimeoutMs)
+    throw new Error(
+      `with a heap of ${heapMiB} MiB, starting the profiler could cause an election. For a profile, raise --election-timeout`,
+    );
   running ??= take(milliseconds).finally(() => {
     running = undefined;
   });
-  return running;
+  return await running;
 }
 
 async function take(milliseconds: number): Promise<string> {

@@ -14,6 +14,8 @@ import { type DebugReport, REPORT_MS_MAX } from './declared-calls.ts';
 
 /** All files must fit into one message between members. A file that does not fit any more is left out. */
 const REPORT_LENGTH_MAX = 3.5 * 2 ** 20;
+/** Besides the profile. It leaves time to send the others. */
+const PART_MS_MAX = 0.8 * REPORT_MS_MAX;
 const REPORT = { name: 'synod report' };
 
 /** The settings whose texts are shown. */
@@ -21,7 +23,7 @@ const PUBLIC_SETTINGS =
   /(^|[a-z])(Urls?|Directory|File|Id)$|^(id|name|zone|urls|hosts|kind|protocol|level|format|outputs|allowed|region|retention|target|auditLog|signMethod|version(Min|Max)|initialClusterState)$/;
 /** A row of the metrics is left out if it has another label, such as the name of a queue. */
 const PUBLIC_LABEL =
-  /^(le|grpc_\w+|server_\w+|cluster_version|version|major|minor|patch|type|Type|API|name|kind|op|code|status|success|stage|space|state|role|part|reason|Reason|resource|severity|alarm_type|To|From|Local|Remote|member|group|namespace|worker|thread|directory|door|operation|outcome|copies)$/;
+  /^(le|grpc_\w+|server_\w+|cluster_version|version|major|minor|patch|type|Type|API|name|kind|op|code|status|success|stage|space|state|role|part|reason|Reason|resource|severity|alarm_type|To|From|Local|Remote|member|group|namespace|worker|thread|directory|door|operation|action|method|outcome|copies)$/;
 
 export interface DiagnosedWorker {
   readonly number: number;
@@ -44,24 +46,30 @@ export async function ownReport(
     'settings.json': () => json(settingsOf(host)),
     'health.json': async () => json(disclosed(await host.health.judge({ without: [] }), /./)),
     'log.jsonl': () => log.lines.join(''),
-    'metrics.txt': () => publicMetrics(host),
+    'metrics.prom': () => publicMetrics(host),
   };
   if (profileMs > 0) {
-    parts['member.cpuprofile'] = () => cpuProfile(profileMs);
+    parts['member.cpuprofile'] = () => cpuProfile(profileMs, host.config.electionTimeoutMs);
     for (const { number, remote } of workers)
       parts[`worker-${number}.cpuprofile`] = () => remote.profile(profileMs);
   }
   const packed = async (make: (typeof parts)[string]) =>
     (await promisify(gzip)(await make())).toString('base64');
   const contents = await Promise.all(
-    Object.values(parts).map((make) => inTime(packed(make), profileMs + REPORT_MS_MAX * 0.8)),
+    Object.values(parts).map((make) =>
+      inTime(
+        packed(make).catch((error: Error) => error),
+        profileMs + PART_MS_MAX,
+      ),
+    ),
   );
   const files: Record<string, string> = {};
   const notes = host.service.hasLeader ? [] : ['It has no leader.'];
   let room = REPORT_LENGTH_MAX;
   for (const [at, name] of Object.keys(parts).entries()) {
     const content = contents[at];
-    if (content === undefined) notes.push(`${name} is missing: it failed, or took too long.`);
+    if (typeof content !== 'string')
+      notes.push(`${name} is missing: ${content?.message ?? 'it took too long'}.`);
     else if (content.length > room)
       notes.push(`${name} is missing: it is too large. Try a shorter --profile.`);
     else {

@@ -170,7 +170,7 @@ export class RunningWorker {
       },
       metricFamily: (name) => host.metrics.collect(name),
       loads: () => host.loads.tables(),
-      profile: cpuProfile,
+      profile: (milliseconds) => cpuProfile(milliseconds, host.config.electionTimeoutMs),
       beforeBackup: (name) => capabilities.get(name)?.beforeBackup?.(),
       ...backupCalls((name) => capabilities.get(name)),
     };
