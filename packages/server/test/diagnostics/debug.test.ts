@@ -93,10 +93,7 @@ test('the archive has every member that runs, and no secret, value or name of a 
   for (const [name, text] of files) assert.ok(!text.includes(PLANTED), `${name} has a secret`);
   assert.equal(JSON.parse(files.get('m1/settings.json')!).laterSetting.bytes, '(hidden)');
   assert.match(files.get('m1/log.jsonl')!, /"request":"put \\"…\\", 10 bytes"/);
-  assert.match(
-    files.get('m2/metrics.prom')!,
-    /^synod_admission_refusals_total\{reason="busy",worker="1"\} 0$/m,
-  );
+  assert.match(files.get('m2/metrics.prom')!, /^synod_admission_refusals_total\{reason="busy"\} 0$/m);
   assert.ok(JSON.parse(files.get('m2/worker-1.cpuprofile')!).nodes.length > 0);
   assert.match(files.get('summary.json')!, /m3: It gave no report/);
   assert.match((await synod('root', `debug ${directory}/first.tar.gz`)).stderr, /name a new file/);

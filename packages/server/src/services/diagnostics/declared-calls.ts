@@ -4,7 +4,7 @@ import type { Heaviest } from '@synod/dashboard/glance/heaviest.ts';
 
 export const PROFILE_MS_MAX = 30_000;
 /** What a report may take besides its profile. */
-export const REPORT_MS_MAX = 15_000;
+export const REPORT_MS_MAX = 25_000;
 
 export interface DebugQuestion {
   /** The id of a member, or of the observer that is asked. */

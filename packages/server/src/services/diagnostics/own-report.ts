@@ -14,8 +14,8 @@ import { type DebugReport, REPORT_MS_MAX } from './declared-calls.ts';
 
 /** All files must fit into one message between members. A file that does not fit any more is left out. */
 const REPORT_LENGTH_MAX = 3.5 * 2 ** 20;
-/** Besides the profile. It leaves time to send the others. */
-const PART_MS_MAX = 0.8 * REPORT_MS_MAX;
+/** For the profiles besides their length, and as much for the other parts. */
+const PART_MS_MAX = 0.4 * REPORT_MS_MAX;
 const REPORT = { name: 'synod report' };
 
 /** The settings whose texts are shown. */
@@ -30,6 +30,9 @@ export interface DiagnosedWorker {
   readonly remote: { loads(): Promise<LoadTables[]>; profile(milliseconds: number): Promise<string> };
 }
 
+/** By the name of the file. */
+type Parts = Record<string, () => string | Promise<string>>;
+
 interface ReportSources {
   readonly host: Host;
   readonly log: RecentLog;
@@ -41,33 +44,23 @@ export async function ownReport(
   profileMs: number,
 ): Promise<DebugReport> {
   const json = (value: unknown): string => `${JSON.stringify(value, undefined, 2)}\n`;
-  const parts: Record<string, () => string | Promise<string>> = {
+  const parts: Parts = {
     'version.json': () => json(versionOf(host)),
     'settings.json': () => json(settingsOf(host)),
     'health.json': async () => json(disclosed(await host.health.judge({ without: [] }), /./)),
     'log.jsonl': () => log.lines.join(''),
     'metrics.prom': () => publicMetrics(host),
   };
-  if (profileMs > 0) {
-    parts['member.cpuprofile'] = () => cpuProfile(profileMs, host.config.electionTimeoutMs);
-    for (const { number, remote } of workers)
-      parts[`worker-${number}.cpuprofile`] = () => remote.profile(profileMs);
-  }
-  const packed = async (make: (typeof parts)[string]) =>
-    (await promisify(gzip)(await make())).toString('base64');
-  const contents = await Promise.all(
-    Object.values(parts).map((make) =>
-      inTime(
-        packed(make).catch((error: Error) => error),
-        profileMs + PART_MS_MAX,
-      ),
-    ),
-  );
+  const profiles: Parts = { 'member.cpuprofile': () => cpuProfile(profileMs, host.config.electionTimeoutMs) };
+  for (const { number, remote } of workers)
+    profiles[`worker-${number}.cpuprofile`] = () => remote.profile(profileMs);
+  // The profiles come last, because their start holds the thread and would distort the others.
+  const contents = await packed(parts, PART_MS_MAX);
+  if (profileMs > 0) contents.push(...(await packed(profiles, profileMs + PART_MS_MAX)));
   const files: Record<string, string> = {};
   const notes = host.service.hasLeader ? [] : ['It has no leader.'];
   let room = REPORT_LENGTH_MAX;
-  for (const [at, name] of Object.keys(parts).entries()) {
-    const content = contents[at];
+  for (const { name, content } of contents) {
     if (typeof content !== 'string')
       notes.push(`${name} is missing: ${content?.message ?? 'it took too long'}.`);
     else if (content.length > room)
@@ -78,6 +71,23 @@ export async function ownReport(
     }
   }
   return { files, notes };
+}
+
+/** A content is undefined if it is late. */
+function packed(
+  parts: Parts,
+  timeoutMs: number,
+): Promise<{ name: string; content: string | Error | undefined }[]> {
+  const pack = async (make: Parts[string]) => (await promisify(gzip)(await make())).toString('base64');
+  return Promise.all(
+    Object.entries(parts).map(async ([name, make]) => ({
+      name,
+      content: await inTime(
+        pack(make).catch((error: Error) => error),
+        timeoutMs,
+      ),
+    })),
+  );
 }
 
 /** No shared flag is a secret, because `synod health` shows them. */
