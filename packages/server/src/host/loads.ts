@@ -2,14 +2,13 @@
 
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import type { AdmissionFigures } from '../base/admission/admission.ts';
+import { atOnce } from '../base/admission/at-once.ts';
 import type { LoadTables } from '../base/admission/lanes.ts';
 import { MetricFamilies } from '../base/metrics/families.ts';
 import { type HealthFinding, warning } from './health.ts';
 import type { BasicHost } from './host.ts';
 import { inTime } from './in-time.ts';
 
-/** A thread that takes longer to report is left out. */
-const REPORT_MS = 1_000;
 /** Health warns of the refusals of the last 60 to 70 seconds. */
 const SAMPLE_MS = 10_000;
 const SAMPLES_KEPT = 7;
@@ -56,25 +55,31 @@ export class Loads {
     const families = new MetricFamilies(() => {});
     addFigures(families, () => figures!);
     this.threads.set(source, 0);
-    this.own.metrics.include({ thread }, async (name) => {
-      if (name?.startsWith('synod_admission_') === false) return [];
-      const reported = await inTime(source.figures(), REPORT_MS);
-      if (reported === undefined) return [];
-      figures = reported;
-      return await families.collect(name);
-    });
+    const isReported = async (): Promise<boolean> => {
+      const reported = await inTime(source.figures());
+      figures = reported ?? figures;
+      return reported !== undefined;
+    };
+    this.own.metrics.include(
+      { thread },
+      {
+        collect: async (name) =>
+          name.startsWith('synod_admission_') && (await isReported()) ? families.collect(name) : [],
+        written: async (labels) => ((await isReported()) ? atOnce(await families.written(labels)) : []),
+      },
+    );
   }
 
   /** One for each thread that answers. */
   async tables(): Promise<LoadTables[]> {
-    const others = await Promise.all(Array.from(this.threads.keys(), (one) => inTime(one.load(), REPORT_MS)));
+    const others = await Promise.all(Array.from(this.threads.keys(), (one) => inTime(one.load())));
     return [this.own.admission.load(), ...others.filter((tables) => tables !== undefined)];
   }
 
   private async refused(): Promise<Refused> {
     const { threads, own } = this;
     const ask = async (source: LoadSource): Promise<void> => {
-      const figures = await inTime(source.figures(), REPORT_MS);
+      const figures = await inTime(source.figures());
       if (figures === undefined) return;
       this.refusedByThreads += Math.max(0, refusalsIn(figures) - threads.get(source)!);
       threads.set(source, refusalsIn(figures));

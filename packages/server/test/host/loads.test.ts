@@ -36,6 +36,7 @@ test('refusals of all threads are counted, and health warns of them for a minute
       { labels: { reason: 'busy', thread: 'second' }, value: 2 },
     ],
   );
+  assert.match([...(await metrics.page())].join(''), /refusals_total\{reason="busy",thread="second"\} 2\n/);
   assert.equal((await loads.tables()).length, 2);
   await pass(60);
   assert.deepEqual(await problems(), [

@@ -115,9 +115,8 @@ export class ByteBudget {
       return;
     }
     // A client that has taken much must not cost a slow one with less its request.
-    const least = this.waiting
-      .values()
-      .reduce((bytes, { owner }) => Math.min(bytes, this.heldBy(owner)), Number.POSITIVE_INFINITY);
+    let least = Number.POSITIVE_INFINITY;
+    for (const { owner } of this.waiting.values()) least = Math.min(least, this.heldBy(owner));
     for (const stall of this.stalls)
       if (
         nowMs - stall.sinceMs >= STALL_MS_MAX &&

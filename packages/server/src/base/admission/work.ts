@@ -141,8 +141,14 @@ export class Work {
   /** As `hold` and `whenRoom`, for memory that the request is about to take. Rejects with a WorkRefusal. */
   reserve(bytes: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      if (this.hold(bytes)) resolve();
-      else this.whenRoom((refusal) => (refusal === undefined ? resolve() : reject(refusal)));
+      if (this.hold(bytes)) return resolve();
+      // A request that waits has taken nothing yet. If its bytes counted, a crowd would leave no room for anybody.
+      this.hold(-bytes);
+      this.whenRoom((refusal) => {
+        if (refusal !== undefined) return reject(refusal);
+        this.hold(bytes);
+        resolve();
+      });
     });
   }
 

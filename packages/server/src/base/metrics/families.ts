@@ -210,7 +210,7 @@ function* writeAll(families: readonly UnwrittenFamily[]): Generator<void, Writte
   const written: WrittenFamily[] = [];
   for (const family of families) {
     const pieces: string[] = [];
-    // A piece that follows another one ends a step. Reading it as bytes makes one text of its rows.
+    // The detour through bytes joins the rows of a piece now, and not when all pieces are sent at once.
     for (const piece of family.pieces) if (pieces.push(Buffer.from(piece).toString()) > 1) yield;
     written.push({ ...family, pieces });
   }

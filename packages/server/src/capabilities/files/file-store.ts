@@ -28,7 +28,7 @@ import type { S3MemberCalls } from './api/door-api.ts';
 import { BLOBS, GROUP } from './backup/blob-record.ts';
 import { FileBackup } from './backup/file-backup.ts';
 import { BlobStreams, serveBlobs } from './core/blob-streams.ts';
-import type { FileThreadCalls, KeeperReport, MemberThreadCalls, ThreadLoad } from './core/core-calls.ts';
+import type { FileThreadCalls, KeeperReport, MemberThreadCalls } from './core/core-calls.ts';
 import { FILE_CALLS } from './core/declared-calls.ts';
 import { EventDelivery } from './core/event-delivery.ts';
 import { addStoreMetrics } from './core/store-metrics.ts';
@@ -101,6 +101,10 @@ export class FileStoreServer implements RunningCapability {
     host.calls.serveAll(FILE_CALLS, (call) => this.administer(call));
     host.checks.ofMember.push((triesWrites) => this.diskFindings(triesWrites));
     host.members.serve(remainsQuestion(GROUP), (member) => this.remainsAt(member));
+    host.loads.add('files', {
+      figures: async () => await this.calls.remote.figures(),
+      load: async () => await this.calls.remote.load(),
+    });
     addStoreMetrics(host.metrics, host.service.memberId, () => this.report);
   }
 
@@ -128,11 +132,6 @@ export class FileStoreServer implements RunningCapability {
     if (this.report === undefined)
       return [failure('The file store has not opened yet.', 'If that lasts, read the log of the member.')];
     return [...(await this.calls.remote.findings(without)), ...(await this.events.findings())];
-  }
-
-  /** What the clients of S3 and WebDAV ask of the file store's thread. Undefined: it does not run. */
-  async load(): Promise<ThreadLoad | undefined> {
-    return await this.thread?.calls.remote.load().catch(() => undefined);
   }
 
   private async diskFindings(triesWrites: boolean): Promise<HealthFinding[]> {

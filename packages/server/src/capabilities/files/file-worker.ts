@@ -54,7 +54,8 @@ const served: FileThreadCalls = {
       without,
     }),
   writeTrouble: async (mustTry) => (await keeper.whenOpen()).life.shelf.writeTrouble(mustTry),
-  load: () => ({ tables: admission.load(), figures: admission.figures }),
+  figures: () => admission.figures,
+  load: () => admission.load(),
   shutDown: () => doors.shutDown(),
 };
 

@@ -14,6 +14,7 @@ import type { LocalCalls, RemoteCalls } from '../../engine/threads/call-channel.
 import type { PeerTransport } from '../../engine/transport/peer-transport.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import type { Host } from '../../host/host.ts';
+import { inTime } from '../../host/in-time.ts';
 import type { MemberCalls } from '../../host/member-calls.ts';
 import { type OwnCall, OwnCallError } from '../../host/own-calls.ts';
 import { RemoteShare } from './remote-share.ts';
@@ -26,8 +27,6 @@ import {
 } from './worker-calls.ts';
 import { WorkerProcess } from './worker-process.ts';
 
-/** A worker that is busy for longer is described by its last word. */
-const REFRESH_MS = 1_000;
 const SILENT = 'its worker does not answer';
 
 export interface WorkerLinkParts {
@@ -238,12 +237,4 @@ export class WorkerLink implements CopyKeeper {
       this.openCalls.delete(giveUp);
     }
   }
-}
-
-/** Undefined: the worker is down, or does not answer soon. */
-export function inTime<Output>(answer: Promise<Output>, waitMs = REFRESH_MS): Promise<Output | undefined> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(undefined), waitMs);
-    void answer.then(resolve, () => resolve(undefined)).finally(() => clearTimeout(timer));
-  });
 }

@@ -18,6 +18,7 @@ import { alpnOf } from '../../engine/transport/peer-streams.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import { degraded, type HealthFinding } from '../../host/health.ts';
 import type { Protocol } from '../../host/host.ts';
+import { inTime } from '../../host/in-time.ts';
 import { frameOf, readFrame } from '../../host/stream-frames.ts';
 import {
   GROUP_STREAMS,
@@ -29,7 +30,7 @@ import {
   type WorkerPhase,
   type WorkerStart,
 } from './worker-calls.ts';
-import { inTime, WorkerLink, type WorkerLinkParts } from './worker-link.ts';
+import { WorkerLink, type WorkerLinkParts } from './worker-link.ts';
 
 const MIRRORED_TABLES = new Set(MIRRORED_MODULES.flatMap(({ tables }) => tables.map(({ number }) => number)));
 

@@ -23,12 +23,6 @@ export interface KeeperReport {
   readonly totals: Readonly<Partial<Record<KeeperEvent['kind'], number>>>;
 }
 
-/** Of the admission in the file store's thread. */
-export interface ThreadLoad {
-  readonly tables: LoadTables;
-  readonly figures: AdmissionFigures;
-}
-
 export interface MemberThreadCalls extends FileStatePort, Required<Pick<KeeperPorts, 'storeSize'>> {
   routeTo: MemberStreams['routeTo'];
   members(isLinearizable: boolean): Promise<readonly MemberFacts[]>;
@@ -57,6 +51,7 @@ export interface FileThreadCalls {
   findings(without: readonly string[]): Promise<HealthFinding[]>;
   /** See `BlobShelf.writeTrouble`. */
   writeTrouble(mustTry: boolean): Promise<string | undefined>;
-  load(): ThreadLoad;
+  figures(): AdmissionFigures;
+  load(): LoadTables;
   shutDown(): Promise<void>;
 }

@@ -73,16 +73,10 @@ export class DoorExchange {
 
   /** Waits until the request may have buffers of this size in all. They count until it ends. */
   async reserve(bytes: number): Promise<void> {
-    const { work } = this;
     const more = bytes - this.reservedBytes;
     if (more <= 0) return;
     this.reservedBytes = bytes;
-    if (work.hold(more)) return;
-    // A request that waits has no buffers yet. If they counted, a crowd would leave no room for anybody.
-    work.hold(-more);
-    await new Promise((resolve, reject) =>
-      work.whenRoom((refusal) => (refusal === undefined ? resolve(work.hold(more)) : reject(refusal))),
-    );
+    await this.work.reserve(more);
   }
 
   /** As `reserve`, for a body of which the request keeps at most so much. */

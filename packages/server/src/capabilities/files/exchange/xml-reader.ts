@@ -1,6 +1,7 @@
 /** Reads the XML of requests, within limits and without document types. */
 
 import { type QualifiedTag, SAXParser } from 'sax';
+import { atOnce } from '../../../base/admission/at-once.ts';
 import type { DoorExchange } from './door-exchange.ts';
 import { DoorRefusal } from './door-refusal.ts';
 import { XML_BYTES_MAX, XML_DEPTH_MAX, XML_ELEMENTS_MAX } from './limits.ts';
@@ -49,8 +50,7 @@ export async function receiveText(
 }
 
 export function parseXml(text: string): XmlElement {
-  const steps = parseInSteps(text);
-  for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
+  return atOnce(parseInSteps(text));
 }
 
 function* parseInSteps(text: string): Generator<void, XmlElement, void> {

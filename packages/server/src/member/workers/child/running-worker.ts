@@ -16,6 +16,7 @@ import type { Capability, RunningCapability } from '../../../host/contract/capab
 import { HealthChecks } from '../../../host/health.ts';
 import type { BasicHost, Protocol } from '../../../host/host.ts';
 import { Listeners } from '../../../host/listeners.ts';
+import { Loads } from '../../../host/loads.ts';
 import { memoryOfThread } from '../../../host/memory-limit.ts';
 import { follower } from '../../../host/service-calls.ts';
 import { serveImages } from '../../../services/backup/taking/member-backups.ts';
@@ -259,13 +260,7 @@ export class RunningWorker {
     const { service, machine } = cluster;
     const metrics = new MetricFamilies();
     addProcessMetrics(metrics);
-    return {
-      config,
-      process: 'worker',
-      service,
-      follow: follower(service, this.stopped.signal),
-      clusterVersion: () => machine.clusterVersion,
-      serving: this.serving.promise,
+    const loaded = {
       admission: new Admission(memoryOfThread(config)),
       listeners: new Listeners({
         log,
@@ -273,20 +268,30 @@ export class RunningWorker {
         limits: config,
         explain: (urls, error) => cannotListen('clients', urls, error),
       }),
+      passwords: passwordHasher(config, machine),
+      metrics,
+      checks: new HealthChecks(),
+    };
+    return {
+      ...loaded,
+      loads: new Loads(loaded, this.stopped.signal),
+      config,
+      process: 'worker',
+      service,
+      follow: follower(service, this.stopped.signal),
+      clusterVersion: () => machine.clusterVersion,
+      serving: this.serving.promise,
       links: cluster.voterReports,
       reaches: (member) => member === service.memberId || transport.reaches(memberId(member)),
       groups: this.groups,
       streams: this.streams,
       members: this.members,
-      checks: new HealthChecks(),
       health: { diskTrouble: () => cluster.facts.diskTrouble },
       log,
       audit: config.auditLog === undefined ? undefined : parent.tell.audit,
       disk: this.disk,
-      metrics,
       routes: this.routes,
       calls: this.calls,
-      passwords: passwordHasher(config, machine),
       failed,
       rangeAnswered() {},
     };
