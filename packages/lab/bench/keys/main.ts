@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { barPicture, markdownTables } from '../comparison/figures.ts';
 import { NetworksComparison, networksTable } from '../networks/compare.ts';
+import { Churn } from '../overload/churn.ts';
 import { prepareComparison, SCENARIOS } from './all-scenarios.ts';
 import { MeasuredCluster } from './measured-cluster.ts';
 import { type BenchOptions, readBenchOptions } from './options.ts';
@@ -21,6 +22,7 @@ const options = readBenchOptions(process.argv.slice(2));
 const clusters: MeasuredCluster[] = [];
 const comparison = options.comparison && prepareComparison(options.comparison, options.rounds);
 const networks = new NetworksComparison();
+const churn = new Churn();
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
   process.once(signal, () => {
@@ -29,7 +31,8 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
   });
 
 try {
-  if (options.networks !== undefined) {
+  if (options.churn !== undefined) judge(await churn.run(options.churn));
+  else if (options.networks !== undefined) {
     const lines = await networks.run(options.networks);
     print(lines, `${machine()}\n\n${networksTable(lines)}`);
   } else if (comparison === undefined) {
@@ -60,6 +63,11 @@ try {
 function reportFailure(error: unknown): void {
   process.stderr.write(`\n${error instanceof Error ? error.message : String(error)}\n`);
   process.exitCode = 1;
+}
+
+function judge({ lines, text }: { lines: readonly { isGood: boolean }[]; text: string }): void {
+  print(lines, `${machine()}\n\n${text}`);
+  if (lines.some(({ isGood }) => !isGood)) process.exitCode = 1;
 }
 
 function print(lines: readonly object[], text: string): void {
@@ -105,7 +113,7 @@ async function run(options: BenchOptions): Promise<Round[]> {
 }
 
 async function endAll(): Promise<void> {
-  await Promise.all([comparison, networks, ...clusters.splice(0)].map((running) => running?.end()));
+  await Promise.all([comparison, networks, churn, ...clusters.splice(0)].map((running) => running?.end()));
 }
 
 function machine(): string {

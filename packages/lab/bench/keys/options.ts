@@ -5,6 +5,7 @@ import { isOnPath } from '../../harness/install.ts';
 import type { TargetName } from '../../harness/target.ts';
 import { type NetworksPlan, SYSTEMS } from '../networks/compare.ts';
 import { ROWS } from '../networks/rows.ts';
+import type { ChurnPlan } from '../overload/churn.ts';
 import { type ComparisonPlan, SCENARIOS } from './all-scenarios.ts';
 import { ETCD_SCENARIOS } from './etcd-tools/scenarios.ts';
 import { OPERATIONS, type Operation } from './load-job.ts';
@@ -23,6 +24,7 @@ export interface BenchOptions {
   readonly comparison?: ComparisonPlan;
   /** Set for the comparison on bad networks. */
   readonly networks?: NetworksPlan;
+  readonly churn?: ChurnPlan;
 }
 
 interface RawOptions {
@@ -32,6 +34,8 @@ interface RawOptions {
   readonly seconds?: number;
   readonly warmUp?: number;
   readonly networks?: true | readonly string[];
+  readonly churn?: number;
+  readonly consensus: 'raft' | 'paxos';
   readonly systems: readonly string[];
   readonly sideBySide: number;
   readonly congestionControl?: string;
@@ -99,6 +103,13 @@ function benchCommand(): Command {
     )
     .option('--congestion-control <name>', 'of TCP under --networks, such as reno (default: the machine’s)')
     .option('--side-by-side <n>', 'clusters that --networks runs at the same time', count, 3)
+    .addOption(
+      new Option('--churn [minutes]', 'check that memory, descriptors and disk stay flat with everything on')
+        .preset('60')
+        .argParser(positive)
+        .conflicts([...OF_OWN_GENERATOR, 'all', 'withEtcdTools', 'networks']),
+    )
+    .addOption(new Option('--consensus <name>', 'of --churn').choices(['raft', 'paxos']).default('raft'))
     .option('--json', 'the results as JSON on stdout');
 }
 
@@ -115,7 +126,9 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
   const seconds = raw.seconds ?? (rows ? 30 : 5);
   const warmUpSeconds = raw.warmUp ?? (rows ? 20 : 1);
   const { systems, sideBySide, congestionControl, directory } = raw;
+  const target = raw.consensus === 'paxos' ? 'synod-paxos' : 'synod';
   return {
+    ...(raw.churn && { churn: { minutes: raw.churn, target, directory } }),
     ...(rows && {
       networks: {
         rows,
@@ -128,7 +141,7 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
       },
     }),
     ...(scenarios === undefined
-      ? { targets: rows ? [] : targets(raw.target), rounds: raw.rounds ?? 2 }
+      ? { targets: rows || raw.churn ? [] : targets(raw.target), rounds: raw.rounds ?? 2 }
       : {
           targets: [],
           rounds: raw.rounds ?? 3,
