@@ -49,7 +49,7 @@ export function prepareComparison({ scenarios, against }: ComparisonPlan, rounds
   });
 }
 
-function builtAs(name: TargetName, program: string): Target {
+export function builtAs(name: TargetName, program: string): Target {
   const target = targetNamed(name);
   return { ...target, leadingArguments: target.leadingArguments.with(0, program) };
 }

@@ -7,6 +7,7 @@ import { cpus } from 'node:os';
 import { barPicture, markdownTables } from '../comparison/figures.ts';
 import { NetworksComparison, networksTable } from '../networks/compare.ts';
 import { Churn } from '../overload/churn.ts';
+import { Overload } from '../overload/overload.ts';
 import { prepareComparison, SCENARIOS } from './all-scenarios.ts';
 import { MeasuredCluster } from './measured-cluster.ts';
 import { type BenchOptions, readBenchOptions } from './options.ts';
@@ -22,6 +23,7 @@ const options = readBenchOptions(process.argv.slice(2));
 const clusters: MeasuredCluster[] = [];
 const comparison = options.comparison && prepareComparison(options.comparison, options.rounds);
 const networks = new NetworksComparison();
+const overload = new Overload();
 const churn = new Churn();
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
@@ -31,7 +33,8 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
   });
 
 try {
-  if (options.churn !== undefined) judge(await churn.run(options.churn));
+  if (options.overload !== undefined) judge(await overload.run(options.overload, reportFailure));
+  else if (options.churn !== undefined) judge(await churn.run(options.churn));
   else if (options.networks !== undefined) {
     const lines = await networks.run(options.networks);
     print(lines, `${machine()}\n\n${networksTable(lines)}`);
@@ -113,7 +116,9 @@ async function run(options: BenchOptions): Promise<Round[]> {
 }
 
 async function endAll(): Promise<void> {
-  await Promise.all([comparison, networks, churn, ...clusters.splice(0)].map((running) => running?.end()));
+  await Promise.all(
+    [comparison, networks, overload, churn, ...clusters.splice(0)].map((running) => running?.end()),
+  );
 }
 
 function machine(): string {

@@ -6,6 +6,8 @@ import type { TargetName } from '../../harness/target.ts';
 import { type NetworksPlan, SYSTEMS } from '../networks/compare.ts';
 import { ROWS } from '../networks/rows.ts';
 import type { ChurnPlan } from '../overload/churn.ts';
+import { type OverloadPlan, RATE } from '../overload/overload.ts';
+import { OVERLOADS } from '../overload/scenarios/all.ts';
 import { type ComparisonPlan, SCENARIOS } from './all-scenarios.ts';
 import { ETCD_SCENARIOS } from './etcd-tools/scenarios.ts';
 import { OPERATIONS, type Operation } from './load-job.ts';
@@ -24,6 +26,7 @@ export interface BenchOptions {
   readonly comparison?: ComparisonPlan;
   /** Set for the comparison on bad networks. */
   readonly networks?: NetworksPlan;
+  readonly overload?: OverloadPlan;
   readonly churn?: ChurnPlan;
 }
 
@@ -34,6 +37,11 @@ interface RawOptions {
   readonly seconds?: number;
   readonly warmUp?: number;
   readonly networks?: true | readonly string[];
+  readonly overload?: true | readonly string[];
+  readonly floods?: readonly string[];
+  readonly peers: boolean;
+  readonly build: boolean;
+  readonly scale: number;
   readonly churn?: number;
   readonly consensus: 'raft' | 'paxos';
   readonly systems: readonly string[];
@@ -50,6 +58,7 @@ interface RawOptions {
 }
 
 const OF_OWN_GENERATOR = ['target', 'ops', 'clients', 'seconds', 'warmUp', 'valueBytes'];
+const OTHER_KINDS = ['all', 'withEtcdTools', 'networks'];
 
 function benchCommand(): Command {
   return new Command('npm run bench --')
@@ -104,12 +113,28 @@ function benchCommand(): Command {
     .option('--congestion-control <name>', 'of TCP under --networks, such as reno (default: the machine’s)')
     .option('--side-by-side <n>', 'clusters that --networks runs at the same time', count, 3)
     .addOption(
+      new Option(
+        '--overload [scenarios...]',
+        'flood full members, and check that a quiet user is still served',
+      )
+        .choices(Object.keys(OVERLOADS))
+        .conflicts([...OF_OWN_GENERATOR.filter((name) => name !== 'seconds'), ...OTHER_KINDS, 'churn']),
+    )
+    .option('--floods <names...>', `only these floods of --overload; ${RATE} is the load of typical requests`)
+    .option('--scale <n>', 'the share of the full data that --overload stores', positive, 1)
+    .option('--no-build', 'run the members of --overload from the sources, not from the built package')
+    .option('--no-peers', 'leave etcd and ZooKeeper out of --overload')
+    .addOption(
       new Option('--churn [minutes]', 'check that memory, descriptors and disk stay flat with everything on')
         .preset('60')
         .argParser(positive)
-        .conflicts([...OF_OWN_GENERATOR, 'all', 'withEtcdTools', 'networks']),
+        .conflicts([...OF_OWN_GENERATOR, ...OTHER_KINDS]),
     )
-    .addOption(new Option('--consensus <name>', 'of --churn').choices(['raft', 'paxos']).default('raft'))
+    .addOption(
+      new Option('--consensus <name>', 'of --overload and --churn')
+        .choices(['raft', 'paxos'])
+        .default('raft'),
+    )
     .option('--json', 'the results as JSON on stdout');
 }
 
@@ -127,7 +152,20 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
   const warmUpSeconds = raw.warmUp ?? (rows ? 20 : 1);
   const { systems, sideBySide, congestionControl, directory } = raw;
   const target = raw.consensus === 'paxos' ? 'synod-paxos' : 'synod';
+  const { floods, scale, peers: withPeers, build: builds } = raw;
+  const overloads = raw.overload === true ? Object.keys(OVERLOADS) : raw.overload;
+  const known = new Set([
+    RATE,
+    ...(overloads ?? []).flatMap((name) => Object.keys(OVERLOADS[name]!(scale).floods)),
+  ]);
+  if (floods?.some((name) => !overloads || !known.has(name)))
+    command.error(
+      overloads ? `--floods must be among ${[...known].join(', ')}` : '--floods needs --overload',
+    );
   return {
+    ...(overloads && {
+      overload: { scenarios: overloads, floods, target, builds, withPeers, seconds, scale, directory },
+    }),
     ...(raw.churn && { churn: { minutes: raw.churn, target, directory } }),
     ...(rows && {
       networks: {
@@ -141,7 +179,7 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
       },
     }),
     ...(scenarios === undefined
-      ? { targets: rows || raw.churn ? [] : targets(raw.target), rounds: raw.rounds ?? 2 }
+      ? { targets: rows || overloads || raw.churn ? [] : targets(raw.target), rounds: raw.rounds ?? 2 }
       : {
           targets: [],
           rounds: raw.rounds ?? 3,

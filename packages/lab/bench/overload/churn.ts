@@ -122,7 +122,7 @@ export class Churn {
     const tally = { title, done: 0, failed: 0, error: '' };
     for (let dueMs = performance.now() + 1000 * seconds * Math.random(); !this.isOver; ) {
       if (performance.now() < dueMs) {
-        await sleep(Math.min(1_000, dueMs - performance.now()));
+        await sleep(100);
         continue;
       }
       dueMs = performance.now() + 1000 * seconds;
@@ -136,7 +136,7 @@ export class Churn {
       } catch (error) {
         const { message, cause } = error as Error;
         tally.error = `${cause ?? message}`.replace(/\s+/g, ' ').slice(0, 160);
-        if (tally.failed++ < 3) process.stderr.write(`${title}: ${tally.error}\n`);
+        if (tally.failed++ < 3 && !this.isOver) process.stderr.write(`${title}: ${tally.error}\n`);
       }
     }
     return { ...tally, isGood: tally.failed <= Math.ceil(FAILED_SHARE_MAX * tally.done) };

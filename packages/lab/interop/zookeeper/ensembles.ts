@@ -41,7 +41,11 @@ export async function startSynod(
   return { cluster, ports, processIds, destroy: () => cluster.destroy() };
 }
 
-export async function startZooKeeper({ memberCount, settings, flags }: EnsembleOptions): Promise<Ensemble> {
+export async function startZooKeeper({
+  memberCount,
+  settings,
+  flags,
+}: EnsembleOptions): Promise<Ensemble & { readonly directory: string }> {
   const directory = mkdtempSync(join(tmpdir(), 'zookeeper-'));
   const peerPorts = await freePorts(3 * memberCount);
   const ports = peerPorts.splice(0, memberCount);
@@ -75,7 +79,7 @@ export async function startZooKeeper({ memberCount, settings, flags }: EnsembleO
     }
     await sleep(POLL_INTERVAL_MS);
   }
-  return { ports, processIds: servers.map(({ child }) => child.pid!), destroy };
+  return { directory, ports, processIds: servers.map(({ child }) => child.pid!), destroy };
 }
 
 /** ZooKeeper opens its port, and answers four-letter words, before it serves clients. */
