@@ -99,6 +99,7 @@ class Trial {
   private visitors: Visitors | undefined;
   private processIds: readonly number[] = [];
   private peakMib = 0;
+  private isOver = false;
 
   constructor(plan: OverloadPlan, names: Names, prepare: () => Promise<Servers>, rows: Row[]) {
     this.plan = plan;
@@ -119,12 +120,13 @@ class Trial {
     if (isWanted(RATE)) await this.measureRates();
     for (const flood of floods) {
       // So that one flood is not blamed for what the one before has left.
-      if (this.hasEnded || this.memories().some((mib) => mib > MEMORY_LIMIT_MIB)) await this.startAndFill();
+      if (!(await this.hasRecovered())) await this.startAndFill();
       await this.measureFlood(flood, calmP99Ms);
     }
   }
 
   async end(): Promise<void> {
+    this.isOver = true;
     clearInterval(this.sampling);
     await this.destroy();
   }
@@ -137,6 +139,7 @@ class Trial {
 
   /** Resolves to the seconds of the filling. */
   private async startAndFill(): Promise<number> {
+    if (this.isOver) throw new Error('the benchmark was stopped');
     await this.destroy();
     this.servers = await this.prepare();
     this.processIds = await this.servers.start();
@@ -147,6 +150,12 @@ class Trial {
     await this.rest();
     this.visitors = await this.servers.visitors();
     return seconds;
+  }
+
+  private async hasRecovered(): Promise<boolean> {
+    if (this.hasEnded || this.memories().some((mib) => mib > MEMORY_LIMIT_MIB)) return false;
+    const quiet = new QuietUser(this.scenario, this.visitors!.quiet);
+    return quiet.isServed().finally(() => quiet.close());
   }
 
   private async measureCalm(): Promise<number> {

@@ -28,6 +28,11 @@ export class QuietUser {
     this.holder = new Client(visitor);
   }
 
+  /** Whether a write is answered in time. */
+  isServed(): Promise<boolean> {
+    return this.attempt(() => this.scenario.write(this.client));
+  }
+
   /** The result tells whether the lock is still held. */
   async lock(): Promise<() => Promise<boolean>> {
     await this.scenario.read(this.client);
