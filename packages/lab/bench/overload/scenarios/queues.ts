@@ -1,4 +1,5 @@
 /** 5,000 queues, through SQS's API. */
+import assert from 'node:assert/strict';
 import type { Client } from '../client.ts';
 import {
   countText,
@@ -38,7 +39,16 @@ export function queues(scale: number): Scenario {
       await client.sqs('CreateQueue', { QueueName: QueueUrl });
       await send(client, QueueUrl);
       const [{ ReceiptHandle }] = JSON.parse((await client.sqs('ReceiveMessage', hidden)).text).Messages;
-      return () => client.sqs('ChangeMessageVisibility', { ...hidden, ReceiptHandle });
+      let wasVisible = false;
+      // A receipt stays valid until somebody else receives the message. So a rival tries that at each renewal.
+      return async () => {
+        const [rival] = await Promise.all([
+          client.sqs('ReceiveMessage', { QueueUrl, VisibilityTimeout: 0 }),
+          client.sqs('ChangeMessageVisibility', { ...hidden, ReceiptHandle }),
+        ]);
+        wasVisible ||= rival.text.includes('ReceiptHandle');
+        assert.ok(!wasVisible, 'the message became visible');
+      };
     },
     typical: { title: 'a send of ten messages', step: sendBatch(SMALL_BATCH) },
     floods: {
