@@ -39,6 +39,7 @@ const FLAGS = [
   '--postgres-settings=max_wal_size=64MB;min_wal_size=32MB',
 ];
 const SAMPLES_A_TENTH = 20;
+const SAMPLE_MS_MIN = 3_000;
 const CHORE_MS_MAX = 60_000;
 /** A change of the leader fails some chores. With more failures than this, the run has not tried what it claims. */
 const FAILED_SHARE_MAX = 0.1;
@@ -65,15 +66,15 @@ export class Churn {
     const series = Object.entries(GAUGES).flatMap(([title, gauge]) =>
       members.map((member) => ({ title: `${member.name}: ${title}`, gauge, member, tenths: [] as number[] })),
     );
+    const tenthMs = 6_000 * minutes;
     for (let tenth = 0; tenth < 10; tenth++) {
       const samples = series.map((): number[] => []);
-      for (let sample = 1; sample <= SAMPLES_A_TENTH; sample++) {
-        const dueMs = startedMs + 6_000 * minutes * (tenth + sample / SAMPLES_A_TENTH);
-        await sleep(Math.max(0, dueMs - performance.now()));
+      do {
+        await sleep(Math.max(SAMPLE_MS_MIN, tenthMs / SAMPLES_A_TENTH));
         const ended = site.cluster.members.find(({ isRunning }) => !isRunning);
         if (ended !== undefined) throw new Error(`${ended.name} has ended:\n${ended.logTail()}`);
         for (const [at, { gauge, member }] of series.entries()) samples[at]!.push(await gauge.read(member));
-      }
+      } while (performance.now() < startedMs + tenthMs * (tenth + 1));
       // Garbage and passing namespaces make teeth. A leak also lifts the lowest points.
       for (const [at, { tenths }] of series.entries()) tenths.push(Math.round(Math.min(...samples[at]!)));
       const latest = Object.keys(GAUGES).map(
