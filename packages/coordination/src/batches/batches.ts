@@ -170,15 +170,17 @@ function* runOnAll(
   { kind, spans }: Operation<'getAll' | 'deleteAll'>,
   meter: ApplyMeter,
 ): Generator<void, BatchOutcome> {
+  if (kind === 'deleteAll') {
+    for (const span of spans) yield* draft.deleteAll(span, meter);
+    return done();
+  }
   const records: KeyRecord[] = [];
   for (const span of spans)
     for (const record of draft.inSpan(span, meter)) {
       if (record !== undefined) records.push(record);
       else if (meter.isSpent) yield;
     }
-  if (kind === 'getAll') return { kind: 'done', records };
-  for (const { key } of records) draft.delete(key);
-  return done();
+  return { kind: 'done', records };
 }
 
 function put(draft: Draft, { key, value, flags, expectedRevision }: Operation<'put'>): BatchOutcome {

@@ -25,13 +25,17 @@ interface DraftedKey {
   readonly isCreated: boolean;
 }
 
+const DELETED: DraftedKey = { record: undefined, isCreated: false };
+/** What it costs to mark a key, as a share of writing it. */
+const KEY_SHARE = 1 / 8;
+
 export class Draft {
-  private readonly keyspace: Pick<Keyspace, 'recordOf' | 'recordsOf'>;
+  private readonly keyspace: Pick<Keyspace, 'recordOf' | 'recordsOf' | 'keysOf'>;
   /** The revision of the batch if it changes something. */
   private readonly next: Revision;
   private readonly changed = new Map<Key, DraftedKey>();
 
-  constructor(keyspace: Pick<Keyspace, 'recordOf' | 'recordsOf'>, next: Revision) {
+  constructor(keyspace: Pick<Keyspace, 'recordOf' | 'recordsOf' | 'keysOf'>, next: Revision) {
     this.keyspace = keyspace;
     this.next = next;
   }
@@ -74,7 +78,19 @@ export class Draft {
   }
 
   delete(key: Key): void {
-    if (this.get(key) !== undefined) this.changed.set(key, { record: undefined, isCreated: false });
+    if (this.get(key) !== undefined) this.changed.set(key, DELETED);
+  }
+
+  /** Yields when the work of a turn is done. */
+  *deleteAll(span: KeySpan, meter: ApplyMeter): Generator<void, void> {
+    for (const key of this.changed.keys()) {
+      if (isWithin(span, key)) this.changed.set(key, DELETED);
+      if (meter.spend(KEY_SHARE)) yield;
+    }
+    for (const key of this.keyspace.keysOf(span)) {
+      this.changed.set(key, DELETED);
+      if (meter.spend(KEY_SHARE)) yield;
+    }
   }
 
   /** Unlocks or deletes those of the changed keys whose holder is about to end. `fateOf` is undefined for the others. */
@@ -94,6 +110,7 @@ export class Draft {
       else {
         const { value, lock } = record;
         entry.writeKey({ key, value, lock: isPlain(lock) ? undefined : lock, isCreated });
+        if (entry.meter.isSpent) yield;
       }
     }
   }

@@ -333,9 +333,7 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
 
   childPaths(path: string): string[] {
     const slot = this.table.find(path || ROOT);
-    const paths: string[] = [];
-    if (slot !== undefined) for (const child of this.table.children(slot)) paths.push(this.table.path(child));
-    return paths;
+    return slot === undefined ? [] : this.table.childPaths(slot);
   }
 
   descendantCount(path: string): number {

@@ -216,6 +216,18 @@ export class ZnodeTable {
     }
   }
 
+  /** Several times faster than through `children`. */
+  childPaths(slot: Slot): string[] {
+    const paths: string[] = [];
+    for (
+      let at = this.narrow(slot, NARROW.firstChild);
+      at !== NOWHERE;
+      at = this.narrow(at, NARROW.nextSibling)
+    )
+      paths.push(this.path(at));
+    return paths;
+  }
+
   /** All znodes below one, parents before their children. */
   *descendants(top: Slot): Generator<Slot, void> {
     let slot = this.narrow(top, NARROW.firstChild);

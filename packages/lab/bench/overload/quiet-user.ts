@@ -17,26 +17,24 @@ export class QuietUser {
   lost = 0;
   lastFailure = '';
   private readonly scenario: Scenario;
-  private readonly client: Client;
-  /** It has its own connection, as a session of ZooKeeper has. */
-  private readonly holder: Client;
+  /** In one session of ZooKeeper, each request would wait for the one before it. */
+  private readonly clients: Readonly<Record<'read' | 'write' | 'lock', Client>>;
   private renewals: NodeJS.Timeout | undefined;
 
   constructor(scenario: Scenario, visitor: Visitor) {
     this.scenario = scenario;
-    this.client = new Client(visitor);
-    this.holder = new Client(visitor);
+    this.clients = { read: new Client(visitor), write: new Client(visitor), lock: new Client(visitor) };
   }
 
   /** Whether a write is answered in time. */
   isServed(): Promise<boolean> {
-    return this.attempt(() => this.scenario.write(this.client));
+    return this.attempt(() => this.scenario.write(this.clients.write));
   }
 
   /** The result tells whether the lock is still held. */
   async lock(): Promise<() => Promise<boolean>> {
-    await this.scenario.read(this.client);
-    const renew = await this.scenario.lock(this.holder, `lock-${++locksTaken}`);
+    await this.scenario.read(this.clients.read);
+    const renew = await this.scenario.lock(this.clients.lock, `lock-${++locksTaken}`);
     this.renewals = setInterval(() => this.attempt(renew), (1_000 * LOCK_SECONDS) / RENEWALS_A_TTL);
     return () => this.attempt(renew);
   }
@@ -47,7 +45,7 @@ export class QuietUser {
     const sent: Promise<unknown>[] = [];
     const timer = setInterval(() => {
       const [startedMs, kind] = [performance.now(), sent.length % 2 === 0 ? 'read' : 'write'] as const;
-      const done = this.attempt(() => this.scenario[kind](this.client));
+      const done = this.attempt(() => this.scenario[kind](this.clients[kind]));
       sent.push(done.then(() => latencies.record(1000 * (performance.now() - startedMs))));
     }, INTERVAL_MS);
     await end.finally(() => clearInterval(timer));
@@ -57,8 +55,7 @@ export class QuietUser {
 
   close(): void {
     clearInterval(this.renewals);
-    this.client.close();
-    this.holder.close();
+    for (const client of Object.values(this.clients)) client.close();
   }
 
   private async attempt(request: () => Promise<unknown>): Promise<boolean> {

@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { OPEN_ACL } from '@synod/coordination/tree/znode.ts';
 import { OPCODE } from '../../src/capabilities/zookeeper/records/opcodes.ts';
-import { REPLIES, REQUESTS } from '../../src/capabilities/zookeeper/records/records.ts';
+import { MULTI_HEADER, REPLIES, REQUESTS } from '../../src/capabilities/zookeeper/records/records.ts';
 import { CHILDREN_A_STEP } from '../../src/capabilities/zookeeper/requests/children.ts';
 import { type ConsulClient, clientOf, SETTINGS } from '../capabilities/consul/consul-client.ts';
 import { FrameClient, multiOf } from '../capabilities/zookeeper/frame-client.ts';
@@ -132,4 +132,20 @@ test("ZooKeeper's long list of children comes before the event of a change that 
   }
   isListing = false;
   await creating;
+
+  const readAll = (paths: readonly string[]) =>
+    lister.ask(
+      OPCODE.multiRead,
+      multiOf(OPCODE.getChildren, REQUESTS.watch),
+      paths.map((path) => ({ path, watch: false })),
+    );
+  const { body } = await readAll(['/d', '/none', '/d/0-0', '/d']);
+  const { stat } = REPLIES.stat.read(
+    (await writer.ask(OPCODE.exists, REQUESTS.watch, { path: '/d', watch: false })).body,
+  );
+  const outcomes: unknown[] = [];
+  for (let head = MULTI_HEADER.read(body); !head.done; head = MULTI_HEADER.read(body))
+    outcomes.push(head.err === 0 ? REPLIES.children.read(body).children.length : REPLIES.error.read(body));
+  assert.deepEqual(outcomes, [stat.childCount, { err: -101 }, 0, stat.childCount]);
+  assert.equal((await readAll(Array(1_000).fill('/d'))).err, -5);
 });

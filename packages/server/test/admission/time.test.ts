@@ -4,10 +4,15 @@ import { test } from 'node:test';
 import { Admission } from '../../src/base/admission/admission.ts';
 import {
   LANES_MAX,
+  LONG_WAIT_MS,
+  NEWEST_FIRST_MS,
+  OPERATION_WEIGHT,
   PERIOD_MS,
   SHARED_TURN_MS,
   TURN_MS,
-  WINDOW_WEIGHT,
+  WINDOW_WEIGHT_MAX,
+  WINDOW_WEIGHT_MIN,
+  WRITE_DELAY_MS,
 } from '../../src/base/admission/limits.ts';
 import type { Work } from '../../src/base/admission/work.ts';
 import { KINDS, SteppedAdmission } from './stepped-admission.ts';
@@ -118,7 +123,9 @@ test("AD4 a client's writes under way are limited, but only while another client
   const submitted: Work[] = [];
   const write = (user: string): void => {
     const work = world.begin(user, 'write');
-    work.run(() => work.mayWrite(WINDOW_WEIGHT / 4, 0, () => submitted.push(work)) && submitted.push(work));
+    work.run(
+      () => work.mayWrite(WINDOW_WEIGHT_MIN / 4, 0, () => submitted.push(work)) && submitted.push(work),
+    );
   };
   times(10, () => write('a'));
   assert.equal(submitted.splice(0).length, 10);
@@ -129,6 +136,61 @@ test("AD4 a client's writes under way are limited, but only while another client
   submitted[1]!.end();
   world.turns();
   assert.equal(submitted.length, 1 + 4 + 1 + 1);
+});
+
+for (const [baseMs, writesAMs] of [
+  [2, 5],
+  [2, 100],
+  [80, 20],
+] as const)
+  test(`AD4 a log that takes ${baseMs} ms and ${writesAMs} writes a millisecond stays busy, and nearly as fast`, () => {
+    const world = new SteppedAdmission();
+    const log: { readonly doneMs: number; readonly done: () => void }[] = [];
+    let freeMs = 0;
+    const write = (user: string, done: () => void): void => {
+      const work = world.begin(user, 'write');
+      const submit = (): void => {
+        freeMs = Math.max(freeMs, world.nowMs) + 1 / writesAMs;
+        log.push({ doneMs: freeMs + baseMs, done: () => [work.end(), done()] });
+      };
+      work.run(() => work.mayWrite(0, 1, submit) && submit());
+    };
+    let [flooded, slowestMs] = [0, 0];
+    const flood = (): void => write('flooder', () => [flooded++, flood()]);
+    const run = (milliseconds: number): void => {
+      for (const endMs = world.nowMs + milliseconds; world.nowMs < endMs; world.nowMs++) {
+        const sinceMs = world.nowMs;
+        if (sinceMs % 20 === 0)
+          write('quiet', () => (slowestMs = Math.max(slowestMs, world.nowMs - sinceMs)));
+        while (log[0] !== undefined && log[0].doneMs <= world.nowMs) log.shift()!.done();
+        world.turns();
+      }
+    };
+    run(100);
+    times(WINDOW_WEIGHT_MAX / OPERATION_WEIGHT, flood);
+    run(50 * (baseMs + WRITE_DELAY_MS));
+    [flooded, slowestMs] = [0, 0];
+    run(500);
+    assert.ok(flooded > 0.9 * 500 * writesAMs, `${flooded} writes`);
+    assert.ok(slowestMs <= 1.3 * baseMs + 2 * WRITE_DELAY_MS, `${slowestMs} ms`);
+  });
+
+test('AD3 the newest job of a lane goes first while its requests give up after long waits', () => {
+  const world = new SteppedAdmission();
+  const order: number[] = [];
+  const served = (waitMs: number): number[] => {
+    const works = times(4, () => world.begin('a'));
+    for (const [at, work] of works.entries()) work.later(() => order.push(at));
+    world.nowMs += waitMs;
+    works[0]!.end();
+    world.turns();
+    assert.equal(world.admission.figures.waiting.time, 0);
+    return order.splice(0);
+  };
+  assert.deepEqual(served(0), [1, 2, 3]);
+  assert.deepEqual(served(LONG_WAIT_MS), [3, 2, 1]);
+  world.nowMs += NEWEST_FIRST_MS;
+  assert.deepEqual(served(0), [1, 2, 3]);
 });
 
 test('the tables show the heaviest, and forget those that have gone', () => {

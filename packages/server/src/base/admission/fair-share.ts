@@ -6,6 +6,7 @@ import { DeadlineHeap, type HeapItem, heapItem, isPlaced } from '@synod/coordina
 
 interface Link<LaneJob> {
   readonly job: LaneJob;
+  previous: Link<LaneJob> | undefined;
   next: Link<LaneJob> | undefined;
 }
 
@@ -29,7 +30,7 @@ export class FairShare<LaneJob> {
   }
 
   add(job: LaneJob): void {
-    const link = { job, next: undefined };
+    const link = { job, previous: this.last, next: undefined };
     if (this.last === undefined) this.first = link;
     else this.last.next = link;
     this.last = link;
@@ -41,19 +42,26 @@ export class FairShare<LaneJob> {
   }
 
   /** Removes the job whose turn it is. */
-  take(): LaneJob | undefined {
-    const { first } = this;
-    if (first !== undefined) {
-      this.first = first.next;
-      if (this.first === undefined) this.last = undefined;
-      return first.job;
+  take(nowMs: number): LaneJob | undefined {
+    if (this.first !== undefined) {
+      const { job, previous, next } = this.passesOver(this.first.job, nowMs) ? this.last! : this.first;
+      if (previous === undefined) this.first = next;
+      else previous.next = next;
+      if (next === undefined) this.last = previous;
+      else next.previous = previous;
+      return job;
     }
     const child = this.waiting?.first()?.value;
     if (child === undefined) return undefined;
     this.level = child.used;
-    const job = child.take();
+    const job = child.take(nowMs);
     if (!child.hasJobs) this.waiting!.remove(child.place);
     return job;
+  }
+
+  /** Whether the newest job of this leaf goes first. */
+  protected passesOver(_oldest: LaneJob, _nowMs: number): boolean {
+    return false;
   }
 
   /** Counts what a job of this leaf has used. Use counts only at the levels where others wait. */

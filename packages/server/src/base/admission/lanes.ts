@@ -1,7 +1,7 @@
 /** Who asks for what: a queue and a tally for each kind of request of each client, in bounded memory. */
 import { sourceOf } from '@synod/network/sockets/connection-budget.ts';
 import { FairShare } from './fair-share.ts';
-import { LANES_MAX, PERIOD_MS, REPORT_ROWS } from './limits.ts';
+import { LANES_MAX, NEWEST_FIRST_MS, PERIOD_MS, REPORT_ROWS } from './limits.ts';
 
 export interface RequestKind {
   /** With the protocol, such as `etcd Range`. It comes from a table of the server, and never from a client. */
@@ -23,6 +23,8 @@ export interface RequestOrigin {
 export interface LaneJob {
   readonly lane: RequestLane;
   readonly run: () => void;
+  /** Once it is over, the job only cleans up. */
+  readonly request: { readonly isOver: boolean } | undefined;
 }
 
 /** A user at one address. */
@@ -54,11 +56,26 @@ export class RequestLane extends FairShare<LaneJob> {
   before = { requests: 0, busyMs: 0 };
   /** A request that has waited for long must look its lane up again. */
   isForgotten = false;
+  private gaveUpMs = Number.NEGATIVE_INFINITY;
 
   constructor(client: LaneClient, kind: RequestKind) {
     super(client);
     this.client = client;
     this.kind = kind;
+  }
+
+  /** A request has ended after a long wait. */
+  gaveUp(nowMs: number): void {
+    this.gaveUpMs = nowMs;
+  }
+
+  /** The oldest requests would soon give up too. If they were served first, nearly all answers would come too late. */
+  isNewestFirst(nowMs: number): boolean {
+    return nowMs - this.gaveUpMs < NEWEST_FIRST_MS;
+  }
+
+  protected override passesOver({ request }: LaneJob, nowMs: number): boolean {
+    return this.isNewestFirst(nowMs) && request?.isOver !== true;
   }
 }
 

@@ -6,6 +6,10 @@ export const TURN_MS = 10;
 export const SHARED_TURN_MS = 1;
 /** A client counts as active for this long after a job. */
 export const ACTIVE_MS = 1_000;
+/** For this long after a request has given up waiting, the newest of its lane goes first. */
+export const NEWEST_FIRST_MS = 1_000;
+/** A request that ends after a shorter wait has not given up. Its client had another reason. */
+export const LONG_WAIT_MS = 100;
 
 /** Reports cover one to two periods. A client that was idle for two periods is forgotten. */
 export const PERIOD_MS = 10_000;
@@ -34,14 +38,16 @@ export const REVIEW_MS = 250;
 
 /** Long answers of one kind that are built for one client at a time. With more, all of them would be late. */
 export const BUILDS_A_LANE_MAX = 4;
-/** For this long after a request has given up waiting, the newest of its lane goes first. The oldest would soon give up too. */
-export const NEWEST_FIRST_MS = 1_000;
 /** The size of one part of a long answer. Encoding it takes about a millisecond. */
 export const PART_BYTES = 128 * 1024;
 
 /** The weight of a write is its bytes, and this much for each key or other thing that it changes. */
 export const OPERATION_WEIGHT = 1024;
-/** While others are active, a client's writes wait if those under way weigh this much. They take about 10 ms to apply. */
-export const WINDOW_WEIGHT = 1024 * 1024;
+/** While others are active, a client's writes wait if those under way weigh more than its window. It stays within these bounds. */
+export const WINDOW_WEIGHT_MIN = 16 * 1024;
+export const WINDOW_WEIGHT_MAX = 4 * 1024 * 1024;
+/** Windows grow until full ones make a write take this much longer, or this share of its time if that is more. */
+export const WRITE_DELAY_MS = 8;
+export const WRITE_DELAY_SHARE = 1 / 4;
 /** What a waiting request takes in memory besides its message. */
 export const REQUEST_BYTES = 2 * 1024;

@@ -6,7 +6,7 @@ import { lengthOfAll } from '@synod/consensus';
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { ByteBudget, ByteHolding } from './byte-budget.ts';
 import type { RequestLane } from './lanes.ts';
-import { BUILDS_A_LANE_MAX, NEWEST_FIRST_MS, SMALL_BYTES, WAIT_MS_MAX } from './limits.ts';
+import { BUILDS_A_LANE_MAX, SMALL_BYTES, WAIT_MS_MAX } from './limits.ts';
 import { answerTooLarge, BUSY } from './work-refusal.ts';
 
 /** Each step does about a millisecond of work, and may yield the next part, or a number of bytes that it keeps for later steps. */
@@ -47,7 +47,6 @@ interface Seats {
   readonly running: Set<Build>;
   /** Oldest first. Some may be over. */
   readonly waiting: Build[];
-  newestFirstUntilMs: number;
 }
 
 export class LongAnswers {
@@ -89,7 +88,6 @@ export class LongAnswers {
     const seats: Seats = this.seats.get(build.lane) ?? {
       running: new Set(),
       waiting: [],
-      newestFirstUntilMs: 0,
     };
     this.seats.set(build.lane, seats);
     if (seats.running.size < BUILDS_A_LANE_MAX) {
@@ -109,7 +107,7 @@ export class LongAnswers {
     if (seats?.running.delete(build)) this.seatNext(build.lane, seats);
     else if (build.patience !== undefined) {
       this.endWait(build);
-      seats!.newestFirstUntilMs = this.clock.nowMs() + NEWEST_FIRST_MS;
+      build.lane.gaveUp(this.clock.nowMs());
     }
     const { successor } = build;
     if (successor?.isOver === false && this.seat(successor)) successor.beginSoon();
@@ -120,8 +118,8 @@ export class LongAnswers {
     if (key !== undefined && this.byKey.get(key) === build) this.byKey.delete(key);
   }
 
-  private seatNext(lane: RequestLane, { running, waiting, newestFirstUntilMs }: Seats): void {
-    const isNewestFirst = this.clock.nowMs() < newestFirstUntilMs;
+  private seatNext(lane: RequestLane, { running, waiting }: Seats): void {
+    const isNewestFirst = lane.isNewestFirst(this.clock.nowMs());
     let next: Build | undefined;
     do next = isNewestFirst ? waiting.pop() : waiting.shift();
     while (next?.isOver);

@@ -2,7 +2,7 @@
  * Gives clients' jobs a budget of time in each turn of the event loop. Consensus has no budget, so it runs in every turn. Jobs
  * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
  */
-import type { Lanes, RequestLane } from './lanes.ts';
+import type { LaneJob, Lanes, RequestLane } from './lanes.ts';
 import { ACTIVE_MS, SHARED_TURN_MS, TURN_MS } from './limits.ts';
 
 export interface TurnClock {
@@ -60,8 +60,8 @@ export class Turns {
   }
 
   /** Runs the job at the end of this turn or a later one. What it continues through promises counts as its time. */
-  later(lane: RequestLane, run: () => void): void {
-    lane.add({ lane, run });
+  later(lane: RequestLane, run: () => void, request?: LaneJob['request']): void {
+    lane.add({ lane, run, request });
     this.waitingCount++;
     this.plan();
   }
@@ -90,9 +90,9 @@ export class Turns {
   private runWaiting(countMax: number): void {
     const { afterPromises } = this.clock;
     for (let left = countMax; left > 0 && !this.isSpent; left--) {
-      const { lane, run } = this.lanes.root.take()!;
-      this.waitingCount--;
       this.jobBeganMs = this.clock.nowMs();
+      const { lane, run } = this.lanes.root.take(this.jobBeganMs)!;
+      this.waitingCount--;
       // Before the job, so that the queue goes on if the job throws.
       afterPromises?.(() => {
         this.endJob(lane);

@@ -3,7 +3,7 @@
 import type { PartSink } from '@synod/network/sockets/part-sink.ts';
 import type { ByteBudget, ByteHolding, LimitedWait } from './byte-budget.ts';
 import type { Lanes, RequestKind, RequestLane, RequestOrigin } from './lanes.ts';
-import { OPERATION_WEIGHT, REQUEST_BYTES, SMALL_BYTES } from './limits.ts';
+import { LONG_WAIT_MS, OPERATION_WEIGHT, REQUEST_BYTES, SMALL_BYTES } from './limits.ts';
 import type { AnswerPlan, AnswerReader, Build, LongAnswer, LongAnswers } from './long-answers.ts';
 import type { TurnClock, Turns } from './turns.ts';
 import { BUSY, CLIENT_GONE, WorkRefusal } from './work-refusal.ts';
@@ -29,6 +29,8 @@ export class Work {
   private knownLane: RequestLane | undefined = undefined;
   private holding: ByteHolding | undefined = undefined;
   private windowed: WindowedWrite | undefined = undefined;
+  /** Set while it waits for its turn, or in its client's window. */
+  private waitsSinceMs: number | undefined = undefined;
   private stall: LimitedWait | undefined = undefined;
   private reading: { readonly build: Build; readonly reader: AnswerReader } | undefined = undefined;
   /** Ends the wait for memory, or for a long answer. */
@@ -66,7 +68,7 @@ export class Work {
 
   /** As `run`, but never before the end of this turn. For the next piece of long work, and for a job that uses promises. */
   later(job: () => void): void {
-    this.parts.turns.later(this.lane, () => this.isOver || job());
+    this.queue(() => this.isOver || job());
   }
 
   /** As `turn`, for a write: see `mayWrite`. */
@@ -81,7 +83,7 @@ export class Work {
   /** Resolves when its turn comes. What follows counts as its time, until it waits again. Rejects with a WorkRefusal. */
   turn(): Promise<void> {
     return new Promise((resolve, reject) =>
-      this.parts.turns.later(this.lane, () => (this.isOver ? reject(CLIENT_GONE) : resolve())),
+      this.queue(() => (this.isOver ? reject(CLIENT_GONE) : resolve())),
     );
   }
 
@@ -102,12 +104,14 @@ export class Work {
    * @returns false if it must wait. Then `submit` is called in a later turn, unless the request is over by then
    */
   mayWrite(bytes: number, operations: number, submit: () => void): boolean {
-    const { turns, windows } = this.parts;
+    const { turns, windows, clock } = this.parts;
     if (this.isOver || this.windowed !== undefined || (!turns.isShared && windows.waitingCount === 0))
       return true;
     const weight = bytes + operations * OPERATION_WEIGHT;
-    this.windowed = { client: this.lane.client.owner, weight, go: () => this.later(submit) };
-    return windows.enter(this.windowed);
+    this.windowed = { lane: this.lane, weight, go: () => this.later(submit) };
+    if (windows.enter(this.windowed)) return true;
+    this.waitsSinceMs = clock.nowMs();
+    return false;
   }
 
   /** For a protocol whose clients can send any number of requests. @returns false if there is no memory for one more that waits */
@@ -227,6 +231,10 @@ export class Work {
   end(): void {
     if (this.isOver) return;
     this.isOver = true;
+    if (this.waitsSinceMs !== undefined) {
+      const nowMs = this.parts.clock.nowMs();
+      if (nowMs - this.waitsSinceMs >= LONG_WAIT_MS) this.lane.gaveUp(nowMs);
+    }
     if (this.stall !== undefined) this.awaitClient(undefined);
     if (this.holding !== undefined) this.parts.budget.release(this.holding);
     if (this.windowed !== undefined) this.parts.windows.leave(this.windowed);
@@ -240,6 +248,15 @@ export class Work {
     if (this.knownLane === undefined) lane.requests++;
     this.knownLane = lane;
     return lane;
+  }
+
+  private queue(job: () => void): void {
+    this.waitsSinceMs = this.parts.clock.nowMs();
+    const run = (): void => {
+      this.waitsSinceMs = undefined;
+      job();
+    };
+    this.parts.turns.later(this.lane, run, this);
   }
 
   /** The result calls `done` at most once. So does the end of the request. */

@@ -90,7 +90,7 @@ export class PasswordWorkers {
   }
 
   private next(): TaskOrder {
-    const order = this.waiting.take()!;
+    const order = this.waiting.take(performance.now())!;
     this.waitingCount--;
     const ofAddress = this.waiting.child(order.address);
     const ofAccount = ofAddress.child(order.account);

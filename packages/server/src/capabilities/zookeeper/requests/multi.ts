@@ -4,9 +4,10 @@ import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
 import { ERROR } from '../records/error-codes.ts';
 import { type JuteReader, type JuteWriter, UndecodableRecord } from '../records/jute.ts';
 import { OPCODE } from '../records/opcodes.ts';
-import { MULTI_HEADER, REPLIES } from '../records/records.ts';
+import { MULTI_HEADER, REPLIES, REQUESTS } from '../records/records.ts';
+import type { AskedZnode, Listing } from './children.ts';
 import { isOperationOfMulti, type ReadOperation, readOperation, writeOutcome } from './operations.ts';
-import { READS, type Read } from './reads.ts';
+import { writeData } from './reads.ts';
 
 const FAILED = -1;
 /** A short request can ask for gigabytes. Java's client accepts 1 MiB unless it is told otherwise. */
@@ -56,25 +57,36 @@ export function writeMultiOutcomes(
   writeEnd(writer);
 }
 
-/** Each read succeeds or fails by itself. */
-export const multiRead: Read = (reader, context, writer) => {
-  const endMax = writer.length + MULTI_READ_BYTES_MAX;
+/** A multiRead. Each read succeeds or fails by itself. @throws UndecodableRecord */
+export function multiListing(reader: JuteReader): Listing {
+  const reads: { readonly opcode: number; readonly asked: AskedZnode }[] = [];
   for (;;) {
-    if (writer.length > endMax) return ERROR.marshalling;
     const { type: opcode, done } = MULTI_HEADER.read(reader);
     if (done) break;
     if (opcode !== OPCODE.getData && opcode !== OPCODE.getChildren)
       throw new UndecodableRecord(`a multiRead cannot have opcode ${opcode}`);
-    const start = writer.length;
-    MULTI_HEADER.write(writer, { type: opcode, done: false, err: ERROR.ok });
-    const error = READS.get(opcode)!(reader, context, writer);
-    if (error === ERROR.ok) continue;
-    writer.truncate(start);
-    writeError(writer, error);
+    reads.push({ opcode, asked: REQUESTS.watch.read(reader) });
   }
-  writeEnd(writer);
-  return ERROR.ok;
-};
+  return {
+    paths: reads.flatMap(({ opcode, asked }) => (opcode === OPCODE.getChildren ? asked.path : [])),
+    write(context, names) {
+      const { writer } = names;
+      const endMax = names.length + MULTI_READ_BYTES_MAX;
+      for (const { opcode, asked } of reads) {
+        const start = writer.length;
+        MULTI_HEADER.write(writer, { type: opcode, done: false, err: ERROR.ok });
+        const outcome =
+          opcode === OPCODE.getData ? writeData(asked, context, writer) : names.children(asked, context);
+        if (names.length > endMax) return ERROR.marshalling;
+        if (typeof outcome !== 'number' || outcome === ERROR.ok) continue;
+        writer.truncate(start);
+        writeError(writer, outcome);
+      }
+      writeEnd(writer);
+      return ERROR.ok;
+    },
+  };
+}
 
 /** The whole answer of an empty multi. */
 export function writeEnd(writer: JuteWriter): void {

@@ -39,33 +39,17 @@ const exists = read(REQUESTS.watch, ({ path, watch }, { tree, watches, requester
   return ERROR.ok;
 });
 
-const getData = read(REQUESTS.watch, ({ path, watch }, { tree, watches, requester }, writer) => {
-  const found = tree.find(path, PERMISSION.read, requester.identities);
-  if (typeof found === 'number') return found;
-  if (watch) watches.add(path, requester, WATCH.data);
-  REPLIES.data.write(writer, { data: found.data, stat: found });
-  return ERROR.ok;
-});
-
-export function writeChildren(
+export function writeData(
   { path, watch }: { readonly path: string; readonly watch: boolean },
-  withStat: boolean,
   { tree, watches, requester }: ReadContext,
   writer: JuteWriter,
 ): number {
   const found = tree.find(path, PERMISSION.read, requester.identities);
   if (typeof found === 'number') return found;
-  if (watch) watches.add(path, requester, WATCH.child);
-  const children = [...tree.childNames(path)];
-  if (withStat) REPLIES.childrenAndStat.write(writer, { children, stat: found });
-  else REPLIES.children.write(writer, { children });
+  if (watch) watches.add(path, requester, WATCH.data);
+  REPLIES.data.write(writer, { data: found.data, stat: found });
   return ERROR.ok;
 }
-
-/** As a part of a multiRead. */
-const getChildren = read(REQUESTS.watch, (asked, context, writer) =>
-  writeChildren(asked, false, context, writer),
-);
 
 const getAcl = read(REQUESTS.path, ({ path }, { tree, requester }, writer) => {
   const isAdmin = typeof tree.find(path, PERMISSION.admin, requester.identities) !== 'number';
@@ -147,8 +131,7 @@ const sync = read(REQUESTS.sync, ({ path }, _, writer) => {
 
 export const READS: ReadonlyMap<number, Read> = new Map<number, Read>([
   [OPCODE.exists, exists],
-  [OPCODE.getData, getData],
-  [OPCODE.getChildren, getChildren],
+  [OPCODE.getData, read(REQUESTS.watch, writeData)],
   [OPCODE.getAcl, getAcl],
   [OPCODE.sync, sync],
   [OPCODE.checkWatches, checkWatches],

@@ -20,10 +20,17 @@ import { OPCODE } from '../records/opcodes.ts';
 import { REQUESTS } from '../records/records.ts';
 import type { ZooKeeperSettings } from '../settings/settings.ts';
 import type { WatchTable } from '../watches/watch-table.ts';
-import { CHILD_BYTES, CHILDREN_A_STEP, childCount, longChildren } from './children.ts';
-import { multiRead, operationsOf, readMulti, writeEnd, writeMultiOutcomes } from './multi.ts';
+import {
+  CHILD_BYTES,
+  CHILDREN_A_STEP,
+  childCount,
+  childListing,
+  type Listing,
+  NameWriter,
+} from './children.ts';
+import { multiListing, operationsOf, readMulti, writeEnd, writeMultiOutcomes } from './multi.ts';
 import { isSingleWrite, readOperation, writeOutcome } from './operations.ts';
-import { READS, type Read, writeChildren } from './reads.ts';
+import { READS, type Read } from './reads.ts';
 import { RequestOrder } from './request-order.ts';
 import type { Requester } from './requester.ts';
 import { setWatches } from './set-watches.ts';
@@ -118,12 +125,13 @@ export class RequestHandler {
     const read = READS.get(opcode);
     if (this.options.attachment === undefined && needsLeader(opcode))
       this.answer(request, () => ERROR.notReadOnly);
-    else if (opcode === OPCODE.getChildren || opcode === OPCODE.getChildren2) this.children(request);
+    else if (opcode === OPCODE.getChildren || opcode === OPCODE.getChildren2)
+      this.list(request, (body) => childListing(REQUESTS.watch.read(body), opcode === OPCODE.getChildren2));
     else if (read !== undefined) this.read(request, read);
     else if (isSingleWrite(opcode)) this.write(request);
     else if (opcode === OPCODE.multi) this.multi(request);
     else if (opcode === OPCODE.importZnode) this.importZnode(request);
-    else if (opcode === OPCODE.multiRead) this.read(request, multiRead);
+    else if (opcode === OPCODE.multiRead) this.list(request, multiListing);
     else if (opcode === OPCODE.setWatches || opcode === OPCODE.setWatches2) this.setWatches(request);
     else if (opcode === OPCODE.closeSession) this.closeSession(request);
     else if (opcode === OPCODE.reconfig) {
@@ -162,14 +170,13 @@ export class RequestHandler {
   }
 
   /** A long list is written in steps. The requests behind it wait until its client has taken it. */
-  private children(request: ClientRequest): void {
+  private list(request: ClientRequest, decode: (body: JuteReader) => Listing): void {
     const { tree, watches, requester, settings, output, onAnswered, onEnd } = this.options;
-    const asked = valueOrError(() => REQUESTS.watch.read(request.body));
-    if (typeof asked === 'number') {
-      this.answer(request, () => asked);
+    const listing = valueOrError(() => decode(request.body));
+    if (typeof listing === 'number') {
+      this.answer(request, () => listing);
       return;
     }
-    const withStat = request.opcode === OPCODE.getChildren2;
     this.add(request, false, (done, work) => {
       const read = (isLinearizable: boolean, hasRoom: boolean): void =>
         tree.read(
@@ -179,19 +186,25 @@ export class RequestHandler {
         );
       const answer = (state: TreeReading, hasRoom: boolean): void => {
         const context = { tree: state, watches, requester };
-        const count = childCount(asked.path, context);
-        if (count <= CHILDREN_A_STEP) {
-          this.reply(request, state.zxid, (writer) => writeChildren(asked, withStat, context, writer));
+        if (childCount(listing.paths, context) <= CHILDREN_A_STEP) {
+          this.reply(request, state.zxid, (writer) => listing.write(context, new NameWriter(writer)));
           done();
         } else if (hasRoom) answerLong(state);
         else
-          work.reserve(count * CHILD_BYTES).then(
+          work.reserve(childCount(new Set(listing.paths), context) * CHILD_BYTES).then(
             () => work.later(() => read(false, true)),
             () => onEnd('atOnce'),
           );
       };
       const answerLong = (state: TreeReading): void => {
-        const { plan, tail } = longChildren(asked, withStat, { tree: state, watches, requester });
+        const names = new NameWriter();
+        const error = listing.write({ tree: state, watches, requester }, names);
+        if (error !== ERROR.ok) {
+          this.reply(request, state.zxid, () => error);
+          done();
+          return;
+        }
+        const { plan, tail } = names.inSteps();
         this.lastZxid = Math.max(this.lastZxid, state.zxid);
         output.holdEvents();
         work.build(plan, (outcome) => {
