@@ -40,7 +40,7 @@ import { replicaObserver, reportSnapshot, transportObserver } from './events.ts'
 import type { MemberIdentity } from './identity-file.ts';
 import type { LoadedProtocols } from './load-protocols.ts';
 import { DISK_GROUP } from './member-disk.ts';
-import { ObserverLife } from './observer-life.ts';
+import type { ObserverLife } from './observer-life.ts';
 import { OldCopyCheck, REPORTS_GROUP } from './old-copy-check.ts';
 import { type OpenedReplica, openMemberReplica } from './open-member-replica.ts';
 import { failStart, openRecovery, recoverAtStart } from './open-recovery.ts';
@@ -53,7 +53,6 @@ import { keepIdentity } from './settle-identity.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
 import { listening } from './take-places.ts';
-import { readWebTokenKeys } from './web-token-keys.ts';
 
 interface MemberParts {
   readonly config: MemberConfig;
@@ -152,8 +151,8 @@ export class AssembledMember implements MemberLife {
       observerName: (id) => machine.state(observersModule).observer(id)?.name,
     });
     this.observing =
-      config.observe &&
-      new ObserverLife({
+      protocols.ObserverLife &&
+      new protocols.ObserverLife({
         config,
         identity,
         log,
@@ -326,7 +325,11 @@ export class AssembledMember implements MemberLife {
       config.listenPeerUrls,
       this.transport.listen(config.listenPeerUrls.map(addressOf)),
     );
-    const webTokenKeys = await readWebTokenKeys(config.auth.tokens);
+    const { tokens } = config.auth;
+    const webTokenKeys =
+      tokens.kind === 'simple'
+        ? undefined
+        : await (await import('./web-token-keys.ts')).readWebTokenKeys(tokens);
     await recoverAtStart(this.recovery, {
       config,
       identity,

@@ -4,6 +4,8 @@ import type { Capability, RunningCapability } from '../host/contract/capability.
 import type { Host, Protocol } from '../host/host.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { type NamespaceProtocols, protocolsOf } from '../services/namespaces/protocols.ts';
+import type { remindOfCertificates } from './certificate-reminder.ts';
+import type { ObserverLife } from './observer-life.ts';
 import { ConfigurationFault } from './start-failure.ts';
 import type { WorkerPool } from './workers/worker-pool.ts';
 
@@ -13,6 +15,8 @@ export interface LoadedProtocols {
   readonly inWorkers: readonly string[];
   readonly ofNamespaces: NamespaceProtocols;
   readonly WorkerPool: typeof WorkerPool | undefined;
+  readonly ObserverLife: typeof ObserverLife | undefined;
+  readonly remindOfCertificates: typeof remindOfCertificates | undefined;
   readonly dashboard: ((host: Host) => Protocol) | undefined;
 }
 
@@ -41,6 +45,10 @@ export async function loadProtocols(
     inWorkers,
     ofNamespaces: protocolsOf(offered),
     WorkerPool: config.workers ? (await import('./workers/worker-pool.ts')).WorkerPool : undefined,
+    ObserverLife: config.observe && (await import('./observer-life.ts')).ObserverLife,
+    remindOfCertificates:
+      (config.clientTls ?? config.peerTls) &&
+      (await import('./certificate-reminder.ts')).remindOfCertificates,
     dashboard:
       config.dashboard &&
       (await import('../services/dashboard/dashboard.ts')).dashboard(config.dashboard, offered),

@@ -60,7 +60,6 @@ import { NamespaceDesk } from '../services/namespaces/namespace-desk.ts';
 import type { ManagingSurroundings } from '../services/namespaces/namespace-surroundings.ts';
 import { Namespaces } from '../services/namespaces/namespaces.ts';
 import { watchAssertions } from './assertion-watch.ts';
-import { remindOfCertificates } from './certificate-reminder.ts';
 import { CLOCK } from './clock.ts';
 import { Damage } from './damage.ts';
 import { memberObserver } from './events.ts';
@@ -128,7 +127,7 @@ export class ServingMember {
   private readonly serving = Promise.withResolvers<void>();
   private readonly stopped = new AbortController();
   private timer: NodeJS.Timeout | undefined;
-  private endReminders: () => void = () => {};
+  private endReminders: (() => void) | undefined;
 
   constructor(parts: ServingMemberParts) {
     const { config, identity, transport, storage, observing } = parts;
@@ -400,8 +399,8 @@ export class ServingMember {
     this.reportRole();
     this.member.begin();
     this.startTicks();
-    const { config, log } = this.parts;
-    this.endReminders = remindOfCertificates([config.clientTls, config.peerTls], log);
+    const { config, log, protocols } = this.parts;
+    this.endReminders = protocols.remindOfCertificates?.([config.clientTls, config.peerTls], log);
   }
 
   private startTicks(): void {
@@ -494,7 +493,7 @@ export class ServingMember {
   /** Ends now, in whatever state the member is. */
   async abandon(): Promise<void> {
     clearInterval(this.timer);
-    this.endReminders();
+    this.endReminders?.();
     this.stopped.abort();
     this.listeners.close();
     await Promise.all(this.protocols.map((protocol) => protocol.stop()));

@@ -8,7 +8,6 @@ import { MemberMetrics } from '../base/metrics/member-metrics.ts';
 import type { Capability } from '../host/contract/capability.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { AssembledMember } from './assembled-member.ts';
-import { ensureCertificate } from './automatic-certificate.ts';
 import type { FeatureGates } from './config/feature-gates.ts';
 import { refuseOutdated } from './damage.ts';
 import { loadProtocols } from './load-protocols.ts';
@@ -75,7 +74,7 @@ async function startLife(
   );
   let member: AssembledMember | undefined;
   try {
-    makeCertificates(config, log);
+    await makeCertificates(config, log);
     // A wrong path must end the start before the member joins.
     if (config.auditLog !== undefined) auditOutput(config.auditLog, log);
     const identity = config.observe
@@ -121,8 +120,11 @@ function featuresOf({ corruptionChecks }: MemberConfig): Readonly<Record<keyof F
 }
 
 /** For `--auto-tls` and `--peer-auto-tls`. */
-function makeCertificates({ clientTls, peerTls }: MemberConfig, log: Log): void {
-  for (const tls of [clientTls, peerTls])
-    if (tls !== undefined && ensureCertificate(tls, Date.now()))
+async function makeCertificates({ clientTls, peerTls }: MemberConfig, log: Log): Promise<void> {
+  for (const tls of [clientTls, peerTls]) {
+    if (tls?.selfSigning === undefined) continue;
+    const { ensureCertificate } = await import('./automatic-certificate.ts');
+    if (ensureCertificate(tls, Date.now()))
       log.warn('automatically generate certificates', { 'cert-file': tls.own.certificateFile });
+  }
 }

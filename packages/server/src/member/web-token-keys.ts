@@ -5,9 +5,10 @@ import { type WebTokenKeys, WebTokenKind } from '../host/tokens/web-token-kind.t
 import type { TokenOptions } from '../host/tokens/web-token-options.ts';
 import { ConfigurationFault } from './start-failure.ts';
 
-/** @returns undefined for simple tokens, which need no keys @throws ConfigurationFault */
-export async function readWebTokenKeys(options: TokenOptions): Promise<WebTokenKeys | undefined> {
-  if (options.kind === 'simple') return undefined;
+/** @throws ConfigurationFault */
+export async function readWebTokenKeys(
+  options: Exclude<TokenOptions, { kind: 'simple' }>,
+): Promise<WebTokenKeys> {
   const keys: WebTokenKeys = {
     signMethod: options.signMethod,
     ttlMs: options.ttlMs,

@@ -138,8 +138,6 @@ export interface ServedCopy {
  */
 export const remainsQuestion = (group: string) => question<string, string[]>(`remains-in-${group}`, 2_000);
 
-export const VACATE_MS = 5_000;
-
 export interface PlacedGroup {
   /** False: the group is on every member, or is not founded yet. */
   readonly hasPlacement: boolean;

@@ -34,10 +34,9 @@ import type {
   PlacedGroupOptions,
   StoredState,
 } from './groups-api.ts';
-import { driverOf, HostedGroup } from './hosted-group.ts';
+import type { HostedGroup } from './hosted-group.ts';
 import { KeptGroup } from './kept-group.ts';
 import type { CopyKeeper } from './member-groups.ts';
-import { openStateGroup } from './state-group.ts';
 import { journalEntries, readStoredState } from './stored-group.ts';
 
 /** Members that do not host a group are first reported this long after it was opened, and then at an interval. */
@@ -100,7 +99,7 @@ export class HostedGroups implements Groups, CopyKeeper {
   }
 
   openLog({ hear, ...options }: GroupLogOptions): Promise<GroupLog | undefined> {
-    return this.open(options.name, async (group) => {
+    return this.open(options.name, async (group, { driverOf }) => {
       const replica = await group.open(options, group.transport);
       group.run(driverOf(replica, hear));
       return {
@@ -113,14 +112,15 @@ export class HostedGroups implements Groups, CopyKeeper {
   }
 
   openState(options: GroupStateOptions): Promise<GroupState | undefined> {
-    return this.open(options.name, (group) => openStateGroup(group, options, this.around));
+    return this.open(options.name, (group, code) => code.openStateGroup(group, options, this.around));
   }
 
   keepPlaced(options: PlacedGroupOptions): PlacedGroup {
     const { name } = options;
     assert(!this.placed.has(name), `the group ${name} is kept once`);
     const copy = new KeptGroup(options, this.around, {
-      open: (calledOff) => this.open(name, (group) => openStateGroup(group, options, this.around), calledOff),
+      open: (calledOff) =>
+        this.open(name, (group, code) => code.openStateGroup(group, options, this.around), calledOff),
       catchUp: () => this.catchUp(name),
       hosts: () => this.hostsOf(name),
       giveUp: () => this.giveUp(name),
@@ -325,9 +325,10 @@ export class HostedGroups implements Groups, CopyKeeper {
 
   private async open<Opened>(
     name: string,
-    open: (group: HostedGroup) => Promise<Opened>,
+    open: (group: HostedGroup, code: Awaited<ReturnType<typeof loadGroupCode>>) => Promise<Opened>,
     calledOff?: AbortSignal,
   ): Promise<Opened | undefined> {
+    const code = await loadGroupCode();
     await this.begun.promise;
     await this.afterFault(name);
     if (this.closing.signal.aborted || calledOff?.aborted) return undefined;
@@ -336,11 +337,13 @@ export class HostedGroups implements Groups, CopyKeeper {
     let group: HostedGroup | undefined;
     this.opening.add(name);
     try {
-      group = new HostedGroup(name, this.directoryOf(name), this.around, (why) => this.takeDown(name, why));
+      group = new code.HostedGroup(name, this.directoryOf(name), this.around, (why) =>
+        this.takeDown(name, why),
+      );
       this.groups.set(name, group);
       group.atClose(() => this.faultOf(name) === undefined && this.groups.delete(name));
       this.reportMissingAtMs = performance.now() + MISSING_FIRST_MS;
-      const opened = await open(group);
+      const opened = await open(group, code);
       group.signal.throwIfAborted();
       const fault = this.faults.get(name);
       if (fault?.reason !== undefined) group.log.info('a group that was down is open again');
@@ -390,4 +393,9 @@ export class HostedGroups implements Groups, CopyKeeper {
           );
     }
   }
+}
+
+/** Many members never open a group. */
+async function loadGroupCode() {
+  return { ...(await import('./hosted-group.ts')), ...(await import('./state-group.ts')) };
 }

@@ -6,13 +6,10 @@ import { groupsModule, hostsGroup, isEverywhere, placementsModule } from '@synod
 import { type CopyPorts, PlacedCopy } from '@synod/coordination/control/placed-copy.ts';
 import { NODE_RUNTIME } from '../../base/runtime/runtime.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
-import {
-  type GroupState,
-  type PlacedGroup,
-  type PlacedGroupOptions,
-  type ServedCopy,
-  VACATE_MS,
-} from './groups-api.ts';
+import type { GroupState, PlacedGroup, PlacedGroupOptions, ServedCopy } from './groups-api.ts';
+
+/** See `ServedCopy.vacate`. */
+const VACATE_MS = 5_000;
 
 export interface KeptGroupPorts extends Pick<CopyPorts, 'catchUp' | 'giveUp'> {
   /** As `Groups.openState`. */

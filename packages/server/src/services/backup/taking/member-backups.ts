@@ -8,7 +8,7 @@ import type { BasicHost, Host, Protocol } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';
 import type { BackupSummary } from '../repository/manifest.ts';
 import { BackupHistory, lastWhole } from './backup-history.ts';
-import { BackupSchedule } from './backup-schedule.ts';
+import type { BackupSchedule } from './backup-schedule.ts';
 import type { BackupSessions } from './backup-sessions.ts';
 import { BACKUP_CALLS, type MemberBackupActions } from './declared-calls.ts';
 import { HISTORY_EXCHANGE_MS, IMAGE_STREAM, PREPARE_POLL_MS } from './limits.ts';
@@ -27,7 +27,7 @@ export class MemberBackups implements Protocol {
   private readonly host: Host;
   private readonly capabilities: ReadonlyMap<string, RunningCapability>;
   private readonly history: BackupHistory;
-  private readonly schedule: BackupSchedule | undefined;
+  private schedule: BackupSchedule | undefined;
   private sessions: Promise<BackupSessions> | undefined;
   private preparing: Promise<unknown> = Promise.resolve();
   private timer: NodeJS.Timeout | undefined;
@@ -39,9 +39,6 @@ export class MemberBackups implements Protocol {
     this.host = host;
     this.capabilities = capabilities;
     this.history = history;
-    this.schedule =
-      backups.schedule &&
-      new BackupSchedule(host, backups.schedule, history, (action, input) => this.act(action, input));
     host.calls.serveAll(BACKUP_CALLS, ({ action, input }) =>
       this.act(action, input as object).catch((error: Error) => {
         crashOnBug(error);
@@ -70,7 +67,13 @@ export class MemberBackups implements Protocol {
     );
   }
 
-  async listen(): Promise<void> {}
+  async listen(): Promise<void> {
+    const { host, history } = this;
+    const { schedule } = host.config.backups;
+    if (schedule === undefined) return;
+    const { BackupSchedule } = await import('./backup-schedule.ts');
+    this.schedule = new BackupSchedule(host, schedule, history, (action, input) => this.act(action, input));
+  }
 
   serve(): void {
     if (this.isStopped) return;
