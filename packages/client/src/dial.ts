@@ -3,7 +3,7 @@ import { isIP, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { openSocket, socketReady } from '@synod/network/sockets/open-socket.ts';
 import { certificateHostOf, type SocketAddress } from '@synod/network/sockets/socket-address.ts';
-import { timerMs } from '@synod/network/timers/timer-ms.ts';
+import { timerMs } from '@synod/network/timers/timer-clock.ts';
 import type { Endpoint } from './endpoint.ts';
 
 export interface TlsOptions {

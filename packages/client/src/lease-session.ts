@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LeaseId } from '@synod/coordination/state/values.ts';
-import { timerMs } from '@synod/network/timers/timer-ms.ts';
+import { timerMs } from '@synod/network/timers/timer-clock.ts';
 import { CallFailure } from './call-failure.ts';
 import type { EtcdClient, EtcdStream } from './etcd-client.ts';
 import type { LeaseKeepAliveResponse } from './etcd-messages.ts';

@@ -4,7 +4,7 @@
  */
 
 import { majoritySize } from '@synod/consensus';
-import { namespaceOfGroup } from '../namespaces/group-name.ts';
+import { namespaceOfGroup } from '../namespaces/namespaces-module.ts';
 import type { StoreReport } from './copy-facts.ts';
 import type { OwnFinding } from './ports.ts';
 import {

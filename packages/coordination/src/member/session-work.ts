@@ -3,8 +3,7 @@
 import type { Failure } from '../machine/commands.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
 import { AttendedSessions } from '../service/attended-sessions.ts';
-import type { LeadershipParts } from '../service/confirmed-leadership.ts';
-import type { LeaderCalls } from '../service/leader-calls.ts';
+import type { LeaderCalls, LeadershipParts } from '../service/leader-calls.ts';
 import { LeaderSessions } from '../service/leader-sessions.ts';
 import type { CoordinationService, ServiceFailure } from '../service/service-api.ts';
 import { MEMBER_CALLER } from '../state/caller.ts';

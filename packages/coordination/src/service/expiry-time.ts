@@ -8,7 +8,7 @@
  */
 import type { ReadBarrierFailure, ReplicaApi } from '@synod/consensus';
 import type { Machine } from '../machine/machine-api.ts';
-import { confirmLeadership } from './confirmed-leadership.ts';
+import { confirmLeadership } from './leader-calls.ts';
 
 export interface ExpiryTimeParts {
   readonly replica: Pick<ReplicaApi, 'read' | 'status'>;

@@ -2,15 +2,19 @@
  * Asks the leader a question, whether that is this member or another one. Asks again if the leader changes, is not
  * known or does not answer, until a deadline in ticks. So use it only for questions that may be asked twice.
  */
+
 import {
   ByteReader,
   HOPS_MAX,
   MalformedBytes,
   type MemberId,
+  type ReadBarrierFailure,
+  type ReplicaApi,
   type Ticks,
   ticksNow,
   unreachable,
 } from '@synod/consensus';
+import type { Machine } from '../machine/machine-api.ts';
 import { type AnswerCall, type CallOutcome, METHOD, type Method, type PeerCalls } from './peer-calls.ts';
 import type { ServiceErrorCode } from './service-api.ts';
 
@@ -212,4 +216,25 @@ function withPrefix(prefix: readonly number[], payload: Uint8Array): Uint8Array 
   prefixed.set(prefix);
   prefixed.set(payload, prefix.length);
   return prefixed;
+}
+
+export interface LeadershipParts {
+  readonly machine: Pick<Machine, 'atRest'>;
+  readonly replica: Pick<ReplicaApi, 'read'>;
+}
+
+/**
+ * For answers that must not come from a leader that was replaced without knowing it (C19).
+ * Calls back once a quorum has confirmed the leadership since this call and everything committed by then is applied. Waits until the
+ * machine is at rest, because a partly applied entry may be ending what the answer is about. `done` gets false if this member does
+ * not lead.
+ */
+export function confirmLeadership(
+  { machine, replica }: LeadershipParts,
+  stillLeads: () => boolean,
+  done: (leads: boolean) => void,
+): void {
+  replica.read((failure: ReadBarrierFailure | undefined) =>
+    machine.atRest(() => done(failure === undefined && stillLeads())),
+  );
 }

@@ -12,8 +12,7 @@ import type { Machine } from '../machine/machine-api.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import type { LeaseChange } from '../state/state-changes.ts';
 import type { LeaseId } from '../state/values.ts';
-import { confirmLeadership } from './confirmed-leadership.ts';
-import type { LeaderCalls } from './leader-calls.ts';
+import { confirmLeadership, type LeaderCalls } from './leader-calls.ts';
 import {
   decodeRenewQuestion,
   decodeTimeToLiveQuestion,

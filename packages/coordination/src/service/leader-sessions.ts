@@ -8,8 +8,7 @@ import { SessionClock } from '../tree/session-clock.ts';
 import type { Tree } from '../tree/tree.ts';
 import type { TreeChange, TreeCommand, TreeResult } from '../tree/tree-commands.ts';
 import { type ZkSessionId, zkSessionId } from '../tree/znode.ts';
-import { confirmLeadership, type LeadershipParts } from './confirmed-leadership.ts';
-import type { LeaderCalls } from './leader-calls.ts';
+import { confirmLeadership, type LeaderCalls, type LeadershipParts } from './leader-calls.ts';
 import { METHOD } from './peer-calls.ts';
 
 export interface LeaderSessionsParts extends LeadershipParts {

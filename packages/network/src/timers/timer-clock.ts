@@ -1,7 +1,6 @@
 /** Time and timers of a client or a server: the system's, or simulated ones in tests. */
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import { timerMs } from './timer-ms.ts';
 
 /** Opaque to all but the clock that made it. */
 export interface Timer {
@@ -38,3 +37,11 @@ export const SYSTEM_CLOCK: TimerClock = {
   pause: (delayMs, signal) => delay(timerMs(delayMs), undefined, { signal }).catch(() => undefined),
   awaited: (work) => work,
 };
+
+/** The longest duration of a Node timer: 24.8 days. A timer with more fires at once. */
+export const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/** Shortens a duration to what a timer can run. */
+export function timerMs(durationMs: number): number {
+  return Math.min(durationMs, TIMER_MS_MAX);
+}

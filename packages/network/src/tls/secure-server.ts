@@ -9,11 +9,11 @@ import { createServer, type SecureContextOptions, type TLSSocket } from 'node:tl
 import { type Dns, SYSTEM_DNS } from '../dns/dns.ts';
 import { CertificateFiles } from './certificate-files.ts';
 import { commonNameOf, isAllowed } from './certificate-names.ts';
-import { readFirstRecord } from './first-record.ts';
 import {
   certificateFailure,
   type HandshakeFailure,
   handshakeFailure,
+  isTlsStart,
   NO_CERTIFICATE,
   REVOKED,
 } from './handshake-failure.ts';
@@ -21,6 +21,9 @@ import { addressRefusal } from './holder-address.ts';
 import { HANDSHAKE_TIMEOUT_MS, HANDSHAKES_MAX } from './limits.ts';
 import { CertificateFailure } from './pem-file.ts';
 import type { TlsConfig } from './tls-config.ts';
+
+/** type u8 · version u16 · length u16 */
+const RECORD_HEAD_BYTES = 5;
 
 export interface SecureServerOptions {
   readonly config: TlsConfig;
@@ -191,4 +194,24 @@ async function addressRefusalOf(socket: TLSSocket, dns: Dns): Promise<string | u
   socket.off('close', giveUp);
   socket.off('error', ignore);
   return refusal;
+}
+
+/**
+ * Reads the record with the client's hello, before any TLS server sees it. Gives all that it has read, also if that is not TLS, and
+ * leaves the socket paused. Closes a connection that is too slow.
+ */
+function readFirstRecord(socket: Socket, take: (bytes: Buffer) => void): void {
+  const close = (): void => void socket.destroy();
+  const late = setTimeout(close, HANDSHAKE_TIMEOUT_MS).unref();
+  let bytes = Buffer.alloc(0);
+  const read = (chunk: Buffer): void => {
+    bytes = Buffer.concat([bytes, chunk]);
+    const isWhole =
+      bytes.length >= RECORD_HEAD_BYTES && bytes.length >= RECORD_HEAD_BYTES + bytes.readUInt16BE(3);
+    if (!isWhole && isTlsStart(bytes)) return;
+    clearTimeout(late);
+    socket.pause().off('data', read).off('end', close);
+    take(bytes);
+  };
+  socket.on('error', close).on('end', close).on('data', read).resume();
 }

@@ -5,7 +5,7 @@
 
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { pathWithHome } from '../base/flags/home-path.ts';
-import { withoutPasswords } from '../base/log/without-passwords.ts';
+import { withoutPasswords } from '../base/log/disclosure.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
 import { EXIT_OK, EXIT_USAGE } from '../terminal/process/exit-codes.ts';
 import { definitions, HELP_COLUMNS } from '../terminal/process/help-layout.ts';

@@ -4,10 +4,10 @@ import { type CoordinationMachine, DEFAULT_LEADER_RANK, SHIPPED_PACES } from '@s
 import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
 import type { DiskFloor } from '../base/disk/disk-floor.ts';
 import { PasswordHasher } from '../base/passwords/password-hasher.ts';
+import { CLOCK } from '../base/runtime/runtime.ts';
 import type { SharedSettings } from '../engine/groups/group-surroundings.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { isLoginSecret } from '../services/access-keys/login-keys.ts';
-import { CLOCK } from './clock.ts';
+import { isLoginSecret } from '../services/access-keys/secret-seal.ts';
 import { COMMAND_OVERHEAD_BYTES } from './limits.ts';
 import type { ReplicaOwner } from './open-member-replica.ts';
 

@@ -29,12 +29,12 @@ import {
   type RevisionChange,
 } from '@synod/coordination';
 import { isDirectory, makeDirectory } from '@synod/network/files/durable-files.ts';
+import { CLOCK } from '../base/runtime/runtime.ts';
 import { syncDirectory } from '../engine/storage/lmdb-environment.ts';
 import { LOCK_FILE, PROCESS_ID_FILE } from '../engine/storage/node-disk-lock.ts';
 import { otherDisksIn } from '../engine/storage/other-disks.ts';
 import type { BackupFile } from '../services/backup/backup-file.ts';
 import { BackupProblem } from '../services/backup/backup-problem.ts';
-import { CLOCK } from './clock.ts';
 import type { FoundedCluster } from './config/initial-cluster.ts';
 import { writeIdentityFile } from './identity-file.ts';
 import { type MemberStorage, openStorage } from './storage.ts';

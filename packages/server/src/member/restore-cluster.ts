@@ -11,7 +11,7 @@ import {
   StateModules,
   UNCHANGED_REVISION,
 } from '@synod/coordination';
-import { namespaceOfGroup } from '@synod/coordination/namespaces/group-name.ts';
+import { namespaceOfGroup } from '@synod/coordination/namespaces/namespaces-module.ts';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { groupDirectory, isGroupName } from '../engine/groups/group-directory.ts';
 import type { RestoredPart, RestoreSite, RowRewrite, RowSink } from '../host/contract/backup.ts';

@@ -34,13 +34,13 @@ import {
   TimeoutError,
 } from '@synod/sdk/errors.ts';
 import { type Cancellable, orAborted } from '@synod/sdk/requests.ts';
+import { CLOCK } from '../base/runtime/runtime.ts';
 import { libraryError } from '../embedded/library-error.ts';
 import { RefusingPeers } from '../embedded/refusing-peers.ts';
 import { NodeDisk } from '../engine/storage/node-disk.ts';
 import type { ClusterFacts } from '../engine/transport/cluster-question.ts';
 import { PeerTransport } from '../engine/transport/peer-transport.ts';
 import { livesInLog } from '../member/awaiting-state.ts';
-import { CLOCK } from '../member/clock.ts';
 import type { MemberIdentity } from '../member/identity-file.ts';
 import { PeerBook } from '../member/peer-book.ts';
 import { type IdentityConfig, keepIdentity } from '../member/settle-identity.ts';

@@ -1,7 +1,7 @@
 /** What `synod` says when it cannot go on: one line, and no password. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withoutPasswords } from '../../src/base/log/without-passwords.ts';
+import { withoutPasswords } from '../../src/base/log/disclosure.ts';
 import { run, scratchDirectory } from './synod-process.ts';
 
 test('passwords are hidden in URLs, also in malformed ones', () => {

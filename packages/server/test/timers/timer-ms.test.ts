@@ -1,7 +1,7 @@
 /** Durations that are too long for a timer. Node would run such a timer at once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TIMER_MS_MAX, timerMs } from '@synod/network/timers/timer-ms.ts';
+import { TIMER_MS_MAX, timerMs } from '@synod/network/timers/timer-clock.ts';
 import { WatchProgress } from '../../src/capabilities/keys/services/watch.ts';
 
 const MONTH_MS = 30 * 24 * 3_600_000;

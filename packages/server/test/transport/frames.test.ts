@@ -16,7 +16,7 @@ import {
   mayBeHello,
 } from '../../src/engine/transport/handshake.ts';
 import { TRANSPORT_TIMING } from '../../src/engine/transport/limits.ts';
-import { reconnectDelayMs } from '../../src/engine/transport/reconnect-delay.ts';
+import { reconnectDelayMs } from '../../src/engine/transport/outgoing-link.ts';
 
 const SEED = { seed: 1, numRuns: 200 };
 

@@ -1,6 +1,7 @@
 /** What a line of the audit log says, and how the names in a request get there without its values. */
+
+import { withoutPasswords } from './disclosure.ts';
 import { AUDIT_NAME_LENGTH_MAX, AUDIT_TARGET_LENGTH_MAX } from './limits.ts';
-import { withoutPasswords } from './without-passwords.ts';
 
 export interface AuditOutcome {
   /** `denied`: for lack of credentials or rights. `unknown`: the change may have been made. */

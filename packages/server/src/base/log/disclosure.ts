@@ -1,5 +1,8 @@
-/** What a report for strangers may say of settings and log lines. A text is hidden unless its field is known to be harmless. */
-import { withoutPasswords } from './without-passwords.ts';
+/** Hides passwords in messages, and more in a report for strangers: there, a text is hidden unless its field is known to be harmless. */
+
+/** A password may have an unescaped `@` or `/`. So it reaches to the last `@` before a blank or the next URL. */
+const AFTER_USER = /(:\/\/[^\s:/]{0,256}:)(?:(?!:\/\/)\S)*@/g;
+const IN_QUERY = /([?&](?:\w*password|token)=)[^\s&"']+/gi;
 
 const HIDDEN = '(hidden)';
 const TEXT_LENGTH_MAX = 2_000;
@@ -36,4 +39,9 @@ export function disclosed(value: unknown, publicFields: RegExp, field = '', dept
   return Object.fromEntries(
     Object.entries(value).map(([name, inner]) => [name, disclosed(inner, publicFields, name, depth + 1)]),
   );
+}
+
+/** Hides the passwords in the URLs of a message. Such a URL may be malformed, which is often what the message is about. */
+export function withoutPasswords(text: string): string {
+  return text.replace(AFTER_USER, '$1***@').replace(IN_QUERY, '$1***');
 }

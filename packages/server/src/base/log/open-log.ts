@@ -5,9 +5,9 @@
 import { createRequire } from 'node:module';
 import pino from 'pino';
 import type { PrettyOptions } from 'pino-pretty';
+import { withoutPasswords } from './disclosure.ts';
 import { DESCRIPTORS, openLineOutput } from './line-output.ts';
 import type { Log } from './log.ts';
-import { withoutPasswords } from './without-passwords.ts';
 
 /** etcd's log options. Panic and fatal lines both come just before the process ends. */
 export interface LogConfig {

@@ -2,7 +2,7 @@
  * One member's metrics, under the names that dashboards for etcd expect. Hot paths add to plain numbers, and Prometheus's samples are
  * made when the page is scraped.
  */
-import type { KeyspaceTally } from '@synod/coordination';
+import type { CoordinationMember, KeyspaceTally } from '@synod/coordination';
 import type { Registry } from 'prom-client';
 import type { SlowRequests } from '../log/slow-requests.ts';
 import { ApplyMetrics } from './apply-metrics.ts';
@@ -273,4 +273,27 @@ export class MemberMetrics {
       () => (replica().isRestoring ? 1 : 0),
     );
   }
+}
+
+/** The metrics of the observers' tree. None has a label for each observer, because there may be thousands. */
+export function addObserverMetrics(
+  metrics: MetricFamilies,
+  { replica, observers }: CoordinationMember,
+): void {
+  metrics.gauges('synod_observer_children', 'The observers that this member or observer feeds.', () => [
+    [{}, replica.children.length],
+  ]);
+  metrics.gauges('synod_observer_level', 'At an observer: its level. 1: a member feeds it.', () => {
+    const { source } = replica.status();
+    return source === undefined ? [] : [[{}, source.path.length]];
+  });
+  metrics.gauges('synod_observers', 'At the leader: the enrolled observers, by state.', () => {
+    const { registrar, roster } = observers!;
+    if (registrar === undefined) return [];
+    const present = roster.size - registrar.absent.length;
+    return [
+      [{ state: 'present' }, present],
+      [{ state: 'absent' }, roster.size - present],
+    ];
+  });
 }

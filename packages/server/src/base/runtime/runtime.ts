@@ -1,7 +1,8 @@
-/** Time, chance and failure on Node, for the pure code that operates the cluster. */
+/** Time, chance and failure on Node, for the engine and for the pure code that operates the cluster. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { AssertionFailure } from '@synod/consensus';
+import { AssertionFailure, type Clock } from '@synod/consensus';
 import type { ControlRuntime } from '@synod/coordination/control/ports.ts';
+import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
 
 export const NODE_RUNTIME: ControlRuntime = {
   nowMs: () => performance.now(),
@@ -22,3 +23,9 @@ function crash(error: unknown): void {
     throw error;
   });
 }
+
+/** Implements the engine's Clock: monotonic time, and jobs for the end of the present turn of the event loop. */
+export const CLOCK: Clock = {
+  nowMs: () => performance.now(),
+  defer: atTurnEnd,
+};

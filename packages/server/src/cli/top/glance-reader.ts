@@ -9,7 +9,7 @@ import { callOwn } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { byName, type ClusterGlance, type MemberVitals, siteOf } from '@synod/dashboard/glance/glance.ts';
 import { connectedPeers, loadBetween, type MetricReading } from '@synod/dashboard/glance/member-load.ts';
-import { timerMs } from '@synod/network/timers/timer-ms.ts';
+import { timerMs } from '@synod/network/timers/timer-clock.ts';
 import { DIAGNOSTIC_CALLS } from '../../services/diagnostics/declared-calls.ts';
 import { askHealth } from '../client/ask-health.ts';
 import { scrapeMetrics } from './scrape-metrics.ts';

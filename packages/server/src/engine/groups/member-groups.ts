@@ -1,10 +1,14 @@
 /** The groups of a whole member, in its own process and in its workers. */
 
-import type { MemberId } from '@synod/consensus';
+import { existsSync, lstatSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { groupNumber, groupPrefix, type MemberId } from '@synod/consensus';
 import { type GroupRecord, groupsModule } from '@synod/coordination';
 import type { CopyFacts, MemberCopies } from '@synod/coordination/control/copy-facts.ts';
 import { DroppedGroups } from '@synod/coordination/control/dropped-groups.ts';
-import { deleteGroup } from './group-files.ts';
+import { syncNames } from '@synod/network/files/durable-files.ts';
+import { isForeign } from '../storage/other-disks.ts';
+import { groupDirectory } from './group-directory.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 
 /** One process of a member. */
@@ -90,4 +94,26 @@ export class MemberGroups implements MemberCopies {
   private keeperOf(name: string): CopyKeeper | undefined {
     return this.keepers().find((keeper) => keeper.keeps(name));
   }
+}
+
+/**
+ * Deletes the files of a dropped group. Each step may be interrupted, and is then taken again. The directory goes last, because it
+ * shows the work to be done. @returns whether there was any
+ */
+function deleteGroup(
+  { dataDirectory, journalDirectory }: Pick<GroupSurroundings, 'dataDirectory' | 'journalDirectory'>,
+  { name, number }: GroupRecord,
+): boolean {
+  const directory = groupDirectory(dataDirectory, name);
+  if (!existsSync(directory)) return false;
+  const prefix = groupPrefix(groupNumber(number));
+  const journal = readdirSync(journalDirectory).filter((file) => file.startsWith(prefix));
+  for (const file of journal) rmSync(join(journalDirectory, file));
+  syncNames(journalDirectory);
+  const files = readdirSync(directory).filter((file) => !isForeign(file));
+  for (const file of files) rmSync(join(directory, file), { recursive: true });
+  // The operator's link or mount stays.
+  if (lstatSync(directory).isDirectory() && statSync(directory).dev === statSync(dirname(directory)).dev)
+    rmSync(directory, { recursive: true });
+  return journal.length + files.length > 0;
 }

@@ -34,9 +34,7 @@ import {
   type Hello,
 } from './handshake.ts';
 import { RARE_PING_INTERVALS, STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
-import { LinkProgress } from './link-progress.ts';
-import { type PingEvents, Pings, signOfLife } from './pings.ts';
-import { reconnectDelayMs } from './reconnect-delay.ts';
+import { LinkProgress, type PingEvents, Pings, signOfLife } from './pings.ts';
 
 export interface OutgoingLinkEvents extends PingEvents {
   connected(): void;
@@ -302,4 +300,19 @@ export class OutgoingLink {
     this.retryTimer = setTimeout(() => this.connect(), delayMs);
     this.retryTimer.unref();
   }
+}
+
+/**
+ * The delay before the next attempt to connect.
+ * @param failures failed attempts in a row
+ * @param random from 0 to 1, so that members do not retry in step
+ */
+export function reconnectDelayMs(
+  failures: number,
+  random: number,
+  timing: Pick<TransportTiming, 'reconnectFirstMs' | 'reconnectLastMs'>,
+): number {
+  // Limit the exponent: 2^30 exceeds any configured delay, and an unlimited power would end in Infinity.
+  const doubled = timing.reconnectFirstMs * 2 ** Math.min(failures, 30);
+  return Math.min(doubled, timing.reconnectLastMs) * (1 + random / 4);
 }

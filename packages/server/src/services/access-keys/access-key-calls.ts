@@ -11,8 +11,7 @@ import type { CoordinationService } from '@synod/coordination/service/service-ap
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { answered, type OwnCall, OwnCallError } from '../../host/own-calls.ts';
 import { read, submit } from '../../host/service-calls.ts';
-import { loginKeyId } from './login-keys.ts';
-import { sealSecret } from './secret-seal.ts';
+import { loginKeyId, sealSecret } from './secret-seal.ts';
 
 /** An id has 20 characters and a secret 40, as those of AWS, which some tools check. */
 const ID_PREFIX = 'SYND';

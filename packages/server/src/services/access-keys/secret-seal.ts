@@ -1,9 +1,13 @@
 /**
  * Encrypts the secrets of access keys with AES-256-GCM, so that journals, stores and backups do not reveal them. The
- * passphrases come from a file that every member has. The first one encrypts, and all of them decrypt.
+ * passphrases come from a file that every member has. The first one encrypts, and all of them decrypt. Also checks login keys.
  */
 import { createCipheriv, createDecipheriv, hash, hkdfSync, randomBytes, timingSafeEqual } from 'node:crypto';
-import type { AccessKey } from '@synod/coordination/access-keys/access-keys-module.ts';
+import {
+  type AccessKey,
+  type AccessKeys,
+  LOGIN_KEY_PREFIX,
+} from '@synod/coordination/access-keys/access-keys-module.ts';
 
 /** A sealed secret is the format, the nonce, the ciphertext and the tag, joined by dots. */
 const FORMAT = 'v1';
@@ -54,4 +58,23 @@ function keyOf(passphrase: string): Buffer {
 
 function bytesOf({ id, user }: Owner): Buffer {
   return Buffer.from(`${id}/${user}`);
+}
+
+/**
+ * A login key is an access key whose secret also counts as a password of its user. So one secret opens every port, a user can
+ * have several, and each can be deleted alone. Its id follows from its secret.
+ */
+export function loginKeyId(secret: string): string {
+  return LOGIN_KEY_PREFIX + hash('sha256', secret).slice(0, 16).toUpperCase();
+}
+
+export function isLoginSecret(
+  keys: AccessKeys,
+  passphrases: readonly string[],
+  user: string,
+  text: string,
+): boolean {
+  const key = keys.byId.get(loginKeyId(text));
+  const secret = key?.user === user ? openSecret(passphrases, key) : undefined;
+  return secret !== undefined && isSameSecret(secret, text);
 }

@@ -8,9 +8,15 @@ import {
   storeFailures,
 } from '@synod/coordination/control/departure-rules.ts';
 import { FIRST_GROUP } from '@synod/coordination/control/member-report.ts';
-import type { SurveyedGroup } from '@synod/coordination/control/survey.ts';
-import { among, idsOf, isOutOfUse, type Survey, spareOf } from '@synod/coordination/control/survey.ts';
-import { namespaceOfGroup } from '@synod/coordination/namespaces/group-name.ts';
+import {
+  among,
+  idsOf,
+  isOutOfUse,
+  type Survey,
+  type SurveyedGroup,
+  spareOf,
+} from '@synod/coordination/control/survey.ts';
+import { namespaceOfGroup } from '@synod/coordination/namespaces/namespaces-module.ts';
 import { counted, listText, percentText } from '@synod/dashboard/text/quantities.ts';
 import { degraded, failure, type HealthFinding, warning } from '../../host/health.ts';
 import { howToFree } from './log-words.ts';

@@ -4,6 +4,7 @@ import type { ControlPorts } from '@synod/coordination/control/ports.ts';
 import { CAPABILITY_FINDINGS } from '@synod/coordination/control/survey.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { JSON_TYPE, sendText, sendWhole } from '@synod/network/http1/text-answers.ts';
+import type { MetricFamilies } from '../../base/metrics/families.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import { CLUSTER_HEALTH_ROUTE, type ClusterHealth, type HealthQuestion } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
@@ -11,7 +12,6 @@ import type { HttpRoute, RouteHandler } from '../../host/http/http-routes.ts';
 import { OwnCallError, textsIn } from '../../host/own-calls.ts';
 import { Uplink } from '../../host/uplink.ts';
 import { HEALTH_CALLS } from './declared-calls.ts';
-import { addPlacementMetrics } from './placement-metrics.ts';
 
 /** `recent` and the metrics start a new verdict when the last one is this old. */
 const REFRESH_MS = 1_000;
@@ -140,4 +140,22 @@ function placeInTree({ host, ports: { cluster } }: HealthSources) {
   const { source } = cluster.replica.status();
   const next = source === undefined ? self : source.parent;
   return { self, next: next !== undefined && host.reaches(next) ? next : undefined };
+}
+
+/** The metrics about what places the leader, and about its moves. */
+function addPlacementMetrics(metrics: MetricFamilies, ports: () => ControlPorts): void {
+  const reports = () => ports().cluster.voterReports;
+  metrics.gauge('synod_leader_rank', 'The value of --leader-rank.', () => reports().rank);
+  metrics.gauge('synod_disk_is_slow', '1 while the disk is much slower than those of a majority.', () =>
+    Number(reports().slowDisk !== undefined),
+  );
+  metrics.gauge('synod_election_timeout_seconds', 'The election timeout in force in group 0.', () => {
+    const { cluster, tickMs } = ports();
+    return (cluster.replica.electionTimeoutTicks * tickMs) / 1_000;
+  });
+  metrics.counters(
+    'synod_leader_moves_total',
+    'Transfers of the leadership of group 0 that this member has begun by itself.',
+    () => [...ports().cluster.placement.moveCounts].map(([reason, count]) => [{ reason }, count]),
+  );
 }

@@ -2,7 +2,7 @@
 
 import type { Hindrance, Merit, PlacementMove } from '@synod/coordination';
 import { FIRST_GROUP } from '@synod/coordination/control/member-report.ts';
-import { namespaceOfGroup } from '@synod/coordination/namespaces/group-name.ts';
+import { namespaceOfGroup } from '@synod/coordination/namespaces/namespaces-module.ts';
 
 const HINDRANCES: Readonly<Record<Hindrance, string>> = {
   stopping: 'is stopping',

@@ -3,10 +3,10 @@
 import { randomBytes } from 'node:crypto';
 import { PLACEMENT_VERSION } from '@synod/coordination';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
-import { groupOfNamespace } from '@synod/coordination/namespaces/group-name.ts';
 import {
   GROUP_NUMBER_MAX,
   GROUPS_A_MEMBER_MAX,
+  groupOfNamespace,
   type Namespace,
   type NamespaceCommand,
   type NamespaceRoot,

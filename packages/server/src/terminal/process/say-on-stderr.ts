@@ -1,6 +1,7 @@
 /** Writes a line to standard error, for processes without a log. The line is written even if the process exits right after. */
+
+import { withoutPasswords } from '../../base/log/disclosure.ts';
 import { type LineOutput, openLineOutput } from '../../base/log/line-output.ts';
-import { withoutPasswords } from '../../base/log/without-passwords.ts';
 
 let stderr: LineOutput | undefined;
 

@@ -1,7 +1,7 @@
 /** What a client command sees of its process: standard streams, the terminal and signals. Tests pass their own. */
 import { fstatSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
-import { withoutPasswords } from '../../base/log/without-passwords.ts';
+import { withoutPasswords } from '../../base/log/disclosure.ts';
 import { EXIT_FAILED, EXIT_INTERRUPTED } from './exit-codes.ts';
 
 export interface Terminal {

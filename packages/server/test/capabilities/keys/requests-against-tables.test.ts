@@ -12,11 +12,11 @@ import {
 import { resolveType } from '@synod/client/test/wire/wire-tables.ts';
 import fc from 'fast-check';
 import { decodeDeleteRangeRequest } from '../../../src/capabilities/keys/messages/delete-range.ts';
-import { decodeLeaseKeepAliveRequest } from '../../../src/capabilities/keys/messages/lease-keep-alive.ts';
 import { decodePutRequest } from '../../../src/capabilities/keys/messages/put.ts';
 import { decodeRangeRequest } from '../../../src/capabilities/keys/messages/range.ts';
 import { decodeTransactionRequest } from '../../../src/capabilities/keys/messages/transaction.ts';
 import { decodeWatchRequest } from '../../../src/capabilities/keys/messages/watch.ts';
+import { decodeLeaseKeepAliveRequest } from '../../../src/capabilities/keys/services/lease-keep-alive.ts';
 
 function decode<Message>(bytes: Uint8Array, decoder: (reader: ProtobufReader) => Message): Message {
   const reader = new ProtobufReader();

@@ -15,12 +15,12 @@ import {
 import fc from 'fast-check';
 import { writeDeleteRangeBody } from '../../../src/capabilities/keys/messages/delete-range.ts';
 import { eventSize, writeEvent } from '../../../src/capabilities/keys/messages/key-value.ts';
-import { writeLeaseKeepAliveBody } from '../../../src/capabilities/keys/messages/lease-keep-alive.ts';
 import { writePutBody } from '../../../src/capabilities/keys/messages/put.ts';
 import { writeRangeBody } from '../../../src/capabilities/keys/messages/range.ts';
 import { ResponseHeaders } from '../../../src/capabilities/keys/messages/response-header.ts';
 import { writeTransactionBody } from '../../../src/capabilities/keys/messages/transaction.ts';
 import { WATCH_EVENTS, writeWatchAnswer } from '../../../src/capabilities/keys/messages/watch.ts';
+import { writeLeaseKeepAliveBody } from '../../../src/capabilities/keys/services/lease-keep-alive.ts';
 
 const headers = new ResponseHeaders('00000000000000ff', 'fedcba9876543210');
 const HEADER = {

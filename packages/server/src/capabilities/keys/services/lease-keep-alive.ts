@@ -1,13 +1,18 @@
 /** etcdserverpb.Lease/LeaseKeepAlive: a stream of renewals. Each is answered when it completes. */
-import type { Failure, LeaseId } from '@synod/coordination';
+
+import type { ProtobufReader } from '@synod/client/protobuf/reader.ts';
+import { tag, VARINT } from '@synod/client/protobuf/wire-type.ts';
+import type { ProtobufWriter } from '@synod/client/protobuf/writer.ts';
+import { type Failure, type LeaseId, NO_LEASE } from '@synod/coordination';
 import type { Completion, LeaseRenewed, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import type { StatusCode } from '@synod/network/grpc/status.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { Identity } from '../calls/identity.ts';
 import { KEEP_ALIVES_WAITING_MAX } from '../calls/limits.ts';
 import type { StreamCall, StreamListener } from '../calls/rpc.ts';
-import { decodeLeaseKeepAliveRequest, writeLeaseKeepAliveBody } from '../messages/lease-keep-alive.ts';
 import type { LeaderBoundStream, LeaderRequirement } from './leader-requirement.ts';
+
+const ID_TAG = tag(1, VARINT);
 
 export function openKeepAlive(
   context: EtcdContext,
@@ -135,4 +140,20 @@ class Renewal implements Completion<LeaseRenewed | Failure | ServiceFailure> {
     writeLeaseKeepAliveBody(context.writer, this.id, ttlSeconds);
     call.send(context.writer.finish());
   }
+}
+
+/** The request and the response are coded by hand, because keep-alives are frequent. */
+export function decodeLeaseKeepAliveRequest(reader: ProtobufReader): LeaseId {
+  let id: LeaseId = NO_LEASE;
+  for (let next = reader.tag(); next !== 0; next = reader.tag()) {
+    if (next === ID_TAG) id = reader.leaseId();
+    else reader.skip(next);
+  }
+  return id;
+}
+
+/** Writes everything after the header. A TTL of 0 tells the client that the lease does not exist. */
+export function writeLeaseKeepAliveBody(writer: ProtobufWriter, id: LeaseId, ttlSeconds: number): void {
+  writer.idField(2, id);
+  writer.int64Field(3, ttlSeconds);
 }

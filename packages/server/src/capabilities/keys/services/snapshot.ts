@@ -6,7 +6,7 @@ import { RPC } from '@synod/client/rpc.ts';
 import type { ServiceFailure, StateBackup } from '@synod/coordination/service/service-api.ts';
 import type { StatusCode } from '@synod/network/grpc/status.ts';
 import { BackupWriter } from '../../../services/backup/backup-format.ts';
-import { restAfterPieceMs } from '../../../services/backup/backup-pace.ts';
+import { restAfterPieceMs } from '../../../services/backup/taking/limits.ts';
 import { type EtcdContext, skipMessage } from '../calls/etcd-context.ts';
 import type { StreamCall, StreamListener } from '../calls/rpc.ts';
 

@@ -11,7 +11,7 @@ import { type BegunBackup, SESSION_LEASE_MS } from '../repository/backup-feed.ts
 import type { KeptFree } from '../targets/directory-target.ts';
 import { type CaptureTerms, ClusterCapture, FALLBACKS, LackingData } from './cluster-capture.ts';
 import { BEGIN_MS_MAX } from './limits.ts';
-import { SESSION, type SessionCall } from './session-question.ts';
+import { SESSION, type SessionCall } from './member-backups.ts';
 
 interface OpenSession {
   readonly capture: ClusterCapture;

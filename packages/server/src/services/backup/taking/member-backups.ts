@@ -1,6 +1,7 @@
 /** Backups in a running member: its calls, history, health, metrics and schedule. The rest loads at the first backup. */
 
 import { setTimeout as delay } from 'node:timers/promises';
+import { question } from '@synod/coordination/control/questions.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { crashOnBug } from '../../../base/runtime/runtime.ts';
 import type { RunningCapability } from '../../../host/contract/capability.ts';
@@ -10,9 +11,9 @@ import type { BackupSummary } from '../repository/manifest.ts';
 import { BackupHistory, lastWhole } from './backup-history.ts';
 import type { BackupSchedule } from './backup-schedule.ts';
 import type { BackupSessions } from './backup-sessions.ts';
+import type { CaptureTerms } from './cluster-capture.ts';
 import { BACKUP_CALLS, type MemberBackupActions } from './declared-calls.ts';
-import { HISTORY_EXCHANGE_MS, IMAGE_STREAM, PREPARE_POLL_MS } from './limits.ts';
-import { SESSION, type SessionCall } from './session-question.ts';
+import { HISTORY_EXCHANGE_MS, IMAGE_STREAM, PREPARE_POLL_MS, STEP_MS_MAX } from './limits.ts';
 
 const TEXT_LENGTH_MAX = 2_000;
 
@@ -145,3 +146,10 @@ export class MemberBackups implements Protocol {
     return sessions;
   }
 }
+
+export type SessionCall =
+  | ({ readonly action: 'begin' } & CaptureTerms)
+  | { readonly action: 'next' | 'renew' | 'end'; readonly session: string; readonly skips?: boolean };
+
+/** How a member passes the calls of a backup on to the member that takes it. */
+export const SESSION = question<SessionCall, object>('backup-session', STEP_MS_MAX);

@@ -10,7 +10,7 @@ import type { PageCall } from '../../../host/page-calls/page-call.ts';
 import { refusalFor, resultOf } from '../../../host/page-calls/page-refusal.ts';
 import type { Visitor } from '../../../host/page-calls/visitor.ts';
 import { BackupWriter } from '../../backup/backup-format.ts';
-import { restAfterPieceMs } from '../../backup/backup-pace.ts';
+import { restAfterPieceMs } from '../../backup/taking/limits.ts';
 
 export class BackupDownloads {
   private readonly host: Host;
