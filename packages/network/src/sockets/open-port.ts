@@ -11,6 +11,13 @@ import { SOCKET_PATH_BYTES_MAX, type SocketAddress } from './socket-address.ts';
 /** The system lowers it to its own limit. Node's 511 drops connections when the clients of a dead member all come at once. */
 const BACKLOG = 65_535;
 
+let accepted = 0;
+
+/** The connections that all ports of this thread have accepted. */
+export function acceptedCount(): number {
+  return accepted;
+}
+
 /** Rejects if the address cannot be used; with code `EADDRINUSE` if it is taken. */
 export async function openPort(server: Server, address: SocketAddress): Promise<void> {
   const place =
@@ -18,6 +25,7 @@ export async function openPort(server: Server, address: SocketAddress): Promise<
       ? { path: address.path }
       : { host: await listeningHost(address.host), port: address.port };
   if ('path' in address) await clearPath(address.path);
+  server.on('connection', () => accepted++);
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
     server.listen({ ...place, backlog: BACKLOG }, () => {

@@ -4,6 +4,7 @@
  */
 
 import type { ServerResponse } from 'node:http';
+import { acceptedCount } from '@synod/network/sockets/open-port.ts';
 import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
 import { ByteBudget } from './byte-budget.ts';
@@ -17,6 +18,7 @@ import { WriteWindows } from './write-windows.ts';
 const SYSTEM_TURN_CLOCK: TurnClock = {
   nowMs: SYSTEM_CLOCK.nowMs,
   defer: atTurnEnd,
+  acceptedCount,
   // Node runs a tick that a promise has added only after all other promises.
   afterPromises: (job) => queueMicrotask(() => process.nextTick(job)),
 };

@@ -4,6 +4,10 @@
 export const TURN_MS = 10;
 /** The same while several clients are active. A write takes about six turns, so short turns keep it fast. */
 export const SHARED_TURN_MS = 1;
+/** Node accepts one connection in a turn. So many turns in a row run no waiting jobs if they have accepted one. */
+export const ACCEPTING_TURNS_MAX = 8;
+/** The event loop reads or writes about so many bytes in a millisecond. It does that outside of jobs. */
+export const TRANSFER_BYTES_A_MS = 256 * 1024;
 /** A client counts as active for this long after a job. */
 export const ACTIVE_MS = 1_000;
 /** For this long after a request has given up waiting, the newest of its lane goes first. */

@@ -3,7 +3,7 @@
  * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
  */
 import type { LaneJob, Lanes, RequestLane } from './lanes.ts';
-import { ACTIVE_MS, SHARED_TURN_MS, TURN_MS } from './limits.ts';
+import { ACCEPTING_TURNS_MAX, ACTIVE_MS, SHARED_TURN_MS, TURN_MS } from './limits.ts';
 
 export interface TurnClock {
   nowMs(): number;
@@ -11,6 +11,8 @@ export interface TurnClock {
   defer(job: () => void): void;
   /** Runs the job once all resolved promises have continued. Undefined: their time is not counted. */
   readonly afterPromises?: (job: () => void) => void;
+  /** The connections that this thread has accepted. */
+  readonly acceptedCount?: () => number;
 }
 
 export class Turns {
@@ -30,6 +32,8 @@ export class Turns {
   private lastClient: string | undefined = undefined;
   private sharedUntilMs = Number.NEGATIVE_INFINITY;
   private turnEndedMs: number;
+  private accepted = 0;
+  private acceptingTurns = 0;
 
   constructor(clock: TurnClock, lanes: Lanes) {
     this.clock = clock;
@@ -66,6 +70,11 @@ export class Turns {
     this.plan();
   }
 
+  /** Inside a job: counts time that the job causes outside of itself. */
+  spend(milliseconds: number): void {
+    if (this.jobBeganMs !== undefined) this.jobBeganMs -= milliseconds;
+  }
+
   private get isSpent(): boolean {
     const runningMs = this.jobBeganMs === undefined ? 0 : this.clock.nowMs() - this.jobBeganMs;
     return this.spentMs + runningMs >= (this.isShared ? SHARED_TURN_MS : TURN_MS);
@@ -83,7 +92,11 @@ export class Turns {
     this.turnEndedMs = nowMs;
     this.lanes.age(nowMs);
     this.spentMs = 0;
-    this.runWaiting(this.waitingCount);
+    const accepted = this.clock.acceptedCount?.() ?? 0;
+    const isAccepting = accepted !== this.accepted && this.acceptingTurns < ACCEPTING_TURNS_MAX;
+    this.accepted = accepted;
+    this.acceptingTurns = isAccepting ? this.acceptingTurns + 1 : 0;
+    this.runWaiting(isAccepting ? 0 : this.waitingCount);
   };
 
   /** @param countMax keeps a job that adds itself again from running for ever, if the clock stands still within a turn */

@@ -3,7 +3,7 @@
 import type { PartSink } from '@synod/network/sockets/part-sink.ts';
 import type { ByteBudget, ByteHolding, LimitedWait } from './byte-budget.ts';
 import type { Lanes, RequestKind, RequestLane, RequestOrigin } from './lanes.ts';
-import { LONG_WAIT_MS, OPERATION_WEIGHT, REQUEST_BYTES, SMALL_BYTES } from './limits.ts';
+import { LONG_WAIT_MS, OPERATION_WEIGHT, REQUEST_BYTES, SMALL_BYTES, TRANSFER_BYTES_A_MS } from './limits.ts';
 import type { AnswerPlan, AnswerReader, Build, LongAnswer, LongAnswers } from './long-answers.ts';
 import type { TurnClock, Turns } from './turns.ts';
 import { BUSY, CLIENT_GONE, WorkRefusal } from './work-refusal.ts';
@@ -41,10 +41,11 @@ export class Work {
     this.requester = requester;
   }
 
-  /** For a protocol that learns the user or the kind later. Call it before the first job. */
+  /** For a protocol that learns the user or the kind later. */
   identify(user: string | undefined, kind: RequestKind = this.requester.kind): void {
     this.requester = { ...this.requester, user: user ?? '', kind };
-    if (this.knownLane !== undefined) this.knownLane = this.parts.lanes.of(this.requester);
+    if (this.knownLane !== undefined && this.knownLane.requests > 0) this.knownLane.requests--;
+    this.knownLane = undefined;
   }
 
   get isUrgent(): boolean {
@@ -85,6 +86,21 @@ export class Work {
     return new Promise((resolve, reject) =>
       this.queue(() => (this.isOver ? reject(CLIENT_GONE) : resolve())),
     );
+  }
+
+  /** Inside a job: counts the time that sockets take for these bytes. */
+  countTransfer(bytes: number): void {
+    this.parts.turns.spend(bytes / TRANSFER_BYTES_A_MS);
+  }
+
+  /** For bytes that have been read. @returns false if no more may be read before `go` */
+  mayReadOn(bytes: number, go: () => void): boolean {
+    if (this.runNow(() => this.countTransfer(bytes))) return true;
+    this.later(() => {
+      this.countTransfer(bytes);
+      go();
+    });
+    return false;
   }
 
   /** Takes the first step now, and each further one in a turn. Rejects as `turn`, or with what a step throws. */

@@ -1,4 +1,4 @@
-/** Receives the whole body of a request, with limits on its size and time. It is not read while its sender has no memory left. */
+/** Receives the whole body of a request, with limits on its size and time. It is read as its sender's time and memory allow. */
 
 import type { IncomingMessage } from 'node:http';
 import { SMALL_BYTES } from '../../base/admission/limits.ts';
@@ -49,20 +49,24 @@ export async function receiveWholeBody(
       reject(errorOf({ kind, message, bytes }));
     };
     const stalled = (): void => refuse('late', 'the body has stalled, and other requests need its memory');
+    const pause = (): void => {
+      request.pause();
+      work.awaitClient(undefined);
+    };
+    const resume = (refusal?: Error): void => {
+      if (refusal !== undefined) refuse('busy', refusal.message);
+      else if (!request.readableEnded) work.awaitClient(stalled);
+      request.resume();
+    };
     const onData = (chunk: Buffer): void => {
       bytes += chunk.length;
       chunks.push(chunk);
       if (bytes > bytesMax) refuse('tooLarge', tooLarge);
-      else if (work.hold(chunk.length)) work.awaitClient(stalled);
-      else {
-        request.pause();
-        work.awaitClient(undefined);
-        work.whenRoom((refusal) => {
-          if (refusal === undefined) work.awaitClient(stalled);
-          else refuse('busy', refusal.message);
-          request.resume();
-        });
-      }
+      else if (!work.hold(chunk.length)) {
+        pause();
+        work.whenRoom(resume);
+      } else if (bytes <= SMALL_BYTES || work.mayReadOn(chunk.length, resume)) work.awaitClient(stalled);
+      else pause();
     };
     const onEnd = (): void => {
       stop();

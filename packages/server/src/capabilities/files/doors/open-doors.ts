@@ -92,6 +92,8 @@ class ListeningDoors implements OpenDoors {
   private async serve(door: Door, exchange: DoorExchange): Promise<void> {
     const beganMs = performance.now();
     try {
+      // Checking the credentials takes time too. Until then the request counts for its address.
+      await exchange.work.turn();
       await door.answer(exchange);
     } catch (error) {
       this.fail(door, exchange, error);

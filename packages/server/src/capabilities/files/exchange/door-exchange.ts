@@ -115,8 +115,7 @@ export class DoorExchange {
       for await (const chunk of request.iterator({ destroyOnReturn: false })) {
         work.awaitClient(undefined);
         bytes += chunk.length;
-        if (bytes >= PIECE_BYTES) await work.turn();
-        bytes %= PIECE_BYTES;
+        if (bytes > SMALL_BYTES) await this.transfer(chunk.length);
         yield chunk;
         this.awaitClient();
       }
@@ -160,7 +159,7 @@ export class DoorExchange {
       this.work.awaitClient(() => response.destroy());
       await this.drained();
       this.work.awaitClient(undefined);
-      await this.work.turn();
+      await this.transfer(chunk.length);
     }
     if (!response.headersSent) this.begin(status, headers);
     response.end();
@@ -171,6 +170,11 @@ export class DoorExchange {
     await this.reserve(Math.min(size, BLOB_TUNING.blockBytes));
     for await (const block of blocks)
       for (let at = 0; at < block.length; at += PIECE_BYTES) yield block.subarray(at, at + PIECE_BYTES);
+  }
+
+  private async transfer(bytes: number): Promise<void> {
+    await this.work.turn();
+    this.work.countTransfer(bytes);
   }
 
   private awaitClient(): void {

@@ -9,7 +9,7 @@ export const XML_DEPTH_MAX = 32;
 
 /** An upload counts as one block that arrives and one that is stored. `bufferedBytesMax` bounds what all take beyond that. */
 export const UPLOAD_BUFFER_BYTES = 2 * BLOB_TUNING.blockBytes;
-/** A transfer takes a turn for this many bytes. A client that takes no such piece counts as stalled. */
+/** A download takes a turn for this many bytes. A client that takes no such piece counts as stalled. */
 export const PIECE_BYTES = 512 * 1024;
 /** About what an entry of a listing takes, with its text. */
 export const LISTED_ENTRY_BYTES = 1024;

@@ -42,7 +42,11 @@ async function receive(call: ActionCall, queue: DefinedQueue): Promise<object> {
     client,
     checkRights: () => demand(call, queue.name, 'readwrite'),
   });
-  if (messages.length === 0) return {};
+  if (messages.length === 0) {
+    // Thousands of waits may end at once.
+    await call.work?.turn();
+    return {};
+  }
   await admitAnswer(call, queue, messages);
   return {
     Messages: messages.map((message) =>

@@ -5,7 +5,6 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { answersForAccess, type WebAccess } from '@synod/network/http1/web-access.ts';
 import { type Admission, kindsOf } from '../../../base/admission/admission.ts';
-import { SMALL_BYTES } from '../../../base/admission/limits.ts';
 import type { Work } from '../../../base/admission/work.ts';
 import type { Audit } from '../../../base/log/audit-entry.ts';
 import type { BasicHost } from '../../../host/host.ts';
@@ -80,8 +79,8 @@ export class SqsFront {
         bytesMax: REQUEST_BYTES_MAX,
         errorOf: errorOfBody,
       });
-      // Hashing and parsing it takes time too.
-      if (body.length > SMALL_BYTES) await work.turn();
+      // Checking the signature takes time too. Until then the request counts for its address.
+      await work.turn();
       if (form === XML_FORM && asksForSns(request, body)) form = SNS_FORM;
       const { action, output } = await this.answer(request, body, form, { client, work }, audited);
       const text = form.writeAnswer(action, output, requestId);

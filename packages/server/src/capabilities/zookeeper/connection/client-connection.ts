@@ -12,6 +12,7 @@ import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import { atDismissal } from '@synod/network/sockets/dismissal.ts';
 import { ANSWER_BYTES_A_REQUEST, SYSTEM_TURNS, TurnShare } from '@synod/network/sockets/fair-turns.ts';
 import type { Admission } from '../../../base/admission/admission.ts';
+import { SMALL_BYTES } from '../../../base/admission/limits.ts';
 import { type Audit, SIGN_IN } from '../../../base/log/audit-entry.ts';
 import type { RefusalLog } from '../../../base/log/refusal-log.ts';
 import { type SignInPace, senderOf } from '../../../base/passwords/sign-in-pace.ts';
@@ -75,6 +76,7 @@ export interface ClientConnectionHost {
   readonly rate?: SharedRate | undefined;
 }
 
+const LONG_FRAME = { name: 'zookeeper (reading)' };
 const PING_XID = -2;
 const AUTH_XID = -4;
 const NO_SASL: LoginAnswer = { error: ERROR.ok, token: null };
@@ -106,6 +108,7 @@ export class ClientConnection implements Requester {
   private isEnding = false;
   /** The protocol has no refusal that clients retry, so a client above the rate is read later. */
   private isHeldBack = false;
+  private awaitsTurn = false;
   private phase: 'new' | 'connecting' | 'served' | 'ended' = 'new';
   private connected: ConnectedSession | undefined;
   /** Undefined without a session, also while that is only promised. */
@@ -136,6 +139,7 @@ export class ClientConnection implements Requester {
     socket.on('data', (bytes: Buffer) => {
       const left = this.splitter.push(bytes);
       if (left.length > 0) socket.unshift(left);
+      else if (this.splitter.heldBytes > SMALL_BYTES) this.paceReading(bytes.length);
     });
     atDismissal(socket, () => this.endWhenAnswered());
     socket.on('drain', () => this.proceed());
@@ -384,6 +388,19 @@ export class ClientConnection implements Requester {
     }, milliseconds).unref();
   }
 
+  /** A long frame is read in turns. */
+  private paceReading(bytes: number): void {
+    const work = this.host.admission.begin(LONG_FRAME, this.address, this.login.user);
+    const readOn = (): void => {
+      work.end();
+      this.awaitsTurn = false;
+      this.regulate();
+    };
+    this.awaitsTurn = true;
+    if (work.mayReadOn(bytes, readOn)) readOn();
+    else this.regulate();
+  }
+
   private paceLogin(xid: number, answer: LoginAnswer): void {
     const { tried } = answer;
     const waitMs = tried ? this.host.signIns.after(senderOf(this.address, tried.user), tried.isRight) : 0;
@@ -450,7 +467,7 @@ export class ClientConnection implements Requester {
   }
 
   private get waitsForMember(): boolean {
-    return this.outstanding >= WAITING_REQUESTS_MAX || this.requests?.isBackedUp === true;
+    return this.awaitsTurn || this.outstanding >= WAITING_REQUESTS_MAX || this.requests?.isBackedUp === true;
   }
 
   /** A session must not expire because the member is busy. A client that does not read gets no such help. */

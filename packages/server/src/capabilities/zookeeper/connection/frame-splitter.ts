@@ -17,7 +17,7 @@ export class FrameSplitter {
   private readonly receiver: FrameReceiver;
   /** The first `heldBytes` of it are the beginning of a frame that has not arrived as a whole. */
   private held = NOTHING;
-  private heldBytes = 0;
+  heldBytes = 0;
   /** With so many bytes the held frame goes on. */
   private awaitedBytes = LENGTH_BYTES;
   private isOver = false;
