@@ -19,19 +19,18 @@ export function* commitParts(
     return;
   }
   let part: OverlayWrite[] = [];
+  const removed: OverlayWrite[] = [];
   for (const write of overlay.writesOf(TABLE.revisions)) {
-    if (write.value === REMOVED) continue;
-    part.push(write);
+    (write.value === REMOVED ? removed : part).push(write);
     if (part.length < rowsMax) continue;
     yield part;
     part = [];
   }
-  yield lastPart(overlay, part);
+  yield lastPart(overlay, part.concat(removed));
 }
 
 /** The rows that were not written ahead. */
 function* lastPart(overlay: Overlay, rest: readonly OverlayWrite[]): Generator<OverlayWrite> {
   yield* rest;
-  for (const write of overlay.writes())
-    if (write.table !== TABLE.revisions || write.value === REMOVED) yield write;
+  yield* overlay.writes(TABLE.revisions);
 }

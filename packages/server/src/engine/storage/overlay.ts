@@ -111,8 +111,8 @@ export class Overlay {
   }
 
   /** All rows, for the commit. Do not write to the overlay meanwhile. */
-  *writes(): Generator<OverlayWrite> {
-    for (const table of this.tables.keys()) yield* this.writesOf(table);
+  *writes(except?: Table): Generator<OverlayWrite> {
+    for (const table of this.tables.keys()) if (table !== except) yield* this.writesOf(table);
   }
 
   /** All rows of one table. Do not write to it meanwhile. */
