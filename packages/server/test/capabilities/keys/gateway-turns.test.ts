@@ -115,11 +115,14 @@ describe('over HTTP', () => {
     const turn = await turnPlanned();
     assert.equal((await put('short', 10)).status, 200);
     assert.equal(service.machine.revision, revision + 1, 'no long body was translated yet');
-    turn();
-    assert.equal(service.machine.revision, revision + 2, 'one of them was');
-    for (let done = 1; done < long.length; done++) (await turnPlanned())();
+    planned.unshift(turn);
+    const seen = new Set<number>();
+    const answers = await turningUntil(Promise.all(long), () =>
+      seen.add(service.machine.revision - revision),
+    );
+    assert.deepEqual([...seen.add(service.machine.revision - revision)], [1, 2, 3, 4]);
     assert.deepEqual(
-      (await Promise.all(long)).map(({ status }) => status),
+      answers.map(({ status }) => status),
       [200, 200, 200],
     );
   });
