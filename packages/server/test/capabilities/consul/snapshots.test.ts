@@ -1,11 +1,15 @@
 /** The files of `consul snapshot`, and the limit of a value. */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { snapshotArchive } from '../../../src/capabilities/consul/moving/snapshot-file.ts';
 import { run, scratchDirectory } from '../../cli/synod-process.ts';
 import { clientOf, consulCluster, SETTINGS } from './consul-client.ts';
 
@@ -116,4 +120,43 @@ test('a restore leaves held keys, and brings none back that would have ended', L
   await lock('held', 'release');
   assert.equal((await consul.send('PUT /v1/snapshot', { body })).status, 200);
   assert.deepEqual(JSON.parse((await consul.send('/v1/kv/?keys')).text), ['held', 'leased-after']);
+});
+
+test('revisions and indexes pass 2^32, also through a compaction and a restart', LIMIT, async (t) => {
+  const cluster = await consulCluster(t);
+  const member = cluster.members[0]!;
+  const first = 2 ** 32 - 2;
+  const archive = snapshotArchive({ index: first, records: [], backup: Readable.from([]) });
+  const body = gzipSync(await buffer(archive));
+  let consul = clientOf(member);
+  assert.equal((await consul.send('PUT /v1/snapshot', { body })).status, 200);
+  const paths = ['/v1/kv/a?recurse', '/v1/catalog/service/web'];
+  const indexes = () => Promise.all(paths.map(async (path) => (await consul.send(path)).index));
+  for (const value of 'wxyz') {
+    const before = await indexes();
+    const woken = paths.map((path, at) => consul.send(`${path}${at === 0 ? '&' : '?'}index=${before[at]}`));
+    await consul.send('PUT /v1/kv/a', { body: value });
+    const Service = { Service: 'web', Tags: [value] };
+    await consul.send('PUT /v1/catalog/register', {
+      body: JSON.stringify({ Node: 'n', Address: 'a', Service }),
+    });
+    for (const [at, { index }] of (await Promise.all(woken)).entries()) assert.ok(index > before[at]!);
+  }
+  const last = await indexes();
+  assert.ok(last.every((index) => index > 2 ** 32));
+  const oldest = BigInt(last[0]! - 1);
+  await member.client.call('KV', 'Compact', { revision: oldest, physical: true });
+  await cluster.stop(member);
+  await cluster.start(member);
+  consul = clientOf(member);
+  assert.deepEqual(await indexes(), last);
+  const all = { key: Buffer.of(0), range_end: Buffer.of(0) };
+  const { kvs } = await member.client.call('KV', 'Range', { ...all, revision: oldest });
+  assert.deepEqual(
+    (kvs as { value: Uint8Array; mod_revision: bigint }[]).map(
+      (one) => `${Buffer.from(one.value)} ${one.mod_revision}`,
+    ),
+    [`y ${oldest}`],
+  );
+  await assert.rejects(member.client.call('KV', 'Range', { ...all, revision: oldest - 1n }), /compacted/);
 });

@@ -105,9 +105,7 @@ export class SnapshotRestore {
   }
 
   private async restoreKeys(call: ConsulCall, keys: Map<Key, DatedImport>, revision: number): Promise<void> {
-    const present = await readModule(call.service, batchesModule, true, (batches) =>
-      namedRecords(batches.keys, this.names),
-    );
+    const present = await readModule(call.service, batchesModule, true, () => namedRecords(call, this.names));
     for (const [, record] of present) {
       const { key } = record;
       const wanted = keys.get(key)?.record;

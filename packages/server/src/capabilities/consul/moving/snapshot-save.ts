@@ -1,18 +1,21 @@
 /** GET /v1/snapshot: the keys and the external nodes as Consul's records, and Synod's own backup with them. */
+
 import { pipeline } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { constants, createGzip } from 'node:zlib';
 import { catalogueModule, type KeyRecord, NO_FLAGS, NO_LEASE } from '@synod/coordination';
-import type { KeyReads } from '@synod/coordination/batches/batches.ts';
 import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
 import type { Catalogue } from '@synod/coordination/catalogue/catalogue.ts';
+import { PageFailure, PageReader, pagesOfMember } from '@synod/coordination/recipes/range-reading.ts';
 import type { StateBackup } from '@synod/coordination/service/service-api.ts';
 import { NODE_ALIVE } from '@synod/coordination/sessions/node-checks.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
+import { PART_BYTES } from '../../../base/admission/limits.ts';
 import { BackupWriter } from '../../../services/backup/backup-format.ts';
 import type { ConsulAnswer } from '../calls/answer.ts';
 import { type ConsulCall, promised, readModule } from '../calls/consul-call.ts';
 import { JsonFields } from '../calls/json.ts';
+import { RECORDS_A_STEP } from '../calls/limits.ts';
 import { checkAnswer, type Json, nodeAnswer, nodeServiceAnswer } from '../catalogue/answers.ts';
 import { durationOf } from '../catalogue/check-definition.ts';
 import { DURATIONS } from '../catalogue/external-records.ts';
@@ -23,18 +26,22 @@ export async function saveSnapshot(call: ConsulCall, names: KvNames): Promise<Co
   const { service, member } = call;
   const catalogue = await call.read(catalogueModule, (state) => state);
   const sessions = await readModule(service, sessionsModule, false, (state) => state);
-  // Restored without its lease or session, such a key would never end.
-  const lasts = ({ lease, lock }: KeyRecord): boolean =>
-    lease === NO_LEASE && (lock && sessions.find(lock.session))?.atEnd !== 'delete';
-  // In one turn, so that all are of one moment.
-  const { index, keys, registrations } = await readModule(service, batchesModule, false, (batches) => ({
+  // All begin in one turn, so that they are of one moment.
+  const { index, deleting, reading } = await readModule(service, batchesModule, false, (batches) => ({
     index: Math.max(batches.keys.revision, ...Object.values(catalogue.indexes)),
-    keys: namedRecords(batches.keys, names).filter(([, record]) => lasts(record)),
-    registrations: [...registrationsOf(catalogue, member.datacenter)],
+    deleting: new Set([...sessions.list()].flatMap(({ id, atEnd }) => (atEnd === 'delete' ? id : []))),
+    reading: Promise.all([
+      namedRecords(call, names),
+      call.work.steps(registrationsOf(catalogue, member.datacenter)),
+    ]),
   }));
+  const [keys, registrations] = await reading;
   function* records(): Generator<SnapshotRecord> {
     for (const fields of registrations) yield { type: RECORD_TYPE.registration, fields };
-    for (const [name, record] of keys) yield { type: RECORD_TYPE.key, fields: keyFields(name, record) };
+    // Restored without its lease or session, such a key would never end.
+    for (const [name, record] of keys)
+      if (record.lease === NO_LEASE && !(record.lock && deleting.has(record.lock.session)))
+        yield { type: RECORD_TYPE.key, fields: keyFields(name, record) };
   }
   const backup = await promised<StateBackup>((completion) =>
     service.backup(completion, call.member.isNamespace),
@@ -51,18 +58,29 @@ export async function saveSnapshot(call: ConsulCall, names: KvNames): Promise<Co
   };
 }
 
-/** All keys that Consul's clients see. */
-export function namedRecords(keys: KeyReads, names: KvNames): (readonly [string, KeyRecord])[] {
-  return names
-    .below('')
-    .flatMap((span) => [...keys.recordsOf(span)])
-    .flatMap((record) => {
-      const name = names.nameOf(record.key);
-      return name === undefined ? [] : [[name, record] as const];
-    });
+/** All keys that Consul's clients see, as they are now. Call it between two entries. */
+export async function namedRecords(
+  { service, work }: ConsulCall,
+  names: KvNames,
+): Promise<(readonly [string, KeyRecord])[]> {
+  const pages = new PageReader(pagesOfMember(service), 0, PART_BYTES);
+  const named: (readonly [string, KeyRecord])[] = [];
+  try {
+    for (const span of names.below(''))
+      for (const { records } of pages.all(span)) {
+        for (const record of records) {
+          const name = names.nameOf(record.key);
+          if (name !== undefined) named.push([name, record]);
+        }
+        await work.turn();
+      }
+  } catch (error) {
+    throw error instanceof PageFailure ? work.refuse() : error;
+  }
+  return named;
 }
 
-export function hasAgent(catalogue: Catalogue, node: string): boolean {
+export function hasAgent(catalogue: Pick<Catalogue, 'check'>, node: string): boolean {
   return catalogue.check(node, NODE_ALIVE) !== undefined;
 }
 
@@ -77,19 +95,27 @@ function keyFields(Key: string, { value, lock, createRevision, modRevision }: Ke
   };
 }
 
-function* registrationsOf(catalogue: Catalogue, datacenter: string): Generator<Json> {
-  for (const node of catalogue.nodes()) {
-    const { name } = node.facts;
-    if (hasAgent(catalogue, name)) continue;
-    const { Meta: NodeMeta, ...rest } = nodeAnswer(node, datacenter);
-    const fields = { ...rest, NodeMeta };
-    yield fields;
-    for (const service of catalogue.servicesOn(name))
-      yield { ...fields, Service: nodeServiceAnswer(service) };
-    for (const check of catalogue.checksOn(name)) {
-      const answer = checkAnswer(check, catalogue.service(name, check.facts.serviceId)?.facts);
-      yield { ...fields, Check: { ...answer, Definition: withNanoseconds(answer['Definition'] as Json) } };
+function* registrationsOf(catalogue: Catalogue, datacenter: string): Generator<void, Json[], void> {
+  const view = catalogue.view();
+  const all: Json[] = [];
+  try {
+    for (const node of yield* view.nodes()) {
+      const { name } = node.facts;
+      if (hasAgent(view, name)) continue;
+      const { Meta: NodeMeta, ...rest } = nodeAnswer(node, datacenter);
+      const fields = { ...rest, NodeMeta };
+      if (all.push(fields) % RECORDS_A_STEP === 0) yield;
+      for (const service of yield* view.servicesOn(name))
+        if (all.push({ ...fields, Service: nodeServiceAnswer(service) }) % RECORDS_A_STEP === 0) yield;
+      for (const check of yield* view.checksOn(name)) {
+        const answer = checkAnswer(check, view.service(name, check.facts.serviceId)?.facts);
+        const Check = { ...answer, Definition: withNanoseconds(answer['Definition'] as Json) };
+        if (all.push({ ...fields, Check }) % RECORDS_A_STEP === 0) yield;
+      }
     }
+    return all;
+  } finally {
+    view.close();
   }
 }
 
