@@ -1,5 +1,5 @@
 /** An admission whose time and turns the test makes. */
-import { SYSTEM_CLOCK, type Timer, type TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { SYSTEM_CLOCK, type Timer } from '@synod/network/timers/timer-clock.ts';
 import { Admission, kindsOf } from '../../src/base/admission/admission.ts';
 import type { AnswerSteps, LongAnswer } from '../../src/base/admission/long-answers.ts';
 import type { Work } from '../../src/base/admission/work.ts';
@@ -9,6 +9,7 @@ export const MIB = 2 ** 20;
 
 export class SteppedAdmission {
   nowMs = 0;
+  accepted = 0;
   readonly admission: Admission;
   private deferred: (() => void)[] = [];
   private readonly timers = new Set<Timer & { atMs: number; everyMs?: number; job: () => void }>();
@@ -19,13 +20,14 @@ export class SteppedAdmission {
       this.timers.add(timer);
       return timer;
     };
-    const clock: TimerClock = {
+    const clock = {
       ...SYSTEM_CLOCK,
       nowMs: () => this.nowMs,
-      defer: (job) => this.deferred.push(job),
+      acceptedCount: () => this.accepted,
+      defer: (job: () => void) => this.deferred.push(job),
       setTimeout: add,
-      setInterval: (job, everyMs) => add(job, everyMs, everyMs),
-      clear: (timer) => this.timers.delete(timer as never),
+      setInterval: (job: () => void, everyMs: number) => add(job, everyMs, everyMs),
+      clear: (timer: unknown) => this.timers.delete(timer as never),
     };
     this.admission = new Admission(memoryBytes, clock);
   }

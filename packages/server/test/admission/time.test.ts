@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Admission } from '../../src/base/admission/admission.ts';
 import {
+  ACCEPTING_TURNS_A_MS,
   LANES_MAX,
   LONG_WAIT_MS,
   NEWEST_FIRST_MS,
   OPERATION_WEIGHT,
   PERIOD_MS,
   SHARED_TURN_MS,
+  TRANSFER_BYTES_A_MS,
   TURN_MS,
   WINDOW_WEIGHT_MAX,
   WINDOW_WEIGHT_MIN,
@@ -191,6 +193,27 @@ test('AD3 the newest job of a lane goes first while its requests give up after l
   assert.deepEqual(served(LONG_WAIT_MS), [3, 2, 1]);
   world.nowMs += NEWEST_FIRST_MS;
   assert.deepEqual(served(0), [1, 2, 3]);
+});
+
+test('new connections are accepted before waiting jobs run, but do not starve them', () => {
+  const world = new SteppedAdmission();
+  const tally = world.flood(world.begin('a'));
+  const accept = (turns: number) => times(turns, () => [world.accepted++, world.turns()]);
+  accept(ACCEPTING_TURNS_A_MS * TURN_MS);
+  assert.equal(tally.jobs, 0);
+  accept(1);
+  assert.equal(tally.jobs, 1);
+  world.turns();
+  assert.equal(tally.jobs, 2);
+});
+
+test('a turn reads only as many bytes as its time allows', () => {
+  const world = new SteppedAdmission();
+  let resumed = 0;
+  const readers = times(3 * TURN_MS, () => world.begin('a').mayReadOn(TRANSFER_BYTES_A_MS, () => resumed++));
+  assert.equal(readers.filter((mayRead) => mayRead).length, TURN_MS);
+  world.turns();
+  assert.equal(resumed, TURN_MS);
 });
 
 test('the tables show the heaviest, and forget those that have gone', () => {

@@ -4,8 +4,8 @@
 export const TURN_MS = 10;
 /** The same while several clients are active. A write takes about six turns, so short turns keep it fast. */
 export const SHARED_TURN_MS = 1;
-/** Node accepts one connection in a turn. So many turns in a row run no waiting jobs if they have accepted one. */
-export const ACCEPTING_TURNS_MAX = 8;
+/** Node accepts one connection in a turn. For each millisecond of a turn's budget, so many turns in a row may do only that. */
+export const ACCEPTING_TURNS_A_MS = 8;
 /** The event loop reads or writes about so many bytes in a millisecond. It does that outside of jobs. */
 export const TRANSFER_BYTES_A_MS = 256 * 1024;
 /** A client counts as active for this long after a job. */

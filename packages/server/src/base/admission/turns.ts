@@ -3,7 +3,7 @@
  * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
  */
 import type { LaneJob, Lanes, RequestLane } from './lanes.ts';
-import { ACCEPTING_TURNS_MAX, ACTIVE_MS, SHARED_TURN_MS, TURN_MS } from './limits.ts';
+import { ACCEPTING_TURNS_A_MS, ACTIVE_MS, SHARED_TURN_MS, TURN_MS } from './limits.ts';
 
 export interface TurnClock {
   nowMs(): number;
@@ -75,9 +75,13 @@ export class Turns {
     if (this.jobBeganMs !== undefined) this.jobBeganMs -= milliseconds;
   }
 
+  private get budgetMs(): number {
+    return this.isShared ? SHARED_TURN_MS : TURN_MS;
+  }
+
   private get isSpent(): boolean {
     const runningMs = this.jobBeganMs === undefined ? 0 : this.clock.nowMs() - this.jobBeganMs;
-    return this.spentMs + runningMs >= (this.isShared ? SHARED_TURN_MS : TURN_MS);
+    return this.spentMs + runningMs >= this.budgetMs;
   }
 
   private plan(): void {
@@ -93,7 +97,8 @@ export class Turns {
     this.lanes.age(nowMs);
     this.spentMs = 0;
     const accepted = this.clock.acceptedCount?.() ?? 0;
-    const isAccepting = accepted !== this.accepted && this.acceptingTurns < ACCEPTING_TURNS_MAX;
+    const isAccepting =
+      accepted !== this.accepted && this.acceptingTurns < ACCEPTING_TURNS_A_MS * this.budgetMs;
     this.accepted = accepted;
     this.acceptingTurns = isAccepting ? this.acceptingTurns + 1 : 0;
     this.runWaiting(isAccepting ? 0 : this.waitingCount);
