@@ -146,5 +146,6 @@ function serve(path: string, message: Buffer): boolean {
     const entry = encodeCommands([question]);
     assert.deepEqual(encodeCommands(decodeCommands(entry)), entry);
   }
-  return setup.service.asked === 1;
+  // A range of several keys is read and answered at once.
+  return call.answers.every((answer) => 'bytes' in answer);
 }
