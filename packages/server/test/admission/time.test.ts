@@ -129,7 +129,8 @@ test("AD4 a client's writes under way are limited, but only while another client
       () => work.mayWrite(WINDOW_WEIGHT_MIN / 4, 0, () => submitted.push(work)) && submitted.push(work),
     );
   };
-  times(10, () => write('a'));
+  // Until its signature is checked, a request has no user.
+  times(10, () => [world.begin('').run(() => {}), write('a')]);
   assert.equal(submitted.splice(0).length, 10);
   write('b');
   times(10, () => write('a'));

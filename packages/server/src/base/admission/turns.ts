@@ -2,7 +2,7 @@
  * Gives clients' jobs a budget of time in each turn of the event loop. Consensus has no budget, so it runs in every turn. Jobs
  * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
  */
-import type { LaneJob, Lanes, RequestLane } from './lanes.ts';
+import type { LaneClient, LaneJob, Lanes, RequestLane } from './lanes.ts';
 import { ACCEPTING_TURNS_A_MS, ACTIVE_MS, SHARED_TURN_MS, TURN_MS } from './limits.ts';
 
 export interface TurnClock {
@@ -29,7 +29,7 @@ export class Turns {
   /** True while the end of a turn is planned or running. */
   private isPlanned = false;
   private jobBeganMs: number | undefined = undefined;
-  private lastClient: string | undefined = undefined;
+  private lastClient: LaneClient | undefined = undefined;
   private sharedUntilMs = Number.NEGATIVE_INFINITY;
   private turnEndedMs: number;
   private accepted = 0;
@@ -134,8 +134,12 @@ export class Turns {
     this.busyMs += tookMs;
     lane.busyMs += tookMs;
     if (this.waitingCount > 0) lane.charge(tookMs);
-    if (lane.client.name === this.lastClient) return;
-    if (this.lastClient !== undefined) this.sharedUntilMs = beganMs + ACTIVE_MS;
-    this.lastClient = lane.client.name;
+    const { client } = lane;
+    const { lastClient = client } = this;
+    // A request may have jobs before its user is known.
+    if (client !== lastClient && client.owner === lastClient.address) return;
+    if (client.name !== lastClient.name && client.address !== lastClient.owner)
+      this.sharedUntilMs = beganMs + ACTIVE_MS;
+    this.lastClient = client;
   }
 }
