@@ -32,7 +32,7 @@ test('new revisions are written ahead and everything else together at the end; a
   ]);
   assert.deepEqual(partsOf(overlay, 3), [
     'revisions1 revisions3 revisions4',
-    'revisions5 meta0 -revisions2 -revisions9 -leases7',
+    'revisions5 -revisions2 -revisions9 meta0 -leases7',
   ]);
   assert.deepEqual(partsOf(overlay, 8), [
     'meta0 revisions1 -revisions2 revisions3 revisions4 revisions5 -revisions9 -leases7',
