@@ -134,12 +134,15 @@ export class Turns {
     this.busyMs += tookMs;
     lane.busyMs += tookMs;
     if (this.waitingCount > 0) lane.charge(tookMs);
-    const { client } = lane;
+    this.noteClient(lane.client, beganMs);
+  }
+
+  /** A request may have jobs before its user is known. So a job without a user is no second client, if it has the same address. */
+  private noteClient(client: LaneClient, nowMs: number): void {
     const { lastClient = client } = this;
-    // A request may have jobs before its user is known.
     if (client !== lastClient && client.owner === lastClient.address) return;
     if (client.name !== lastClient.name && client.address !== lastClient.owner)
-      this.sharedUntilMs = beganMs + ACTIVE_MS;
+      this.sharedUntilMs = nowMs + ACTIVE_MS;
     this.lastClient = client;
   }
 }
