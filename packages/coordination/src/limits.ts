@@ -43,6 +43,8 @@ export const TRANSACTION_KEYS_MAX = 40_000;
 
 /** Rows visited per turn of the event loop to remove what is compacted. */
 export const SWEEP_ROWS_A_TURN = 1_000;
+/** Rows of a large deletion that are written in one turn. They take about a millisecond. */
+export const DELETED_ROWS_A_TURN = 256;
 
 /** The sweep pauses while this many times COMMIT_ROWS wait for the disk, so that commits do not grow without limit. */
 export const SWEEP_HELD_AT_COMMITS = 4;

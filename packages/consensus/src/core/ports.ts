@@ -113,6 +113,8 @@ export interface StateMachine {
    * The caller closes it.
    */
   capture(): StateImage;
+  /** False: `capture` must wait, although no entry is partly applied. */
+  readonly isSettled?: boolean | undefined;
   /** Begins to replace the whole state. The old state stays in force until `finish`. */
   beginRestore(index: LogIndex): StateRestore;
   /** For a large state that mostly grows. Without it every snapshot is the whole state. */

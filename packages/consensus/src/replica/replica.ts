@@ -543,7 +543,8 @@ export class Replica implements ReplicaApi {
   private capture(partial: (() => StateImage) | undefined) {
     if (!this.driver.isIdle || this.appliedIndex === NO_INDEX) return undefined;
     if (this.appliedIndex !== this.options.machine.appliedIndex) return undefined;
-    if (this.options.hasRoomForSnapshot?.() === false) return undefined;
+    if (this.options.machine.isSettled === false || this.options.hasRoomForSnapshot?.() === false)
+      return undefined;
     const meta = this.core.snapshotMeta(this.appliedIndex);
     try {
       return { image: partial?.() ?? this.options.machine.capture(), meta };

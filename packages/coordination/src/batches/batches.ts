@@ -56,6 +56,12 @@ export class Batches implements ModuleState<BatchCommand, BatchResult> {
     const { operations, knownDelays } = command;
     if (knownDelays < this.sessions.delayCount && operations.some(({ kind }) => kind === 'lock'))
       return { kind: 'lockDelayUnknown', revision: entry.current };
+    const [first] = operations;
+    // Alone it cannot fail, so it needs no draft of every key.
+    if (first?.kind === 'deleteAll' && operations.length === 1 && !command.catalogue?.length) {
+      for (const span of first.spans) yield* entry.deleteSpan(span);
+      return { kind: 'batch', revision: entry.current, succeeded: true, outcomes: [done()], catalogue: [] };
+    }
     const draft = new Draft(this.keyspace, entry.next);
     const outcomes = yield* this.runAll(draft, operations, entry.meter);
     // In one turn and after the keys, so that the leader's work never sees changes that are then undone.

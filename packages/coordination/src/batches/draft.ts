@@ -6,7 +6,7 @@ import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { ApplyMeter } from '../state/apply-meter.ts';
 import type { EntryInProgress } from '../state/state-module.ts';
 import {
-  ALL_AFTER,
+  isWithin,
   type Key,
   type KeyLock,
   type KeyRecord,
@@ -136,9 +136,4 @@ function isSame(record: KeyRecord, value: Uint8Array, lock: KeyLock): boolean {
 
 function isSameLock(a: KeyLock, b: KeyLock): boolean {
   return a.session === b.session && a.takenCount === b.takenCount && a.flags === b.flags;
-}
-
-function isWithin({ from, to }: KeySpan, key: Key): boolean {
-  if (to === undefined) return key === from;
-  return key >= from && (to === ALL_AFTER || key < to);
 }

@@ -67,8 +67,8 @@ export interface WatchHistory {
    */
   eventsFrom(from: Revision, limits: HistoryChunkLimits): HistoryChunk;
   /**
-   * The changes of one revision from `fromSub` on, up to the limits, but at least one. The revision must not be
-   * compacted.
+   * The changes of one revision from `fromSub` on, up to the limits. There are none if their rows are not written yet. The
+   * revision must not be compacted.
    */
   changesOf(revision: Revision, fromSub: number, limits: HistoryLimits): RevisionPart;
   /** The key's record at the revision before this one. Undefined if there was none or it is compacted. */
@@ -96,10 +96,12 @@ export class KeyspaceHistory implements WatchHistory {
     let bytes = 0;
     let events: KeyEvent[] = [];
     let gathered = 0;
-    for (const { key, value } of this.store.backend.scan(TABLE.revisions, { from: rowKey(from, 0) })) {
+    // Rows above the current revision belong to an entry that is partly applied.
+    const afterLast = toRevision(this.store.revision + 1);
+    const end = this.store.tombstones.firstMissing(from)?.revision ?? afterLast;
+    const span = { from: rowKey(from, 0), to: rowKey(end, 0) };
+    for (const { key, value } of this.store.backend.scan(TABLE.revisions, span)) {
       const place = placeOfRowKey(key);
-      // Rows above the current revision belong to an entry that is partly applied.
-      if (place.revision > this.store.revision) break;
       if (place.revision !== gathered) {
         if (rows >= limits.rowsMax || bytes >= limits.bytesMax)
           return { revisions, nextRevision: place.revision, isLargeNext: false, bytes };
@@ -115,13 +117,16 @@ export class KeyspaceHistory implements WatchHistory {
       rows++;
       bytes += value.length;
     }
-    return { revisions, nextRevision: toRevision(this.store.revision + 1), isLargeNext: false, bytes };
+    return { revisions, nextRevision: end, isLargeNext: end < afterLast, bytes };
   }
 
   changesOf(revision: Revision, fromSub: number, limits: HistoryLimits): RevisionPart {
     const events: KeyEvent[] = [];
     let bytes = 0;
-    const span = { from: rowKey(revision, fromSub), to: rowKey(revision + 1, 0) };
+    const missing = this.store.tombstones.firstMissing(revision);
+    const missingSub = missing?.revision === revision ? missing.sub : undefined;
+    const to = missingSub === undefined ? rowKey(revision + 1, 0) : rowKey(revision, missingSub);
+    const span = { from: rowKey(revision, fromSub), to };
     for (const { key, value } of this.store.backend.scan(TABLE.revisions, span)) {
       const place = placeOfRowKey(key);
       if (events.length >= limits.rowsMax || bytes >= limits.bytesMax)
@@ -129,7 +134,7 @@ export class KeyspaceHistory implements WatchHistory {
       events.push(eventOf(place, value));
       bytes += value.length;
     }
-    return { events, nextSub: undefined, bytes };
+    return { events, nextSub: missingSub, bytes };
   }
 
   recordBefore(key: Key, revision: Revision): KeyRecord | undefined {

@@ -3,7 +3,10 @@
  * counts its existing keys, so that counting a span need not visit every key.
  *
  * A cache by hash finds most single keys without a search. Keys with one hash displace each other, so they only cost the search.
+ *
+ * `deleteAll` only marks blocks. The entries of a marked block get their tombstones before the next one of them is read.
  */
+import { assert } from '@synod/consensus';
 import { ALL_AFTER, type Key, type KeySpan } from '../state/values.ts';
 import { type CellAddress, Cells, NO_ADDRESS } from './cells.ts';
 import { type ChangePlace, compareWithEntry, KeyEntry } from './key-entry.ts';
@@ -18,6 +21,22 @@ class Block {
   size = 0;
   /** How many of the keys exist now. */
   live = 0;
+  /** Keys that `live` no longer counts, and whose entries do not know that yet. */
+  deletion: BlockDeletion | undefined = undefined;
+}
+
+interface BlockDeletion extends BlockPart {
+  readonly revision: number;
+  readonly firstSub: number;
+}
+
+/** A span that is not a single key. */
+export type KeyRange = KeySpan & { readonly to: Key };
+
+/** So many keys were deleted from one block. None is before `from`. */
+export interface DeletedRun {
+  readonly from: Key;
+  readonly count: number;
 }
 
 /** Where a key is, or would be inserted. */
@@ -48,6 +67,7 @@ export class KeyIndex {
   /** The ends of the queue of entries in which compaction may find something to remove. */
   private firstWithHistory = NO_ADDRESS;
   private lastWithHistory = NO_ADDRESS;
+  private markedCount = 0;
   withHistoryCount = 0;
   /** Entries, including those of deleted keys. */
   size = 0;
@@ -55,6 +75,7 @@ export class KeyIndex {
   liveCount = 0;
 
   get(key: Key): KeyEntry | undefined {
+    if (this.markedCount > 0) this.settle(this.blocks[this.placeOf(key).block]!);
     const slot = this.cacheSlotOf(key);
     let address = this.cache[slot]!;
     if (address === NO_ADDRESS || this.compare(address) !== 0) {
@@ -71,18 +92,37 @@ export class KeyIndex {
   change(key: Key, revision: number, sub: number, version: number, createRevision: number): void {
     const known = this.get(key);
     const births = Number(version > 0) - Number(known?.isAlive === true);
-    const hadHistory = known?.hasHistory;
-    known?.keepLastChange();
+    if (known !== undefined) this.keepLastChange(known);
     const entry = known ?? KeyEntry.create(this.cells, this.sought);
     entry.setLastChange(revision, sub, version, createRevision);
-    if (entry.hasHistory && !hadHistory) this.queueForCompaction(entry);
+    if (known === undefined && entry.hasHistory) this.queueForCompaction(entry);
     this.liveCount += births;
     if (births !== 0) this.blocks[this.placeOf(key).block]!.live += births;
     if (known === undefined) this.insert(key, entry.address);
   }
 
+  /** Deletes the keys of a span, as changes from `firstSub` on in key order. Visits each block, but few entries. */
+  deleteAll({ from, to }: KeyRange, revision: number, firstSub: number): DeletedRun[] {
+    const runs: DeletedRun[] = [];
+    let sub = firstSub;
+    for (const part of this.partsOf(from, to)) {
+      const { block, at } = part;
+      const count = this.liveIn(part);
+      if (count === 0) continue;
+      this.settle(block);
+      block.deletion = { ...part, revision, firstSub: sub };
+      block.live -= count;
+      this.liveCount -= count;
+      this.markedCount++;
+      sub += count;
+      runs.push({ from: part.from === 0 && at > 0 ? this.bounds[at - 1]! : from, count });
+    }
+    return runs;
+  }
+
   /** Compacts the first entry in the queue of those with history, which is not empty. @returns the changes that it has lost */
   compactNext(compactRevision: number): ChangePlace[] {
+    assert(this.markedCount === 0, 'every entry knows its last change when one is compacted');
     const entry = this.entryAt(this.firstWithHistory);
     this.firstWithHistory = entry.nextWithHistory;
     this.withHistoryCount--;
@@ -106,8 +146,7 @@ export class KeyIndex {
   countLive({ from, to }: KeySpan): number {
     if (to === undefined) return this.get(from)?.isAlive ? 1 : 0;
     let count = 0;
-    for (const part of this.partsOf(from, to))
-      count += part.to - part.from === part.block.size ? part.block.live : this.liveIn(part);
+    for (const part of this.partsOf(from, to)) count += this.liveIn(part);
     return count;
   }
 
@@ -119,18 +158,20 @@ export class KeyIndex {
     }
     for (const { block, from, to } of this.partsOf(span.from, span.to))
       for (let position = from; position < to && (withDeleted || block.live > 0); position++) {
+        this.settle(block);
         const entry = this.entryAt(block.addresses[position]!);
         if (withDeleted || entry.isAlive) yield entry;
       }
   }
 
-  private *partsOf(from: Key, to: NonNullable<KeySpan['to']>): Generator<BlockPart> {
+  private *partsOf(from: Key, to: Key): Generator<BlockPart & { readonly at: number }> {
     const first = this.placeOf(from);
     const end = to === ALL_AFTER ? undefined : this.placeOf(to);
     for (let at = first.block; at <= (end?.block ?? this.blocks.length - 1); at++) {
       const block = this.blocks[at]!;
       yield {
         block,
+        at,
         from: at === first.block ? first.position : 0,
         to: at === end?.block ? end.position : block.size,
       };
@@ -138,10 +179,31 @@ export class KeyIndex {
   }
 
   private liveIn({ block, from, to }: BlockPart): number {
+    if (to - from === block.size) return block.live;
+    this.settle(block);
     let count = 0;
     for (let position = from; position < to; position++)
       if (this.entryAt(block.addresses[position]!).isAlive) count++;
     return count;
+  }
+
+  /** Gives the deleted keys of a marked block their tombstones. */
+  private settle(block: Block): void {
+    if (block.deletion === undefined) return;
+    const { from, to, revision, firstSub } = block.deletion;
+    block.deletion = undefined;
+    this.markedCount--;
+    for (let position = from, sub = firstSub; position < to; position++) {
+      const entry = this.entryAt(block.addresses[position]!);
+      if (!entry.isAlive) continue;
+      this.keepLastChange(entry);
+      entry.setLastChange(revision, sub++, 0, 0);
+    }
+  }
+
+  private keepLastChange(entry: KeyEntry): void {
+    if (!entry.hasHistory) this.queueForCompaction(entry);
+    entry.keepLastChange();
   }
 
   private queueForCompaction({ address }: KeyEntry): void {

@@ -62,6 +62,8 @@ export class KeyspaceHash {
     const { store } = this;
     if (store.compactedTo !== this.compacted || store.loads !== this.loads) this.restart();
     if (store.compactRevision > this.revision) return 'compacted';
+    if ((store.tombstones.firstMissing(0)?.revision ?? Number.POSITIVE_INFINITY) <= this.revision)
+      return 'more';
     let rows = this.takeChanges(rowsMax);
     if (rows >= rowsMax) return 'more';
     for (const entry of store.index.entries({ from: this.nextKey, to: ALL_AFTER })) {

@@ -34,7 +34,9 @@ import type {
 } from './keyspace-commands.ts';
 import { type HashScope, KeyspaceHash } from './keyspace-hash.ts';
 import { KeyspaceRights, type LeaseKeys } from './keyspace-rights.ts';
+import type { LateTombstones } from './late-tombstones.ts';
 import { rangeAt, rangePage } from './range.ts';
+import { tombstone } from './row.ts';
 import {
   FIRST_REVISION,
   KeyspaceStore,
@@ -92,6 +94,15 @@ export class Keyspace implements ModuleState<KeyspaceCommand, KeyspaceResult> {
     return this.store.index.liveCount;
   }
 
+  get tombstones(): Pick<LateTombstones, 'areWritten' | 'write'> {
+    return this.store.tombstones;
+  }
+
+  /** From now on the caller writes the `tombstones` of large deletions. */
+  deferRows(): void {
+    this.store.defersRows = true;
+  }
+
   load(): void {
     const meta = readMeta(this.store.backend);
     this.store.load(toRevision(meta?.revision ?? FIRST_REVISION), meta?.compactedTo ?? NEVER_COMPACTED);
@@ -125,7 +136,8 @@ export class Keyspace implements ModuleState<KeyspaceCommand, KeyspaceResult> {
     let atRevision = beforeRevision - 1;
     while (atRevision >= compactRevision) {
       const place = index.get(key)?.changeAt(atRevision);
-      const record = place && this.store.row(place);
+      const record =
+        place?.version === 0 ? tombstone(key, toRevision(place.revision)) : place && this.store.row(place);
       if (record === undefined || (record.version === 0 && record.modRevision < compactRevision)) return;
       yield { kind: record.version === 0 ? 'delete' : 'put', record };
       atRevision = record.modRevision - 1;

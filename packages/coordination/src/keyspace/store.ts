@@ -1,10 +1,11 @@
 /**
  * The keyspace's data: rows in the backend, the index over them, the current revision and the compacted one. Every
- * change goes through `put` and `remove`, which keep rows, index and leases consistent. Knows no commands.
+ * change goes through `put`, `remove` and `removeAll`, which keep rows, index and leases consistent. Knows no commands.
  */
 import { assert } from '@synod/consensus';
 import { type Backend, TABLE } from '../backend/backend.ts';
 import {
+  isWithin,
   type Key,
   type KeyRecord,
   type LeaseId,
@@ -15,7 +16,8 @@ import {
   revision as toRevision,
 } from '../state/values.ts';
 import type { ChangePlace, KeyEntry } from './key-entry.ts';
-import { KeyIndex } from './key-index.ts';
+import { KeyIndex, type KeyRange } from './key-index.ts';
+import { LateTombstones } from './late-tombstones.ts';
 import {
   decodeRow,
   encodeRecordRow,
@@ -34,6 +36,10 @@ export class KeyspaceStore {
   readonly backend: Backend;
   /** `load` replaces it. */
   index = new KeyIndex();
+  /** `load` replaces them. */
+  tombstones: LateTombstones;
+  /** Whether somebody writes `tombstones` in the background. */
+  defersRows = false;
   readonly tally = new KeyspaceTally();
   private readonly leases: LeaseAttachments;
   /** Only keys that have a lease. Derived from the rows. */
@@ -60,6 +66,7 @@ export class KeyspaceStore {
 
   constructor(backend: Backend, leases: LeaseAttachments, sessions: SessionLocks) {
     this.backend = backend;
+    this.tombstones = new LateTombstones(backend, this.index);
     this.leases = leases;
     this.sessions = sessions;
   }
@@ -74,6 +81,7 @@ export class KeyspaceStore {
     this.loads++;
     this.removeRowsAbove(revision);
     this.index = new KeyIndex();
+    this.tombstones = new LateTombstones(this.backend, this.index);
     this.revision = revision;
     this.indexRevision = revision;
     this.compactedTo = compactedTo;
@@ -139,6 +147,25 @@ export class KeyspaceStore {
     this.indexRevision = revision;
     this.attach(key, NO_LEASE);
     this.noteHolder(key, NO_SESSION);
+  }
+
+  /** The keys that have a lease or a lock. */
+  get attachedCount(): number {
+    return this.leaseOfKey.size + this.sessionOfKey.size;
+  }
+
+  /** As `remove` for every key of a range, which has some. Visits only the attached keys, and yields after each. The rows follow later. */
+  *removeAll(range: KeyRange, revision: Revision, firstSub: number): Generator<void, void> {
+    this.tombstones.add(revision, firstSub, this.index.deleteAll(range, revision, firstSub));
+    this.indexRevision = revision;
+    for (const key of this.leaseOfKey.keys()) {
+      if (isWithin(range, key)) this.attach(key, NO_LEASE);
+      yield;
+    }
+    for (const key of this.sessionOfKey.keys()) {
+      if (isWithin(range, key)) this.noteHolder(key, NO_SESSION);
+      yield;
+    }
   }
 
   /** Removes what the last compaction made unreachable of one key with history. @returns the number of rows removed */

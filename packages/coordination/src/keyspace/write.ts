@@ -2,13 +2,15 @@
  * The revision that one log entry makes: its puts and deletions, with sub-revisions in their order. Clients see them
  * all at once when the entry ends. Later operations of the entry see earlier ones. Long operations yield when the
  * work of a turn is done.
- */ import type { LogIndex } from '@synod/consensus';
+ */
+import type { LogIndex } from '@synod/consensus';
 import type { ApplyMeter } from '../state/apply-meter.ts';
 import type { EntryInProgress, KeyChange } from '../state/state-module.ts';
 import {
   type Key,
   type KeyEvent,
   type KeyRecord,
+  type KeySpan,
   NO_FLAGS,
   NO_LEASE,
   NO_SESSION,
@@ -16,6 +18,7 @@ import {
   revision as toRevision,
 } from '../state/values.ts';
 import type { KeyEntry } from './key-entry.ts';
+import type { KeyRange } from './key-index.ts';
 import type {
   DeleteRangeCommand,
   DeleteRangeResult,
@@ -26,13 +29,20 @@ import type {
 import { tombstone } from './row.ts';
 import type { KeyspaceStore } from './store.ts';
 
+/** What it costs to take its lease or lock from a key, as a share of deleting the key. */
+const ATTACHED_KEY_SHARE = 1 / 8;
+
 export class KeyspaceWrite implements EntryInProgress {
   readonly index: LogIndex;
   private readonly store: KeyspaceStore;
   /** The revision that this entry makes if it changes something. */
   next: Revision;
   readonly meter: ApplyMeter;
+  /** The changes, but for those of `deletedRanges`. */
   readonly events: KeyEvent[] = [];
+  /** Large deletions. Only the history has their events. */
+  deletedRanges: KeyRange[] | undefined = undefined;
+  private changeCount = 0;
   private hasSkipped = false;
 
   constructor(store: KeyspaceStore, index: LogIndex, meter: ApplyMeter) {
@@ -44,11 +54,11 @@ export class KeyspaceWrite implements EntryInProgress {
 
   /** The new revision once the entry has changed something, and the last one before (S3). */
   get current(): Revision {
-    return this.events.length > 0 || this.hasSkipped ? this.next : this.store.revision;
+    return this.changeCount > 0 || this.hasSkipped ? this.next : this.store.revision;
   }
 
   skipTo(revision: Revision): void {
-    if (this.events.length > 0 || revision < this.next) return;
+    if (this.changeCount > 0 || revision < this.next) return;
     this.next = revision;
     this.store.indexRevision = revision;
     this.hasSkipped = true;
@@ -111,7 +121,7 @@ export class KeyspaceWrite implements EntryInProgress {
   }
 
   private write(written: KeyRecord): void {
-    this.store.put(written, this.events.length);
+    this.store.put(written, this.changeCount++);
     this.meter.spend(1, written.value.length);
     const { tally } = this.store;
     tally.puts++;
@@ -122,17 +132,35 @@ export class KeyspaceWrite implements EntryInProgress {
 
   *deleteRange(command: DeleteRangeCommand): Generator<void, DeleteRangeResult> {
     const previous: KeyRecord[] = [];
-    let deleted = 0;
-    // A deleted key keeps its place in the index, so the loop may go on.
-    for (const entry of this.store.index.liveEntries(command.span)) {
-      const record = command.previous ? this.store.liveRow(entry) : undefined;
-      if (record !== undefined) previous.push(record);
-      this.remove(entry);
-      deleted++;
-      if (this.meter.spend(1, record?.value.length)) yield;
-    }
-    this.store.tally.deletions++;
+    if (command.previous)
+      for (const entry of this.store.index.liveEntries(command.span)) {
+        previous.push(this.store.liveRow(entry));
+        if (this.meter.spend(1, previous.at(-1)!.value.length)) yield;
+      }
+    const deleted = yield* this.deleteSpan(command.span);
     return { kind: 'deleteRange', revision: this.current, deleted, previous };
+  }
+
+  *deleteSpan(span: KeySpan): Generator<void, number> {
+    const { store, meter } = this;
+    const { from, to } = span;
+    const count = store.index.countLive(span);
+    store.tally.deletions++;
+    const isLarge = count > Math.max(meter.limits.keysATurn, ATTACHED_KEY_SHARE * store.attachedCount);
+    if (to !== undefined && isLarge && store.defersRows) {
+      this.deletedRanges = [...(this.deletedRanges ?? []), { from, to }];
+      const firstSub = this.changeCount;
+      this.changeCount += count;
+      for (const _ of store.removeAll({ from, to }, this.next, firstSub))
+        if (meter.spend(ATTACHED_KEY_SHARE)) yield;
+    }
+    // A deleted key keeps its place in the index, so the loop may go on.
+    else
+      for (const entry of store.index.liveEntries(span)) {
+        this.remove(entry);
+        if (meter.spend(1)) yield;
+      }
+    return count;
   }
 
   /** Deletes the keys of a lease that ended. Ignores keys that do not exist. */
@@ -152,7 +180,7 @@ export class KeyspaceWrite implements EntryInProgress {
   }
 
   private remove({ key }: KeyEntry): void {
-    this.store.remove(key, this.next, this.events.length);
+    this.store.remove(key, this.next, this.changeCount++);
     this.events.push({ kind: 'delete', record: tombstone(key, this.next) });
   }
 }

@@ -15,7 +15,7 @@ import type { LeaseFacts } from '../leases/lease-commands.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
 import type { LeaseChange, StateChanges } from '../state/state-changes.ts';
 import type { ModuleState, StateCommand, StateModule, StateResult } from '../state/state-module.ts';
-import type { FailureOf, Key, KeyEvent, LeaseId, Revision } from '../state/values.ts';
+import type { FailureOf, Key, KeyEvent, KeySpan, LeaseId, Revision } from '../state/values.ts';
 import type { CommandResult } from './commands.ts';
 import type { StateModules } from './registry.ts';
 
@@ -35,8 +35,11 @@ export interface ProposalOrigin {
 export interface MachineOutputs extends StateChanges {
   /** The results of an entry's commands, in their order. A list that was not applied has one failure for all commands. */
   result(origin: ProposalOrigin, results: readonly CommandResult[]): void;
-  /** All changes of one revision, in sub-revision order. Called before the `result` of the command that made it. */
-  events(revision: Revision, events: readonly KeyEvent[]): void;
+  /**
+   * All changes of one revision, in sub-revision order. Called before the `result` of the command that made it.
+   * @param deleted only after `deferRows`: spans whose many deletions are not among the events
+   */
+  events(revision: Revision, events: readonly KeyEvent[], deleted?: readonly KeySpan[]): void;
   /** A compaction took effect at this revision. */
   compacted(revision: Revision): void;
   /** A snapshot replaced the whole state: rebuild everything that is derived from it. */
@@ -62,6 +65,10 @@ export interface Machine extends StateMachine {
   readonly isAtRest: boolean;
   /** Runs a job at rest: at once, or after the entry that is partly applied. The job must not throw or apply entries. */
   atRest(job: () => void): void;
+  /** Whether it is at rest, and the rows of all large deletions are written. */
+  readonly isSettled: boolean;
+  /** As `atRest`. */
+  whenSettled(job: () => void): void;
   /** The state of a module, for reading. */
   state<Command extends StateCommand, Result extends StateResult, State extends ModuleState<Command, Result>>(
     module: StateModule<Command, Result, State>,

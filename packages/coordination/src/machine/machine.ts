@@ -4,7 +4,8 @@
  * are its only input (S7).
  *
  * An entry that touches many keys is applied over several turns of the event loop. Until it is complete, reads see
- * the revision before it, and commits, images and the sweep wait. "At rest" means that no entry is partly applied.
+ * the revision before it. "At rest" means that no entry is partly applied. "Settled" means at rest, and that the rows of
+ * all large deletions are written (late-tombstones.ts). Commits, images and the sweep wait for that.
  */
 import {
   assert,
@@ -114,6 +115,9 @@ export class CoordinationMachine implements Machine {
   private underWay: EntryUnderWay | undefined = undefined;
   /** Jobs that wait until the machine is at rest. */
   private waiting: (() => void)[] = [];
+  /** Jobs that wait until it is settled. */
+  private waitingForRows: (() => void)[] = [];
+  private rowsAreDue: (() => void) | undefined = undefined;
   /** Monotonic, except for a restore. */
   private applied: LogIndex = logIndex(0);
   /** Monotonic, except for a restore. Written when a commit of the backend ends. */
@@ -263,6 +267,7 @@ export class CoordinationMachine implements Machine {
       );
       if (entry.kind === 'command' && !this.applyCommand(entry.payload)) return;
       this.applied = entry.index;
+      if (!this.keyspace.tombstones.areWritten) this.rowsAreDue?.();
       if (this.waiting.length > 0) this.tellWaiting();
     }
   }
@@ -277,9 +282,35 @@ export class CoordinationMachine implements Machine {
     else this.waiting.push(job);
   }
 
-  /** Removes about `rowsMax` compacted rows. Only at rest. @returns whether there is more to do */
+  get isSettled(): boolean {
+    return this.isAtRest && this.keyspace.tombstones.areWritten;
+  }
+
+  whenSettled(job: () => void): void {
+    this.atRest(() => (this.isSettled ? job() : this.waitingForRows.push(job)));
+  }
+
+  /** Lets later entries go on before the rows of a large deletion are written. After `due`, the caller calls `writeRows` until they are. */
+  deferRows(due: () => void): void {
+    this.rowsAreDue = due;
+    this.keyspace.deferRows();
+  }
+
+  /** Writes about `rowsMax` rows of large deletions. @returns whether there is more to do */
+  writeRows(rowsMax: number): boolean {
+    const { tombstones } = this.keyspace;
+    tombstones.write(rowsMax);
+    if (!tombstones.areWritten) return true;
+    for (const job of this.waitingForRows.splice(0)) this.whenSettled(job);
+    return false;
+  }
+
+  /** Removes about `rowsMax` compacted rows. Only when settled. @returns whether there is more to do */
   sweep(rowsMax: number): boolean {
-    assert(this.isAtRest, 'a partly applied entry may need rows that a sweep would remove');
+    assert(
+      this.isSettled,
+      'a partly applied entry or a large deletion may need rows that a sweep would remove',
+    );
     return this.keyspace.sweep(rowsMax);
   }
 
@@ -289,6 +320,7 @@ export class CoordinationMachine implements Machine {
    */
   stateHash(): string {
     assert(this.isAtRest, 'no entry is partly applied when the state is hashed');
+    this.keyspace.tombstones.write(Number.POSITIVE_INFINITY);
     const hash = new StateHash();
     hash.number(this.applied);
     this.opened.hashInto(hash);
@@ -298,12 +330,12 @@ export class CoordinationMachine implements Machine {
   }
 
   persist(done: (error: Error | undefined) => void): void {
-    this.atRest(() => this.commit(done));
+    this.whenSettled(() => this.commit(done));
   }
 
-  /** Begins an image of the state. Only at rest. */
+  /** Begins an image of the state. Only when settled. */
   capture(): StateImage {
-    assert(this.isAtRest, 'no entry is partly applied when an image begins');
+    assert(this.isSettled, 'no entry is partly applied or lacks rows when an image begins');
     this.store();
     return new ViewImage(this.applied, this.backend.view(), this.modules);
   }
@@ -389,7 +421,8 @@ export class CoordinationMachine implements Machine {
     if (!this.runCommands(this.underWay)) return false;
     const { envelope, commands, write, revisionBefore, compactRevisionBefore, results } = this.underWay;
     write.finish();
-    if (this.revision !== revisionBefore) this.outputs.events(this.revision, write.events);
+    if (this.revision !== revisionBefore)
+      this.outputs.events(this.revision, write.events, write.deletedRanges);
     if (this.compactRevision !== compactRevisionBefore) this.outputs.compacted(this.compactRevision);
     this.observer?.entryApplied(commands, results);
     this.underWay = undefined;

@@ -54,7 +54,13 @@ import { WriteWatch } from '../service/write-watch.ts';
 import { MEMBER_CALLER } from '../state/caller.ts';
 import type { AuthChange, LeaseChange } from '../state/state-changes.ts';
 import type { StateResult } from '../state/state-module.ts';
-import { isPlainLearner, type KeyEvent, type MemberFacts, type Revision } from '../state/values.ts';
+import {
+  isPlainLearner,
+  type KeyEvent,
+  type KeySpan,
+  type MemberFacts,
+  type Revision,
+} from '../state/values.ts';
 import { treeModule } from '../tree/tree-module.ts';
 import { WatchHub } from '../watches/watch-hub.ts';
 import type { CoordinationMemberParts } from './coordination-member-parts.ts';
@@ -296,9 +302,9 @@ export class CoordinationMember implements OutputReceivers {
     this.proposals.result(origin, results);
   }
 
-  events(revision: Revision, events: readonly KeyEvent[]): void {
+  events(revision: Revision, events: readonly KeyEvent[], deleted?: readonly KeySpan[]): void {
     if (this.hub.watcherCounts.synced > 0) this.replica.hurry();
-    this.hub.publish(revision, events);
+    this.hub.publish(revision, events, deleted);
     this.pump.wake();
   }
 

@@ -5,6 +5,7 @@
 import {
   COMMIT_INTERVAL_MS,
   COMMIT_ROWS,
+  DELETED_ROWS_A_TURN,
   LEASE_CHECKPOINT_INTERVAL_MS,
   LEASE_EXPIRIES_A_TICK,
   SWEEP_ROWS_A_TURN,
@@ -23,6 +24,7 @@ export interface MemberPaces {
   readonly leaseCheckpointIntervalMs: number;
   /** How often containers and TTL znodes are looked at. */
   readonly znodeReapIntervalMs: number;
+  readonly deletedRowsATurn: number;
   readonly sweepRowsATurn: number;
   readonly commitRows: number;
   readonly commitIntervalMs: number;
@@ -36,6 +38,7 @@ export const SHIPPED_PACES: MemberPaces = {
   leaseExpiriesATick: LEASE_EXPIRIES_A_TICK,
   leaseCheckpointIntervalMs: LEASE_CHECKPOINT_INTERVAL_MS,
   znodeReapIntervalMs: ZNODE_REAP_INTERVAL_MS,
+  deletedRowsATurn: DELETED_ROWS_A_TURN,
   sweepRowsATurn: SWEEP_ROWS_A_TURN,
   commitRows: COMMIT_ROWS,
   commitIntervalMs: COMMIT_INTERVAL_MS,

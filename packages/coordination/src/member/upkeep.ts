@@ -1,4 +1,4 @@
-/** Background work of a member: commits the state, and removes compacted rows. */
+/** Background work of a member: commits the state, writes the rows of large deletions, and removes compacted rows. */
 import type { Clock } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
 import { COMMIT_BYTES, SWEEP_HELD_AT_COMMITS } from '../limits.ts';
@@ -9,11 +9,21 @@ import type { MemberPaces } from './paces.ts';
 export interface UpkeepParts {
   readonly machine: Pick<
     CoordinationMachine,
-    'appliedIndex' | 'atRest' | 'durableIndex' | 'persist' | 'sweep' | 'tally'
+    | 'appliedIndex'
+    | 'deferRows'
+    | 'durableIndex'
+    | 'persist'
+    | 'sweep'
+    | 'tally'
+    | 'whenSettled'
+    | 'writeRows'
   >;
   readonly backend: Pick<Backend, 'pendingRows' | 'pendingBytes' | 'progress'>;
   readonly clock: Clock;
-  readonly paces: Pick<MemberPaces, 'commitRows' | 'commitIntervalMs' | 'sweepRowsATurn'>;
+  readonly paces: Pick<
+    MemberPaces,
+    'commitRows' | 'commitIntervalMs' | 'deletedRowsATurn' | 'sweepRowsATurn'
+  >;
   /** A commit failed, so the member must stop. */
   readonly failed: (error: Error) => void;
   readonly measurements: Pick<MemberMeasurements, 'compactionStep' | 'compacted'>;
@@ -24,6 +34,7 @@ export class Upkeep {
   /** The commit under way: the backend's progress, and when that last changed. */
   private committing: { readonly progress: number | undefined; readonly sinceMs: number } | undefined;
   private lastCommitMs: number;
+  private isWritingRows = false;
   private sweeping = false;
   /** The current sweep waits for a commit. */
   private isSweepHeld = false;
@@ -36,6 +47,7 @@ export class Upkeep {
   constructor(parts: UpkeepParts) {
     this.parts = parts;
     this.lastCommitMs = parts.clock.nowMs();
+    parts.machine.deferRows(() => this.writeRowsLater());
   }
 
   /** How long the commit under way has made no progress. */
@@ -46,7 +58,8 @@ export class Upkeep {
   tick(): void {
     this.beginSweep();
     const { machine, backend, clock, paces } = this.parts;
-    if (this.committing && this.committing.progress !== backend.progress) this.noteProgress();
+    if (this.committing && (this.isWritingRows || this.committing.progress !== backend.progress))
+      this.noteProgress();
     // Rows removed by a sweep need a commit even without new entries: only then is their space free.
     const hasWork = machine.appliedIndex !== machine.durableIndex || backend.pendingRows > 0;
     if (this.committing || !hasWork) return;
@@ -69,11 +82,24 @@ export class Upkeep {
     this.stopped = true;
   }
 
+  private writeRowsLater(): void {
+    if (this.isWritingRows) return;
+    this.isWritingRows = true;
+    const { machine, clock, paces } = this.parts;
+    const { puts } = machine.tally;
+    clock.defer(() => {
+      this.isWritingRows = false;
+      // One more row for each put. Otherwise a client that puts and deletes could hold commits back for ever.
+      if (!this.stopped && machine.writeRows(paces.deletedRowsATurn + machine.tally.puts - puts))
+        this.writeRowsLater();
+    });
+  }
+
   private beginSweep(): void {
     if (this.sweeping) return;
     this.sweeping = true;
     this.sweepStartedMs = this.parts.clock.nowMs();
-    this.parts.machine.atRest(() => this.sweep());
+    this.parts.machine.whenSettled(() => this.sweep());
   }
 
   private sweep(): void {
@@ -97,7 +123,7 @@ export class Upkeep {
 
   private sweepLater(): void {
     const { machine, clock } = this.parts;
-    clock.defer(() => machine.atRest(() => this.sweep()));
+    clock.defer(() => machine.whenSettled(() => this.sweep()));
   }
 
   private commitReclaimed(): void {

@@ -2,11 +2,11 @@
 import type { CommandResult } from '../machine/commands.ts';
 import type { MachineOutputs, ProposalOrigin } from '../machine/machine-api.ts';
 import type { AuthChange, LeaseChange } from '../state/state-changes.ts';
-import type { KeyEvent, Revision } from '../state/values.ts';
+import type { KeyEvent, KeySpan, Revision } from '../state/values.ts';
 
 export interface OutputReceivers {
   readonly result: (origin: ProposalOrigin, results: readonly CommandResult[]) => void;
-  readonly events: (revision: Revision, events: readonly KeyEvent[]) => void;
+  readonly events: MachineOutputs['events'];
   readonly compacted: (revision: Revision) => void;
   readonly leaseChanged: (change: LeaseChange) => void;
   readonly authChanged: (change: AuthChange) => void;
@@ -26,8 +26,8 @@ export class ConnectedOutputs implements MachineOutputs {
     this.receivers?.result(origin, results);
   }
 
-  events(revision: Revision, events: readonly KeyEvent[]): void {
-    this.receivers?.events(revision, events);
+  events(revision: Revision, events: readonly KeyEvent[], deleted?: readonly KeySpan[]): void {
+    this.receivers?.events(revision, events, deleted);
   }
 
   compacted(revision: Revision): void {

@@ -462,7 +462,7 @@ export class MemberService implements CoordinationService {
 
   backupObstacle(): ReturnType<CoordinationService['backupObstacle']> {
     if (this.isCorrupt) return 'corrupt';
-    return this.parts.machine.isAtRest ? this.parts.backups.refusal : 'busy';
+    return this.parts.machine.isSettled ? this.parts.backups.refusal : 'busy';
   }
 
   moveLeader(to: string, completion: Completion<LeaderMoved | ServiceFailure>): void {

@@ -8,7 +8,7 @@ import type { Machine } from '../machine/machine-api.ts';
 import type { Completion, ServiceFailure, StateBackup } from './service-api.ts';
 
 export interface StateBackupsParts {
-  readonly machine: Pick<Machine, 'atRest' | 'capture' | 'revision'>;
+  readonly machine: Pick<Machine, 'capture' | 'revision' | 'whenSettled'>;
   readonly storedBytes: () => number;
 }
 
@@ -27,7 +27,7 @@ export class StateBackups {
   }
 
   begin(completion: Completion<StateBackup | ServiceFailure>, leavesRoom = false): void {
-    this.parts.machine.atRest(() => completion.complete(this.beginAtRest(leavesRoom)));
+    this.parts.machine.whenSettled(() => completion.complete(this.beginSettled(leavesRoom)));
   }
 
   /** Closes all open backups, because the store cannot be closed while they read it. */
@@ -36,7 +36,7 @@ export class StateBackups {
     for (const backup of this.open) backup.close();
   }
 
-  private beginAtRest(leavesRoom: boolean): StateBackup | ServiceFailure {
+  private beginSettled(leavesRoom: boolean): StateBackup | ServiceFailure {
     if (this.refusal !== undefined) return { kind: 'serviceFailure', code: this.refusal };
     if (leavesRoom && this.open.size + 1 >= BACKUPS_AT_ONCE_MAX)
       return { kind: 'serviceFailure', code: 'tooManyRequests' };

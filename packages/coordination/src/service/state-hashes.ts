@@ -15,7 +15,7 @@ import type { Completion, KeyspaceHashed, ServiceFailure, StateHashed } from './
 export interface StateHashesParts {
   readonly machine: Pick<
     Machine,
-    'atRest' | 'beginHash' | 'capture' | 'revision' | 'compactRevision' | 'compactedBefore'
+    'whenSettled' | 'beginHash' | 'capture' | 'revision' | 'compactRevision' | 'compactedBefore'
   >;
   readonly pieces: PieceQueue;
   readonly nowMs: () => number;
@@ -89,7 +89,7 @@ export class StateHashes {
       sum = crc32c(piece, 0, piece.length, sum);
       return undefined;
     };
-    machine.atRest(() => this.inPieces('everything', completion, takePiece, () => image?.close()));
+    machine.whenSettled(() => this.inPieces('everything', completion, takePiece, () => image?.close()));
   }
 
   stop(): void {

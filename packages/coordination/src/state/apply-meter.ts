@@ -14,7 +14,7 @@ export interface ApplyLimits {
 export const APPLY_LIMITS: ApplyLimits = { keysATurn: 512, bytesATurn: 1024 * 1024 };
 
 export class ApplyMeter {
-  private readonly limits: ApplyLimits;
+  readonly limits: ApplyLimits;
   /** Used in this turn. */
   private keys = 0;
   private bytes = 0;

@@ -9,7 +9,7 @@ import type { ApplyMeter } from './apply-meter.ts';
 import type { Caller, Refusal } from './caller.ts';
 import type { StateChanges } from './state-changes.ts';
 import type { StateHash } from './state-hash.ts';
-import type { Key, KeyLock, MemberFacts, Revision } from './values.ts';
+import type { Key, KeyLock, KeySpan, MemberFacts, Revision } from './values.ts';
 
 /** What all commands have in common. */
 export interface StateCommand {
@@ -121,6 +121,8 @@ export interface EntryInProgress {
   readonly meter: ApplyMeter;
   /** Deletes keys in this entry's revision. Ignores keys that do not exist. */
   deleteKeys(keys: readonly Key[]): Generator<void, void>;
+  /** As `deleteKeys`, for all keys of a span. @returns their number */
+  deleteSpan(span: KeySpan): Generator<void, number>;
   /** Takes the locks of keys from the session that holds them, which writes new versions. Ignores keys that do not exist. */
   unlockKeys(keys: readonly Key[]): Generator<void, void>;
   /** Writes a key in this entry's revision. An entry may write or delete each key once, since watchers get one event for it. */

@@ -46,6 +46,11 @@ export interface KeySpan {
 /** As `KeySpan.to`: no end. etcd writes it as the range_end "\0". */
 export const ALL_AFTER: Key = key('\0');
 
+export function isWithin({ from, to }: KeySpan, key: Key): boolean {
+  if (to === undefined) return key === from;
+  return key >= from && (to === ALL_AFTER || key < to);
+}
+
 /** One key at one revision. */
 export interface KeyRecord {
   readonly key: Key;

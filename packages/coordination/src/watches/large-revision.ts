@@ -6,7 +6,7 @@
 
 import type { WatchHistory } from '../keyspace/history.ts';
 import { TURN_IS_OVER, type WatchLimits } from '../limits.ts';
-import type { Key, KeyEvent, Revision } from '../state/values.ts';
+import { type KeyEvent, type KeySpan, key, type Revision } from '../state/values.ts';
 import { addPrevious } from './gathering.ts';
 import type { WatchEvent } from './watch.ts';
 import { Audience, type HubWatcher } from './watcher.ts';
@@ -101,6 +101,8 @@ export class LargeRevision {
     const { deliveriesAStepMax, bytesAStepMax } = this.limits;
     const bytesRead = this.position < this.part.length ? 0 : this.readPart(rowsMax);
     const { part, position } = this;
+    // The rows of a large deletion are written between the turns.
+    if (part.length === 0) return TURN_IS_OVER;
     let deliveries = 0;
     let lookups = 0;
     let bytes = 0;
@@ -149,13 +151,13 @@ export class LargeRevision {
   }
 }
 
-/** The first and last changed key. Used to find concerned watchers, because looking up every key would take too long. */
-export function outermostKeys(events: readonly KeyEvent[]): { readonly first: Key; readonly last: Key } {
+/** From the first to the last changed key. Used to find concerned watchers, because looking up every key would take too long. */
+export function spanAround(events: readonly KeyEvent[]): KeySpan {
   let first = events[0]!.record.key;
   let last = first;
   for (const { record } of events) {
     if (record.key < first) first = record.key;
     else if (record.key > last) last = record.key;
   }
-  return { first, last };
+  return { from: first, to: key(`${last}\0`) };
 }

@@ -3,7 +3,7 @@
  * start, where every subtree knows the furthest end of its spans. Finding k of n spans costs about k + log n steps,
  * as long as spans nest like prefixes.
  */
-import { ALL_AFTER, type Key } from '../state/values.ts';
+import { ALL_AFTER, type Key, type KeySpan } from '../state/values.ts';
 
 interface Branch<Value> {
   readonly from: Key;
@@ -60,12 +60,12 @@ export class SpanTree<Value> {
 
   /** Appends the value of every span that contains the key. */
   collect(key: Key, into: Value[]): void {
-    collect(this.root, key, key, into);
+    collect(this.root, key, undefined, into);
   }
 
-  /** Appends the value of every span that contains any key from `first` to `last`, both included. */
-  collectOverlapping(first: Key, last: Key, into: Value[]): void {
-    collect(this.root, first, last, into);
+  /** Appends the value of every span that contains any key of this one. */
+  collectOverlapping({ from, to }: KeySpan, into: Value[]): void {
+    collect(this.root, from, to, into);
   }
 }
 
@@ -85,11 +85,16 @@ function compareSpans(from: Key, to: Key, branch: Branch<unknown>): number {
   return 0;
 }
 
-function collect<Value>(branch: Branch<Value> | undefined, first: Key, last: Key, into: Value[]): void {
+function collect<Value>(
+  branch: Branch<Value> | undefined,
+  first: Key,
+  to: KeySpan['to'],
+  into: Value[],
+): void {
   while (branch !== undefined && endsAfter(branch.reach, first)) {
-    collect(branch.left, first, last, into);
+    collect(branch.left, first, to, into);
     // All spans to the right begin after the last key, too.
-    if (last < branch.from) return;
+    if (to === undefined ? first < branch.from : !endsAfter(to, branch.from)) return;
     if (endsAfter(branch.to, first)) into.push(branch.value);
     branch = branch.right;
   }

@@ -12,9 +12,9 @@
 import { assert } from '@synod/consensus';
 import type { HistoryChunk, WatchHistory } from '../keyspace/history.ts';
 import { TURN_IS_OVER, WATCH_LIMITS, type WatchLimits } from '../limits.ts';
-import { type KeyEvent, type Revision, revision as toRevision } from '../state/values.ts';
+import { type KeyEvent, type KeySpan, type Revision, revision as toRevision } from '../state/values.ts';
 import { addPrevious, Gathering } from './gathering.ts';
-import { LargeRevision, outermostKeys } from './large-revision.ts';
+import { LargeRevision, spanAround } from './large-revision.ts';
 import type { WatchSink, WatchSpec } from './watch.ts';
 import { HubStream, type StreamOwner } from './watch-stream.ts';
 import { HubWatcher } from './watcher.ts';
@@ -79,16 +79,17 @@ export class WatchHub {
     return stream;
   }
 
-  /** Delivers all changes of a revision that was just applied. */
-  publish(revision: Revision, events: readonly KeyEvent[]): void {
+  /** Delivers all changes of a revision that was just applied. @param deleted spans whose deletions are not among the events */
+  publish(revision: Revision, events: readonly KeyEvent[], deleted?: readonly KeySpan[]): void {
     assert(revision > this.revision, 'revisions are published once and in order');
     this.revision = revision;
     if (this.synced.isEmpty) return;
     const first = events[0];
     this.isTelling = true;
-    if (events.length === 1 && first !== undefined) this.publishOne(revision, first, events);
-    else if (events.length <= this.limits.changesAtOnceMax) this.publishMany(revision, events);
-    else this.putOff(revision, events);
+    if (deleted !== undefined || events.length > this.limits.changesAtOnceMax)
+      this.putOff(revision, events, deleted);
+    else if (events.length === 1 && first !== undefined) this.publishOne(revision, first, events);
+    else this.publishMany(revision, events);
     this.isTelling = false;
     this.reportPostponed();
   }
@@ -152,10 +153,10 @@ export class WatchHub {
   }
 
   /** For a large revision: all watchers that may want some of its changes fall behind, to read it from the history. */
-  private putOff(revision: Revision, events: readonly KeyEvent[]): void {
-    const { first, last } = outermostKeys(events);
-    for (const watcher of this.synced.overlapping(first, last))
-      if (watcher.nextRevision <= revision) this.fallBehind(watcher, revision);
+  private putOff(revision: Revision, events: readonly KeyEvent[], deleted: readonly KeySpan[] = []): void {
+    for (const span of events.length === 0 ? deleted : [spanAround(events), ...deleted])
+      for (const watcher of this.synced.overlapping(span))
+        if (watcher.nextRevision <= revision) this.fallBehind(watcher, revision);
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Finds the watchers of a key: those of single keys in a map, those of spans in a tree. */
-import type { Key, KeySpan } from '../state/values.ts';
+import { isWithin, type Key, type KeySpan } from '../state/values.ts';
 import { SpanTree } from './span-tree.ts';
 import type { HubWatcher } from './watcher.ts';
 
@@ -53,13 +53,13 @@ export class WatcherIndex<Member extends { readonly span: KeySpan } = HubWatcher
     for (const watchers of around) for (const watcher of watchers) into.push(watcher);
   }
 
-  /** The watchers of any key from `first` to `last`, both included. Visits every watched single key. */
-  overlapping(first: Key, last: Key): Member[] {
+  /** The watchers of any key in a span. Visits every watched single key. */
+  overlapping(span: KeySpan): Member[] {
     const found: Member[] = [];
     for (const [key, watchers] of this.singles)
-      if (key >= first && key <= last) for (const watcher of watchers) found.push(watcher);
+      if (isWithin(span, key)) for (const watcher of watchers) found.push(watcher);
     const spans: Set<Member>[] = [];
-    this.spans.collectOverlapping(first, last, spans);
+    this.spans.collectOverlapping(span, spans);
     for (const watchers of spans) for (const watcher of watchers) found.push(watcher);
     return found;
   }

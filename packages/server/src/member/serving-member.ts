@@ -485,8 +485,8 @@ export class ServingMember {
     if (this.parts.config.observe?.isTransient && this.member.observers!.isEnrolled) await this.leaveRoster();
     await this.abandon();
     const { machine } = this.parts;
-    // Not needed for safety, but the next start has less to replay. Does not wait for an entry that is half applied.
-    if (machine.isAtRest) await new Promise<void>((resolve) => machine.persist(() => resolve()));
+    // Not needed for safety, but the next start has less to replay. Does not wait for a large entry.
+    if (machine.isSettled) await new Promise<void>((resolve) => machine.persist(() => resolve()));
   }
 
   /** Ends now, in whatever state the member is. */

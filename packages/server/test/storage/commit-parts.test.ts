@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TABLE, type Table } from '@synod/coordination';
 import { commitParts } from '../../src/engine/storage/commit-parts.ts';
+import { mergedScan } from '../../src/engine/storage/merged-scan.ts';
 import { Overlay, REMOVED } from '../../src/engine/storage/overlay.ts';
 
 const VALUE = new Uint8Array(1);
@@ -35,6 +36,24 @@ test('new revisions are written ahead and everything else together at the end; a
     'revisions5 -revisions2 -revisions9 meta0 -leases7',
   ]);
   assert.deepEqual(partsOf(overlay, 8), [
-    'meta0 revisions1 -revisions2 revisions3 revisions4 revisions5 -revisions9 -leases7',
+    'revisions1 revisions3 revisions4 revisions5 -revisions2 -revisions9 meta0 -leases7',
   ]);
+});
+
+test('revisions that come late, twice or in no order are read and written once, and a copy keeps its rows', () => {
+  const overlay = new Overlay();
+  const put = (key: number, value: number) =>
+    overlay.put(TABLE.revisions, Uint8Array.of(key), Uint8Array.of(value));
+  const rowsOf = (one: Overlay) =>
+    Array.from(
+      mergedScan([], one.sequences(TABLE.revisions, {}), {}),
+      ({ key, value }) => `${key}=${value}`,
+    ).join(' ');
+  for (const key of [1, 7, 3, 8, 5, 2]) put(key, 0);
+  const copy = overlay.copy();
+  for (const key of [7, 5, 2, 6, 9]) put(key, 1);
+  assert.equal(rowsOf(overlay), '1=0 2=1 3=0 5=1 6=1 7=1 8=0 9=1');
+  assert.equal(rowsOf(copy), '1=0 2=0 3=0 5=0 7=0 8=0');
+  assert.deepEqual(overlay.get(TABLE.revisions, Uint8Array.of(5)), Uint8Array.of(1));
+  assert.equal([...overlay.writesOf(TABLE.revisions)].length, 8);
 });

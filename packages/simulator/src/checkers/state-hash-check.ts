@@ -45,6 +45,10 @@ export class HashedMachine implements StateMachine {
     return this.machine.durableIndex;
   }
 
+  get isSettled(): boolean {
+    return this.machine.isSettled;
+  }
+
   apply(entries: readonly Entry[]): void {
     let from = 0;
     for (let i = 0; i < entries.length; i++) {

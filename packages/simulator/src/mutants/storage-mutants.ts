@@ -1,6 +1,8 @@
 /** Bugs planted in the disk, the journal's recovery and the state machine. */
+
 import type { MemoryFile } from '@synod/consensus/journal/memory-file.ts';
 import { type BackendView, type CoordinationMachine, TABLE } from '@synod/coordination';
+import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import { leasesModule } from '@synod/coordination/leases/leases-module.ts';
 import type { Mutant } from '../members/mutant.ts';
 
@@ -143,6 +145,15 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     what: 'expiries from an earlier leader’s clock still count',
     machine: (machine) => {
       machine.state(leasesModule)['admitClock'] = () => true;
+    },
+  },
+  {
+    name: 'late-tombstone-lost',
+    of: 'S11',
+    what: 'the rows of a large deletion are never written',
+    machine: (machine) => {
+      const { tombstones } = machine.state(keyspaceModule);
+      tombstones.write = () => void (tombstones as unknown as { deletions: unknown[] }).deletions.splice(0);
     },
   },
   {

@@ -76,6 +76,7 @@ export function drawShape(random: SeededRandom, options: ShapeOptions): WorldSha
       leaseCheckpointIntervalMs: random.pick([1_000, 4_000, 300_000, 300_000]),
       leaseExpiriesATick: random.pick([1, 100]),
       znodeReapIntervalMs: 2_000,
+      deletedRowsATurn: 1,
       sweepRowsATurn: random.pick([5, 100]),
       commitRows: random.pick([20, 5_000]),
       commitIntervalMs: random.pick([500, 1_000, 4_000]),

@@ -38,7 +38,7 @@ test('C13 the spans that contain a key are found after any changes', () => {
       assert.deepEqual(found.sort(), expected.map(([name]) => name).sort());
       const [first, last] = sought < other ? [sought, other] : [other, sought];
       const touched: string[] = [];
-      tree.collectOverlapping(key(first), key(last), touched);
+      tree.collectOverlapping({ from: key(first), to: key(`${last}\0`) }, touched);
       const touching = [...model].filter(
         ([, { from, to }]) => from <= last && (to === ALL_AFTER || first < to),
       );

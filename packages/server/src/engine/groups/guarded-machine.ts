@@ -13,6 +13,9 @@ export function guardedMachine(machine: StateMachine, guard: (work: () => void) 
     get durableIndex() {
       return machine.durableIndex;
     },
+    get isSettled() {
+      return machine.isSettled;
+    },
     apply: (entries) => guard(() => machine.apply(entries)),
     persist: (done) => guard(() => machine.persist(done)),
     capture: () => machine.capture(),

@@ -15,7 +15,7 @@ export function* commitParts(
   rowsMax: number = COMMIT_PART_ROWS,
 ): Generator<Iterable<OverlayWrite>> {
   if (overlay.rowCount <= rowsMax) {
-    yield overlay.writes();
+    yield lastPart(overlay, overlay.writesOf(TABLE.revisions));
     return;
   }
   let part: OverlayWrite[] = [];
@@ -30,7 +30,7 @@ export function* commitParts(
 }
 
 /** The rows that were not written ahead. */
-function* lastPart(overlay: Overlay, rest: readonly OverlayWrite[]): Generator<OverlayWrite> {
+function* lastPart(overlay: Overlay, rest: Iterable<OverlayWrite>): Generator<OverlayWrite> {
   yield* rest;
-  yield* overlay.writes(TABLE.revisions);
+  yield* overlay.otherWrites();
 }

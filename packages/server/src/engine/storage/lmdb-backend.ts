@@ -392,13 +392,9 @@ function scanThrough(
   table: Table,
   options: ScanOptions,
 ): Iterable<Row> {
-  const written = overlays.filter((overlay) => overlay.hasRows(table));
+  const written = overlays.flatMap((overlay) => overlay.sequences(table, options));
   if (written.length === 0) return file.scan(table, options);
   // Apply the limit to the merged rows, since an overlay may remove rows of the file.
   const { limit: _, ...unlimited } = options;
-  return mergedScan(
-    file.scan(table, unlimited),
-    written.map((overlay) => overlay.rows(table, options)),
-    options,
-  );
+  return mergedScan(file.scan(table, unlimited), written, options);
 }

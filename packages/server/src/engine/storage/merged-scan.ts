@@ -33,7 +33,7 @@ export function* mergedScan(
   }
 }
 
-/** There are at most two overlays: the one being committed and the current one. */
+/** There are only a few, so a heap would not pay. */
 function* mergeOverlays(overlays: readonly Iterable<OverlayRow>[], reverse: boolean): Generator<OverlayRow> {
   const heads = overlays.map((overlay) => {
     const rows = overlay[Symbol.iterator]();

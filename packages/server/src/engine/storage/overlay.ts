@@ -31,8 +31,8 @@ class TableRows {
   private readonly keys: string[] = [];
   private isSorted = true;
 
-  constructor(first: Iterable<OverlayRow>) {
-    for (const { key, value } of first) this.put(key, value);
+  constructor(first: Iterable<readonly [string, Written]>) {
+    for (const [key, value] of first) this.put(key, value);
   }
 
   get size(): number {
@@ -59,69 +59,80 @@ class TableRows {
 }
 
 export class Overlay {
-  /** Revisions rise, until a compaction removes some. */
-  private readonly tables = new Map<Table, TableRows | RisingRows>();
+  /** A row here replaces the same row in `rising` or `late`. */
+  private readonly tables = new Map<Table, TableRows>();
+  /** New rows of the revisions table arrive in the order of their keys. */
+  private rising = new RisingRows();
+  /** So do the rows of large deletions, but they come after those of later revisions. */
+  private late = new RisingRows();
   /** Bytes of keys and values, including overwritten ones. */
   bytes = 0;
 
   get rowCount(): number {
-    let count = 0;
+    let count = this.rising.size + this.late.size;
     for (const { size } of this.tables.values()) count += size;
     return count;
   }
 
-  hasRows(table: Table): boolean {
-    return this.tables.has(table);
-  }
-
   put(table: Table, key: Uint8Array, value: Written): void {
     this.bytes += key.length + (value === REMOVED ? 0 : value.length);
-    if (table === TABLE.revisions && !this.tables.has(table)) this.tables.set(table, new RisingRows());
-    let rows = this.tables.get(table);
-    if (!(rows instanceof TableRows)) {
-      if (value !== REMOVED && rows?.append(key, value)) return;
-      rows = new TableRows(this.writesOf(table));
-      this.tables.set(table, rows);
+    const rows = this.tables.get(table);
+    if (table === TABLE.revisions && value !== REMOVED && rows?.get(key) === undefined) {
+      if (this.rising.append(key, value)) return;
+      if (this.rising.get(key) === undefined && this.late.append(key, value)) return;
     }
-    rows.put(latin1Decode(key), value);
+    if (rows === undefined) this.tables.set(table, new TableRows([[latin1Decode(key), value]]));
+    else rows.put(latin1Decode(key), value);
   }
 
   get(table: Table, key: Uint8Array): Written | undefined {
-    return this.tables.get(table)?.get(key);
+    const written = this.tables.get(table)?.get(key);
+    return table === TABLE.revisions ? (written ?? this.rising.get(key) ?? this.late.get(key)) : written;
   }
 
-  /** The rows of a span in the requested order, including removed ones. The caller applies `limit`. */
-  *rows(table: Table, options: ScanOptions): Generator<OverlayRow> {
-    const tableRows = this.tables.get(table);
-    if (tableRows === undefined) return;
-    const rows = tableRows instanceof TableRows ? tableRows.ordered() : tableRows;
-    const first = options.from === undefined ? 0 : lowerBound(rows, latin1Decode(options.from));
-    const end = options.to === undefined ? rows.size : lowerBound(rows, latin1Decode(options.to));
-    for (let offset = 0; offset < end - first; offset++) {
-      const row = options.reverse ? end - 1 - offset : first + offset;
-      yield { key: rows.keyAt(row), value: rows.valueAt(row) };
-    }
+  /** The rows of a span in the requested order, including removed ones. The newest sequence comes first. The caller applies `limit`. */
+  sequences(table: Table, options: ScanOptions): Iterable<OverlayRow>[] {
+    const all = [this.tables.get(table), ...this.runsOf(table)];
+    return all.flatMap((rows) => (rows === undefined || rows.size === 0 ? [] : [rowsIn(rows, options)]));
   }
 
   copy(): Overlay {
     const copy = new Overlay();
-    for (const table of this.tables.keys()) copy.tables.set(table, new TableRows(this.writesOf(table)));
+    for (const [table, { rows }] of this.tables) copy.tables.set(table, new TableRows(rows));
+    copy.rising = this.rising.frozen();
+    copy.late = this.late.frozen();
     copy.bytes = this.bytes;
     return copy;
   }
 
-  /** All rows, for the commit. Do not write to the overlay meanwhile. */
-  *writes(except?: Table): Generator<OverlayWrite> {
-    for (const table of this.tables.keys()) if (table !== except) yield* this.writesOf(table);
+  /** The rows of all tables but that of the revisions. Do not write to the overlay meanwhile. */
+  *otherWrites(): Generator<OverlayWrite> {
+    for (const table of this.tables.keys()) if (table !== TABLE.revisions) yield* this.writesOf(table);
   }
 
-  /** All rows of one table. Do not write to it meanwhile. */
+  /** All rows of one table, each once. Do not write to it meanwhile. */
   *writesOf(table: Table): Generator<OverlayWrite> {
-    const rows = this.tables.get(table);
-    if (rows instanceof RisingRows)
-      for (let row = 0; row < rows.size; row++)
-        yield { table, key: rows.keyAt(row), value: rows.valueAt(row) };
-    else for (const [key, value] of rows?.rows ?? []) yield { table, key, value };
+    const newer = this.tables.get(table)?.rows;
+    for (const run of this.runsOf(table))
+      for (let row = 0; row < run.size; row++) {
+        const key = run.keyAt(row);
+        if (newer?.has(key) !== true) yield { table, key, value: run.valueAt(row) };
+      }
+    for (const [key, value] of newer ?? []) yield { table, key, value };
+  }
+
+  private runsOf(table: Table): RisingRows[] {
+    return table === TABLE.revisions ? [this.late, this.rising] : [];
+  }
+}
+
+function* rowsIn(unordered: TableRows | RisingRows, options: ScanOptions): Generator<OverlayRow> {
+  const rows = unordered instanceof TableRows ? unordered.ordered() : unordered;
+  const first = options.from === undefined ? 0 : lowerBound(rows, latin1Decode(options.from));
+  const end = options.to === undefined ? rows.size : lowerBound(rows, latin1Decode(options.to));
+  for (let offset = 0; offset < end - first; offset++) {
+    const row = options.reverse ? end - 1 - offset : first + offset;
+    yield { key: rows.keyAt(row), value: rows.valueAt(row) };
   }
 }
 

@@ -30,6 +30,11 @@ export class RisingRows {
     return true;
   }
 
+  /** The rows so far, for reading. It shares their bytes, which never change. */
+  frozen(): RisingRows {
+    return Object.assign(new RisingRows(), this);
+  }
+
   get(key: Uint8Array): Uint8Array | undefined {
     for (let low = 0, high = this.size; low < high; ) {
       const middle = (low + high) >>> 1;
