@@ -45,6 +45,15 @@ export class EntryShelf {
     return { index: logIndex(index), epoch: block.epoch, kind: 'command', payload };
   }
 
+  /** The next index that may have an entry; Infinity if none may. A new member of Paxos has a gap as long as the cluster's whole log. */
+  after(index: number): number {
+    const wanted = blockOf(index + 1);
+    if (this.blocks.has(wanted)) return index + 1;
+    let next = Number.POSITIVE_INFINITY;
+    for (const number of this.blocks.keys()) if (number > wanted && number < next) next = number;
+    return next * BLOCK_ENTRIES;
+  }
+
   /** Replaces any entry with its index. */
   put(entry: Entry): void {
     this.set(entry.index, entry);
@@ -58,14 +67,15 @@ export class EntryShelf {
 
   /** Removes `index` and everything below. It may lie above the last entry. */
   trim(index: number): void {
-    for (let gone = Math.min(index, this.lastIndex); gone > this.trimmedIndex; gone--) {
-      const block = this.blocks.get(blockOf(gone));
-      const place = gone % BLOCK_ENTRIES;
-      if (Array.isArray(block)) this.set(gone, undefined);
-      else if (block !== undefined)
-        this.bytes -= block.offsets[place + 1]! - block.offsets[place]! + ENTRY_OVERHEAD_BYTES;
+    for (const [number, block] of this.blocks) {
+      const last = Math.min(index, (number + 1) * BLOCK_ENTRIES - 1);
+      for (let gone = Math.max(this.trimmedIndex + 1, number * BLOCK_ENTRIES); gone <= last; gone++) {
+        const place = gone % BLOCK_ENTRIES;
+        if (Array.isArray(block)) this.set(gone, undefined);
+        else this.bytes -= block.offsets[place + 1]! - block.offsets[place]! + ENTRY_OVERHEAD_BYTES;
+      }
+      if (number < blockOf(index + 1)) this.blocks.delete(number);
     }
-    for (const number of this.blocks.keys()) if (number < blockOf(index + 1)) this.blocks.delete(number);
     this.trimmedIndex = index;
     this.lastIndex = Math.max(this.lastIndex, index);
   }

@@ -69,12 +69,10 @@ function isUnknown(unknown: readonly SlotRange[], slot: number): boolean {
 }
 
 function pendingMembership(slots: AcceptedSlots, commitIndex: LogIndex): MembershipAt | undefined {
-  for (let slot: number = slots.lastIndex; slot > commitIndex; slot--) {
-    const entry = slots.at(slot);
-    if (entry?.kind === 'membership')
-      return { index: entry.index, membership: decodeMembership(entry.payload) };
-  }
-  return undefined;
+  const entry = slots
+    .read(commitIndex + 1, slots.lastIndex, Number.POSITIVE_INFINITY)
+    .findLast(({ kind }) => kind === 'membership');
+  return entry && { index: entry.index, membership: decodeMembership(entry.payload) };
 }
 
 const NOTHING = new Uint8Array(0);

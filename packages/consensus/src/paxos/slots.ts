@@ -140,7 +140,7 @@ export class AcceptedSlots {
     const found: Entry[] = [];
     let bytes = 0;
     const end = Math.min(to, this.lastIndex);
-    for (let slot = Math.max(from, this.trimmedIndex + 1); slot <= end; slot++) {
+    for (let slot = Math.max(from, this.trimmedIndex + 1); slot <= end; slot = this.entries.after(slot)) {
       const entry = this.at(slot);
       if (entry === undefined) continue;
       bytes += entryBytes(entry);

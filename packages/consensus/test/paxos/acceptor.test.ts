@@ -430,3 +430,17 @@ test('a replica campaigns only if no member that it hears is content, however fr
   tickUntilItStands(stale);
   assert.equal(stale.state.role.kind, 'candidate');
 });
+
+// A step for each slot of the gap would never end. The full invariants take such steps, so `hear` comes only after the gap.
+test('a new member that has accepted a very high slot restarts, promises and takes a snapshot at once', () => {
+  const far = 2 ** 50;
+  const slots = [value(1, LOW), value(far, LOW), value(far + 1, LOW)];
+  const core = coreWith({ promised: LOW, owner: 2, slots });
+  const prepare = { kind: 'prepare', ballot: HIGH, from: logIndex(1) } as const;
+  core.step({ kind: 'message', from: idOf(3), message: prepare });
+  assert.partialDeepStrictEqual(messagesOf(core.drain()), [{ kind: 'promise', entries: slots }]);
+  const meta = { index: logIndex(far), epoch: LOW, membership: core.state.memberships.latest.membership };
+  hear(core, 3, { kind: 'installSnapshot', meta });
+  assert.equal(core.state.commitIndex, far);
+  assert.deepEqual(core.state.slots.at(far + 1), slots[2]);
+});
