@@ -5,6 +5,7 @@
 import type { Backend } from '../backend/backend.ts';
 import type { Losses } from '../sessions/node-checks.ts';
 import type { ChangeWaiters } from '../state/change-waiters.ts';
+import { addressBytes } from '../tree/access-lists.ts';
 import type { CatalogueCheck, CatalogueNode, CatalogueService } from './catalogue-records.ts';
 import {
   CATALOGUE_TABLE,
@@ -42,12 +43,19 @@ const NO_LOSSES: Losses = { nodes: [], checks: [] };
 /** What waiters of one service wait for. */
 export const serviceTopic = (name: string): string => `service ${plain(name)}`;
 
+/** The group of the records with an address. All spellings of an IPv6 address have the same one. */
+export function addressGroup(address: string): string {
+  return `at ${address.includes(':') ? addressBytes(address.replace(/%.*$/, '')) : address}`;
+}
+
 export class CatalogueStore {
-  readonly nodes = new RecordTable<CatalogueNode>(({ id, member }) => [
+  readonly nodes = new RecordTable<CatalogueNode>(({ id, member, address }) => [
+    addressGroup(address),
     ...(id === '' ? [] : [`id ${plain(id)}`]),
     ...(member === '' ? [] : ['members', `member ${member}`]),
   ]);
-  readonly services = new RecordTable<CatalogueService>(({ node, name }) => [
+  readonly services = new RecordTable<CatalogueService>(({ node, name, address }) => [
+    ...(address === '' ? [] : [addressGroup(address)]),
     `node ${plain(node)}`,
     `name ${plain(name)}`,
   ]);

@@ -4,6 +4,7 @@
  */
 
 import { crc32c, latin1Encode, unreachable } from '@synod/consensus';
+import type { GuardedName } from '../auth/guarded-names.ts';
 import type { Rights, RightsSource } from '../auth/rights.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
@@ -39,7 +40,7 @@ import type {
 } from './catalogue-commands.ts';
 import type { CatalogueCheck, CatalogueNode, CatalogueService } from './catalogue-records.ts';
 import { namesRead, namesWritten, nodeOfStep, ownerOfStored } from './catalogue-rights.ts';
-import { CatalogueStore } from './catalogue-store.ts';
+import { addressGroup, CatalogueStore } from './catalogue-store.ts';
 import { CatalogueView } from './catalogue-view.ts';
 import { expiredOutput, reachability, UNREACHABLE } from './check-texts.ts';
 import { onNode, plain, type Stored } from './record-table.ts';
@@ -191,6 +192,16 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   /** In arbitrary order. */
   unsortedInstancesOf(name: string): Stored<CatalogueService>[] {
     return this.store.services.unsortedInGroup(`name ${plain(name)}`);
+  }
+
+  /** The nodes and services with an address, nodes first. */
+  ownersOf(address: string): GuardedName[] {
+    const { nodes, services } = this.store;
+    const group = addressGroup(address);
+    return [
+      ...nodes.inGroup(group).map(({ facts: { name } }) => ({ kind: 'node', name }) as const),
+      ...services.inGroup(group).map(({ facts: { name } }) => ({ kind: 'service', name }) as const),
+    ];
   }
 
   check(node: string, id: string): Stored<CatalogueCheck> | undefined {

@@ -110,7 +110,7 @@ function isWithin(address: string, span: string): boolean {
 }
 
 /** The 4 or 16 bytes of an address. */
-function addressBytes(address: string): number[] | undefined {
+export function addressBytes(address: string): number[] | undefined {
   return address.includes(':') ? bytesOfV6(address) : bytesOfV4(address);
 }
 

@@ -125,6 +125,19 @@ test('a node goes with all that is on it, and a node with a known id takes its o
   assert.equal(catalogue.node('F00')?.facts.name, 'new');
 });
 
+test('the owners of an address follow each change, in every spelling of IPv6', () => {
+  const world = new CatalogueUnderTest();
+  const owners = (address: string) => world.catalogue.ownersOf(address).map(({ name }) => name);
+  world.change(
+    setNode('z', { address: '2001:DB8:0::05%eth0' }),
+    setService('z', 'a', { address: '2001:db8::5' }),
+    setService('z', 'b', { address: '2001:db8::50' }),
+  );
+  assert.deepEqual(owners('2001:db8:0:0:0:0:0:5'), ['z', 'a']);
+  world.change(setNode('z', { address: '192.0.2.7' }));
+  assert.deepEqual([owners('2001:db8::5'), owners('192.0.2.7')], [['a'], ['z']]);
+});
+
 test('a new definition keeps the status of a check', () => {
   const subject = new CatalogueUnderTest();
   subject.change(setNode('n1'), setCheck('n1', 'up', { status: 'passing', output: 'well' }));

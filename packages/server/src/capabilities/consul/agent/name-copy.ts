@@ -1,8 +1,9 @@
 /** An agent's copy of the nodes and healthy instances. DNS answers from it, also while the cluster is away. */
 
+import { isIPv6 } from 'node:net';
 import type { GuardedName } from '@synod/coordination';
 import { plain } from '@synod/coordination/state/plain-name.ts';
-import { ownersByAddress } from '../dns/address-owners.ts';
+import { plainIpv6 } from '../dns/dns-name.ts';
 import type { HealthyInstance, NamedNode, NameSource } from '../dns/name-source.ts';
 import { atRandom } from '../dns/name-source.ts';
 import type { NameChanges } from '../hosts/host-messages.ts';
@@ -58,4 +59,18 @@ function keepOnly(byName: Map<string, unknown>, names: readonly string[] | undef
   if (names === undefined) return;
   const kept = new Set(names);
   for (const name of byName.keys()) if (!kept.has(name)) byName.delete(name);
+}
+
+function ownersByAddress(
+  all: Record<'node' | 'service', Iterable<{ readonly name: string; readonly address: string }>>,
+): Map<string, GuardedName[]> {
+  const byAddress = new Map<string, GuardedName[]>();
+  for (const kind of ['node', 'service'] as const)
+    for (const { name, address } of all[kind]) {
+      const key = isIPv6(address) ? plainIpv6(address) : address;
+      const owners = byAddress.get(key);
+      if (owners === undefined) byAddress.set(key, [{ kind, name }]);
+      else owners.push({ kind, name });
+    }
+  return byAddress;
 }

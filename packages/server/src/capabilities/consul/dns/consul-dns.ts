@@ -6,7 +6,6 @@ import type { DnsQuestion } from '@synod/network/dns/dns-message.ts';
 import type { Host } from '../../../host/host.ts';
 import { isServiceFailure, read } from '../../../host/service-calls.ts';
 import { ANONYMOUS, userOfToken } from '../acl/token-users.ts';
-import { AddressOwners } from './address-owners.ts';
 import { answerFrom, type CatalogueAnswer, type DnsSettings } from './dns-answers.ts';
 import { openNameServer } from './name-server.ts';
 import { atRandom, healthyInstance, type NameSource } from './name-source.ts';
@@ -23,7 +22,6 @@ const QUESTION = { name: 'consul DNS' };
 export class ConsulDns {
   private readonly host: Host;
   private readonly settings: DnsConfig;
-  private readonly owners = new AddressOwners();
   private questionCount = 0;
 
   constructor(host: Host, settings: DnsConfig) {
@@ -82,7 +80,7 @@ export class ConsulDns {
             if (instance) yield instance;
           }
         },
-        ownersOf: (address) => this.owners.of(catalogue, address).filter(sees),
+        ownersOf: (address) => catalogue.ownersOf(address).filter(sees),
       };
       return answerFrom(source, this.settings, question, request);
     });
