@@ -18,15 +18,21 @@ import {
   type Pairs,
 } from '@synod/coordination';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
-import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
+import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
+import type { CatalogueView } from '@synod/coordination/catalogue/catalogue-view.ts';
+import { PageFailure, PageReader, pagesOfMember } from '@synod/coordination/recipes/range-reading.ts';
 import type { WatchStream } from '@synod/coordination/service/service-api.ts';
 import { plain } from '@synod/coordination/state/plain-name.ts';
 import { key, NO_LEASE } from '@synod/coordination/state/values.ts';
+import { PART_BYTES } from '../../../base/admission/limits.ts';
 import type { Host } from '../../../host/host.ts';
-import { isServiceFailure, read, submit } from '../../../host/service-calls.ts';
+import { answered, OwnCallError } from '../../../host/own-calls.ts';
+import { type ReadSteps, readInSteps } from '../../../host/read-in-steps.ts';
+import { read, submit } from '../../../host/service-calls.ts';
 import { SERVER_SERVICE } from './agent-node.ts';
 
 const KEYS = { from: key(SERVICE_KEYS), to: key(prefixEnd(SERVICE_KEYS)) };
+const LOOK = { name: 'consul SDK instances' };
 /** After a change of keys. Changes within this time share one look. */
 const LEADER_DELAY_MS = 20;
 /** How soon another member looks, and how soon any member notices new rights, a changed catalogue or a failure. */
@@ -38,9 +44,11 @@ const META = { pairsMax: 64, name: /^(?!consul-)[\w-]{1,128}$/, valueMax: 512 } 
 const NAME_LENGTH_MAX = 255;
 const HOST_AND_PORT = /^(?:[a-z][\w+.-]*:\/\/)?(?:\[([\da-f:.]+)\]|([\w.-]+))(?::(\d{1,5}))?(?:\/.*)?$/i;
 
-interface Wanted {
-  readonly record: KeyRecord;
-  readonly service: CatalogueService;
+interface Differences {
+  /** The steps for each instance that differs, removals first: they need no space. */
+  readonly changes: CatalogueStep[][];
+  /** By service that is not copied: a user who may write its keys and may not register it. */
+  readonly refused: ReadonlyMap<string, string>;
 }
 
 export class SdkInstances {
@@ -54,7 +62,7 @@ export class SdkInstances {
   private settled = '';
   private catalogue: Catalogue | undefined;
   /** The services whose refusal is in the log. */
-  private refused = new Set<string>();
+  private refused: Differences['refused'] = new Map();
 
   constructor(host: Host) {
     this.host = host;
@@ -123,91 +131,123 @@ export class SdkInstances {
     }
   }
 
-  /** The steps for each instance that differs, removals first: they need no space. Undefined if the state cannot be read now. */
+  /** Undefined if the state cannot be read now. */
   private async changes(): Promise<CatalogueStep[][] | undefined> {
-    const { service } = this.host;
-    const wanted = await read(service, keyspaceModule, true, (keys) =>
-      [...keys.recordsOf(KEYS)].flatMap(wantedFor),
-    );
-    const users = await read(service, authModule, false, (auth) => (auth.isEnabled ? auth.userNames() : []));
-    if (isServiceFailure(wanted) || isServiceFailure(users)) return undefined;
-    const changes = await read(service, catalogueModule, false, (catalogue) => {
-      this.catalogue = catalogue;
-      return differences(catalogue, this.permitted(catalogue, wanted, users));
-    });
-    return isServiceFailure(changes) ? undefined : changes;
-  }
-
-  /** A key does not say who wrote it. So it is copied only if everybody who may write it may also register its service. */
-  private permitted(
-    { rights }: Catalogue,
-    wanted: readonly Wanted[],
-    users: readonly string[],
-  ): CatalogueService[] {
-    const { authRevision } = this.host.service;
-    const callers = users.map((name) => ({ kind: 'user', name, authRevision }) satisfies Caller);
-    const refused = new Set<string>();
-    const permitted = wanted.filter(({ record, service: { name } }) => {
-      const lacking = callers.find(
-        (caller) =>
-          rights.refusalOfKeys(caller, [record.key], 'write') === undefined &&
-          rights.refusalOfNames(caller, [{ kind: 'service', name }], 'write') !== undefined,
-      );
-      if (lacking === undefined) return true;
-      if (!this.refused.has(name) && !refused.has(name))
-        this.host.log.warn(
-          "Consul's clients do not see a service of the SDK, because a user may write its keys and may not register it; grant the right, or take the keys from that user",
-          { service: name, user: lacking.name, right: `write //service/${plain(name)}` },
-        );
-      refused.add(name);
-      return false;
-    });
-    this.refused = refused;
-    return permitted.map(({ service }) => service);
-  }
-}
-
-function differences(catalogue: Catalogue, services: readonly CatalogueService[]): CatalogueStep[][] {
-  const placeOf = ({ node, id }: CatalogueService): string => plain(`${node} ${id}`);
-  const wanted = new Map(services.map((service) => [placeOf(service), service]));
-  const removals = catalogue
-    .services()
-    .filter(({ facts }) => isCopyOfKey(facts) && !wanted.has(placeOf(facts)))
-    .map(({ facts: { node, id } }): CatalogueStep[] => [
-      { kind: 'removeService', node, id },
-      { kind: 'releaseNode', node },
-    ]);
-  const additions = [...wanted.values()]
-    .filter((service) => !isDeepStrictEqual(catalogue.service(service.node, service.id)?.facts, service))
-    .map((service): CatalogueStep[] => [
-      {
-        kind: 'setNode',
-        node: {
-          name: service.node,
-          id: '',
-          address: service.address,
-          taggedAddresses: undefined,
-          meta: undefined,
-          member: '',
+    const { service, admission, log } = this.host;
+    const work = admission.begin(LOOK, undefined);
+    try {
+      const auth = answered(await read(service, authModule, true, (state) => state));
+      const found = await readInSteps<Catalogue, Differences | undefined>(
+        work,
+        async (look) => answered(await read(service, catalogueModule, false, look)),
+        (catalogue) => {
+          this.catalogue = catalogue;
+          return differences(
+            catalogue,
+            auth,
+            new PageReader(pagesOfMember(service), 0, PART_BYTES).all(KEYS),
+          );
         },
-      },
-      { kind: 'setService', service },
-    ]);
-  return [...removals, ...additions];
+      );
+      if (found === undefined) return undefined;
+      for (const [name, user] of found.refused)
+        if (!this.refused.has(name))
+          log.warn(
+            "Consul's clients do not see a service of the SDK, because a user may write its keys and may not register it; grant the right, or take the keys from that user",
+            { service: name, user, right: `write //service/${plain(name)}` },
+          );
+      this.refused = found.refused;
+      return found.changes;
+    } catch (error) {
+      if (error instanceof OwnCallError || error instanceof PageFailure) return undefined;
+      throw error;
+    } finally {
+      work.end();
+    }
+  }
 }
 
-/** Empty if the key is no instance, or if its address has no host. A key without a lease says nothing about health. */
-function wantedFor(record: KeyRecord): Wanted[] {
-  if (record.lease === NO_LEASE) return [];
+/** Compares the keys and the catalogue of one moment. Undefined: users or roles have changed meanwhile. */
+export function* differences(
+  catalogue: Catalogue,
+  auth: AuthState,
+  pages: Iterable<{ readonly records: readonly KeyRecord[] }>,
+): ReadSteps<Differences | undefined> {
+  const { isEnabled, revision: authRevision, rights } = auth;
+  const users = isEnabled ? auth.userNames() : [];
+  const callers = users.map((name) => ({ kind: 'user', name, authRevision }) satisfies Caller);
+  const wanted = new Map<string, CatalogueService>();
+  const refused = new Map<string, string>();
+  const view = catalogue.view();
+  try {
+    for (const { records } of pages)
+      for (const record of records) {
+        yield;
+        const service = serviceOf(record);
+        if (service === undefined) continue;
+        // A key does not say who wrote it. So it is copied only if everybody who may write it may also register its service.
+        const lacking = callers.find(
+          (caller) =>
+            rights.refusalOfKeys(caller, [record.key], 'write') === undefined &&
+            rights.refusalOfNames(caller, [{ kind: 'service', name: service.name }], 'write') !== undefined,
+        );
+        if (lacking === undefined) wanted.set(placeOf(service), service);
+        else refused.set(service.name, lacking.name);
+      }
+    // A caller of an earlier revision may write no key, so every key would have passed.
+    if (auth.revision !== authRevision || auth.isEnabled !== isEnabled) return undefined;
+    return { changes: yield* changesTo(wanted, view), refused };
+  } finally {
+    view.close();
+  }
+}
+
+function* changesTo(
+  wanted: ReadonlyMap<string, CatalogueService>,
+  view: CatalogueView,
+): ReadSteps<CatalogueStep[][]> {
+  const changes: CatalogueStep[][] = [];
+  for (const { facts } of yield* view.services()) {
+    yield;
+    const { node, id } = facts;
+    if (isCopyOfKey(facts) && !wanted.has(placeOf(facts)))
+      changes.push([
+        { kind: 'removeService', node, id },
+        { kind: 'releaseNode', node },
+      ]);
+  }
+  for (const service of wanted.values()) {
+    yield;
+    const { node: name, id, address } = service;
+    if (!isDeepStrictEqual(view.service(name, id)?.facts, service))
+      changes.push([
+        {
+          kind: 'setNode',
+          node: { name, id: '', address, taggedAddresses: undefined, meta: undefined, member: '' },
+        },
+        { kind: 'setService', service },
+      ]);
+  }
+  return changes;
+}
+
+function placeOf({ node, id }: CatalogueService): string {
+  return plain(`${node} ${id}`);
+}
+
+/** Undefined if the key is no instance, or if its address has no host. A key without a lease says nothing about health. */
+function serviceOf(record: KeyRecord): CatalogueService | undefined {
+  if (record.lease === NO_LEASE) return undefined;
   const [, part = '', ...rest] = Buffer.from(record.key, 'latin1').toString().split('/');
   const instance = readServiceRecord(Buffer.from(record.value).toString());
   const name = unescapedName(part);
-  if (instance === undefined || rest.length === 0 || name === '' || plain(name) === SERVER_SERVICE) return [];
-  if (Math.max(name.length, instance.address.length) > NAME_LENGTH_MAX) return [];
+  if (instance === undefined || rest.length === 0 || name === '' || plain(name) === SERVER_SERVICE)
+    return undefined;
+  if (Math.max(name.length, instance.address.length) > NAME_LENGTH_MAX) return undefined;
   const [, ipv6, other, port = '0'] = HOST_AND_PORT.exec(instance.address) ?? [];
   const address = (ipv6 ?? other)?.toLowerCase();
-  if (address === undefined || Number(port) > 65_535) return [];
-  const service: CatalogueService = {
+  if (address === undefined || Number(port) > 65_535) return undefined;
+  return {
     node: SDK_NODES + address.replace(/[.:]/g, '-'),
     id: `${name}-${address}-${port}`,
     name,
@@ -223,7 +263,6 @@ function wantedFor(record: KeyRecord): Wanted[] {
     enableTagOverride: false,
     details: '',
   };
-  return [{ record, service }];
 }
 
 /** The texts, numbers and booleans of an object, as far as Consul allows them. */

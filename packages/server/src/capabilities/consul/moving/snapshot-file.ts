@@ -34,7 +34,7 @@ const FRAME_OWNER = 'synod-frame';
 /** With an empty value, whose head is its last byte. */
 const TOMBSTONE = recordBytes({ type: RECORD_TYPE.tombstone, fields: { Key: 'synod-backup', Value: '' } });
 const PART_BYTES = 256 * 1024;
-const RECORDS_A_TURN = 500;
+const RECORDS_A_TURN = 100;
 
 function recordBytes({ type, fields }: SnapshotRecord): Buffer {
   return Buffer.concat([Buffer.of(type), packed(fields)]);

@@ -18,6 +18,7 @@ import type { ImportedRecord } from '@synod/coordination/imports/imports-module.
 import { IMPORTED_NUMBER_MAX } from '@synod/coordination/limits.ts';
 import { NODE_ALIVE } from '@synod/coordination/sessions/node-checks.ts';
 import type { MemberConfig } from '../../../host/member-config.ts';
+import { type ReadSteps, readInSteps } from '../../../host/read-in-steps.ts';
 import type { DatedImport } from '../../../services/imports/take-keys.ts';
 import { type ConsulAnswer, empty } from '../calls/answer.ts';
 import { type ConsulCall, readModule } from '../calls/consul-call.ts';
@@ -71,7 +72,12 @@ export class SnapshotRestore {
       const index = countOf(lastIndex);
       await this.restoreKeys(call, keys, index);
       await raiseCatalogue(call, index);
-      const steps = await call.read(catalogueModule, (catalogue) => stepsTo(nodes, catalogue), true);
+      await call.awaitTurn(true);
+      const steps = await readInSteps<Catalogue, CatalogueStep[]>(
+        call.work,
+        (look) => readModule(call.service, catalogueModule, false, look),
+        (catalogue) => stepsTo(nodes, catalogue),
+      );
       while (steps.length > 0) await changeCatalogue(call, steps.splice(0, STEPS_AN_ENTRY));
       call.member.log.info('restored a snapshot for a client of Consul', { index });
       return empty();
@@ -146,27 +152,41 @@ function addRegistration(nodes: Registrations, fields: JsonFields): void {
 }
 
 /** Nodes with an agent stay as they are. In Consul, the agents make them so again after a restore. */
-function stepsTo(nodes: Registrations, catalogue: Catalogue): CatalogueStep[] {
-  const isOfAgent = (step: CatalogueStep): boolean =>
-    step.kind === 'setCheck' && step.check.id === NODE_ALIVE;
-  const wanted = new Map(
-    [...nodes].filter(([name, steps]) => !steps.some(isOfAgent) && !hasAgent(catalogue, name)),
-  );
-  const removals = catalogue.nodes().flatMap(({ facts: { name: node } }): CatalogueStep[] => {
-    const steps = wanted.get(plain(node));
-    if (steps === undefined) return hasAgent(catalogue, node) ? [] : [{ kind: 'removeNode', node }];
-    const services = new Set(steps.map((step) => step.kind === 'setService' && step.service.id));
-    const checks = new Set(steps.map((step) => step.kind === 'setCheck' && step.check.id));
-    const gone = (
-      records: readonly { readonly facts: { readonly id: string } }[],
-      staying: ReadonlySet<unknown>,
-    ) => records.map(({ facts }) => facts.id).filter((id) => !staying.has(id));
-    return [
-      ...gone(catalogue.checksOn(node), checks).map((id) => ({ kind: 'removeCheck', node, id }) as const),
-      ...gone(catalogue.servicesOn(node), services).map(
-        (id) => ({ kind: 'removeService', node, id }) as const,
-      ),
-    ];
-  });
-  return [...removals, ...[...wanted.values()].flat()];
+export function* stepsTo(nodes: Registrations, catalogue: Catalogue): ReadSteps<CatalogueStep[]> {
+  const view = catalogue.view();
+  const removals: CatalogueStep[] = [];
+  const additions: CatalogueStep[] = [];
+  try {
+    for (const { facts } of yield* view.nodes()) {
+      yield;
+      const node = facts.name;
+      if (hasAgent(view, node)) continue;
+      const steps = nodes.get(plain(node));
+      if (steps === undefined || steps.some(isOfAgent)) {
+        removals.push({ kind: 'removeNode', node });
+        continue;
+      }
+      const checks = new Set(steps.map((step) => step.kind === 'setCheck' && step.check.id));
+      for (const { facts } of yield* view.checksOn(node)) {
+        yield;
+        if (!checks.has(facts.id)) removals.push({ kind: 'removeCheck', node, id: facts.id });
+      }
+      const services = new Set(steps.map((step) => step.kind === 'setService' && step.service.id));
+      for (const { facts } of yield* view.servicesOn(node)) {
+        yield;
+        if (!services.has(facts.id)) removals.push({ kind: 'removeService', node, id: facts.id });
+      }
+    }
+    for (const [node, steps] of nodes) {
+      yield;
+      if (!steps.some(isOfAgent) && !hasAgent(view, node)) for (const step of steps) additions.push(step);
+    }
+    return removals.concat(additions);
+  } finally {
+    view.close();
+  }
+}
+
+function isOfAgent(step: CatalogueStep): boolean {
+  return step.kind === 'setCheck' && step.check.id === NODE_ALIVE;
 }
