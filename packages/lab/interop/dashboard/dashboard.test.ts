@@ -377,8 +377,8 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
   test('with authentication a visitor signs in, and sees only what their roles permit', async () => {
     await shown.command('auth enable');
     await openKey('flags/new-basket');
-    for (let tries = 0; tries < 6; tries++) await signIn('guest');
-    await see('Too many wrong passwords');
+    await signIn('guest');
+    await see('The name or the password is wrong');
     await signIn('shop');
     await seeRow(/created/);
     await link('new-basket').waitFor();

@@ -3,13 +3,10 @@
 import assert from 'node:assert/strict';
 import { type IncomingMessage, request } from 'node:http';
 import { after, before, describe, test } from 'node:test';
+import { FREE_TRIES } from '../../src/base/passwords/limits.ts';
+import { senderOf } from '../../src/base/passwords/sign-in-pace.ts';
 import type { Host } from '../../src/host/host.ts';
-import {
-  SIGN_IN_IDLE_MS,
-  SIGN_IN_LIFE_MS,
-  WRONG_PASSWORD_PAUSE_MS,
-  WRONG_PASSWORDS_MAX,
-} from '../../src/host/page-calls/limits.ts';
+import { SIGN_IN_IDLE_MS, SIGN_IN_LIFE_MS } from '../../src/host/page-calls/limits.ts';
 import { SignIns } from '../../src/services/dashboard/http/sign-ins.ts';
 import { TestCluster } from '../member/test-cluster.ts';
 import { callNames } from './call-names.ts';
@@ -164,18 +161,20 @@ describe('with authentication', () => {
     assert.equal(await ann.status('visit'), 200);
   });
 
-  test('sign-ins expire, and wrong passwords cause a pause', async () => {
+  test('sign-ins expire, and wrong passwords slow their sender but lock nobody out', async () => {
     let nowMs = 0;
     const signIns = new SignIns(host, false, () => nowMs);
     const begin = (password: string, address = 'here'): Promise<string> =>
       signIns.begin({ name: 'ann', password, address });
     const use = (token: string) =>
       signIns.visitorOf({ headers: { 'synod-token': token } } as unknown as IncomingMessage);
-    for (let tries = 0; tries < WRONG_PASSWORDS_MAX; tries++)
-      await assert.rejects(begin('wrong'), { status: 403 });
-    await assert.rejects(begin('secret'), { status: 429 });
+    for (let tries = 0; tries <= FREE_TRIES; tries++) await assert.rejects(begin('wrong'), { status: 403 });
+    await begin('secret');
+    // These tries stand for guesses at any other port.
+    while (host.passwords.pace.take(senderOf('here', 'ann'), 1) !== undefined);
+    await assert.rejects(begin('guess'), { status: 429 });
     const idle = await begin('secret', 'elsewhere');
-    nowMs += WRONG_PASSWORD_PAUSE_MS + 1;
+    nowMs++;
     const busy = await begin('secret');
     const endMs = nowMs + SIGN_IN_LIFE_MS;
     nowMs += SIGN_IN_IDLE_MS;

@@ -28,9 +28,6 @@ export const SIGN_IN_IDLE_MS = 30 * 60_000;
 export const SIGN_IN_LIFE_MS = 12 * 3_600_000;
 /** A user's oldest sign-in ends. */
 export const SIGN_INS_PER_USER_MAX = 64;
-/** After so many wrong passwords for one name from one address, further tries are refused with 429 for the pause. */
-export const WRONG_PASSWORDS_MAX = 5;
-export const WRONG_PASSWORD_PAUSE_MS = 30_000;
 
 /** A member that does not report in this time counts as unreachable. */
 export const REPORT_TIMEOUT_MS = 1_500;

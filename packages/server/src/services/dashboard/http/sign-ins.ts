@@ -3,20 +3,14 @@
  * and learn why there is no leader. A sign-in ends when its user is deleted or gets another password.
  */
 
-import { hash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
 import type { PasswordTry } from '../../../base/passwords/password-hasher.ts';
 import type { Host } from '../../../host/host.ts';
 import { certificateUser } from '../../../host/http/certificate-user.ts';
-import {
-  SIGN_IN_IDLE_MS,
-  SIGN_IN_LIFE_MS,
-  SIGN_INS_PER_USER_MAX,
-  WRONG_PASSWORD_PAUSE_MS,
-  WRONG_PASSWORDS_MAX,
-} from '../../../host/page-calls/limits.ts';
+import { SIGN_IN_IDLE_MS, SIGN_IN_LIFE_MS, SIGN_INS_PER_USER_MAX } from '../../../host/page-calls/limits.ts';
 import { PageRefusal, refusalFor } from '../../../host/page-calls/page-refusal.ts';
 import { Visitor, type VisitorStanding } from '../../../host/page-calls/visitor.ts';
 import { isServiceFailure, read } from '../../../host/service-calls.ts';
@@ -42,8 +36,6 @@ export class SignIns {
   private readonly nowMs: () => number;
   /** By token, oldest first. */
   private readonly open = new Map<string, SignIn>();
-  /** Recent tries that failed or still run, by a hash of address and name. */
-  private readonly tries = new Map<string, { readonly count: number; readonly lastMs: number }>();
 
   constructor(
     host: SignIns['host'],
@@ -64,9 +56,7 @@ export class SignIns {
     if (!this.host.service.authEnabled)
       throw new PageRefusal(400, 'Authentication is disabled. Reload the page.');
     const passwordHash = (await this.accounts()).user(name)?.passwordHash;
-    const source = hash('sha256', `${address} ${name}`);
     this.forgetExpired();
-    this.admitTry(source);
     const isLoginSecret = (): boolean => this.host.passwords.isLoginSecret(name, password);
     const hasKey = isLoginSecret();
     if (
@@ -76,7 +66,6 @@ export class SignIns {
       this.host.log.warn('a sign-in to the dashboard failed', { 'remote-addr': address });
       throw new PageRefusal(403, 'The name or the password is wrong.');
     }
-    this.tries.delete(source);
     const own = [...this.open].filter(([, signIn]) => signIn.name === name);
     if (own.length >= SIGN_INS_PER_USER_MAX) this.open.delete(own[0]![0]);
     const token = randomBytes(32).toString('base64url');
@@ -120,20 +109,10 @@ export class SignIns {
     return auth;
   }
 
-  /** Counts a try before its outcome is known, so that tries at the same time count too. */
-  private admitTry(source: string): void {
-    const count = this.tries.get(source)?.count ?? 0;
-    if (count >= WRONG_PASSWORDS_MAX)
-      throw new PageRefusal(
-        429,
-        `Too many wrong passwords. Try again in ${WRONG_PASSWORD_PAUSE_MS / 1000} seconds.`,
-      );
-    this.tries.set(source, { count: count + 1, lastMs: this.nowMs() });
-  }
-
   private async matches(signIn: PasswordTry, passwordHash: string | undefined): Promise<boolean> {
     const matches = await this.host.passwords.verify(signIn, passwordHash);
-    if (matches === undefined) throw refusalFor('tooManyRequests');
+    if (matches === undefined)
+      throw new PageRefusal(429, 'Too many wrong passwords, or too many at once. Try again in a moment.');
     return matches;
   }
 
@@ -143,7 +122,5 @@ export class SignIns {
 
   private forgetExpired(): void {
     for (const [token, signIn] of this.open) if (this.hasExpired(signIn)) this.open.delete(token);
-    for (const [source, { lastMs }] of this.tries)
-      if (this.nowMs() > lastMs + WRONG_PASSWORD_PAUSE_MS) this.tries.delete(source);
   }
 }
