@@ -66,6 +66,8 @@ export interface MemberConfig {
   readonly capabilities: Readonly<Record<string, unknown>>;
   /** The TCP addresses in these settings, and the dashboard's. */
   readonly listenExtraUrls?: readonly string[];
+  /** How many of these capabilities serve their clients in a thread of their own. Default: 0. */
+  readonly capabilityThreads?: number;
   /** What the capabilities change of the shipped paces. */
   readonly paces?: Partial<MemberPaces>;
   /** The text of the flags that all members should agree on, for `synod health`. */

@@ -9,6 +9,7 @@ import { configureFiles, FILE_FLAGS } from './flags.ts';
 export const files: Capability<FileSettings> = {
   name: 'files',
   inWorker: 'only',
+  hasOwnThread: true,
   flags: FILE_FLAGS,
   sharedFlags: ['s3-region', 'files-allow-anonymous'],
   clientCertificates: { s3: 'unusual', webdav: 'unusual' },

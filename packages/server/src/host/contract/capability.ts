@@ -65,6 +65,8 @@ interface CapabilityOn<OwnHost, Settings> {
    * listen yet.
    */
   load(settings: Settings): Promise<(host: OwnHost) => RunningCapability>;
+  /** It serves its clients in a thread of its own, which gets a share of the member's memory (`memoryOfThread`). */
+  readonly hasOwnThread?: true;
   /** All its data is in group 0. */
   readonly isServedByObservers?: true;
   /** In the place of `load`, for a capability that is off at a witness and has a group in which the witness must vote. */

@@ -207,6 +207,7 @@ function configureCapabilities(offered: readonly Capability[], values: Values, c
   return {
     sharedFlags: Object.fromEntries(shared.map((name) => [name, values.of(name).text])),
     capabilities: Object.fromEntries(on.map(({ name, settings }) => [name, settings])),
+    capabilityThreads: on.filter(({ hasOwnThread }) => hasOwnThread).length,
     paces: Object.assign({}, ...all.map(({ paces }) => paces)),
     capabilityUrls: all.flatMap(({ urls }) => urls),
   };

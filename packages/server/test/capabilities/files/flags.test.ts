@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { FileSettings } from '../../../src/capabilities/files/doors/door-config.ts';
 import { memberSpecs, startFlags } from '../../../src/cli/dev/dev-options.ts';
+import { memoryOfThread } from '../../../src/host/memory-limit.ts';
 import { accepted, refused } from '../../config/read.ts';
 
 const S3 = '--listen-s3-urls=http://127.0.0.1:9000';
@@ -18,6 +19,11 @@ test('a member keeps files only if it has an address for them', () => {
     allowsAnonymous: false,
     reserveBytes: 2 ** 30,
   });
+});
+
+test("the file store's thread gets a share of the memory", () => {
+  const shareOf = (flags: string): number => memoryOfThread(accepted(flags)) / 2 ** 30;
+  assert.deepEqual([shareOf('--memory-limit=2GiB'), shareOf(`--memory-limit=2GiB ${S3}`)], [2, 1]);
 });
 
 test('a wrong value is refused with its flag', () => {
