@@ -118,5 +118,16 @@ async function verifiedState(file: AsyncIterable<Uint8Array>, bytesMax: number):
   const sums = Buffer.concat(kept.get(SUMS)!).toString().split('\n');
   for (const [name, sum] of hashes)
     if (!sums.includes(`${sum.digest('hex')}  ${name}`)) throw new Error(`the SHA-256 of ${name} is wrong`);
-  return Buffer.concat(kept.get(STATE)!);
+  return joinedInTurns(kept.get(STATE)!);
+}
+
+async function joinedInTurns(pieces: readonly Uint8Array[]): Promise<Buffer> {
+  const whole = Buffer.allocUnsafe(pieces.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const piece of pieces) {
+    whole.set(piece, at);
+    at += piece.length;
+    if (at % PART_BYTES < piece.length) await nextTurn();
+  }
+  return whole;
 }
