@@ -28,6 +28,11 @@ import {
 /** A part ends after the record that reaches this size. Encoding that much takes about a millisecond. */
 const PART_BYTES = 256 * 1024;
 
+/** A range in a transaction, whose first records are encoded already. */
+export interface EncodedRange extends RangeResult {
+  readonly encoded?: readonly Uint8Array[];
+}
+
 type LongResult = DeleteRangeResult | TransactionResult;
 
 /** True if a result must be encoded in parts. Stops looking at records as soon as that is certain. */
@@ -37,6 +42,7 @@ export function isLong(result: TransactionOperationResult): boolean {
 
 /** Subtracts the sizes of a result's records from `bytes`, and stops below 0. */
 function bytesLeft(result: TransactionOperationResult, bytes: number): number {
+  if ('encoded' in result) return -1;
   let left = bytes;
   if (result.kind === 'transaction') {
     for (const inner of result.results) {
@@ -107,7 +113,7 @@ class Parts {
     for (const part of inner.parts) this.add(part);
   }
 
-  private add(part: Uint8Array): void {
+  add(part: Uint8Array): void {
     this.parts.push(part);
     this.bytes += part.length;
   }
@@ -161,7 +167,9 @@ function* writeOperation(operation: Parts, result: TransactionOperationResult): 
   }
 }
 
-function* writeRange(message: Parts, result: RangeResult): Generator<undefined, void> {
+function* writeRange(message: Parts, result: EncodedRange): Generator<undefined, void> {
+  message.cut();
+  for (const part of result.encoded ?? []) message.add(part);
   yield* writeRecords(message, RESPONSE_RECORDS, result.records);
   writeRangeBody(message.writer, { ...result, records: [] });
 }

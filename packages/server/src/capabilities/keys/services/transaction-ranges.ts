@@ -2,15 +2,8 @@
  * Long ranges in a transaction. In the log, every member would read them, and all other writes would wait. So the transaction only
  * counts their keys, which checks the rights and gives the revision. This member then reads them at that revision.
  */
-import type {
-  Caller,
-  KeyRecord,
-  RangeQuery,
-  TransactionCommand,
-  TransactionResult,
-} from '@synod/coordination';
+import type { Caller, RangeQuery, TransactionCommand, TransactionResult } from '@synod/coordination';
 import {
-  bytesOfRecords,
   isLongSpan,
   PageFailure,
   PageReader,
@@ -21,7 +14,8 @@ import type { AnswerSteps } from '../../../base/admission/long-answers.ts';
 import type { Work } from '../../../base/admission/work.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { UnaryCall } from '../calls/rpc.ts';
-import { longResultParts } from '../messages/long-result.ts';
+import { type EncodedRange, longResultParts } from '../messages/long-result.ts';
+import { writeRangeBody } from '../messages/range.ts';
 
 type Operations = TransactionCommand['success'];
 
@@ -68,7 +62,7 @@ export function answerWithRanges(
 ): void {
   // The result comes in the middle of an apply.
   work.later(() =>
-    work.build({ begin: () => encoded(context, caller, transaction) }, (outcome) => {
+    work.build({ begin: () => answerSteps(context, caller, transaction) }, (outcome) => {
       // The transaction may have written. etcd's error about a compaction would deny that.
       if (outcome instanceof Error)
         context.failLong(call, outcome instanceof PageFailure ? work.refuse() : outcome);
@@ -77,13 +71,14 @@ export function answerWithRanges(
   );
 }
 
-function* encoded(
+function* answerSteps(
   context: EtcdContext,
   caller: Caller | undefined,
   { asked, command, result }: Shortened,
 ): AnswerSteps<undefined> {
   const branch = result.succeeded ? 'success' : 'failure';
   const results = [...result.results];
+  let pageBytes = 0;
   for (const [at, operation] of asked[branch].entries()) {
     const counted = results[at]!;
     if (operation === command[branch][at] || operation.kind !== 'range' || counted.kind !== 'range') continue;
@@ -92,17 +87,24 @@ function* encoded(
       operation.query.revision || counted.revision,
       PART_BYTES,
     );
-    const records: KeyRecord[] = [];
+    const encoded: Uint8Array[] = [];
     const steps = rangeSteps(pages, operation.query);
     let step = steps.next();
     for (; step.done !== true; step = steps.next()) {
-      if (typeof step.value === 'object') records.push(...step.value);
-      yield typeof step.value === 'object' ? bytesOfRecords(step.value) : step.value;
+      if (typeof step.value !== 'object') yield step.value;
+      else {
+        writeRangeBody(context.writer, { ...counted, records: step.value, more: false, count: 0 });
+        encoded.push(context.writer.finish());
+        pageBytes += encoded.at(-1)!.length;
+        yield encoded.at(-1)!.length;
+      }
     }
-    records.push(...step.value.records);
-    results[at] = { ...counted, ...step.value, records };
+    const range: EncodedRange = { ...counted, ...step.value, encoded };
+    results[at] = range;
   }
   const parts = yield* longResultParts(context.writer, { ...result, results });
+  // The pages are among the parts, and must not count twice.
+  yield -pageBytes;
   context.writeHeader(result.revision);
   yield context.writer.finish();
   yield* parts;
