@@ -29,6 +29,8 @@ export class Turns {
   /** True while the end of a turn is planned or running. */
   private isPlanned = false;
   private jobBeganMs: number | undefined = undefined;
+  /** Of the job that `goesOnNow` has begun. */
+  private openLane: RequestLane | undefined = undefined;
   private lastClient: LaneClient | undefined = undefined;
   private sharedUntilMs = Number.NEGATIVE_INFINITY;
   private turnEndedMs: number;
@@ -63,6 +65,20 @@ export class Turns {
     return true;
   }
 
+  /** As `runNow`, for a job that is the caller's continuation through promises. @returns false if it must wait for `later` */
+  goesOnNow(lane: RequestLane): boolean {
+    const { afterPromises } = this.clock;
+    if (afterPromises === undefined || this.waitingCount > 0 || this.isSpent) return false;
+    if (this.openLane === lane) return true;
+    if (this.openLane !== undefined) this.endOpenJob();
+    else if (this.jobBeganMs !== undefined) return true;
+    else afterPromises(this.endOpenJob);
+    this.plan();
+    this.openLane = lane;
+    this.jobBeganMs = this.clock.nowMs();
+    return true;
+  }
+
   /** Runs the job at the end of this turn or a later one. What it continues through promises counts as its time. */
   later(lane: RequestLane, run: () => void, request?: LaneJob['request']): void {
     lane.add({ lane, run, request });
@@ -91,6 +107,7 @@ export class Turns {
   }
 
   private readonly endTurn = (): void => {
+    this.endOpenJob();
     const nowMs = this.clock.nowMs();
     this.waitedMs += this.leftCount * (nowMs - this.turnEndedMs);
     this.turnEndedMs = nowMs;
@@ -125,6 +142,11 @@ export class Turns {
     this.leftCount = this.waitingCount;
     if (this.waitingCount > 0) this.plan();
   }
+
+  private readonly endOpenJob = (): void => {
+    if (this.openLane !== undefined) this.endJob(this.openLane);
+    this.openLane = undefined;
+  };
 
   private endJob(lane: RequestLane): void {
     const beganMs = this.jobBeganMs!;

@@ -21,6 +21,8 @@ export interface WorkParts {
   readonly refusals: Record<'busy' | 'tooLarge' | 'stalled', number>;
 }
 
+const NOW = Promise.resolve();
+
 export class Work {
   /** It was answered, or its client has left. Monotonic. */
   isOver = false;
@@ -74,6 +76,7 @@ export class Work {
 
   /** As `turn`, for a write: see `mayWrite`. */
   writeTurn(bytes: number, operations: number): Promise<void> {
+    if (!this.parts.windows.areInForce) return this.turn();
     return new Promise((resolve, reject) => {
       const end = this.once<undefined>((refusal) => (refusal === undefined ? resolve() : reject(refusal)));
       if (this.isOver) end(CLIENT_GONE);
@@ -83,6 +86,7 @@ export class Work {
 
   /** Resolves when its turn comes. What follows counts as its time, until it waits again. Rejects with a WorkRefusal. */
   turn(): Promise<void> {
+    if (!this.isOver && this.parts.turns.goesOnNow(this.lane)) return NOW;
     return new Promise((resolve, reject) =>
       this.queue(() => (this.isOver ? reject(CLIENT_GONE) : resolve())),
     );
@@ -120,9 +124,8 @@ export class Work {
    * @returns false if it must wait. Then `submit` is called in a later turn, unless the request is over by then
    */
   mayWrite(bytes: number, operations: number, submit: () => void): boolean {
-    const { turns, windows, clock } = this.parts;
-    if (this.isOver || this.windowed !== undefined || (!turns.isShared && windows.waitingCount === 0))
-      return true;
+    const { windows, clock } = this.parts;
+    if (this.isOver || this.windowed !== undefined || !windows.areInForce) return true;
     const weight = bytes + operations * OPERATION_WEIGHT;
     this.windowed = { lane: this.lane, weight, go: () => this.later(submit) };
     if (windows.enter(this.windowed)) return true;

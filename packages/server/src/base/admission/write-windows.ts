@@ -45,6 +45,10 @@ export class WriteWindows {
     this.clock = clock;
   }
 
+  get areInForce(): boolean {
+    return this.turns.isShared || this.waitingCount > 0;
+  }
+
   /** @returns false if the write must wait for its `go`. In any case it must `leave` in the end */
   enter(write: WindowedWrite): boolean {
     const { owner } = write.lane.client;
