@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { barPicture, markdownTables } from '../comparison/figures.ts';
 import { NetworksComparison, networksTable } from '../networks/compare.ts';
+import { Calm } from '../overload/calm.ts';
 import { Churn } from '../overload/churn.ts';
 import { Overload } from '../overload/overload.ts';
 import { prepareComparison, SCENARIOS } from './all-scenarios.ts';
@@ -24,6 +25,7 @@ const clusters: MeasuredCluster[] = [];
 const comparison = options.comparison && prepareComparison(options.comparison, options.rounds);
 const networks = new NetworksComparison();
 const overload = new Overload();
+const calm = new Calm();
 const churn = new Churn();
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
@@ -34,6 +36,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
 
 try {
   if (options.overload !== undefined) judge(await overload.run(options.overload, reportFailure));
+  else if (options.calm !== undefined) judge(await calm.run(options.calm));
   else if (options.churn !== undefined) judge(await churn.run(options.churn));
   else if (options.networks !== undefined) {
     const lines = await networks.run(options.networks);
@@ -117,7 +120,7 @@ async function run(options: BenchOptions): Promise<Round[]> {
 
 async function endAll(): Promise<void> {
   await Promise.all(
-    [comparison, networks, overload, churn, ...clusters.splice(0)].map((running) => running?.end()),
+    [comparison, networks, overload, calm, churn, ...clusters.splice(0)].map((running) => running?.end()),
   );
 }
 

@@ -5,6 +5,7 @@ import { isOnPath } from '../../harness/install.ts';
 import type { TargetName } from '../../harness/target.ts';
 import { type NetworksPlan, SYSTEMS } from '../networks/compare.ts';
 import { ROWS } from '../networks/rows.ts';
+import type { CalmPlan } from '../overload/calm.ts';
 import type { ChurnPlan } from '../overload/churn.ts';
 import { type OverloadPlan, RATE } from '../overload/overload.ts';
 import { OVERLOADS } from '../overload/scenarios/all.ts';
@@ -27,6 +28,7 @@ export interface BenchOptions {
   /** Set for the comparison on bad networks. */
   readonly networks?: NetworksPlan;
   readonly overload?: OverloadPlan;
+  readonly calm?: CalmPlan;
   readonly churn?: ChurnPlan;
 }
 
@@ -38,6 +40,7 @@ interface RawOptions {
   readonly warmUp?: number;
   readonly networks?: true | readonly string[];
   readonly overload?: true | readonly string[];
+  readonly calm?: true | readonly string[];
   readonly floods?: readonly string[];
   readonly peers: boolean;
   readonly build: boolean;
@@ -120,6 +123,12 @@ function benchCommand(): Command {
         .choices(Object.keys(OVERLOADS))
         .conflicts([...OF_OWN_GENERATOR.filter((name) => name !== 'seconds'), ...OTHER_KINDS, 'churn']),
     )
+    .addOption(
+      new Option(
+        '--calm [scenarios...]',
+        'check that ordinary requests are as fast as in the build of --against',
+      ).choices(Object.keys(OVERLOADS)),
+    )
     .option('--floods <names...>', `only these floods of --overload; ${RATE} is the load of typical requests`)
     .option('--scale <n>', 'the share of the full data that --overload stores', positive, 1)
     .option('--no-build', 'run the members of --overload from the sources, not from the built package')
@@ -131,7 +140,7 @@ function benchCommand(): Command {
         .conflicts([...OF_OWN_GENERATOR, ...OTHER_KINDS]),
     )
     .addOption(
-      new Option('--consensus <name>', 'of --overload and --churn')
+      new Option('--consensus <name>', 'of --overload, --calm and --churn')
         .choices(['raft', 'paxos'])
         .default('raft'),
     )
@@ -163,6 +172,15 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
       overloads ? `--floods must be among ${[...known].join(', ')}` : '--floods needs --overload',
     );
   return {
+    ...(raw.calm && {
+      calm: {
+        scenarios: raw.calm === true ? Object.keys(OVERLOADS) : raw.calm,
+        against: raw.against ?? command.error('--calm needs --against'),
+        target,
+        seconds,
+        directory,
+      },
+    }),
     ...(overloads && {
       overload: { scenarios: overloads, floods, target, builds, withPeers, seconds, scale, directory },
     }),
@@ -179,7 +197,10 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
       },
     }),
     ...(scenarios === undefined
-      ? { targets: rows || overloads || raw.churn ? [] : targets(raw.target), rounds: raw.rounds ?? 2 }
+      ? {
+          targets: rows || overloads || raw.calm || raw.churn ? [] : targets(raw.target),
+          rounds: raw.rounds ?? 2,
+        }
       : {
           targets: [],
           rounds: raw.rounds ?? 3,

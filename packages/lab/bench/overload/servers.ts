@@ -43,7 +43,7 @@ export function etcdServers(directory: string): Promise<Servers> {
   return Site.prepare({ target, doors: [], flags: [], directory }).then(serversOf);
 }
 
-function serversOf(site: Site): Servers {
+export function serversOf(site: Site): Servers {
   const { members } = site.cluster;
   return {
     start: () => site.start().then(() => members.map(({ processId }) => processId)),

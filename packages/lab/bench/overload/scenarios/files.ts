@@ -33,6 +33,10 @@ export function files(scale: number): Scenario {
       return () => client.webdav(line, { timeout, if: `(${headers['lock-token']})` });
     },
     typical: { title: 'a list of 1,000 objects', step: page },
+    everyday: {
+      'an upload of 1 MiB': (client, _, loop) => client.s3(`PUT /other/${loop}`, large.subarray(0, MIB)),
+      'a download of 1 MiB': (client, _, loop) => client.s3(`GET /other/${loop}`),
+    },
     floods: {
       lists: { loops: 100, step: page },
       'folder-lists': { loops: 100, step: (client) => client.s3('GET /data?delimiter=%2F&list-type=2') },

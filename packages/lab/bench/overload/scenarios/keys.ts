@@ -52,6 +52,7 @@ export function keys(scale: number): Scenario {
         return client.etcd(RPC.range, { key: keyOf(first), range_end: keyOf(first + PAGE_KEYS) });
       },
     },
+    everyday: { 'a transaction of 4 puts': (client, turn) => putMany(client, keysOfTxn(turn).slice(0, 4)) },
     floods: {
       lists: { loops: 50, step: list },
       'equal-lists': { loops: 50, step: (client) => list(client, 0) },

@@ -51,6 +51,14 @@ export function queues(scale: number): Scenario {
       };
     },
     typical: { title: 'a send of ten messages', step: sendBatch(SMALL_BATCH) },
+    everyday: {
+      'a receive of ten messages': (client, turn) =>
+        client.sqs('ReceiveMessage', {
+          QueueUrl: queueOf(turn),
+          MaxNumberOfMessages: 10,
+          VisibilityTimeout: 0,
+        }),
+    },
     floods: {
       metrics: { loops: 20, step: (client) => client.web('client', 'GET /metrics') },
       lists: { loops: 50, step: list },

@@ -31,6 +31,8 @@ export interface Scenario {
   lock(client: Client, name: string): Promise<Renewal>;
   /** It must cost the member several times what it costs the flooder, which has to offer four times too many. */
   readonly typical: { readonly title: string; readonly step: Step };
+  /** Further requests that `--calm` measures. */
+  readonly everyday?: Readonly<Record<string, Step>>;
   /** Those that write come last, because they change the contents. */
   readonly floods: Readonly<Record<string, Flood>>;
 }
