@@ -1,6 +1,7 @@
 /**
  * Limits the connections of clients: in total, so that file descriptors remain for the journal, the store and the
- * other members, and for each address, so that one client leaves room for others.
+ * other members, and for each address, so that one client leaves room for others. Also limits connections that
+ * have not shown yet whose they are.
  */
 import { readFileSync } from 'node:fs';
 import { isIPv6, type Socket } from 'node:net';
@@ -12,6 +13,8 @@ const RESERVED_MAX = 4_096;
 /** Assumed if the operating system does not tell the limit. */
 const DESCRIPTORS_UNKNOWN = 10_240;
 const CONNECTIONS_MIN = 16;
+const CROWDED_MS = 10_000;
+export const RAISE_OPEN_FILES = 'Raise the limit on open files (ulimit -n, or LimitNOFILE under systemd)';
 
 export interface ConnectionLimits {
   /** Undefined: as many as the limit on open files allows. */
@@ -24,11 +27,15 @@ export class ConnectionBudget {
   /** For metrics. Only rises. */
   refusedCount = 0;
   private readonly totalMax: number;
+  private readonly totalRemedy: string;
   private readonly perAddressMax: number;
+  private readonly perAddressRemedy: string;
   /** The system gives out the lowest free number. So a socket with this one proves that the process has as many open. */
   private readonly descriptorMax: number;
   private readonly onRefused: (remoteAddress: string, reason: string) => void;
   private total = 0;
+  /** The total at which descriptors last ran short. It holds for a while, because a displaced connection frees a low number. */
+  private crowded = { total: 0, untilMs: 0 };
   /** Connections by source, oldest first. Unix sockets have none. */
   private readonly bySource = new Map<string, Set<Socket>>();
 
@@ -39,10 +46,15 @@ export class ConnectionBudget {
   ) {
     const { connectionsMax, connectionsPerAddressMax } = limits;
     this.totalMax = connectionsMax ?? withoutReserve(descriptorLimit());
+    this.totalRemedy = connectionsMax === undefined ? RAISE_OPEN_FILES : 'Raise --max-client-connections';
     this.descriptorMax = withoutReserve(openFilesLimit());
     this.perAddressMax = Number.isFinite(connectionsPerAddressMax)
       ? Math.max(1, Math.min(connectionsPerAddressMax, Math.floor(this.totalMax / 2)))
       : connectionsPerAddressMax;
+    this.perAddressRemedy =
+      this.perAddressMax < connectionsPerAddressMax
+        ? `, which is half of all. ${this.totalRemedy}`
+        : ' (--max-client-connections-per-address). Raise that flag';
     this.onRefused = onRefused;
   }
 
@@ -54,7 +66,7 @@ export class ConnectionBudget {
     if (own.size >= this.perAddressMax)
       return this.refuse(
         socket,
-        `this address has ${this.perAddressMax} connections already (--max-client-connections-per-address)`,
+        `this address has ${this.perAddressMax} connections already${this.perAddressRemedy}`,
       );
     const shortage = this.shortage(socket);
     if (shortage !== undefined && !this.displaceOther(own.size, shortage))
@@ -71,21 +83,31 @@ export class ConnectionBudget {
 
   private shortage(socket: Socket & { readonly _handle?: { readonly fd?: number } }): string | undefined {
     if (this.total >= this.totalMax)
-      return `there are ${this.totalMax} connections of clients already (--max-client-connections)`;
-    if (this.total < CONNECTIONS_MIN || (socket._handle?.fd ?? 0) < this.descriptorMax) return undefined;
-    return `this process has ${this.descriptorMax} files and connections open, and needs the rest for itself (ulimit -n)`;
+      return `there are ${this.totalMax} connections of clients already. ${this.totalRemedy}`;
+    if (this.total < CONNECTIONS_MIN) return undefined;
+    if ((socket._handle?.fd ?? 0) >= this.descriptorMax)
+      this.crowded = { total: this.total, untilMs: performance.now() + CROWDED_MS };
+    else if (this.total < this.crowded.total || performance.now() > this.crowded.untilMs) return undefined;
+    return `this process has ${this.descriptorMax} files and connections open, and needs the rest for itself. ${RAISE_OPEN_FILES}`;
   }
 
-  /** Closes a connection of the address that has most, if that has far more. It prefers one that was never used, then the newest. */
+  /**
+   * Closes a connection of the address that has most, if that has far more. It prefers one that was never used, then the newest.
+   * The first connection of an address may also displace an unused one of any other.
+   */
   private displaceOther(ownCount: number, reason: string): boolean {
-    let most = new Set<Socket>();
-    for (const sockets of this.bySource.values()) if (sockets.size > most.size) most = sockets;
-    if (most.size < Math.max(CONNECTIONS_MIN, 2 * ownCount)) return false;
-    const sockets = [...most];
-    const victim = sockets.find(({ bytesRead }) => bytesRead === 0) ?? sockets.at(-1)!;
-    most.delete(victim);
-    this.refuse(victim, `${reason}, and this address has the most`);
-    return true;
+    const most = largest(this.bySource.values());
+    const hasFarMore = most.size >= Math.max(ownCount + 2, 2 * ownCount);
+    if (!hasFarMore && ownCount > 0) return false;
+    for (const sockets of hasFarMore ? [most] : this.bySource.values()) {
+      const all = [...sockets];
+      const victim = all.find(({ bytesRead }) => bytesRead === 0) ?? (hasFarMore ? all.at(-1) : undefined);
+      if (victim === undefined) continue;
+      sockets.delete(victim);
+      this.refuse(victim, `it made way for an address that has fewer, because ${reason}`);
+      return true;
+    }
+    return false;
   }
 
   private refuse(socket: Socket, reason: string): false {
@@ -95,6 +117,57 @@ export class ConnectionBudget {
     socket.destroy();
     return false;
   }
+}
+
+/**
+ * Connections that have not shown yet whose they are. A newcomer always gets in. If there are too many then, the address
+ * with the most loses its oldest.
+ */
+export class UnprovedSockets implements Iterable<Socket> {
+  private readonly countMax: number;
+  private readonly onDropped: (remoteAddress: string) => void;
+  private readonly sources = new Map<Socket, string>();
+  /** Oldest first. */
+  private readonly bySource = new Map<string, Set<Socket>>();
+
+  constructor(countMax: number, onDropped: (remoteAddress: string) => void = () => {}) {
+    this.countMax = countMax;
+    this.onDropped = onDropped;
+  }
+
+  [Symbol.iterator](): Iterator<Socket> {
+    return this.sources.keys();
+  }
+
+  /** Counts a connection until it is released or closed. */
+  admit(socket: Socket): true {
+    const source = sourceOf(socket.remoteAddress ?? '');
+    this.sources.set(socket, source);
+    this.bySource.set(source, (this.bySource.get(source) ?? new Set<Socket>()).add(socket));
+    socket.once('close', () => this.release(socket));
+    if (this.sources.size <= this.countMax) return true;
+    const [victim] = largest(this.bySource.values());
+    this.release(victim!);
+    this.onDropped(victim!.remoteAddress ?? 'unknown');
+    victim!.destroy();
+    return true;
+  }
+
+  release(socket: Socket): void {
+    const source = this.sources.get(socket);
+    if (source === undefined) return;
+    this.sources.delete(socket);
+    const own = this.bySource.get(source)!;
+    own.delete(socket);
+    if (own.size === 0) this.bySource.delete(source);
+  }
+}
+
+/** Of equal ones, the first. */
+function largest(sets: Iterable<Set<Socket>>): Set<Socket> {
+  let most = new Set<Socket>();
+  for (const sockets of sets) if (sockets.size > most.size) most = sockets;
+  return most;
 }
 
 function withoutReserve(descriptors: number): number {

@@ -9,5 +9,5 @@ export const FIRST_BYTE_TIMEOUT_MS = 2 * 60 * 60 * 1_000;
 /** The longest handshake, and the longest wait for DNS after it. Then the connection is closed. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
 
-/** Concurrent handshakes on one listening address. The next connection is closed. */
+/** Concurrent handshakes on one listening address. Beyond this, the client with the most loses its oldest. */
 export const HANDSHAKES_MAX = 512;

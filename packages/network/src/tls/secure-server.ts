@@ -7,6 +7,7 @@ import { constants } from 'node:crypto';
 import type { Server, Socket } from 'node:net';
 import { createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { type Dns, SYSTEM_DNS } from '../dns/dns.ts';
+import { UnprovedSockets } from '../sockets/connection-budget.ts';
 import { CertificateFiles } from './certificate-files.ts';
 import { commonNameOf, isAllowed } from './certificate-names.ts';
 import {
@@ -24,13 +25,20 @@ import type { TlsConfig } from './tls-config.ts';
 
 /** type u8 · version u16 · length u16 */
 const RECORD_HEAD_BYTES = 5;
+const TOO_MANY: HandshakeFailure = {
+  kind: 'tooManyHandshakes',
+  reason: `more than ${HANDSHAKES_MAX} handshakes are under way, and this address has the most. Let it open fewer connections at once`,
+};
 
 export interface SecureServerOptions {
   readonly config: TlsConfig;
   /** Protocols to agree on by ALPN, preferred ones first. Empty: the port uses no ALPN. */
   readonly protocols: readonly string[];
-  /** @param commonName from a verified certificate, if common names are users */
-  readonly onSocket: (socket: TLSSocket, commonName: string | undefined) => void;
+  /**
+   * @param commonName from a verified certificate, if common names are users
+   * @param raw the socket that `admit` has seen
+   */
+  readonly onSocket: (socket: TLSSocket, commonName: string | undefined, raw: Socket) => void;
   /** `false`: there are too many connections, and this one was closed before its handshake. Undefined: no limit. */
   readonly admit?: ((socket: Socket) => boolean) | undefined;
   readonly onRefused: (remoteAddress: string, failure: HandshakeFailure) => void;
@@ -52,7 +60,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   const files = new CertificateFiles(config.own, config);
   let inForce = files.options();
   /** The raw sockets of connections that were not handed over yet. */
-  const pending = new Set<Socket>();
+  const pending = new UnprovedSockets(HANDSHAKES_MAX, (address) => onRefused(address, TOO_MANY));
   /** Node does not tell which raw socket a TLS socket uses. Its events run in the async context of the raw socket. */
   const below = new AsyncLocalStorage<Socket>();
   const server = createServer({
@@ -85,13 +93,12 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   server.on('connection', (socket: Socket) => {
     if (options.admit?.(socket) === false) return;
     const failure = renewContext();
-    if (failure !== undefined) onRefused('listener', { kind: 'files', reason: failure });
-    if (failure !== undefined || pending.size >= HANDSHAKES_MAX) {
+    if (failure !== undefined) {
+      onRefused('listener', { kind: 'files', reason: failure });
       socket.destroy();
       return;
     }
-    pending.add(socket);
-    socket.on('close', () => pending.delete(socket));
+    pending.admit(socket);
     unlessDiverted(socket, options, () =>
       below.run(socket, () => {
         for (const begin of handshakes) begin.call(server, socket);
@@ -112,9 +119,9 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   const handOver = (socket: TLSSocket): void => {
     const raw = below.getStore();
     if (raw === undefined) throw new Error('a handshake must end in the context of its own connection');
-    pending.delete(raw);
+    pending.release(raw);
     const certificate = config.commonNameIsUser ? socket.getPeerX509Certificate() : undefined;
-    options.onSocket(socket, certificate === undefined ? undefined : commonNameOf(certificate));
+    options.onSocket(socket, certificate === undefined ? undefined : commonNameOf(certificate), raw);
   };
   server.on('secureConnection', (socket) => {
     const refusal = config.requiresCertificate ? refusalOf(socket, config, files) : undefined;

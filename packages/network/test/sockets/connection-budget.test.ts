@@ -3,7 +3,12 @@ import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
-import { ConnectionBudget, openFilesLimit, sourceOf } from '../../src/sockets/connection-budget.ts';
+import {
+  ConnectionBudget,
+  openFilesLimit,
+  sourceOf,
+  UnprovedSockets,
+} from '../../src/sockets/connection-budget.ts';
 
 class FakeSocket extends EventEmitter {
   readonly remoteAddress: string | undefined;
@@ -43,7 +48,7 @@ test('each address has its own share, and a closed connection makes room', () =>
   const [first] = [connect('10.0.0.1'), connect('10.0.0.1')];
   assert.ok(connect('10.0.0.1').destroyed);
   assert.deepEqual(refused, [
-    '10.0.0.1: this address has 2 connections already (--max-client-connections-per-address)',
+    '10.0.0.1: this address has 2 connections already (--max-client-connections-per-address). Raise that flag',
   ]);
   assert.ok(!connect('10.0.0.2').destroyed);
   first!.destroy();
@@ -53,7 +58,7 @@ test('each address has its own share, and a closed connection makes room', () =>
 
 test('the total counts connections through Unix sockets, too', () => {
   const { connect, refused } = budgetOf(3, Number.POSITIVE_INFINITY);
-  const all = [connect('10.0.0.1'), connect('10.0.0.1'), connect()];
+  const all = [connect('10.0.0.1'), connect('10.0.0.3'), connect()];
   assert.ok(connect('10.0.0.2').destroyed);
   assert.match(refused[0]!, /^10\.0\.0\.2: there are 3 connections of clients already/);
   all[2]!.destroy();
@@ -61,11 +66,12 @@ test('the total counts connections through Unix sockets, too', () => {
 });
 
 test('one address gets at most half, so that an operator can still connect from another', () => {
-  const { connect } = budgetOf(4, 10_000);
+  const { connect, refused } = budgetOf(4, 10_000);
   assert.deepEqual(
     [1, 2, 3].map(() => connect('10.0.0.1').destroyed),
     [false, false, true],
   );
+  assert.match(refused[0]!, /half of all. Raise --max-client-connections$/);
   assert.ok(!connect('10.0.0.2').destroyed);
 });
 
@@ -128,5 +134,47 @@ test('files that the process has open for other reasons leave fewer connections'
   const { connect, refused } = budgetOf(100, Number.POSITIVE_INFINITY);
   for (let at = 0; at < 20; at++) connect('10.0.0.1');
   assert.ok(connect('10.0.0.1', openFilesLimit() - 100).destroyed);
-  assert.match(refused[0]!, /needs the rest for itself \(ulimit -n\)/);
+  assert.match(refused[0]!, /needs the rest for itself\. Raise .*ulimit -n/);
+});
+
+test('a newcomer gets in when several addresses share a small total', () => {
+  const { connect, refused } = budgetOf(16, 10_000);
+  for (let at = 0; at < 16; at++) connect(`10.0.0.${3 + (at % 3)}`);
+  assert.ok(connect('10.0.0.4').destroyed);
+  assert.ok(!connect('10.0.0.2').destroyed);
+  assert.match(refused[1]!, /^10\.0\.0\.3: it made way/);
+});
+
+test('a total that follows from the limit on open files names that limit, and not the flag', () => {
+  const { connect, refused } = budgetOf(undefined, Number.POSITIVE_INFINITY, 64);
+  for (let at = 0; at <= 16; at++) connect('10.0.0.1');
+  assert.match(refused[0]!, /there are 16 connections .*\. Raise the limit on open files/);
+  assert.doesNotMatch(refused[0]!, /--max-client-connections/);
+});
+
+test('of too many unproved connections, the address with the most loses its oldest', () => {
+  const unproved = new UnprovedSockets(3);
+  const sockets = [1, 2, 3, 3, 4].map((host) => new FakeSocket(`10.0.0.${host}`) as unknown as Socket);
+  unproved.admit(sockets[0]!);
+  unproved.release(sockets[0]!);
+  for (const socket of sockets.slice(1)) unproved.admit(socket);
+  assert.deepEqual(
+    sockets.map(({ destroyed }) => destroyed),
+    [false, false, true, false, false],
+  );
+});
+
+test('a newcomer displaces an unused connection even if no address has two', () => {
+  const { connect } = budgetOf(4, 10_000);
+  const all = [1, 2, 3, 4].map((host) => connect(`10.0.1.${host}`));
+  all[2]!.bytesRead = 0;
+  assert.ok(!connect('10.0.0.2').destroyed && all[2]!.destroyed);
+  assert.ok(connect('10.0.0.3').destroyed);
+});
+
+test('the descriptor of a displaced connection is no room for a further one', () => {
+  const { connect } = budgetOf(100, Number.POSITIVE_INFINITY);
+  for (let at = 0; at < 20; at++) connect('10.0.0.1');
+  assert.ok(!connect('10.0.0.2', openFilesLimit() - 100).destroyed);
+  assert.ok(connect('10.0.0.1').destroyed);
 });

@@ -46,7 +46,7 @@ async function world(t: TestContext, rules: Partial<TlsConfig> = {}, { keeps, dn
     dns,
     onRefused: (_, { reason }) => refused.push(reason),
   });
-  secure.server.listen(0, '127.0.0.1');
+  secure.server.listen(0, '127.0.0.1', 2 * HANDSHAKES_MAX);
   await once(secure.server, 'listening');
   t.after(() => {
     secure.abandonHandshakes();
@@ -308,4 +308,16 @@ test('T12 connections that wait for DNS end when handshakes are abandoned', LIMI
   await asked.until((host) => host === 'slow.test');
   abandonHandshakes();
   assert.equal((await ended).text, '');
+});
+
+test('T11 silent connections of one address make way for a newcomer', LIMIT, async (t) => {
+  const { authority, port, ask } = await world(t);
+  const silent = Array.from({ length: HANDSHAKES_MAX }, () =>
+    connectPlain(port, '127.0.0.1').on('error', () => {}),
+  );
+  t.after(() => {
+    for (const socket of silent) socket.destroy();
+  });
+  await Promise.all(silent.map((socket) => once(socket, 'connect')));
+  assert.equal((await ask(authority.issue())).text, 'welcome member');
 });

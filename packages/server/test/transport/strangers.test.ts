@@ -1,12 +1,13 @@
 /** Which connections are accepted, what both sides log about refusals, and that refused ones harm no other link (N5–N8). */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { lifeOf } from '@synod/consensus';
 import { frameHead } from '../../src/engine/transport/frames.ts';
 import { decodeAnswer, encodeAnswer } from '../../src/engine/transport/handshake.ts';
 import { encodeIntroduction } from '../../src/engine/transport/introduction.ts';
-import { FRAME_BYTES_MAX, STRANGERS_MAX } from '../../src/engine/transport/limits.ts';
+import { FRAME_BYTES_MAX, strangersMax } from '../../src/engine/transport/limits.ts';
 import {
   A,
   answerHello,
@@ -147,23 +148,29 @@ test('N6 strangers with ever new names cannot fill the log', LIMIT, async (t) =>
   assert.equal(refusals(b).length, 1);
 });
 
-test('N6 the number of connections without a hello is limited', LIMIT, async (t) => {
-  const b = await listeningMember(t, B, { peers: new Map([[A, []]]) });
-  const waiting = Array.from({ length: STRANGERS_MAX }, () => bareConnection(t, b.address));
-  await Promise.all(
-    waiting.map(({ socket }) => new Promise<void>((resolve) => socket.once('connect', () => resolve()))),
-  );
-  const oneMore = bareConnection(t, b.address);
-  await oneMore.closed;
-  assert.match(refusals(b)[0]!, /more than 64 connections/);
-  for (const { socket } of waiting.slice(0, 2)) socket.destroy();
-  let isIn = false;
-  while (!t.signal.aborted && !isIn) {
+test('N6 connections without a hello are limited, and the oldest makes way for a peer', LIMIT, async (t) => {
+  const timing = { handshakeTimeoutMs: LIMIT.timeout };
+  const b = await listeningMember(t, B, {
+    peers: new Map([
+      [A, []],
+      [C, []],
+    ]),
+    timing,
+  });
+  const greet = async (from: typeof A) => {
     const bare = bareConnection(t, b.address);
-    bare.socket.write(helloOf(A, B));
+    bare.socket.write(helloOf(from, B));
     await Promise.race([bare.firstBytes, bare.closed]);
-    isIn = bare.received().length > 0;
-  }
+    assert.equal(decodeAnswer(bare.received()).kind, 'welcome');
+    return bare;
+  };
+  const proved = await greet(A);
+  const waiting = Array.from({ length: strangersMax() }, () => bareConnection(t, b.address));
+  await Promise.all(waiting.map(({ socket }) => once(socket, 'connect')));
+  await greet(C);
+  await waiting[0]!.closed;
+  assert.match(refusals(b)[0]!, /^127\.0\.0\.1: more than \d+ connections/);
+  assert.ok(!proved.socket.destroyed && !waiting[1]!.socket.destroyed);
 });
 
 test(

@@ -40,13 +40,6 @@ export class IncomingLinks implements Iterable<IncomingLink> {
     );
   }
 
-  /** Links without a hello yet. */
-  get strangers(): number {
-    let count = 0;
-    for (const { hello } of this.links) if (hello === undefined) count++;
-    return count;
-  }
-
   /**
    * Closes older connections of a peer that connects again. The peer has given them up, even if that is not noticeable
    * yet.

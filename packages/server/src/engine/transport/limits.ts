@@ -1,5 +1,6 @@
 /** Limits and intervals of the transport between members. */
 import type { Lane } from '@synod/consensus';
+import { openFilesLimit } from '@synod/network/sockets/connection-budget.ts';
 
 /**
  * The longest frame. A longer one is dropped when sending, and ends the connection when received. Above the size of
@@ -33,8 +34,10 @@ export const STANDSTILL_PINGS = 3;
 /** An idle link that does not measure the round trip is pinged at every this many intervals, while it answers. */
 export const RARE_PING_INTERVALS = 4;
 
-/** Connections without a hello. The next one is closed. */
-export const STRANGERS_MAX = 64;
+/** Connections that have not proved to be a peer's. They get an eighth of the file descriptors, and at most 256. */
+export function strangersMax(): number {
+  return Math.min(256, Math.ceil(openFilesLimit() / 8));
+}
 
 export interface TransportTiming {
   /** For connecting, with TLS, and again for the handshake. The attempt fails after this. */

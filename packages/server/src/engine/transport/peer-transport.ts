@@ -18,8 +18,9 @@ import {
 } from '@synod/consensus';
 import type { RepairRequest, RepairVerdict } from '@synod/coordination/control/grant-repair.ts';
 import type { Dns } from '@synod/network/dns/dns.ts';
+import { UnprovedSockets } from '@synod/network/sockets/connection-budget.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
-import { ListeningPorts } from '@synod/network/tls/listening-ports.ts';
+import { ListeningPorts, type SocketAdmission } from '@synod/network/tls/listening-ports.ts';
 import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
@@ -37,7 +38,7 @@ import {
 import { IncomingLink } from './incoming-link.ts';
 import { IncomingLinks } from './incoming-links.ts';
 import { encodeIntroduction } from './introduction.ts';
-import { LATE_AFTER_MS, RECENT_MS, STRANGERS_MAX, TRANSPORT_TIMING, type TransportTiming } from './limits.ts';
+import { LATE_AFTER_MS, RECENT_MS, strangersMax, TRANSPORT_TIMING, type TransportTiming } from './limits.ts';
 import { PeerLinks } from './peer-links.ts';
 import { PeerStreams } from './peer-streams.ts';
 import type { PingEvents } from './pings.ts';
@@ -116,6 +117,8 @@ export class PeerTransport implements Transport {
   /** One timer for the pings of all links, so that an idle member wakes once. */
   private readonly pulseTimer: NodeJS.Timeout;
   private readonly listening: ListeningPorts;
+  /** Counts a connection from its start until its hello is accepted. */
+  private readonly strangers: UnprovedSockets;
   private readonly timing: TransportTiming;
   private readonly refusals: RefusalLog;
   /** By peer: why this member last got no link to it. */
@@ -144,9 +147,17 @@ export class PeerTransport implements Transport {
       nowMs: () => performance.now(),
       write: (source, reason) => options.observer.refused(source, reason),
     });
+    const countMax = strangersMax();
+    this.strangers = new UnprovedSockets(countMax, (address) =>
+      this.refusals.report(address, {
+        kind: 'tooManyStrangers',
+        reason: `more than ${countMax} connections have not said whose they are, and this address has the most. Its oldest was closed. Let only members reach the peer port`,
+      }),
+    );
     this.listening = new ListeningPorts({
+      admit: (socket) => this.strangers.admit(socket),
       onPlain: (socket) => this.accept(socket),
-      secure: () => this.secureServer(),
+      secure: (admit) => this.secureServer(admit),
       onTrouble: (error) =>
         this.refusals.report('listener', {
           kind: 'listener',
@@ -347,7 +358,7 @@ export class PeerTransport implements Transport {
     };
   }
 
-  private secureServer(): SecureServer {
+  private secureServer(admit: SocketAdmission | undefined): SecureServer {
     const { tls, dns } = this.options;
     assert(tls !== undefined, 'the configuration has a certificate if this member has a secure address');
     return createSecureServer({
@@ -355,28 +366,27 @@ export class PeerTransport implements Transport {
       diversion: () => this.streams.diversion,
       protocols: [],
       dns,
-      onSocket: (socket) => this.accept(socket),
+      admit,
+      onSocket: (socket, _, raw) => this.accept(socket, raw),
       onRefused: (address, { kind, reason }) =>
         this.refusals.report(address, { kind, reason: `rejected connection on peer endpoint: ${reason}` }),
     });
   }
 
-  private accept(socket: Socket): void {
-    if (!this.options.takesPeers()) {
+  /** @param raw the socket below TLS */
+  private accept(socket: Socket, raw: Socket = socket): void {
+    if (this.closed || !this.options.takesPeers()) {
       socket.destroy();
-      return;
-    }
-    if (this.closed || this.incoming.strangers >= STRANGERS_MAX) {
-      socket.destroy();
-      const reason = `more than ${STRANGERS_MAX} connections that have not said whose they are; one was closed`;
-      if (!this.closed) this.refusals.report('listener', { kind: 'tooManyStrangers', reason });
       return;
     }
     const { onIntroduced, clusterFacts, observer } = this.options;
     this.incoming.add(
       new IncomingLink(socket, this.timing, {
         judge: (hello) => this.judge(hello),
-        accepted: (link) => this.accepted(link),
+        accepted: (link) => {
+          this.strangers.release(raw);
+          this.accepted(link);
+        },
         received: (from, frame) => this.received(from as MemberId, frame),
         introduced: ({ from, kind, life }, urls, address) => {
           onIntroduced(from, urls);
@@ -402,7 +412,10 @@ export class PeerTransport implements Transport {
         grantRepair: (request) => this.options.grantRepair?.(request),
         refused: (address, refusal) => this.refusals.report(address, refusal),
         malformed: (peer) => observer.malformed(peer),
-        streamRequested: (stream, request) => this.streams.requested(stream, request),
+        streamRequested: (stream, request) => {
+          this.strangers.release(raw);
+          this.streams.requested(stream, request);
+        },
         ended: (link) => this.forget(link),
       }),
     );

@@ -10,12 +10,13 @@ import {
   type RoundTrip,
   type Transport,
 } from '@synod/consensus';
+import { UnprovedSockets } from '@synod/network/sockets/connection-budget.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import type { CallChannel } from '../../../engine/threads/call-channel.ts';
 import { ThreadStreams } from '../../../engine/threads/thread-streams.ts';
-import { TRANSPORT_TIMING } from '../../../engine/transport/limits.ts';
+import { strangersMax, TRANSPORT_TIMING } from '../../../engine/transport/limits.ts';
 import {
   type AcceptStream,
   STREAM_REQUEST_BYTES,
@@ -77,6 +78,7 @@ export class WorkerStreams extends ThreadStreams implements MemberStreams {
   private readonly served = new Map<string, AcceptStream>();
   private readonly dialled = new Map<number, (stream: Socket) => void>();
   private readonly secure: SecureServer | undefined;
+  private readonly strangers = new UnprovedSockets(strangersMax());
   private lastId = 0;
 
   constructor(
@@ -92,7 +94,8 @@ export class WorkerStreams extends ThreadStreams implements MemberStreams {
       createSecureServer({
         config: peerTls,
         protocols: [],
-        onSocket: (socket) => this.readRequest(socket),
+        admit: (socket) => this.strangers.admit(socket),
+        onSocket: (socket, _, raw) => this.readRequest(socket, raw),
         onRefused() {},
       });
     this.self = self;
@@ -142,7 +145,7 @@ export class WorkerStreams extends ThreadStreams implements MemberStreams {
     else accept(stream, from);
   }
 
-  private readRequest(socket: Socket): void {
+  private readRequest(socket: Socket, raw: Socket): void {
     const late = setTimeout(() => socket.destroy(), TRANSPORT_TIMING.handshakeTimeoutMs);
     readBytes(
       socket.on('error', () => {}),
@@ -153,6 +156,9 @@ export class WorkerStreams extends ThreadStreams implements MemberStreams {
         (verdict) => this.admit(socket.pause(), socket.destroyed ? undefined : verdict, this.served),
         () => socket.destroy(),
       )
-      .finally(() => clearTimeout(late));
+      .finally(() => {
+        clearTimeout(late);
+        this.strangers.release(raw);
+      });
   }
 }
