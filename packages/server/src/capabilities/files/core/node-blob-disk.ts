@@ -1,8 +1,10 @@
 /** The directory of blobs in the file system. */
 import { type FileHandle, mkdir, open, readdir, rename, stat, statfs, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { BlobDisk } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+import { RAISE_OPEN_FILES } from '@synod/network/sockets/connection-budget.ts';
 import { UncachedWriter } from '../../../base/disk/uncached-writer.ts';
 import { floorOf, spaceIn } from '../../../base/disk/volume-space.ts';
 import { JobSlots } from './job-slots.ts';
@@ -13,6 +15,7 @@ const READS_MAX = Number(process.env['UV_THREADPOOL_SIZE']) >= 16 ? 4 : 1;
 /** After a failed write the disk offers no room for this long, so that its copies are planned elsewhere. */
 const FAILED_MS = 5_000;
 const REPORT_INTERVAL_MS = 10_000;
+const DESCRIPTOR_RETRY_MS = 100;
 
 export interface BlobDiskOptions {
   readonly directory: string;
@@ -20,7 +23,7 @@ export interface BlobDiskOptions {
   readonly floorBytes?: number | undefined;
   /** Blobs leave this much free if it is more than the floor. */
   readonly reserveBytes: number;
-  readonly failed: (detail: string) => void;
+  readonly failed: (problem: string, detail: string) => void;
 }
 
 export class NodeBlobDisk implements BlobDisk {
@@ -121,26 +124,48 @@ export class NodeBlobDisk implements BlobDisk {
   }
 
   private writing(job: () => Promise<void>): Promise<void> {
-    return this.writes.run(job).catch((error: NodeJS.ErrnoException) => {
-      // A directory that has vanished is made again.
-      this.made.clear();
-      if (error.code !== 'ENOENT') this.failedUntilMs = performance.now() + FAILED_MS;
-      return this.refuse(error);
-    });
+    return this.writes
+      .run(() => this.withDescriptors(job))
+      .catch((error: NodeJS.ErrnoException) => {
+        // A directory that has vanished is made again.
+        this.made.clear();
+        if (error.code !== 'ENOENT') this.failedUntilMs = performance.now() + FAILED_MS;
+        return this.refuse(error);
+      });
   }
 
   /** Undefined: there is no such file. */
   private reading<Result>(job: () => Promise<Result>): Promise<Result | undefined> {
     return this.reads
-      .run(job)
+      .run(() => this.withDescriptors(job))
       .catch((error: NodeJS.ErrnoException) => (error.code === 'ENOENT' ? undefined : this.refuse(error)));
   }
 
-  private refuse({ code, message }: NodeJS.ErrnoException): never {
-    if (performance.now() >= this.quietUntilMs) {
-      this.quietUntilMs = performance.now() + REPORT_INTERVAL_MS;
-      this.options.failed(message);
+  /** Repeats a job that finds no file descriptor. A refusal would make the disk count as failed, or a blob as damaged. */
+  private async withDescriptors<Result>(job: () => Promise<Result>): Promise<Result> {
+    for (;;) {
+      try {
+        return await job();
+      } catch (error) {
+        const { code, message } = error as NodeJS.ErrnoException;
+        if (code !== 'EMFILE' && code !== 'ENFILE') throw error;
+        this.report(
+          `blobs wait for a file descriptor. The disk is not at fault. ${RAISE_OPEN_FILES}`,
+          message,
+        );
+      }
+      await delay(DESCRIPTOR_RETRY_MS);
     }
+  }
+
+  private report(problem: string, detail: string): void {
+    if (performance.now() < this.quietUntilMs) return;
+    this.quietUntilMs = performance.now() + REPORT_INTERVAL_MS;
+    this.options.failed(problem, detail);
+  }
+
+  private refuse({ code, message }: NodeJS.ErrnoException): never {
+    this.report('the disk of the blobs fails', message);
     throw new FileRefusal(code === 'ENOSPC' || code === 'EDQUOT' ? 'noSpace' : 'unavailable', message);
   }
 

@@ -91,7 +91,7 @@ export class ThreadKeeper {
       state: remote as FileStatePort,
       disk: new NodeBlobDisk({
         ...disk,
-        failed: (detail) => this.log.error('the disk of the blobs fails', { detail }),
+        failed: (problem, detail) => this.log.error(problem, { detail }),
       }),
       call: (to, request) => this.streams.call(to, request),
       async roster(isLinearizable) {
