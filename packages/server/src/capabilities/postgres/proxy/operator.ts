@@ -61,12 +61,16 @@ export class OperatorDesk {
   }
 
   /** Rejects when the connection ends or a request fails. */
-  async serve(client: MessageStream, { parameters }: StartupRequest, pace: LoginPace): Promise<void> {
+  async serve(
+    client: MessageStream,
+    { parameters, client: address }: StartupRequest,
+    pace: LoginPace,
+  ): Promise<void> {
     if (parameters[OPERATOR_PARAMETER] !== OPERATOR_VERSION)
       throw new SqlFailure(SQL_STATE.notSupported, 'this command needs a newer member');
     const user = parameters['user'] ?? '';
     const from = { protocol: 'postgres', address: (client.stream as Socket).remoteAddress };
-    await this.logIn(client, user, pace).catch((error: unknown) => {
+    await this.logIn(client, user, pace, address).catch((error: unknown) => {
       const code = error instanceof SqlFailure ? error.code : undefined;
       this.audit?.({ ...from, action: SIGN_IN, target: { user }, outcome: code ? 'denied' : 'failed', code });
       throw error;
@@ -123,7 +127,12 @@ export class OperatorDesk {
     };
   }
 
-  private async logIn(client: MessageStream, user: string, pace: LoginPace): Promise<void> {
+  private async logIn(
+    client: MessageStream,
+    user: string,
+    pace: LoginPace,
+    address: StartupRequest['client'],
+  ): Promise<void> {
     const { supervisor } = this.router;
     await supervisor.parts.changes.until(
       () => supervisor.standby !== undefined || client.stream.destroyed,
@@ -133,9 +142,10 @@ export class OperatorDesk {
       throw new Error(
         `this member's PostgreSQL is ${supervisor.role}, and cannot check the password. See its log, or ask another member`,
       );
-    const socket = supervisor.standby.server.openSession({
+    const socket = await supervisor.standby.server.openSession({
       version: OPENING.version3,
       parameters: { user, database: MEMBER_NAME },
+      client: address,
     });
     try {
       if (

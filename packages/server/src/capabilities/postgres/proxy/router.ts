@@ -48,7 +48,7 @@ export class PrimaryRouter {
       const { standby, primary, role } = this.supervisor;
       if (primary !== undefined) return this.toPrimary(client, startup);
       if (standby === undefined) throw new Error(`this member's PostgreSQL is ${role}`);
-      return { stream: standby.openReader(startup), reign: undefined };
+      return { stream: await standby.openReader(startup), reign: undefined };
     });
   }
 

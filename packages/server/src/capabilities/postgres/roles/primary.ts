@@ -160,9 +160,17 @@ export class Primary {
   }
 
   async openSession({ reign, startup, moved }: SqlSessionRequest): Promise<Duplex> {
-    if (reign !== this.reign.number || this.parts.archive.state.phase !== 'serving')
+    const isChanging = (): boolean =>
+      reign !== this.reign.number || !this.reign.isCurrent || this.parts.archive.state.phase !== 'serving';
+    if (isChanging()) throw new Error('the primary is changing');
+    const socket = await (moved === undefined
+      ? this.server.openSession(startup)
+      : this.resume(startup, moved));
+    // A login may have waited for its turn.
+    if (moved === undefined && isChanging()) {
+      socket.destroy();
       throw new Error('the primary is changing');
-    const socket = moved === undefined ? this.server.openSession(startup) : await this.resume(startup, moved);
+    }
     const session = new GatedStream(socket, this.gate, this.brake.rewrites(), () => this.quorum.isInDoubt);
     this.sessions.add(session);
     return session.once('close', () => this.sessions.delete(session));

@@ -109,9 +109,13 @@ export class Standby {
   }
 
   /** A client's session for reads. It needs no gate, and so must end before a promotion. */
-  openReader(startup: StartupRequest): Duplex {
-    if (this.isPromoted) throw new Error('this member is becoming the primary');
-    const socket = this.server.openSession(startup);
+  async openReader(startup: StartupRequest): Promise<Duplex> {
+    const socket = await this.server.openSession(startup);
+    // The promotion may have begun during the wait. A reader must not reach a primary, because it passes no gate.
+    if (this.isPromoted) {
+      socket.destroy();
+      throw new Error('this member is becoming the primary');
+    }
     this.readers.add(socket);
     return socket.once('close', () => this.readers.delete(socket));
   }

@@ -25,6 +25,7 @@ import {
   startupMessage,
 } from '../wire/messages.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
+import { LoginTurns } from './login-turns.ts';
 import type { ServerDirectory } from './server-directory.ts';
 import { complaintIn, ServerLog } from './server-log.ts';
 
@@ -69,6 +70,7 @@ export class ServerProcess {
   readonly ended: Promise<boolean>;
   private parameters: ServerParameters;
   private readonly log: ServerLog;
+  private readonly logins: LoginTurns;
   private readonly child: ChildProcess;
   private readonly connections = new Set<{ destroy(): void }>();
   /** How the process ended. Undefined while it runs. */
@@ -88,6 +90,7 @@ export class ServerProcess {
         Math.max(Number(parameters[name] ?? usual), capacitiesMin[name] ?? 0),
       ]),
     );
+    this.logins = new LoginTurns(this.capacities['max_connections'] ?? 0);
     directory.configure(this.parameters);
     // ALTER SYSTEM would change one member only, until its files are rebuilt.
     directory.writeFile('data/postgresql.auto.conf', '');
@@ -159,12 +162,15 @@ export class ServerProcess {
     return work(connection).finally(() => connection.close());
   }
 
-  /** Begins a client's session. The client must still log in. */
-  openSession(startup: StartupRequest): Socket {
+  /** Begins a client's session when it has its turn. The client must still log in. */
+  async openSession(startup: StartupRequest): Promise<Socket> {
     refuseMemberRole(startup);
-    const socket = this.connectFor(startup);
-    socket.write(startupMessage(startup));
-    return socket;
+    return this.logins.take(startup.client?.host, () => {
+      this.checkRunning();
+      const socket = this.connectFor(startup);
+      socket.write(startupMessage(startup));
+      return socket;
+    });
   }
 
   /** A connection on behalf of a client. Nothing is sent yet. */
@@ -172,6 +178,7 @@ export class ServerProcess {
     // The `close` event follows an error.
     const socket = this.directory.connect().on('error', () => {});
     this.log.follow(socket, startup);
+    this.logins.count(socket);
     return socket;
   }
 

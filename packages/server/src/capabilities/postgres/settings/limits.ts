@@ -83,6 +83,12 @@ export const INSPECTED_BYTES_MAX = 256 * KIB;
 
 /** A client must send its first message within this time. */
 export const STARTUP_TIMEOUT_MS = 10_000;
+/** Logins that may be under way at a server. Each takes one of its `max_connections`. */
+export const LOGINS_MAX = 32;
+/** A login whose client is silent for this long makes way: for an address that has fewer, and for any. */
+export const LOGIN_STALL_MS = { forFewer: 1_000, forAny: 5_000 } as const;
+/** A login waits this long for its turn, and then the router tries again. It is shorter than QUESTION_MS. */
+export const LOGIN_TURN_MS = 1_500;
 /** A connection waits this long for a primary. */
 export const PRIMARY_WAIT_MS = 15_000;
 /** It waits longer while a new database is created. */
