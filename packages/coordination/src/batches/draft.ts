@@ -2,9 +2,11 @@
  * The keys as a batch has changed them so far, over the unchanged keyspace. The changes are written at the end, one for each key, since
  * watchers get one event for a key and revision.
  */
+
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { ApplyMeter } from '../state/apply-meter.ts';
 import type { EntryInProgress } from '../state/state-module.ts';
+import { TextMap } from '../state/text-map.ts';
 import {
   isWithin,
   type Key,
@@ -33,7 +35,7 @@ export class Draft {
   private readonly keyspace: Pick<Keyspace, 'recordOf' | 'recordsOf' | 'keysOf'>;
   /** The revision of the batch if it changes something. */
   private readonly next: Revision;
-  private readonly changed = new Map<Key, DraftedKey>();
+  private readonly changed = new TextMap<Key, DraftedKey>();
 
   constructor(keyspace: Pick<Keyspace, 'recordOf' | 'recordsOf' | 'keysOf'>, next: Revision) {
     this.keyspace = keyspace;
@@ -47,7 +49,7 @@ export class Draft {
 
   /** The records of a span in key order. Yields undefined when the work of a turn is done. */
   *inSpan(span: KeySpan, meter: ApplyMeter): Generator<KeyRecord | undefined> {
-    const drafted = [...this.changed.entries()]
+    const drafted = [...this.changed]
       .filter(([key]) => isWithin(span, key))
       .sort(([a], [b]) => (a < b ? -1 : 1));
     let next = 0;

@@ -2,9 +2,11 @@
  * The catalogue's records, their rows in the backend, and the indexes that blocking reads compare. Changes are collected and then kept
  * or undone together. Knows no rules about what may change.
  */
+
 import type { Backend } from '../backend/backend.ts';
 import type { Losses } from '../sessions/node-checks.ts';
 import type { ChangeWaiters } from '../state/change-waiters.ts';
+import { TextMap, TextSet } from '../state/text-map.ts';
 import { addressBytes } from '../tree/access-lists.ts';
 import type { CatalogueCheck, CatalogueNode, CatalogueService } from './catalogue-records.ts';
 import {
@@ -70,9 +72,9 @@ export class CatalogueStore {
   private readonly backend: Backend;
   private readonly waiters: ChangeWaiters;
   /** By name as `plain` gives it; only services with instances. */
-  private readonly serviceIndexes = new Map<string, ServiceIndex>();
+  private readonly serviceIndexes = new TextMap<string, ServiceIndex>();
   /** By kind and key: what the current command has changed so far. */
-  private readonly touched = new Map<string, Touched>();
+  private readonly touched = new TextMap<string, Touched>();
   private rows = 0;
 
   constructor(backend: Backend, waiters: ChangeWaiters) {
@@ -193,8 +195,8 @@ export class CatalogueStore {
   }
 
   /** The services whose readers see the changes: a node and its checks count for every service on it. */
-  private servicesOf(changed: readonly Touched[]): Set<string> {
-    const names = new Set<string>();
+  private servicesOf(changed: readonly Touched[]): TextSet<string> {
+    const names = new TextSet<string>();
     const addAllOn = (node: string): void => {
       for (const key of this.services.keysInGroup(`node ${plain(node)}`))
         names.add(plain(this.services.get(key)!.facts.name));

@@ -3,8 +3,10 @@
  * removes services whose checks have been critical for too long. Every clock starts anew with a leadership, so a new leader never ends
  * anything early.
  */
+
 import { NODE_ALIVE } from '../sessions/node-checks.ts';
 import type { LeaderHost, LeaderWork } from '../state/state-module.ts';
+import { TextMap } from '../state/text-map.ts';
 import type { Catalogue } from './catalogue.ts';
 import type { CatalogueCommand, CheckAtIndex } from './catalogue-commands.ts';
 import type { CatalogueCheck } from './catalogue-records.ts';
@@ -51,8 +53,8 @@ class CheckSupervision implements LeaderWork {
   private nextRoundMs = 0;
   private nextSweepMs = 0;
   /** By member, since when there is no link. */
-  private readonly unlinkedSinceMs = new Map<string, number>();
-  private readonly times = new Map<string, CheckTimes>();
+  private readonly unlinkedSinceMs = new TextMap<string, number>();
+  private readonly times = new TextMap<string, CheckTimes>();
   /** The checks that this round has yet to look at. */
   private unseen: Stored<CatalogueCheck>[] = [];
   private round = 0;

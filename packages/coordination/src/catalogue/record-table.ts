@@ -1,5 +1,7 @@
 /** The records of one kind, by key, with groups for fast look-ups. Knows neither rows nor indexes for clients. */
+
 import { plain } from '../state/plain-name.ts';
+import { TextMap, TextSet } from '../state/text-map.ts';
 
 export interface Stored<Facts> {
   readonly facts: Facts;
@@ -25,8 +27,8 @@ export interface RecordView<Facts> {
 }
 
 export class RecordTable<Facts> {
-  private records = new Map<string, Stored<Facts>>();
-  private groups = new Map<string, Set<string>>();
+  private records = new TextMap<string, Stored<Facts>>();
+  private groups = new TextMap<string, TextSet<string>>();
   /** For each open view: keeps what a key had when the view was opened. */
   private keepers = new Set<(key: string, before: Stored<Facts> | undefined) => void>();
   private readonly groupsOf: (facts: Facts) => readonly string[];
@@ -56,7 +58,7 @@ export class RecordTable<Facts> {
     this.records.set(key, record);
     for (const group of this.groupsOf(record.facts)) {
       const keys = this.groups.get(group);
-      if (keys === undefined) this.groups.set(group, new Set([key]));
+      if (keys === undefined) this.groups.set(group, new TextSet<string>().add(key));
       else keys.add(key);
     }
   }
@@ -91,15 +93,15 @@ export class RecordTable<Facts> {
 
   /** Open views keep the former records. */
   clear(): void {
-    this.records = new Map();
-    this.groups = new Map();
+    this.records = new TextMap();
+    this.groups = new TextMap();
     this.keepers = new Set();
   }
 
   /** The records as they are now. Until it is closed, it keeps those that change. */
   view(): RecordView<Facts> {
     const { records, groups, keepers } = this;
-    const changed = new Set<string>();
+    const changed = new TextSet<string>();
     const former = new RecordTable(this.groupsOf);
     const keep = (key: string, before: Stored<Facts> | undefined): void => {
       if (!changed.has(key)) former.set(key, before);

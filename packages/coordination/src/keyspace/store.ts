@@ -2,8 +2,10 @@
  * The keyspace's data: rows in the backend, the index over them, the current revision and the compacted one. Every
  * change goes through `put`, `remove` and `removeAll`, which keep rows, index and leases consistent. Knows no commands.
  */
+
 import { assert } from '@synod/consensus';
 import { type Backend, TABLE } from '../backend/backend.ts';
+import { TextMap } from '../state/text-map.ts';
 import {
   isWithin,
   type Key,
@@ -43,10 +45,10 @@ export class KeyspaceStore {
   readonly tally = new KeyspaceTally();
   private readonly leases: LeaseAttachments;
   /** Only keys that have a lease. Derived from the rows. */
-  private readonly leaseOfKey = new Map<Key, LeaseId>();
+  private readonly leaseOfKey = new TextMap<Key, LeaseId>();
   private readonly sessions: SessionLocks;
   /** Only keys whose lock is held. Derived from the rows. */
-  private readonly sessionOfKey = new Map<Key, SessionId>();
+  private readonly sessionOfKey = new TextMap<Key, SessionId>();
   /** The current revision. Monotonic. Durable in the machine's meta row. */
   revision: Revision = FIRST_REVISION;
   /**
@@ -175,11 +177,15 @@ export class KeyspaceStore {
     return taken.length;
   }
 
-  /** Removes the rows of a commit that a power cut interrupted. */
+  /** Removes the rows that went ahead of a commit which never ended. */
   private removeRowsAbove(revision: Revision): void {
     const { backend } = this;
-    const above = [...backend.scan(TABLE.revisions, { from: rowKey(toRevision(revision + 1), 0) })];
-    for (const { key } of above) backend.remove(TABLE.revisions, key);
+    const above = backend.scan(TABLE.revisions, {
+      from: rowKey(toRevision(revision + 1), 0),
+      borrowed: true,
+    });
+    for (const key of Array.from(above, (row) => Uint8Array.from(row.key)))
+      backend.remove(TABLE.revisions, key);
   }
 
   /** Detaches a key from its lease and attaches it to another one. */

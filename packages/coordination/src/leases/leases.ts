@@ -3,6 +3,7 @@
  * the log change it. It has no clock: the leader decides when a lease has expired (lease-clock.ts) and submits a
  * command (S6).
  */
+
 import { assert, unreachable } from '@synod/consensus';
 import type { Rights } from '../auth/rights.ts';
 import { type Backend, TABLE } from '../backend/backend.ts';
@@ -11,6 +12,7 @@ import { sortedInSteps } from '../order/sorted-runs.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import type { LeaseChange } from '../state/state-changes.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
+import { TextSet } from '../state/text-map.ts';
 import { byBytes, type Key, type LeaseId, NO_LEASE } from '../state/values.ts';
 import type { LeaseCommand, LeaseFacts, LeaseFailure, LeaseResult } from './lease-commands.ts';
 import {
@@ -33,7 +35,7 @@ interface Lease {
   remainingSeconds: number;
   readonly grantNumber: number;
   /** The keys that are deleted with the lease. Not stored, because every key's record names its lease. */
-  keys: Set<Key> | undefined;
+  keys: TextSet<Key> | undefined;
 }
 
 export type LeaseRevocation =
@@ -242,7 +244,7 @@ export class Leases implements ModuleState<LeaseCommand, LeaseResult> {
   attach(id: LeaseId, key: Key): void {
     const lease = this.leases.get(id);
     assert(lease !== undefined, `the lease ${id} exists when a key is attached to it`);
-    lease.keys ??= new Set();
+    lease.keys ??= new TextSet();
     lease.keys.add(key);
   }
 

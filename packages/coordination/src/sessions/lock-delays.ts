@@ -3,6 +3,7 @@
  * Every member notes them by its own clock when it applies the end, and the member that is asked for a lock decides. If it lags behind the log, the
  * state machine refuses the lock, because the command names the last delay that the member knew of.
  */
+import { TextMap } from '../state/text-map.ts';
 import type { Key } from '../state/values.ts';
 import type { Sessions } from './sessions.ts';
 
@@ -11,7 +12,7 @@ export class LockDelays {
   private readonly nowMs: () => number;
   private readonly stopListening: () => void;
   /** By key, when it may be locked again. */
-  private readonly endsMs = new Map<Key, number>();
+  private readonly endsMs = new TextMap<Key, number>();
   /** When any key may be locked again, after a snapshot has hidden which ones had a delay. */
   private anyEndsMs = Number.NEGATIVE_INFINITY;
 

@@ -2,6 +2,7 @@
  * The lock sessions: which exist, and which keys each has locked. A session with a TTL has a lease, so the leader's lease clock ends it, and
  * a deposed leader cannot (C19). The lease and the session end in one entry, as do a session and its locks.
  */
+
 import { unreachable } from '@synod/consensus';
 import type { Rights } from '../auth/rights.ts';
 import type { Backend, Table } from '../backend/backend.ts';
@@ -11,6 +12,7 @@ import type { Caller, Refusal } from '../state/caller.ts';
 import { ChangeWaiters } from '../state/change-waiters.ts';
 import { plain } from '../state/plain-name.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
+import { TextSet } from '../state/text-map.ts';
 import { byBytes, type Key, type LeaseId, leaseId, type SessionId, sessionId } from '../state/values.ts';
 import type { Losses, NodeChecks } from './node-checks.ts';
 import type {
@@ -37,7 +39,7 @@ export const SESSIONS_CHANGED = 'sessions';
 interface Session {
   readonly facts: SessionFacts;
   /** The keys that it has locked. Not stored, because every key's record names its holder. */
-  readonly keys: Set<Key>;
+  readonly keys: TextSet<Key>;
   /** Keys that the entry which ends the session has freed already. They still get its lock-delay. */
   readonly freed: Key[];
 }
@@ -220,7 +222,7 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
   }
 
   private add(facts: SessionFacts): void {
-    const session: Session = { facts, keys: new Set(), freed: [] };
+    const session: Session = { facts, keys: new TextSet(), freed: [] };
     this.sessions.set(facts.id, session);
     if (facts.leaseSeconds > 0) this.byLease.set(leaseOfSession(facts.id), session);
   }

@@ -2,8 +2,10 @@
  * Wakes readers after the next change of what they read. A module that has such readers owns one, and tells it of its changes. Who
  * waits is no part of the replicated state.
  */
+import { TextMap } from './text-map.ts';
+
 export class ChangeWaiters {
-  private readonly byTopic = new Map<string, Set<() => void>>();
+  private readonly byTopic = new TextMap<string, Set<() => void>>();
 
   /**
    * Calls `wake` after the next change of one of the topics. `wake` is called inside the apply, so it may only note that it was. Returns

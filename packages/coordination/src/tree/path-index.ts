@@ -2,11 +2,13 @@
  * Finds znodes by path. A single Map would stop the member for a quarter of a second when it grows past a million paths, so there
  * are many small ones.
  */
+import { TextMap } from '../state/text-map.ts';
+
 const PARTS = 256;
 
 export class PathIndex {
   /** By a hash of the path. Undefined until needed. */
-  private readonly parts: (Map<string, number> | undefined)[] = [];
+  private readonly parts: (TextMap<string, number> | undefined)[] = [];
   size = 0;
 
   get(path: string): number | undefined {
@@ -17,7 +19,7 @@ export class PathIndex {
   add(path: string, slot: number): void {
     const part = partOf(path);
     const map = this.parts[part];
-    if (map === undefined) this.parts[part] = new Map([[path, slot]]);
+    if (map === undefined) this.parts[part] = new TextMap<string, number>().set(path, slot);
     else map.set(path, slot);
     this.size++;
   }

@@ -2,7 +2,9 @@
  * Quotas: limits that clients write into znodes of their own, and the use of each limited subtree, which the tree keeps beside them.
  * The nearest limited ancestor counts, or the znode itself.
  */
+
 import { latin1Decode, latin1Encode } from '@synod/consensus';
+import { TextSet } from '../state/text-map.ts';
 import type { TreeEdits } from './tree-edits.ts';
 import { parentEnd } from './znode-paths.ts';
 import { NARROW, type Slot, type ZnodeTable } from './znode-table.ts';
@@ -27,7 +29,7 @@ export class Quotas {
   private readonly table: ZnodeTable;
   private readonly edits: TreeEdits;
   /** Paths that have limits. */
-  private readonly limited = new Set<string>();
+  private readonly limited = new TextSet<string>();
   /** The use of subtrees before the current command, which is what hard limits of a multi compare with. */
   private readonly before = new Map<string, Use>();
 

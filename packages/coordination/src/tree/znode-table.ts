@@ -2,7 +2,9 @@
  * All znodes in memory. Numbers of a znode lie in large typed arrays, so a million znodes are no work for the garbage
  * collector. Each znode has a slot, which is free again after its deletion. Knows nothing of rules: see tree-edits.ts.
  */
+
 import { assert } from '@synod/consensus';
+import { TextMap } from '../state/text-map.ts';
 import { DataCells } from './data-cells.ts';
 import { PathIndex } from './path-index.ts';
 import { type Acl, NO_SESSION, OPEN_ACL, type ZkSessionId, type ZnodeStat, type ZnodeView } from './znode.ts';
@@ -72,7 +74,7 @@ export class ZnodeTable {
   /** Bytes of all paths and data. */
   bytes = 0;
   /** Lists used lately, by their content, so that znodes with equal lists share one. */
-  private readonly sharedAcls = new Map<string, Acl>();
+  private readonly sharedAcls = new TextMap<string, Acl>();
 
   clear(): void {
     this.blocks = [];

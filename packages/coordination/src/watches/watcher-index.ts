@@ -1,4 +1,5 @@
 /** Finds the watchers of a key: those of single keys in a map, those of spans in a tree. */
+import { TextMap } from '../state/text-map.ts';
 import { isWithin, type Key, type KeySpan } from '../state/values.ts';
 import { SpanTree } from './span-tree.ts';
 import type { HubWatcher } from './watcher.ts';
@@ -6,7 +7,7 @@ import type { HubWatcher } from './watcher.ts';
 /** `Member`: a watcher, or an audience of several watchers. */
 export class WatcherIndex<Member extends { readonly span: KeySpan } = HubWatcher> {
   /** Watchers of one key each. No set is empty. */
-  private readonly singles = new Map<Key, Set<Member>>();
+  private readonly singles = new TextMap<Key, Set<Member>>();
   /** Watchers of spans, by span, because many watch the same. No set is empty. */
   private readonly spans = new SpanTree<Set<Member>>();
 

@@ -2,7 +2,9 @@
  * Builds answers whose size depends on the stored data. An answer is built in steps, as time and memory allow. Requests for the
  * same answer share one build and its bytes. A build that all its clients have left is dropped.
  */
+
 import { lengthOfAll } from '@synod/consensus';
+import { TextMap } from '@synod/coordination/state/text-map.ts';
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { ByteBudget, ByteHolding } from './byte-budget.ts';
 import type { RequestLane } from './lanes.ts';
@@ -54,7 +56,7 @@ export class LongAnswers {
   readonly bytesMax: number;
   private readonly clock: TimerClock;
   /** The newest build of each key. */
-  private readonly byKey = new Map<string, Build>();
+  private readonly byKey = new TextMap<string, Build>();
   /** Only lanes with an unfinished build. */
   private readonly seats = new Map<RequestLane, Seats>();
   waitingCount = 0;
