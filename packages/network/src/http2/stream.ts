@@ -76,6 +76,8 @@ export class Http2Stream {
   /** DATA that waits for a window or for the socket, oldest first. The first part is sent up to `queueOffset`. */
   private queue: Uint8Array[] = [];
   private queueOffset = 0;
+  /** The entries of `queue` before this one are sent. */
+  private queueHead = 0;
   queuedBytes = 0;
   /** The trailers' block, if it waits behind the queue. */
   private queuedTrailers: Buffer | undefined = undefined;
@@ -186,6 +188,11 @@ export class Http2Stream {
     if (!this.closed) this.owner.resetStream(this, code);
   }
 
+  /** True from a write that returned false until `onWritable`. */
+  get isFull(): boolean {
+    return this.roomDenied;
+  }
+
   pause(): void {
     this.isPaused = true;
   }
@@ -234,7 +241,7 @@ export class Http2Stream {
    */
   sendQueued(): void {
     const { sender } = this;
-    const first = this.queue[0]!;
+    const first = this.queue[this.queueHead]!;
     const bytes = Math.min(sender.dataRoom(this), first.length - this.queueOffset);
     if (bytes <= 0) return;
     const isLast = bytes === this.queuedBytes && this.localEnded && this.queuedTrailers === undefined;
@@ -242,7 +249,12 @@ export class Http2Stream {
     this.queuedBytes -= bytes;
     this.queueOffset += bytes;
     if (this.queueOffset === first.length) {
-      this.queue.shift();
+      this.queue[this.queueHead++] = NOTHING;
+      // `shift` would move all others each time, and a queue may have very many small messages.
+      if (2 * this.queueHead >= this.queue.length) {
+        this.queue = this.queue.slice(this.queueHead);
+        this.queueHead = 0;
+      }
       this.queueOffset = 0;
     }
     sender.queuedLess(bytes);
@@ -272,6 +284,7 @@ export class Http2Stream {
     this.closed = true;
     if (this.queuedBytes > 0) this.sender.queuedLess(this.queuedBytes);
     this.queue = [];
+    this.queueHead = 0;
     this.queuedBytes = 0;
     this.queuedTrailers = undefined;
   }
