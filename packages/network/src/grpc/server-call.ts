@@ -384,6 +384,21 @@ export class GrpcStreamCall extends Call {
     this.stream.sendHeaders(RESPONSE_HEAD);
   }
 
+  /** True from a `send` that returned false until `onDrain`. */
+  get isFull(): boolean {
+    return this.stream.isFull;
+  }
+
+  /** A message waits at the server. The connection is read more slowly, and the client gets no more window until `resume`. */
+  pause(): void {
+    this.stream.pause();
+    this.slowDown();
+  }
+
+  resume(): void {
+    this.stream.resume();
+  }
+
   /** Ends the call with status OK. */
   finish(): void {
     this.sendHead();

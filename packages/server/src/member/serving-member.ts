@@ -248,7 +248,7 @@ export class ServingMember {
     const watch = new MemoryWatch({
       limitBytes: memoryLimitOf(config),
       measure: async () => [await memoryUse(), ...((await this.workers?.memoryUses()) ?? [])],
-      heldBytes: () => this.host.admission.figures.heldBytes,
+      heldBytes: () => this.host.admission.clientBytes,
       collectGarbage: () => {
         this.workers?.tellAll((worker) => worker.collectGarbage());
         return collectGarbage();
@@ -328,7 +328,8 @@ export class ServingMember {
     );
     serveImports(calls, service);
     const loaded = {
-      admission: new Admission(memoryOfThread(config)),
+      // All of etcd's watches are on this thread, however many others there are.
+      admission: new Admission(memoryOfThread(config), undefined, memoryLimitOf(config)),
       listeners: this.listeners,
       passwords: this.passwords,
       metrics: metrics.families,

@@ -9,7 +9,14 @@ import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock
 import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
 import { ByteBudget } from './byte-budget.ts';
 import { Lanes, type LoadTables, type RequestKind } from './lanes.ts';
-import { ANSWER_BYTES_MAX, ANSWER_SHARE, UNDER_WAY_BYTES_MAX, UNDER_WAY_SHARE } from './limits.ts';
+import {
+  ANSWER_BYTES_MAX,
+  ANSWER_SHARE,
+  STANDING_BYTES_MAX,
+  STANDING_SHARE,
+  UNDER_WAY_BYTES_MAX,
+  UNDER_WAY_SHARE,
+} from './limits.ts';
 import { LongAnswers } from './long-answers.ts';
 import { type TurnClock, Turns } from './turns.ts';
 import { Work, type WorkParts } from './work.ts';
@@ -35,16 +42,40 @@ export interface AdmissionFigures {
   readonly refusals: Readonly<WorkParts['refusals']>;
 }
 
+/** The memory that one client keeps standing between its requests. */
+export interface StandingMemory {
+  /** @returns false, and counts nothing, if the client's owner would have more than its share */
+  take(bytes: number): boolean;
+  give(bytes: number): void;
+  /** For a client that has left: takes each step in one of its turns. The first may come at once. */
+  tearDown(steps: Iterator<unknown>): void;
+}
+
+const TEARING_DOWN: RequestKind = { name: '(ending watches)' };
+
 export class Admission {
+  /** A budget of its own, so that watches leave their owner the memory for its requests. */
+  private readonly standingBudget: ByteBudget;
   private readonly parts: WorkParts;
   private readonly namespace: string = '';
 
-  /** @param memoryBytes this thread's part of the member's memory limit */
-  constructor(memoryBytes = Number.POSITIVE_INFINITY, timers: TimerClock = SYSTEM_CLOCK) {
+  /**
+   * @param memoryBytes this thread's part of the member's memory limit
+   * @param standingBaseBytes the memory of which watches get their share
+   */
+  constructor(
+    memoryBytes = Number.POSITIVE_INFINITY,
+    timers: TimerClock = SYSTEM_CLOCK,
+    standingBaseBytes = memoryBytes,
+  ) {
     const clock = timers === SYSTEM_CLOCK ? SYSTEM_TURN_CLOCK : timers;
     const lanes = new Lanes(clock.nowMs());
     const budget = new ByteBudget(Math.min(UNDER_WAY_SHARE * memoryBytes, UNDER_WAY_BYTES_MAX), timers);
     const turns = new Turns(clock, lanes);
+    this.standingBudget = new ByteBudget(
+      Math.min(STANDING_SHARE * standingBaseBytes, STANDING_BYTES_MAX),
+      timers,
+    );
     this.parts = {
       clock,
       lanes,
@@ -72,6 +103,35 @@ export class Admission {
     if (response.destroyed) work.end();
     else response.once('close', () => work.end());
     return work;
+  }
+
+  /** Counts a further message of a stream as a request in the reports. */
+  count(kind: RequestKind, address: string | undefined, user = ''): void {
+    this.parts.lanes.of({ namespace: this.namespace, user, address, kind }).requests++;
+  }
+
+  /** For a client's watches and blocking queries. */
+  standing(address: string | undefined, user = ''): StandingMemory {
+    const { standingBudget: budget, parts } = this;
+    const owner = user === '' ? parts.lanes.sourceOf(address) : `${this.namespace}/${user}`;
+    return {
+      take(bytes) {
+        if (budget.takeWithinShare(owner, bytes)) return true;
+        parts.refusals.busy++;
+        return false;
+      },
+      give: (bytes) => budget.give(owner, bytes),
+      tearDown: (steps) => {
+        const work = this.begin(TEARING_DOWN, address, user);
+        const step = (): void => (steps.next().done === true ? work.end() : work.later(step));
+        work.run(step);
+      },
+    };
+  }
+
+  /** All memory that clients hold, under way or standing. It is no stored data. */
+  get clientBytes(): number {
+    return this.parts.budget.heldBytes + this.standingBudget.heldBytes;
   }
 
   /** For bytes that have no request yet, or none any more. They count for their address. */

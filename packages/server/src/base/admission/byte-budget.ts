@@ -55,6 +55,13 @@ export class ByteBudget {
     return this.isWithinShare(held);
   }
 
+  /** As `take`, but it counts nothing if it returns false. */
+  takeWithinShare(owner: string, bytes: number): boolean {
+    if (this.take(owner, bytes)) return true;
+    this.take(owner, -bytes);
+    return false;
+  }
+
   give(owner: string, bytes: number): void {
     this.take(owner, -bytes);
     this.grantSoon();

@@ -12,16 +12,14 @@ import type { AccessLevel } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { RequestKind } from '../../base/admission/lanes.ts';
 import { SMALL_BYTES } from '../../base/admission/limits.ts';
-import type { Work } from '../../base/admission/work.ts';
 import { takesTokens } from '../../host/own-calls.ts';
 import type { Tokens } from '../../host/tokens/tokens.ts';
 import { ETCD_ERRORS } from './calls/error-table.ts';
 import type { EtcdContext } from './calls/etcd-context.ts';
-import { ANYBODY, type Identity, INVALID, identify, tokenOf } from './calls/identity.ts';
+import { ANYBODY, type Identity, INVALID, identify, tokenOf, userOf } from './calls/identity.ts';
 import type {
   CallMetadata,
   FailingCall,
-  OpenCall,
   RpcMethod,
   RpcTable,
   ServedMethod,
@@ -29,7 +27,7 @@ import type {
   StreamListener,
   UnaryCall,
 } from './calls/rpc.ts';
-import { WaitingStream } from './waiting-stream.ts';
+import { PacedStream, WaitingStream } from './waiting-stream.ts';
 
 /**
  * `public`: no caller is needed. `anybody`: likewise, but a token that is sent must be valid. `keys`: decided where the keys are
@@ -151,15 +149,10 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
     else context.fail(refusable(path, call), 'noLeader');
   };
   const kind = kindOf(path);
-  const begin = (call: OpenCall, caller: ReturnType<Identity['caller']>): Work => {
-    const user = typeof caller === 'object' && caller.kind === 'user' ? caller.name : undefined;
-    const work = context.admission.begin(kind, call.peerAddress, user);
-    call.atEnd(work);
-    return work;
-  };
   if (method.kind === 'unary') {
     const handler = (call: UnaryCall, caller: Caller | undefined): void => {
-      const work = begin(call, caller);
+      const work = context.admission.begin(kind, call.peerAddress, userOf(caller));
+      call.atEnd(work);
       const serve = (): void => method.handler(call, caller, work);
       // The message has arrived, so waiting would free no memory.
       if (call.message.length > SMALL_BYTES && !work.hold(call.message.length)) {
@@ -194,7 +187,9 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
     };
   }
   const open = (call: StreamCall, identity: Identity): StreamListener =>
-    method.open(call, identity, begin(call, identity.caller()));
+    new PacedStream({ admission: context.admission, kind, user: userOf(identity.caller()), call }, (work) =>
+      method.open(call, identity, work),
+    );
   if (access === 'public') return { kind: 'stream', open: (call) => open(call, ANYBODY) };
   return {
     kind: 'stream',

@@ -1,6 +1,8 @@
 /** Consul's KV and transactions on the keyspace that etcd's clients use, with the answers that Consul's clients depend on. */
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { Admission } from '../../../src/base/admission/admission.ts';
 import { AuthClient } from '../../member/auth-client.ts';
 import type { TestMember } from '../../member/test-cluster.ts';
 import { type ConsulClient, clientOf, consulCluster } from './consul-client.ts';
@@ -111,6 +113,14 @@ test('a blocking read answers after a change of what it reads, or when its time 
   await consul.send('DELETE /v1/kv/wait/a');
   assert.equal((await deleted).status, 404);
   void none.catch(() => undefined);
+});
+
+test('AD12 a blocking read above its owner’s share of the memory is refused', LIMIT, async (t) => {
+  t.mock.method(Admission.prototype, 'standing', () => ({ take: () => false }));
+  const refused = await consul.send('/v1/kv/share?index=999999&wait=10ms');
+  assert.equal(refused.status, 429);
+  assert.match(refused.text, /--memory-limit/);
+  assert.equal((await consul.send('/v1/kv/share')).status, 404);
 });
 
 test('a blocking read learns of a deletion that was compacted before it asked', LIMIT, async () => {

@@ -207,7 +207,7 @@ test('a stream that ends in the middle of it sends nothing more', async () => {
   const { length } = stream.call.partBytes;
   for (let i = 0; i < 10; i++) await turn();
   assert.equal(stream.call.partBytes.length, length);
-  assert.deepEqual(hub.calls, ['pause', 'close']);
+  assert.deepEqual(hub.calls, ['pause', 'pause', 'cancel 1', 'close']);
 });
 
 test('R19 a client that keeps sending requests without reading is refused', async () => {
@@ -218,9 +218,12 @@ test('R19 a client that keeps sending requests without reading is refused', asyn
     create_request: { key: Buffer.from('a'), start_revision: -1n },
   });
   let asked = 0;
-  for (; stream.call.status === undefined; asked++) stream.listener.onMessage(request);
+  for (; stream.call.status === undefined; asked++) {
+    stream.listener.onMessage(request);
+    if (asked % 100 === 0) await turn();
+  }
   assert.equal(stream.call.status, '8 etcdserver: too many requests');
   assert.ok(asked > WATCH_ANSWERS_WAITING_BYTES_MAX / 200 && asked < WATCH_ANSWERS_WAITING_BYTES_MAX / 50);
-  assert.equal(hub.calls.at(-1), 'close');
   await turn();
+  assert.equal(hub.calls.at(-1), 'close');
 });

@@ -12,6 +12,7 @@ import { sendWhole, TEXT_TYPE } from '@synod/network/http1/text-answers.ts';
 import { answersForAccess, type WebAccess } from '@synod/network/http1/web-access.ts';
 import { sinkOf } from '@synod/network/sockets/part-sink.ts';
 import { type Admission, kindsOf } from '../../../base/admission/admission.ts';
+import { BLOCKING_QUERY_BYTES } from '../../../base/admission/limits.ts';
 import type { Work } from '../../../base/admission/work.ts';
 import { WorkRefusal } from '../../../base/admission/work-refusal.ts';
 import type { Audit } from '../../../base/log/audit-entry.ts';
@@ -58,6 +59,9 @@ const ROOT_TEXT =
   'Consul Agent: UI disabled. This is a member of a Synod cluster, which serves the API below /v1/.\n';
 const CACHEABLE = /^\/v1\/(catalog|health)\//;
 const NOT_PRINTABLE = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u;
+
+const TOO_MANY_QUERIES =
+  "your blocking queries fill your share of this member's memory: end some, watch a prefix instead of many keys, or raise --memory-limit";
 
 const KINDS = kindsOf(
   'consul',
@@ -176,12 +180,17 @@ export class ConsulFront {
         route.access === 'public' ? undefined : await callers.find(request, query, options.mode !== 'stale');
       audited?.identified(caller, body);
       this.admit(route, caller);
-      work.identify(caller?.kind === 'user' ? caller.name : undefined);
+      const user = caller?.kind === 'user' ? caller.name : undefined;
+      work.identify(user);
       const isWrite = route.method !== 'GET' && !work.isUrgent && !route.streamsBody;
       await (isWrite
         ? work.writeTurn(body.length, route.path === '/v1/txn' ? body.length / BYTES_AN_OPERATION : 1)
         : work.turn());
       const blocking = options.index > 0 ? 1 : 0;
+      const memory =
+        blocking > 0 || query.has('hash') ? this.parts.admission.standing(remoteAddress, user) : undefined;
+      const standingBytes = BLOCKING_QUERY_BYTES + 2 * (request.url?.length ?? 0);
+      if (memory?.take(standingBytes) === false) throw new ConsulError(429, TOO_MANY_QUERIES);
       this.blockingCount += blocking;
       try {
         return await route.handler(new ConsulCall({ ...parts, caller }));
@@ -190,6 +199,7 @@ export class ConsulFront {
           throw error;
       } finally {
         this.blockingCount -= blocking;
+        memory?.give(standingBytes);
       }
     }
   }

@@ -47,6 +47,11 @@ function isAhead(owner: TokenOwner, service: Pick<CoordinationService, 'authRevi
   return caller?.kind === 'user' && caller.authRevision > service.authRevision;
 }
 
+/** The name under which a caller gets its share of time and memory. */
+export function userOf(caller: ReturnType<Identity['caller']>): string | undefined {
+  return typeof caller === 'object' && caller.kind === 'user' ? caller.name : undefined;
+}
+
 export function tokenOf(call: CallMetadata): string | undefined {
   for (const header of TOKEN_HEADERS) {
     const value = call.metadata(header);

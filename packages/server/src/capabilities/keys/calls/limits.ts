@@ -64,3 +64,10 @@ export const WATCH_BATCHED_BYTES_MAX = 384 * 1024;
 export const WATCH_RESPONSES_A_MS = 10;
 /** The longest such pause, and so the most that it adds to an event's latency. */
 export const WATCH_PAUSE_MS_MAX = 20;
+
+/** What a message of a stream takes in memory besides its bytes, while it waits for its turn. */
+export const WAITING_MESSAGE_BYTES = 128;
+/** One job serves the waiting messages of a stream until they add up to this. */
+export const MESSAGE_BYTES_A_JOB = 16 * 1024;
+/** Messages that are served while their client is behind with reading. Further ones wait until it has caught up. */
+export const MESSAGES_UNREAD_MAX = 1024;

@@ -59,6 +59,11 @@ export interface StreamCall extends OpenCall {
   continueMessage(part: Uint8Array): boolean;
   /** Ends the call with status OK. */
   finish(): void;
+  /** A message waits at the member. The client may send only a bounded amount more until `resume`. */
+  pause?(): void;
+  resume?(): void;
+  /** True from a `send` that returned false until `onDrain`. */
+  readonly isFull?: boolean;
 }
 
 /** What the client does on a stream. Nothing is called after `finish`, `fail` or `onCancel`. */

@@ -197,6 +197,18 @@ export class GatewayStreamCall extends GatewayCall implements StreamCall {
     this.exchange.response.end();
   }
 
+  get isFull(): boolean {
+    return this.exchange.response.writableNeedDrain;
+  }
+
+  pause(): void {
+    this.exchange.request.pause();
+  }
+
+  resume(): void {
+    this.exchange.request.resume();
+  }
+
   private beginAnswer(): void {
     this.exchange.tally.messagesSent++;
     this.writeHead();

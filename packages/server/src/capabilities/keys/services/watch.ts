@@ -9,10 +9,12 @@ import type { WatchStream } from '@synod/coordination/service/service-api.ts';
 import { MESSAGE_OVERHEAD_BYTES } from '@synod/network/grpc/limits.ts';
 import { STATUS, STATUS_NAMES, type StatusCode } from '@synod/network/grpc/status.ts';
 import { SYSTEM_CLOCK, type Timer, type TimerClock } from '@synod/network/timers/timer-clock.ts';
+import type { StandingMemory } from '../../../base/admission/admission.ts';
+import { ETCD_WATCH_BYTES, WATCHES_ENDED_A_JOB } from '../../../base/admission/limits.ts';
 import type { Work } from '../../../base/admission/work.ts';
 import { ETCD_ERRORS, type EtcdErrorCode } from '../calls/error-table.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
-import type { Identity } from '../calls/identity.ts';
+import { type Identity, userOf } from '../calls/identity.ts';
 import {
   BATCHING_WATCHES_MIN,
   WATCH_ANSWERS_WAITING_BYTES_MAX,
@@ -112,6 +114,8 @@ const NO_WATCH_ID = -1;
 const REFUSALS = {
   duplicateWatchId: 'mvcc: duplicate watch ID provided on the WatchStream',
   emptySpan: 'mvcc: watcher range is empty',
+  noMemory:
+    "synod: your watches fill your share of this member's memory. Cancel some, watch a prefix instead of many keys, or raise --memory-limit",
 } as const;
 
 /** A status as etcd's clients print it. etcd reports a forbidden watch in this form. */
@@ -129,6 +133,8 @@ interface OpenWatch {
   /** Events were sent since the last round of bookmarks, so the next round leaves this watch out. */
   hadEvents: boolean;
   readonly isRevoked: (() => boolean) | undefined;
+  /** What it takes of its owner's standing memory. */
+  readonly bytes: number;
 }
 
 export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundStream {
@@ -138,6 +144,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
   private readonly progressRounds: WatchProgress;
   private readonly identity: Identity;
   private readonly work: Work;
+  private readonly memory: StandingMemory;
   private readonly hubStream: WatchStream;
   private readonly watches = new Map<number, OpenWatch>();
   private readonly batches: WatchBatches;
@@ -162,6 +169,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
     work: Work,
   ) {
     this.work = work;
+    this.memory = context.admission.standing(call.peerAddress, userOf(identity.caller()));
     this.identity = identity;
     this.context = context;
     this.leaders = leaders;
@@ -210,7 +218,13 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
       this.refuse(statusText(caller));
       return;
     }
+    const bytes = ETCD_WATCH_BYTES + request.key.length + request.rangeEnd.length;
+    if (!this.memory.take(bytes)) {
+      this.refuse(REFUSALS.noMemory);
+      return;
+    }
     const creation = this.hubStream.create(specOf(request), caller);
+    if (creation.kind === 'forbidden' || creation.kind === 'refused') this.memory.give(bytes);
     if (creation.kind === 'forbidden') {
       this.refuse(statusText(creation.reason.code));
       return;
@@ -224,6 +238,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
       progressNotify: request.progressNotify,
       hadEvents: false,
       isRevoked: creation.isRevoked,
+      bytes,
     });
     if (request.progressNotify) this.progressRounds.opened(this);
     this.respond({ watchId: creation.id, created: true });
@@ -236,8 +251,14 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
   /** Cancelling an unknown watch has no response. */
   private cancel(watchId: number, cancelReason = ''): void {
     if (!this.hubStream.cancel(watchId)) return;
-    this.watches.delete(watchId);
+    this.forget(watchId);
     this.respond({ watchId, canceled: true, cancelReason });
+  }
+
+  /** @returns false if there is no such watch */
+  private forget(watchId: number): boolean {
+    this.memory.give(this.watches.get(watchId)?.bytes ?? 0);
+    return this.watches.delete(watchId);
   }
 
   /** Responds to a creation or a cancellation. */
@@ -353,7 +374,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
 
   /** etcd's only watch response without a revision in its header. The reason is not documented. */
   compacted(id: number, compactRevision: Revision): void {
-    if (!this.watches.delete(id)) return;
+    if (!this.forget(id)) return;
     this.answer({ watchId: id, canceled: true, compactRevision }, 0);
   }
 
@@ -422,8 +443,21 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
     this.reportHeld();
     this.leaders.closed(this);
     this.progressRounds.closed(this);
+    this.hubStream.pause();
+    this.memory.tearDown(this.endWatches());
+  }
+
+  private *endWatches(): Generator<void> {
+    let weight = 0;
+    for (const [id, { bytes }] of this.watches) {
+      this.hubStream.cancel(id);
+      this.forget(id);
+      weight += Math.ceil(bytes / 1024);
+      if (weight < WATCHES_ENDED_A_JOB) continue;
+      weight = 0;
+      yield;
+    }
     this.hubStream.close();
-    this.watches.clear();
   }
 }
 

@@ -11,7 +11,7 @@ import { usesTls } from '@synod/network/sockets/client-facts.ts';
 import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import { atDismissal } from '@synod/network/sockets/dismissal.ts';
 import { ANSWER_BYTES_A_REQUEST, SYSTEM_TURNS, TurnShare } from '@synod/network/sockets/fair-turns.ts';
-import type { Admission } from '../../../base/admission/admission.ts';
+import type { Admission, StandingMemory } from '../../../base/admission/admission.ts';
 import { SMALL_BYTES } from '../../../base/admission/limits.ts';
 import { type Audit, SIGN_IN } from '../../../base/log/audit-entry.ts';
 import type { RefusalLog } from '../../../base/log/refusal-log.ts';
@@ -115,6 +115,7 @@ export class ClientConnection implements Requester {
   private requests: RequestHandler | undefined;
   private establish: OpenedSession['establish'];
   private isOldClient = false;
+  private standing: StandingMemory | undefined;
 
   constructor(socket: Socket, host: ClientConnectionHost) {
     this.socket = socket;
@@ -152,6 +153,12 @@ export class ClientConnection implements Requester {
 
   get identities(): readonly ZkIdentity[] {
     return this.login.identities;
+  }
+
+  /** All watches of a connection count for whoever it was at the first one. */
+  get watchMemory(): StandingMemory {
+    this.standing ??= this.host.admission.standing(this.address, this.login.user);
+    return this.standing;
   }
 
   get isSecure(): boolean {

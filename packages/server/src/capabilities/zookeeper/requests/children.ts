@@ -60,7 +60,7 @@ export class NameWriter {
   children({ path, watch }: AskedZnode, { tree, watches, requester }: ReadContext): ZnodeStat | number {
     const stat = tree.find(path, PERMISSION.read, requester.identities);
     if (typeof stat === 'number') return stat;
-    if (watch) watches.add(path, requester, WATCH.child);
+    if (watch && !watches.add(path, requester, WATCH.child)) return ERROR.quotaExceeded;
     if (this.leavesGaps) {
       const list = this.lists.get(path) ?? listOf(tree, path, stat);
       this.lists.set(path, list);

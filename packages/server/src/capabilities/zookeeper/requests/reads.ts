@@ -33,7 +33,7 @@ const exists = read(REQUESTS.watch, ({ path, watch }, { tree, watches, requester
   const found = tree.find(path, PERMISSION.read, requester.identities);
   if (found === TREE_ERROR.noPermission) return found;
   // A watch on a missing node fires when the node is created.
-  if (watch) watches.add(path, requester, WATCH.data);
+  if (watch && !watches.add(path, requester, WATCH.data)) return ERROR.quotaExceeded;
   if (typeof found === 'number') return found;
   REPLIES.stat.write(writer, { stat: found });
   return ERROR.ok;
@@ -46,7 +46,7 @@ export function writeData(
 ): number {
   const found = tree.find(path, PERMISSION.read, requester.identities);
   if (typeof found === 'number') return found;
-  if (watch) watches.add(path, requester, WATCH.data);
+  if (watch && !watches.add(path, requester, WATCH.data)) return ERROR.quotaExceeded;
   REPLIES.data.write(writer, { data: found.data, stat: found });
   return ERROR.ok;
 }
@@ -118,7 +118,7 @@ const WATCH_MODES: Readonly<Record<number, number>> = { 0: WATCH.persistent, 1: 
 const addWatch = read(REQUESTS.addWatch, ({ path, mode }, { watches, requester }, writer) => {
   const kind = WATCH_MODES[mode];
   if (kind === undefined) return ERROR.marshalling;
-  watches.add(path, requester, kind);
+  if (!watches.add(path, requester, kind)) return ERROR.quotaExceeded;
   REPLIES.error.write(writer, { err: ERROR.ok });
   return ERROR.ok;
 });

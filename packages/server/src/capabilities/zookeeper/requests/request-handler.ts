@@ -226,11 +226,10 @@ export class RequestHandler {
     const format = request.opcode === OPCODE.setWatches ? REQUESTS.setWatches : REQUESTS.setWatches2;
     this.whenItsTurnComes(request, false, (tree) => {
       // What the client missed is told before the answer.
-      const error = valueOrError(() => {
-        setWatches(format.read(request.body), { tree, watches, requester });
-        return ERROR.ok;
-      });
-      this.reply(request, tree.zxid, () => error);
+      const outcome = valueOrError(() => setWatches(format.read(request.body), { tree, watches, requester }));
+      // Clients ignore an error here, and would wait for events for ever. Without a connection they try another member.
+      if (outcome === false) this.options.onEnd('atOnce');
+      else this.reply(request, tree.zxid, () => (outcome === true ? ERROR.ok : outcome));
     });
   }
 
@@ -385,7 +384,7 @@ export class RequestHandler {
       writer.truncate(start);
       // A real server sends a record with this one error.
       if (request.opcode === OPCODE.multiRead) writeEnd(writer);
-      return error;
+      return error === ERROR.quotaExceeded && this.options.isOldClient ? ERROR.system : error;
     });
     onAnswered(request);
     if (request.opcode === OPCODE.closeSession) onEnd('afterAnswers');

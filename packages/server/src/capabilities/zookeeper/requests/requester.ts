@@ -1,4 +1,5 @@
 /** The client that a request comes from, as far as requests need to know it. */
+
 import type { ZkSessionId } from '@synod/coordination/tree/znode.ts';
 import type { EventReceiver } from '../watches/watch-events.ts';
 

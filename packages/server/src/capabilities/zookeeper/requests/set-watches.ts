@@ -9,31 +9,37 @@ import type { ReadContext } from './reads.ts';
 
 type Request = Omit<SetWatches, 'persistentWatches' | 'persistentRecursiveWatches'> & Partial<SetWatches>;
 
-export function setWatches(request: Request, { tree, watches, requester }: ReadContext): void {
+/** @returns false if the client's share of the memory has no room for all of them */
+export function setWatches(request: Request, { tree, watches, requester }: ReadContext): boolean {
   const { relativeZxid, persistentWatches = [], persistentRecursiveWatches = [] } = request;
   // A client may name any path here. As with other events, one that it may not read only uses up the watch.
   const tell = (event: Parameters<typeof eventFrame>[0], path: string): void => {
     if (tree.find(path, PERMISSION.read, requester.identities) !== TREE_ERROR.noPermission)
       requester.sendEvent(eventFrame(event, path));
   };
+  let hasRoom = true;
+  const add = (path: string, kinds: number): void => {
+    hasRoom &&= watches.add(path, requester, kinds);
+  };
   for (const path of request.dataWatches) {
     const znode = znodeAt(tree, path);
     if (znode === undefined) tell('deleted', path);
     else if (znode.mzxid > relativeZxid) tell('dataChanged', path);
-    else watches.add(path, requester, WATCH.data);
+    else add(path, WATCH.data);
   }
   for (const path of request.existWatches)
-    if (znodeAt(tree, path) === undefined) watches.add(path, requester, WATCH.data);
+    if (znodeAt(tree, path) === undefined) add(path, WATCH.data);
     else tell('created', path);
   for (const path of request.childWatches) {
     const znode = znodeAt(tree, path);
     if (znode === undefined) tell('deleted', path);
     else if (znode.pzxid > relativeZxid) tell('childrenChanged', path);
-    else watches.add(path, requester, WATCH.child);
+    else add(path, WATCH.child);
   }
   // ZooKeeper tells nothing of what these missed.
-  for (const path of persistentWatches) watches.add(path, requester, WATCH.persistent);
-  for (const path of persistentRecursiveWatches) watches.add(path, requester, WATCH.recursive);
+  for (const path of persistentWatches) add(path, WATCH.persistent);
+  for (const path of persistentRecursiveWatches) add(path, WATCH.recursive);
+  return hasRoom;
 }
 
 const ANYBODY: readonly ZkIdentity[] = [{ scheme: 'super', id: '' }];

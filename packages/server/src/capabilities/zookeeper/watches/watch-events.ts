@@ -4,7 +4,7 @@ import type { TreeChange } from '@synod/coordination/tree/tree-commands.ts';
 import { type Acl, PERMISSION, type ZkIdentity } from '@synod/coordination/tree/znode.ts';
 import { framed } from '../records/jute.ts';
 import { REPLY_HEADER, WATCHER_EVENT } from '../records/records.ts';
-import type { NodeEventKind, WatchTable } from './watch-table.ts';
+import type { NodeEventKind, WatchOwner, WatchTable } from './watch-table.ts';
 
 const EVENT_TYPES: Readonly<Record<NodeEventKind, number>> = {
   created: 1,
@@ -17,7 +17,7 @@ const SYNC_CONNECTED = 3;
 /** The zxid of events that tell what a client missed. */
 const NO_ZXID = -1;
 
-export interface EventReceiver {
+export interface EventReceiver extends WatchOwner {
   readonly identities: readonly ZkIdentity[];
   /** @param frame with its length */
   sendEvent(frame: Uint8Array): void;

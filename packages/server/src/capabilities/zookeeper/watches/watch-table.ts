@@ -3,6 +3,10 @@
  * again when they reconnect.
  */
 
+import { TextMap } from '@synod/coordination/state/text-map.ts';
+import type { StandingMemory } from '../../../base/admission/admission.ts';
+import { WATCHES_ENDED_A_JOB, ZOOKEEPER_WATCH_BYTES } from '../../../base/admission/limits.ts';
+
 /** Kinds of watches, as bits. A connection may have several of them at one path. */
 export const WATCH = {
   /** Fires once, when the node is created, changed or deleted. */
@@ -28,10 +32,15 @@ const CONCERNED: Readonly<Record<NodeEventKind, number>> = {
   childrenChanged: WATCH.child | WATCH.persistent,
 };
 
-export class WatchTable<Watcher extends object> {
-  private readonly byPath = new Map<string, Set<Watcher>>();
+export interface WatchOwner {
+  /** It must be the same each time. Undefined: its watches have no limit. */
+  readonly watchMemory?: StandingMemory;
+}
+
+export class WatchTable<Watcher extends WatchOwner> {
+  private readonly byPath = new TextMap<string, Set<Watcher>>();
   /** The kinds of watches of each watcher by path. */
-  private readonly byWatcher = new Map<Watcher, Map<string, number>>();
+  private readonly byWatcher = new Map<Watcher, TextMap<string, number>>();
   /** Paths with a recursive watch, counted for each watcher. While it is 0, no parent needs a look. */
   private recursiveCount = 0;
   private total = 0;
@@ -49,11 +58,13 @@ export class WatchTable<Watcher extends object> {
     return this.byWatcher.size;
   }
 
-  add(path: string, watcher: Watcher, kinds: number): void {
-    const paths = this.byWatcher.get(watcher) ?? new Map<string, number>();
-    if (paths.size === 0) this.byWatcher.set(watcher, paths);
+  /** @returns false if the watcher's share of the memory has no room for it */
+  add(path: string, watcher: Watcher, kinds: number): boolean {
+    const paths = this.byWatcher.get(watcher) ?? new TextMap<string, number>();
     const before = paths.get(path) ?? 0;
     if (before === 0) {
+      if (watcher.watchMemory?.take(bytesOf(path)) === false) return false;
+      if (paths.size === 0) this.byWatcher.set(watcher, paths);
       const watchers = this.byPath.get(path);
       if (watchers === undefined) this.byPath.set(path, new Set([watcher]));
       else watchers.add(watcher);
@@ -61,6 +72,7 @@ export class WatchTable<Watcher extends object> {
     }
     if ((kinds & ~before & WATCH.recursive) !== 0) this.recursiveCount++;
     paths.set(path, before | kinds);
+    return true;
   }
 
   /** True if the watcher has one of these kinds at the path; `any`: whatever kind. */
@@ -81,6 +93,7 @@ export class WatchTable<Watcher extends object> {
       return true;
     }
     this.total--;
+    watcher.watchMemory?.give(bytesOf(path));
     paths.delete(path);
     if (paths.size === 0) this.byWatcher.delete(watcher);
     const watchers = this.byPath.get(path)!;
@@ -93,8 +106,24 @@ export class WatchTable<Watcher extends object> {
     return this.byWatcher.has(watcher);
   }
 
+  /** Very many watches end over several turns. The watcher may hear of events until then. */
   removeAllOf(watcher: Watcher): void {
-    for (const path of [...(this.byWatcher.get(watcher)?.keys() ?? [])]) this.remove(path, watcher, 'any');
+    if (!this.isWatching(watcher)) return;
+    const steps = this.removeInSteps(watcher);
+    const memory = watcher.watchMemory;
+    if (memory === undefined) Array.from(steps);
+    else memory.tearDown(steps);
+  }
+
+  private *removeInSteps(watcher: Watcher): Generator<void> {
+    let weight = 0;
+    for (const path of this.pathsOf(watcher)) {
+      this.remove(path, watcher, 'any');
+      weight += Math.ceil(bytesOf(path) / 1024);
+      if (weight < WATCHES_ENDED_A_JOB) continue;
+      weight = 0;
+      yield;
+    }
   }
 
   /** Those whom an event concerns, each once. Uses up their one-shot watches. */
@@ -120,6 +149,11 @@ export class WatchTable<Watcher extends object> {
   pathsOf(watcher: Watcher): Iterable<string> {
     return this.byWatcher.get(watcher)?.keys() ?? [];
   }
+}
+
+/** A character may take two bytes. */
+function bytesOf(path: string): number {
+  return ZOOKEEPER_WATCH_BYTES + 2 * path.length;
 }
 
 /** `/a/b` for `/a/b/c`, then `/a`, then `/`. */

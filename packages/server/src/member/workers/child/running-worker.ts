@@ -153,7 +153,11 @@ export class RunningWorker {
       peerLost: (peer) => this.streams.destroyAllOf(peer),
       diskFigures: (from, bytes) => this.disk.hear(from, bytes),
       copies: () => groups.copies(),
-      memoryUse,
+      async memoryUse() {
+        const use = await memoryUse();
+        // What clients hold here is no stored data.
+        return { ...use, liveBytes: Math.max(0, use.liveBytes - host.admission.clientBytes) };
+      },
       collectGarbage,
       catchUp: (name) => groups.catchUp(name),
       sumAt: (name, index) => groups.sumAt(name, index),
