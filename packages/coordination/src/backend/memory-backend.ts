@@ -134,6 +134,19 @@ export class MemoryBackend implements Backend {
     });
   }
 
+  writeAhead(done: (error: Error | undefined) => void): void {
+    const writes = this.fresh.filter(mayGoAhead);
+    this.enqueue({
+      rows: 0,
+      ahead: [],
+      done,
+      change: (committed) => {
+        for (const write of writes) committed.write(write);
+        return committed;
+      },
+    });
+  }
+
   view(): BackendView {
     const tables = this.current.copy();
     return {

@@ -18,7 +18,7 @@ export interface UpkeepParts {
     | 'whenSettled'
     | 'writeRows'
   >;
-  readonly backend: Pick<Backend, 'pendingRows' | 'pendingBytes' | 'progress'>;
+  readonly backend: Pick<Backend, 'pendingRows' | 'pendingBytes' | 'progress' | 'writeAhead'>;
   readonly clock: Clock;
   readonly paces: Pick<
     MemberPaces,
@@ -47,7 +47,7 @@ export class Upkeep {
   constructor(parts: UpkeepParts) {
     this.parts = parts;
     this.lastCommitMs = parts.clock.nowMs();
-    parts.machine.deferRows(() => this.writeRowsLater());
+    parts.machine.deferRows(() => this.beginRows());
   }
 
   /** How long the commit under way has made no progress. */
@@ -58,13 +58,11 @@ export class Upkeep {
   tick(): void {
     this.beginSweep();
     const { machine, backend, clock, paces } = this.parts;
-    if (this.committing && (this.isWritingRows || this.committing.progress !== backend.progress))
-      this.noteProgress();
+    if (this.committing && this.committing.progress !== backend.progress) this.noteProgress();
     // Rows removed by a sweep need a commit even without new entries: only then is their space free.
     const hasWork = machine.appliedIndex !== machine.durableIndex || backend.pendingRows > 0;
     if (this.committing || !hasWork) return;
-    const isMuch = backend.pendingRows >= paces.commitRows || backend.pendingBytes >= COMMIT_BYTES;
-    if (!isMuch && clock.nowMs() - this.lastCommitMs < paces.commitIntervalMs) return;
+    if (this.pendingShare < 1 && clock.nowMs() - this.lastCommitMs < paces.commitIntervalMs) return;
     this.commit(() => {});
   }
 
@@ -82,17 +80,33 @@ export class Upkeep {
     this.stopped = true;
   }
 
-  private writeRowsLater(): void {
+  private beginRows(): void {
     if (this.isWritingRows) return;
     this.isWritingRows = true;
-    const { machine, clock, paces } = this.parts;
+    this.writeRowsLater(this.pendingShare);
+  }
+
+  /** @param pendingShare after the last write ahead */
+  private writeRowsLater(pendingShare: number): void {
+    const { machine, backend, clock, paces, failed } = this.parts;
     const { puts } = machine.tally;
     clock.defer(() => {
-      this.isWritingRows = false;
+      if (this.stopped) return;
+      if (this.committing) this.noteProgress();
       // One more row for each put. Otherwise a client that puts and deletes could hold commits back for ever.
-      if (!this.stopped && machine.writeRows(paces.deletedRowsATurn + machine.tally.puts - puts))
-        this.writeRowsLater();
+      this.isWritingRows = machine.writeRows(paces.deletedRowsATurn + machine.tally.puts - puts);
+      if (!this.isWritingRows) return;
+      if (backend.writeAhead === undefined || this.pendingShare < pendingShare + 1)
+        this.writeRowsLater(Math.min(pendingShare, this.pendingShare));
+      // A deletion is the remedy for a full memory, so its rows must not pile up there.
+      else backend.writeAhead((error) => (error ? failed(error) : this.writeRowsLater(this.pendingShare)));
     });
+  }
+
+  /** From 1 on, the uncommitted rows are worth a commit. */
+  private get pendingShare(): number {
+    const { backend, paces } = this.parts;
+    return Math.max(backend.pendingRows / paces.commitRows, backend.pendingBytes / COMMIT_BYTES);
   }
 
   private beginSweep(): void {

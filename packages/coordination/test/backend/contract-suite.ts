@@ -128,6 +128,21 @@ export function backendContract(name: string, create: () => Promise<BackendUnder
     return after;
   });
 
+  check('S8 S11 only new revisions go ahead of their commit', async (subject) => {
+    const { backend } = subject;
+    backend.put(TABLE.revisions, bytes('a'), bytes('1'));
+    await commit(backend);
+    backend.remove(TABLE.revisions, bytes('a'));
+    backend.put(TABLE.meta, bytes('index'), bytes('8'));
+    for (const key of ['c', 'b']) backend.put(TABLE.revisions, bytes(key), bytes('2'));
+    assert.equal(await new Promise((resolve) => backend.writeAhead!(resolve)), undefined);
+    assert.deepEqual(rows(backend), ['b=2', 'c=2']);
+    const after = await subject.powerCut();
+    assert.deepEqual(rows(after.backend), ['a=1', 'b=2', 'c=2']);
+    assert.equal(after.backend.get(TABLE.meta, bytes('index')), undefined);
+    return after;
+  });
+
   check('S8 a commit holds what was written before it was asked for, and nothing later', async (subject) => {
     const { backend } = subject;
     backend.put(TABLE.revisions, bytes('a'), bytes('1'));

@@ -13,7 +13,8 @@ test('removed rows are committed once, even without new entries', () => {
     machine: {
       appliedIndex: logIndex(7),
       durableIndex: logIndex(7),
-      atRest: (job) => job(),
+      whenSettled: (job) => job(),
+      deferRows() {},
       persist(done) {
         commits++;
         world.pendingRows = 0;
@@ -59,7 +60,8 @@ test('reclaim calls back once the sweep is complete and committed', () => {
     machine: {
       appliedIndex: logIndex(8),
       durableIndex: logIndex(7),
-      atRest: (job) => job(),
+      whenSettled: (job) => job(),
+      deferRows() {},
       persist: (done) => void commits.push(done),
       sweep: () => sweepSteps > 0 && --sweepSteps > 0,
       tally: new KeyspaceTally(),
@@ -94,7 +96,8 @@ test('a sweep pauses while many removed rows are not committed', () => {
     machine: {
       appliedIndex: logIndex(7),
       durableIndex: logIndex(7),
-      atRest: (job) => job(),
+      whenSettled: (job) => job(),
+      deferRows() {},
       persist: (done) => void commits.push(done),
       sweep() {
         world.pendingRows += 10;
@@ -135,7 +138,8 @@ test('the time of each sweep step and of the whole compaction is measured', () =
     machine: {
       appliedIndex: logIndex(7),
       durableIndex: logIndex(7),
-      atRest: (job) => job(),
+      whenSettled: (job) => job(),
+      deferRows() {},
       persist: () => {},
       sweep() {
         if (left === 0) return false;
@@ -172,7 +176,13 @@ test('HE1: a commit counts as hung only while the store makes no progress', () =
   const backend = { pendingBytes: 0, pendingRows: 1, progress: 0 };
   let nowMs = 0;
   const upkeep = new Upkeep({
-    machine: { appliedIndex: logIndex(7), durableIndex: logIndex(7), atRest() {}, persist() {} } as never,
+    machine: {
+      appliedIndex: logIndex(7),
+      durableIndex: logIndex(7),
+      whenSettled() {},
+      deferRows() {},
+      persist() {},
+    } as never,
     backend,
     clock: { nowMs: () => nowMs, defer() {} },
     paces: { commitRows: 1, commitIntervalMs: 1_000, sweepRowsATurn: 1 },
@@ -186,4 +196,36 @@ test('HE1: a commit counts as hung only while the store makes no progress', () =
     return upkeep.committingMs;
   });
   assert.deepEqual(hungAfter, [0, 20_000, 0, 0, 20_000, 40_000]);
+});
+
+test('S11 the rows of a large deletion outpace the puts, and leave the memory in parts', () => {
+  const jobs: (() => void)[] = [];
+  const world = { left: 100, due() {}, wentAhead: [] as number[] };
+  const tally = new KeyspaceTally();
+  const backend = {
+    pendingRows: 0,
+    pendingBytes: 0,
+    writeAhead(done: () => void) {
+      world.wentAhead.push(backend.pendingRows);
+      backend.pendingRows = 0;
+      done();
+    },
+  };
+  const writeRows = (rows: number): boolean => {
+    backend.pendingRows += rows;
+    world.left -= rows;
+    return world.left > 0;
+  };
+  new Upkeep({
+    machine: { tally, writeRows, deferRows: (due) => Object.assign(world, { due }) },
+    backend,
+    clock: { nowMs: () => 0, defer: (job) => jobs.push(job) },
+    paces: { commitRows: 30, deletedRowsATurn: 10 },
+  } as never);
+  world.due();
+  for (let job = jobs.shift(); job !== undefined; job = jobs.shift()) {
+    tally.puts += 10;
+    job();
+  }
+  assert.deepEqual([world.left, world.wentAhead], [0, [40, 40]]);
 });

@@ -153,14 +153,15 @@ export class LmdbBackend implements Backend {
   }
 
   commit(done: (error: Error | undefined) => void): void {
-    assert(!this.closed, 'a closed backend is not committed');
-    if (this.failure !== undefined) {
-      done(this.failure);
-      return;
-    }
-    this.sealed.push({ overlay: this.fresh, done });
-    this.fresh = new Overlay();
-    this.writeSealed();
+    this.seal(done, () => {
+      const { fresh } = this;
+      this.fresh = new Overlay();
+      return fresh;
+    });
+  }
+
+  writeAhead(done: (error: Error | undefined) => void): void {
+    this.seal(done, () => this.fresh.takeRevisions());
   }
 
   /** Replaces the file by a copy without unused pages. Rows written meanwhile stay visible in the overlays. */
@@ -223,6 +224,16 @@ export class LmdbBackend implements Backend {
     const overlays = [this.fresh];
     for (let index = this.sealed.length - 1; index >= 0; index--) overlays.push(this.sealed[index]!.overlay);
     return overlays;
+  }
+
+  private seal(done: SealedOverlay['done'], take: () => Overlay): void {
+    assert(!this.closed, 'a closed backend is not committed');
+    if (this.failure !== undefined) {
+      done(this.failure);
+      return;
+    }
+    this.sealed.push({ overlay: take(), done });
+    this.writeSealed();
   }
 
   /** Writes sealed overlays one after the other. Only one call runs at a time. */

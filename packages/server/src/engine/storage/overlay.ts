@@ -67,6 +67,7 @@ export class Overlay {
   private late = new RisingRows();
   /** Bytes of keys and values, including overwritten ones. */
   bytes = 0;
+  private tableBytes = 0;
 
   get rowCount(): number {
     let count = this.rising.size + this.late.size;
@@ -75,12 +76,14 @@ export class Overlay {
   }
 
   put(table: Table, key: Uint8Array, value: Written): void {
-    this.bytes += key.length + (value === REMOVED ? 0 : value.length);
+    const bytes = key.length + (value === REMOVED ? 0 : value.length);
+    this.bytes += bytes;
     const rows = this.tables.get(table);
     if (table === TABLE.revisions && value !== REMOVED && rows?.get(key) === undefined) {
       if (this.rising.append(key, value)) return;
       if (this.rising.get(key) === undefined && this.late.append(key, value)) return;
     }
+    this.tableBytes += bytes;
     if (rows === undefined) this.tables.set(table, new TableRows([[latin1Decode(key), value]]));
     else rows.put(latin1Decode(key), value);
   }
@@ -103,6 +106,15 @@ export class Overlay {
     copy.late = this.late.frozen();
     copy.bytes = this.bytes;
     return copy;
+  }
+
+  /** Moves the new revisions to an overlay that counts as older than this one. */
+  takeRevisions(): Overlay {
+    const taken = new Overlay();
+    [taken.rising, this.rising] = [this.rising, taken.rising];
+    [taken.late, this.late] = [this.late, taken.late];
+    [taken.bytes, this.bytes] = [this.bytes - this.tableBytes, this.tableBytes];
+    return taken;
   }
 
   /** The rows of all tables but that of the revisions. Do not write to the overlay meanwhile. */
