@@ -34,7 +34,11 @@ export interface StoreReport {
   readonly usedBytes: number;
   /** 0: no quota. */
   readonly quotaBytes: number;
-  readonly alarms: readonly { readonly member: string; readonly kind: AlarmKind }[];
+  readonly alarms: readonly {
+    readonly member: string;
+    readonly kind: AlarmKind;
+    readonly isAutomatic?: boolean;
+  }[];
   /** How long the commit under way has taken. Undefined: the member runs an earlier release. */
   readonly committingMs?: number;
 }

@@ -1,6 +1,6 @@
 /**
  * Keeps this member's store below its quota. Refuses commands that would not fit, raises the alarm that stops writes
- * in the whole cluster, and clears its own alarm once there is space again. The leader clears that of a former host.
+ * in the whole cluster, and clears its own alarm once there is space again. The leader clears that of a host that is gone or down.
  * History under automatic compaction goes before any of that. A member whose memory is full counts as having a full store.
  */
 
@@ -10,6 +10,7 @@ import { FULL_STORE_SHARE } from '../limits.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import type { StateCommand } from '../state/state-module.ts';
 import type { HistoryShedding } from './history-shedding.ts';
+import type { Reachable } from './quorum-care.ts';
 
 export interface SpaceGuardParts {
   /** As 16 hex digits. */
@@ -23,6 +24,9 @@ export interface SpaceGuardParts {
   /** Undefined: only clients compact. */
   readonly history?: Pick<HistoryShedding, 'shed' | 'isUnderWay'> | undefined;
   readonly isMemoryFull?: (() => boolean) | undefined;
+  readonly peers: () => readonly Reachable[];
+  /** Called in each tick while this member is full. */
+  readonly staysFull: () => void;
   /** Submits a command of the member itself. `done` is called whatever the result. */
   readonly submit: (command: AlarmCommand, done: () => void) => void;
   readonly raised: (storedBytes: number, storeBytesMax: number) => void;
@@ -77,7 +81,8 @@ export class SpaceGuard {
   /** Checks the size. Every member does so, because commands from other members fill its store, too. */
   tick(): void {
     const hasAlarm = this.parts.machine.hasAlarm('noSpace');
-    if (hasAlarm) this.clearOfFormerHost();
+    if (hasAlarm) this.clearOfAbsentHost();
+    if (hasAlarm && this.own()?.isAutomatic) this.parts.staysFull();
     if (this.parts.isMemoryFull?.() === true) {
       // The index of history takes memory too.
       if (hasAlarm) this.shed();
@@ -127,14 +132,17 @@ export class SpaceGuard {
     if (this.own()?.isAutomatic === true) this.ask('clear');
   }
 
-  private clearOfFormerHost(): void {
+  /** A host that returns raises its alarm again, if it is still full. */
+  private clearOfAbsentHost(): void {
     const { role, membership } = this.parts.replica.status();
+    const isAbsent = (member: string): boolean =>
+      !allMembers(membership).includes(memberId(member)) ||
+      this.parts
+        .peers()
+        .some(({ peer, connectedSinceMs }) => peer === member && connectedSinceMs === undefined);
     const left = this.parts.machine
       .alarms()
-      .find(
-        ({ member, kind, isAutomatic }) =>
-          kind === 'noSpace' && isAutomatic && !allMembers(membership).includes(memberId(member)),
-      );
+      .find(({ member, kind, isAutomatic }) => kind === 'noSpace' && isAutomatic && isAbsent(member));
     if (role === 'leader' && left !== undefined) this.ask('clear', left.member);
   }
 

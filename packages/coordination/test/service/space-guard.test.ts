@@ -4,8 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Alarm, type AlarmCommand, type Command, key, putCommand, revision } from '@synod/coordination';
 import { SHIPPED_MODULES } from '../../src/machine/registry.ts';
+import { lastDeletionFreer } from '../../src/member/space-work.ts';
 import { HistoryShedding } from '../../src/service/history-shedding.ts';
 import { SpaceGuard, type SpaceGuardParts } from '../../src/service/space-guard.ts';
+import { MachineUnderTest } from '../machine/machine-under-test.ts';
 
 const SELF = '00000000000000aa';
 const MEMBERSHIP = { voters: [SELF], outgoingVoters: [], learners: ['00000000000000bb'], learnersNext: [] };
@@ -26,6 +28,8 @@ function subject(storeBytesMax = MAX, more: Partial<SpaceGuardParts> = {}) {
   const world = { stored: 0, alarms: [] as Alarm[], notices: [] as number[], role: 'follower' };
   const asked: { readonly command: AlarmCommand; readonly done: () => void }[] = [];
   const guard = new SpaceGuard({
+    peers: () => [],
+    staysFull: () => {},
     ...more,
     self: SELF,
     machine: {
@@ -143,6 +147,40 @@ test('the leader clears the automatic alarm of a former host, and no other', () 
     asked.map(({ command }) => [command.kind, command.alarm]),
     [['clear', alarm('dd')]],
   );
+});
+
+test('the leader clears the automatic alarm of a host that is down', () => {
+  const link = { peer: '00000000000000bb', connectedSinceMs: 1 as number | undefined };
+  const { world, tickAt, kinds } = subject(MAX, { peers: () => [link] });
+  Object.assign(world, {
+    role: 'leader',
+    alarms: [{ member: link.peer, kind: 'noSpace', isAutomatic: true }],
+  });
+  tickAt(0);
+  assert.deepEqual(kinds(), []);
+  link.connectedSinceMs = undefined;
+  tickAt(0);
+  assert.deepEqual(kinds(), ['clear']);
+});
+
+test('a full member frees a large deletion that is the last revision, once a client has compacted to there', () => {
+  const state = new MachineUnderTest();
+  const { machine } = state;
+  state.run({ module: 'versions', kind: 'raise', version: SHIPPED_MODULES.version } as Command);
+  const free = lastDeletionFreer({
+    machine,
+    submit: (command, done) => done(state.run(command)[0]!),
+    observe() {},
+  });
+  const rowsAfter = (command: Command): number => {
+    state.run(command);
+    free();
+    while (machine.sweep(10_000));
+    return state.revisionRows();
+  };
+  state.run(...Array.from({ length: 1_500 }, (_, at) => putCommand(key(`k${at}`), new Uint8Array(1))));
+  assert.equal(rowsAfter({ ...DELETE, span: { from: key('k'), to: key('l') } }), 3_000);
+  assert.equal(rowsAfter({ module: 'keyspace', kind: 'compact', revision: machine.revision }), 0);
 });
 
 test('a member that restarts without a quota clears its alarm', () => {

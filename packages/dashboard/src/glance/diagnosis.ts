@@ -69,9 +69,9 @@ function alarms({ alarms, members }: ClusterGlance): ClusterFinding[] {
     return kind === 'noSpace'
       ? {
           tone: 'bad',
-          fact: `Alarm NOSPACE: the store of ${name} is full, so writes fail.`,
+          fact: `Alarm NOSPACE: the store or the memory of ${name} is full, so writes fail.`,
           advice:
-            'Delete keys and run `synod compaction now`, or raise `--quota-backend-bytes`. If the alarm stays, run `synod alarm disarm`.',
+            'Delete keys and run `synod compaction now`, or raise the limit that `synod health` names. If the alarm stays, run `synod alarm disarm`.',
         }
       : {
           tone: 'bad',

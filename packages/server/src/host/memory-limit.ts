@@ -4,6 +4,11 @@ import type { MemberConfig } from './member-config.ts';
 
 type MemoryConfig = Pick<MemberConfig, 'memoryBytesMax' | 'workers' | 'capabilityThreads'>;
 
+/** The log of a group is trimmed when it takes this share of the limit. */
+export const LOG_MEMORY_SHARE = 1 / 16;
+/** The same while a member that lags needs the log. */
+export const LAGGARD_MEMORY_SHARE = 1 / 4;
+
 /** `--memory-limit`, or else the limit of the container or the machine. It includes the workers. */
 export function memoryLimitOf({ memoryBytesMax }: MemoryConfig): number {
   return memoryBytesMax ?? Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());

@@ -267,7 +267,7 @@ export class OwnCalls {
     if (refusal !== undefined)
       throw new OwnCallError(
         STATUS.permissionDenied,
-        'permission denied: this needs the root role. In a managed cluster, source the admin.env of a member',
+        'permission denied: this needs the root role. In a managed cluster, the admin.env of each member has the credentials of root',
       );
     for (const [name, kind] of Object.entries(needs)) (kind === 'text' ? textIn : textsIn)(call, name);
   }

@@ -2,11 +2,13 @@
  * Notices when the stored data outgrows the member's memory. It warns first. Then the groups raise the alarm NOSPACE, which stops
  * writes in the whole cluster, until data is deleted or the member has more memory.
  */
+
 import { bytesText } from '@synod/dashboard/text/quantities.ts';
 import type { Log } from '../base/log/log.ts';
 import type { MetricFamilies } from '../base/metrics/families.ts';
 import type { MemoryUse } from '../base/runtime/memory-use.ts';
 import { failure, type HealthFinding, warning } from '../host/health.ts';
+import { HOW_TO_FREE_MEMORY } from '../services/health/log-words.ts';
 
 /** Shares of the limit. Between the last two, the state stays as it is. */
 const WARNING_SHARE = 0.65;
@@ -19,9 +21,6 @@ const SAMPLE_MS = 1_000;
 const SAMPLES = 5;
 /** A member that takes no writes makes too little garbage for a collection. So it forces one at this interval. */
 const COLLECTION_MS = 30_000;
-
-const REMEDY =
-  'Delete data and run `synod compaction now`, or give the member more memory and a higher `--memory-limit`. `synod top` shows the largest prefixes.';
 
 export interface MemoryWatchParts {
   readonly limitBytes: number;
@@ -53,10 +52,11 @@ export class MemoryWatch {
     if (nowMs < this.nextSampleMs) return;
     this.nextSampleMs = Number.POSITIVE_INFINITY;
     if (this.share >= (this.isFull ? FREE_SHARE : FULL_SHARE) && nowMs >= this.nextCollectionMs) {
-      this.nextCollectionMs = nowMs + COLLECTION_MS;
       await this.parts.collectGarbage().catch(() => {});
       await this.sample();
       this.judge(this.share >= (this.isFull ? FREE_SHARE : FULL_SHARE));
+      // Data that has nearly filled the memory may fill it at any moment.
+      this.nextCollectionMs = !this.isFull && this.share >= WARNING_SHARE ? nowMs : nowMs + COLLECTION_MS;
     } else {
       await this.sample();
       this.judge(this.isFull && this.share >= FREE_SHARE);
@@ -65,10 +65,11 @@ export class MemoryWatch {
   }
 
   findings(): HealthFinding[] {
-    if (this.isFull) return [failure(`The memory is full, so writes are refused: ${this.figures}.`, REMEDY)];
+    if (this.isFull)
+      return [failure(`The memory is full, so writes are refused: ${this.figures}.`, HOW_TO_FREE_MEMORY)];
     return this.share < WARNING_SHARE
       ? []
-      : [warning(`The stored data nearly fills the memory: ${this.figures}.`, REMEDY)];
+      : [warning(`The memory is nearly full: ${this.figures}.`, HOW_TO_FREE_MEMORY)];
   }
 
   addMetrics(metrics: MetricFamilies): void {
@@ -110,7 +111,7 @@ export class MemoryWatch {
     const { log } = this.parts;
     if (isFull && !this.isFull)
       log.warn(`the memory is full, and no member takes more data: ${this.figures}`, {
-        'what-to-do': REMEDY,
+        'what-to-do': HOW_TO_FREE_MEMORY,
       });
     if (!isFull && this.isFull) log.info('the memory has room again');
     this.isFull = isFull;

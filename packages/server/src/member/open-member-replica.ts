@@ -1,4 +1,5 @@
 /** Opens a member's replicas on its data directory, with the consensus core that the member is configured for. */
+
 import { randomBytes } from 'node:crypto';
 import {
   allMembers,
@@ -30,6 +31,7 @@ import { CLOCK } from '../base/runtime/runtime.ts';
 import type { GroupReplicaRequest } from '../engine/groups/group-surroundings.ts';
 import { findLostEnd } from '../engine/storage/journal-end.ts';
 import type { MemberConfig } from '../host/member-config.ts';
+import { LAGGARD_MEMORY_SHARE, LOG_MEMORY_SHARE, memoryLimitOf } from '../host/memory-limit.ts';
 import { findMissingEntry, journalFailure } from './damage.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import { feedAddressOf, type PeerBook } from './peer-book.ts';
@@ -88,6 +90,11 @@ function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<Opened
   const logBytesMax = Math.min(
     request.trimming?.logBytesMax ?? TRIMMING_DEFAULTS.logBytesMax,
     logBytesMaxIn(config.journalDirectory ?? config.dataDirectory),
+    LOG_MEMORY_SHARE * memoryLimitOf(config),
+  );
+  const laggardLogBytesMax = Math.min(
+    request.trimming?.laggardLogBytesMax ?? 0,
+    LAGGARD_MEMORY_SHARE * memoryLimitOf(config),
   );
   return new Promise((resolve, reject) => {
     openReplica(
@@ -97,7 +104,12 @@ function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<Opened
         ...journalOptions(owner, request),
         electionTimeoutTicks: electionTicks,
         tickMs: config.heartbeatMs,
-        trimming: { snapshotCount: config.snapshotCount, ...request.trimming, logBytesMax },
+        trimming: {
+          snapshotCount: config.snapshotCount,
+          ...request.trimming,
+          logBytesMax,
+          laggardLogBytesMax,
+        },
         makeCore: (recovered, incarnation) => makeCore(owner, request, recovered, incarnation),
       },
       (result) => {

@@ -41,6 +41,12 @@ test('AD8 it warns, then refuses, and takes writes again once data is deleted', 
   assert.equal(await after(30, {}), 'fine');
 });
 
+test('data that fills the memory just after a collection is noticed within seconds', async () => {
+  const { after } = watched();
+  assert.equal(await after(6, { privateBytes: 750, liveBytes: 400, garbage: 200 }), 'warning');
+  assert.equal(await after(6, { liveBytes: 600 }), 'failure');
+});
+
 test('a peak, garbage, and answers under way are not stored data', async () => {
   const { after } = watched();
   await after(9, { privateBytes: 300, liveBytes: 200 });

@@ -226,6 +226,11 @@ const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]]
     '',
     /^failure Alarm NOSPACE: the store of group q is full at m1/,
   ],
+  [
+    surveyOf([storing(1, [{ member: 'm1', kind: 'noSpace', isAutomatic: true }]), {}, {}]),
+    '',
+    /^failure Alarm NOSPACE: the memory of m1 is full/,
+  ],
   [surveyOf([{}, OLDER, OLDER]), 'm2', /^warning .*releases: 1 at m1; an older one at m2 and m3/],
   [
     surveyOf([{ q: { followers: ['m2'] } }, OLDER, OLDER]),

@@ -27,7 +27,7 @@ const EXPLANATIONS = {
   tooLarge: 'the request exceeds a limit',
   quotaExceeded: "the bucket's quota is used up; delete files or raise the quota",
   noSpace:
-    'too few disks have room above --min-free-bytes and --files-reserve-bytes, or --quota-backend-bytes is reached; delete files and empty the trash, or add space',
+    'too few disks have room above --min-free-bytes and --files-reserve-bytes, or --quota-backend-bytes or --memory-limit is reached; delete files and empty the trash, or add space; `synod health` names the cause',
   eventsWaiting:
     "too many events wait for this target; see `synod health`, or take it out of the bucket's notification",
   unavailable:

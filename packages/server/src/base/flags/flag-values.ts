@@ -92,6 +92,8 @@ export function invalid({ text, origin }: GivenValue, expected: string): never {
 
 /** The bytes of a size such as `8G` or `100MiB`; undefined if the text is not one. */
 export function bytesOfSize(text: string): number | undefined {
-  const [, count, unit] = /^(\d+)([kmgt])(?:i?b)?$/i.exec(text.trim()) ?? [];
-  return unit === undefined ? undefined : Number(count) * 1024 ** ('kmgt'.indexOf(unit.toLowerCase()) + 1);
+  const [, count, unit] = /^(\d+(?:\.\d+)?) ?([kmgt])(?:i?b)?$/i.exec(text.trim()) ?? [];
+  return unit === undefined
+    ? undefined
+    : Math.floor(Number(count) * 1024 ** ('kmgt'.indexOf(unit.toLowerCase()) + 1));
 }

@@ -1,6 +1,7 @@
 /** Whether each group is served, and would be without some members. */
 
 import { majoritySize } from '@synod/consensus';
+import type { StoreReport } from '@synod/coordination/control/copy-facts.ts';
 import {
   type GroupFailure,
   groupFailure,
@@ -19,7 +20,7 @@ import {
 import { namespaceOfGroup } from '@synod/coordination/namespaces/namespaces-module.ts';
 import { counted, listText, percentText } from '@synod/dashboard/text/quantities.ts';
 import { degraded, failure, type HealthFinding, warning } from '../../host/health.ts';
-import { howToFree } from './log-words.ts';
+import { HOW_TO_FREE_MEMORY, howToFree } from './log-words.ts';
 
 const QUOTA_SHARE_MAX = 0.8;
 /** `synod group list` has the others. */
@@ -40,15 +41,17 @@ export function groupFindings(survey: Survey, without: readonly string[]): Healt
   });
   // A member that is down has the same effect on most groups.
   const alike = [...Map.groupBy(troubled, ({ finding }) => JSON.stringify(finding)).values()];
+  const ofStores = survey.groups.flatMap((group) => [
+    ...storeFailures(survey, group).map((failing) => ofStoreFailure(failing, survey)),
+    ...storeWarnings(survey, group),
+  ]);
   return [
     ...alike.map((groups) => {
       const { finding } = groups[0]!;
       return { ...finding, problem: `In ${groupsText(groups)}, ${finding.problem}` };
     }),
-    ...survey.groups.flatMap((group) => [
-      ...storeFailures(survey, group).map((failing) => ofStoreFailure(failing, survey)),
-      ...storeWarnings(survey, group),
-    ]),
+    // A full memory has the same effect on all groups.
+    ...Array.from(Map.groupBy(ofStores, ({ problem }) => problem).values(), (equal) => equal[0]!),
   ];
 }
 
@@ -165,7 +168,7 @@ export function ofStoreFailure(failing: StoreFailure, survey: Survey): HealthFin
       `Start the members that are down. Or choose a wrong member by the hashes in the log, stop it, and run \`synod rebuild --group ${name}\` there.`,
     );
   const who = survey.nameOf(failing.alarm.member);
-  if (failing.alarm.kind === 'noSpace') return ofFullStore(name, who);
+  if (failing.alarm.kind === 'noSpace') return ofNoSpace(survey, name, failing.alarm);
   const namespace = namespaceOfGroup(name);
   return failure(
     `Alarm CORRUPT: the data of ${who} differs from that of the others, so writes fail.`,
@@ -177,9 +180,9 @@ export function ofStoreFailure(failing: StoreFailure, survey: Survey): HealthFin
 
 function* storeWarnings(survey: Survey, { name, newest }: SurveyedGroup): Generator<HealthFinding> {
   const alarms = newest?.store?.alarms ?? [];
-  for (const { member, kind } of alarms)
-    if (kind === 'noSpace' && namespaceOfGroup(name) !== undefined)
-      yield { ...ofFullStore(name, survey.nameOf(member)), severity: 'warning' };
+  for (const alarm of alarms)
+    if (alarm.kind === 'noSpace' && namespaceOfGroup(name) !== undefined)
+      yield { ...ofNoSpace(survey, name, alarm), severity: 'warning' };
   for (const { id, report } of survey.listed) {
     const { usedBytes = 0, quotaBytes = 0 } = report?.replicas[name]?.store ?? {};
     if (
@@ -194,7 +197,12 @@ function* storeWarnings(survey: Survey, { name, newest }: SurveyedGroup): Genera
   }
 }
 
-function ofFullStore(group: string, member: string): HealthFinding {
+function ofNoSpace(survey: Survey, group: string, alarm: StoreReport['alarms'][number]): HealthFinding {
+  const member = survey.nameOf(alarm.member);
+  const store = survey.listed.find(({ id }) => id === alarm.member)?.report?.replicas[group]?.store;
+  // A member raises the alarm by itself for one of two reasons.
+  if (alarm.isAutomatic && store !== undefined && store.usedBytes < store.quotaBytes / 2)
+    return failure(`Alarm NOSPACE: the memory of ${member} is full, so writes fail.`, HOW_TO_FREE_MEMORY);
   return failure(
     `Alarm NOSPACE: the store of group ${group} is full at ${member}, so writes fail.`,
     howToFree(group) + (group === FIRST_GROUP ? ' If the alarm stays, run `synod alarm disarm`.' : ''),

@@ -58,7 +58,7 @@ export function errorOf(failure: Failure | ServiceFailure): SqsError {
         'RequestThrottled',
         failure.kind === 'serviceFailure' && failure.detail !== undefined
           ? `Nothing was stored, because ${failure.detail}`
-          : 'The store is full. Delete messages, or raise --quota-backend-bytes.',
+          : 'The store is full. Delete messages, or raise --quota-backend-bytes. `synod health` tells whether the memory is full instead.',
       );
     case 'requestTooLarge':
       return new SqsError(
