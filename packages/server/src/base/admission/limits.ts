@@ -60,9 +60,5 @@ export const REQUEST_BYTES = 2 * 1024;
 export const STANDING_SHARE = 1 / 4;
 /** These bytes are on Node's heap, which has a limit of its own. */
 export const STANDING_BYTES_MAX = 2 ** 30;
-/** What a watch of etcd, a watch of ZooKeeper and a blocking query of Consul take in memory besides their keys. */
-export const ETCD_WATCH_BYTES = 900;
-export const ZOOKEEPER_WATCH_BYTES = 400;
-export const BLOCKING_QUERY_BYTES = 8 * 1024;
 /** When a client has left, one job ends so many of its watches. A watch counts once more for each KiB of its key. */
 export const WATCHES_ENDED_A_JOB = 1_000;

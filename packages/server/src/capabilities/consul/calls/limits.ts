@@ -37,3 +37,6 @@ export const JSON_DEPTH_MAX = 64;
 
 /** Rules in one policy. More are refused. */
 export const POLICY_RULES_MAX = 1_000;
+
+/** What a blocking query takes in memory besides its URL. */
+export const BLOCKING_QUERY_BYTES = 8 * 1024;

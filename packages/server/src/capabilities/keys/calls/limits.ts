@@ -71,3 +71,6 @@ export const WAITING_MESSAGE_BYTES = 128;
 export const MESSAGE_BYTES_A_JOB = 16 * 1024;
 /** Messages that are served while their client is behind with reading. Further ones wait until it has caught up. */
 export const MESSAGES_UNREAD_MAX = 1024;
+
+/** What a watch takes in memory besides its keys. */
+export const WATCH_BYTES = 900;

@@ -10,7 +10,7 @@ import { MESSAGE_OVERHEAD_BYTES } from '@synod/network/grpc/limits.ts';
 import { STATUS, STATUS_NAMES, type StatusCode } from '@synod/network/grpc/status.ts';
 import { SYSTEM_CLOCK, type Timer, type TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { StandingMemory } from '../../../base/admission/admission.ts';
-import { ETCD_WATCH_BYTES, WATCHES_ENDED_A_JOB } from '../../../base/admission/limits.ts';
+import { WATCHES_ENDED_A_JOB } from '../../../base/admission/limits.ts';
 import type { Work } from '../../../base/admission/work.ts';
 import { ETCD_ERRORS, type EtcdErrorCode } from '../calls/error-table.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
@@ -18,6 +18,7 @@ import { type Identity, userOf } from '../calls/identity.ts';
 import {
   BATCHING_WATCHES_MIN,
   WATCH_ANSWERS_WAITING_BYTES_MAX,
+  WATCH_BYTES,
   WATCH_BYTES_AT_ONCE_MAX,
   WATCH_EVENTS_AT_ONCE_MAX,
   WATCHES_PER_STREAM_MAX,
@@ -218,7 +219,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
       this.refuse(statusText(caller));
       return;
     }
-    const bytes = ETCD_WATCH_BYTES + request.key.length + request.rangeEnd.length;
+    const bytes = WATCH_BYTES + request.key.length + request.rangeEnd.length;
     if (!this.memory.take(bytes)) {
       this.refuse(REFUSALS.noMemory);
       return;

@@ -5,7 +5,7 @@
 
 import { TextMap } from '@synod/coordination/state/text-map.ts';
 import type { StandingMemory } from '../../../base/admission/admission.ts';
-import { WATCHES_ENDED_A_JOB, ZOOKEEPER_WATCH_BYTES } from '../../../base/admission/limits.ts';
+import { WATCHES_ENDED_A_JOB } from '../../../base/admission/limits.ts';
 
 /** Kinds of watches, as bits. A connection may have several of them at one path. */
 export const WATCH = {
@@ -18,6 +18,9 @@ export const WATCH = {
   /** Fires when the node or anything below it is created, changed or deleted, and stays. */
   recursive: 8,
 } as const;
+
+/** What a watch takes in memory besides its path. */
+const WATCH_BYTES = 400;
 
 const ANY = WATCH.data | WATCH.child | WATCH.persistent | WATCH.recursive;
 const ONE_SHOT = WATCH.data | WATCH.child;
@@ -153,7 +156,7 @@ export class WatchTable<Watcher extends WatchOwner> {
 
 /** A character may take two bytes. */
 function bytesOf(path: string): number {
-  return ZOOKEEPER_WATCH_BYTES + 2 * path.length;
+  return WATCH_BYTES + 2 * path.length;
 }
 
 /** `/a/b` for `/a/b/c`, then `/a`, then `/`. */
