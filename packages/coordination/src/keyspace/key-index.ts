@@ -31,7 +31,7 @@ interface BlockDeletion extends BlockPart {
 }
 
 /** A span that is not a single key. */
-export type KeyRange = KeySpan & { readonly to: Key };
+export type WideSpan = KeySpan & { readonly to: Key };
 
 /** So many keys were deleted from one block. None is before `from`. */
 export interface DeletedRun {
@@ -102,7 +102,7 @@ export class KeyIndex {
   }
 
   /** Deletes the keys of a span, as changes from `firstSub` on in key order. Visits each block, but few entries. */
-  deleteAll({ from, to }: KeyRange, revision: number, firstSub: number): DeletedRun[] {
+  deleteAll({ from, to }: WideSpan, revision: number, firstSub: number): DeletedRun[] {
     const runs: DeletedRun[] = [];
     let sub = firstSub;
     for (const part of this.partsOf(from, to)) {

@@ -18,7 +18,7 @@ import {
   revision as toRevision,
 } from '../state/values.ts';
 import type { ChangePlace, KeyEntry } from './key-entry.ts';
-import { KeyIndex, type KeyRange } from './key-index.ts';
+import { KeyIndex, type WideSpan } from './key-index.ts';
 import { LateTombstones } from './late-tombstones.ts';
 import {
   decodeRow,
@@ -157,7 +157,7 @@ export class KeyspaceStore {
   }
 
   /** As `remove` for every key of a range, which has some. Visits only the attached keys, and yields after each. The rows follow later. */
-  *removeAll(range: KeyRange, revision: Revision, firstSub: number): Generator<void, void> {
+  *removeAll(range: WideSpan, revision: Revision, firstSub: number): Generator<void, void> {
     this.tombstones.add(revision, firstSub, this.index.deleteAll(range, revision, firstSub));
     this.indexRevision = revision;
     for (const key of this.leaseOfKey.keys()) {

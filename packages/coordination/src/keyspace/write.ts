@@ -18,7 +18,7 @@ import {
   revision as toRevision,
 } from '../state/values.ts';
 import type { KeyEntry } from './key-entry.ts';
-import type { KeyRange } from './key-index.ts';
+import type { WideSpan } from './key-index.ts';
 import type {
   DeleteRangeCommand,
   DeleteRangeResult,
@@ -41,7 +41,7 @@ export class KeyspaceWrite implements EntryInProgress {
   /** The changes, but for those of `deletedRanges`. */
   readonly events: KeyEvent[] = [];
   /** Large deletions. Only the history has their events. */
-  deletedRanges: KeyRange[] | undefined = undefined;
+  deletedRanges: WideSpan[] | undefined = undefined;
   private changeCount = 0;
   private hasSkipped = false;
 

@@ -29,8 +29,8 @@ export class Turns {
   /** True while the end of a turn is planned or running. */
   private isPlanned = false;
   private jobBeganMs: number | undefined = undefined;
-  /** Of the job that `goesOnNow` has begun. */
-  private openLane: RequestLane | undefined = undefined;
+  /** The job that `goesOnNow` has begun. */
+  private open: { readonly lane: RequestLane; readonly request: object } | undefined = undefined;
   private lastClient: LaneClient | undefined = undefined;
   private sharedUntilMs = Number.NEGATIVE_INFINITY;
   private turnEndedMs: number;
@@ -65,16 +65,18 @@ export class Turns {
     return true;
   }
 
-  /** As `runNow`, for a job that is the caller's continuation through promises. @returns false if it must wait for `later` */
-  goesOnNow(lane: RequestLane): boolean {
+  /**
+   * As `runNow`, for a job that is the request's continuation through promises. Only one request at a time can have such a job, because
+   * promises continue side by side, and their time is known only afterwards.
+   */
+  goesOnNow(lane: RequestLane, request: object): boolean {
     const { afterPromises } = this.clock;
     if (afterPromises === undefined || this.waitingCount > 0 || this.isSpent) return false;
-    if (this.openLane === lane) return true;
-    if (this.openLane !== undefined) this.endOpenJob();
-    else if (this.jobBeganMs !== undefined) return true;
-    else afterPromises(this.endOpenJob);
+    if (this.jobBeganMs === undefined) afterPromises(this.endOpenJob);
+    else if (this.open?.request !== request) return false;
+    else this.endOpenJob();
     this.plan();
-    this.openLane = lane;
+    this.open = { lane, request };
     this.jobBeganMs = this.clock.nowMs();
     return true;
   }
@@ -144,8 +146,8 @@ export class Turns {
   }
 
   private readonly endOpenJob = (): void => {
-    if (this.openLane !== undefined) this.endJob(this.openLane);
-    this.openLane = undefined;
+    if (this.open !== undefined) this.endJob(this.open.lane);
+    this.open = undefined;
   };
 
   private endJob(lane: RequestLane): void {

@@ -86,7 +86,7 @@ export class Work {
 
   /** Resolves when its turn comes. What follows counts as its time, until it waits again. Rejects with a WorkRefusal. */
   turn(): Promise<void> {
-    if (!this.isOver && this.parts.turns.goesOnNow(this.lane)) return NOW;
+    if (!this.isOver && this.parts.turns.goesOnNow(this.lane, this)) return NOW;
     return new Promise((resolve, reject) =>
       this.queue(() => (this.isOver ? reject(CLIENT_GONE) : resolve())),
     );
