@@ -25,7 +25,7 @@ import type { HeaderList } from './hpack/header-field.ts';
 import { InboundFrames } from './inbound-frames.ts';
 import type { Http2Limits, KeepaliveLimits } from './limits.ts';
 import { PingGuard } from './ping-guard.ts';
-import { ReadGate } from './read-gate.ts';
+import { ReadGate, type ReadingPace } from './read-gate.ts';
 import { RequestBudget } from './request-budget.ts';
 import { SendScheduler } from './send-scheduler.ts';
 import { type ConnectionRole, encodeSettings, initialPeerSettings, type PeerSettings } from './settings.ts';
@@ -53,6 +53,7 @@ export interface ConnectionOptions {
   readonly flusher: TurnFlusher;
   /** Server only. Default: those of the system's event loop. */
   readonly turns?: FairTurns;
+  readonly paceReading?: ReadingPace | undefined;
   /** A monotonic clock, in milliseconds. */
   readonly clock: () => number;
   /** Runs a function once, after this many milliseconds. */
@@ -126,6 +127,7 @@ export class Http2Connection implements Http2StreamOwner {
       output: this.output,
       pace: this.pace,
       turns: options.turns ?? SYSTEM_TURNS,
+      paceReading: options.paceReading,
       limits,
       clock,
       later: options.later,
@@ -212,6 +214,7 @@ export class Http2Connection implements Http2StreamOwner {
       }
     }
     if (offset < chunk.length) this.reader.push(chunk, offset);
+    this.gate.pace(chunk.length);
   }
 
   private readOn(): void {

@@ -21,6 +21,7 @@ import {
   SERVER_LIMITS,
   TICK_MS,
 } from './limits.ts';
+import type { ReadingPace } from './read-gate.ts';
 import type { Http2Stream, StreamHandler } from './stream.ts';
 
 /** Receives the events of connections, for the log. */
@@ -50,6 +51,7 @@ export interface Http2ListenerOptions {
   readonly limits?: Partial<Http2Limits>;
   readonly keepalive?: Partial<KeepaliveLimits>;
   readonly observer?: Http2Observer;
+  readonly paceReading?: ReadingPace;
   /** Default: the system's. */
   readonly clock?: TimerClock;
 }
@@ -188,6 +190,7 @@ class Listener implements Http2Listener {
       keepalive: this.keepalive,
       flusher: this.flusher,
       turns: this.turns,
+      paceReading: this.options.paceReading,
       clock: () => this.clock.nowMs(),
       later: (run, milliseconds) => this.clock.setTimeout(run, milliseconds).unref(),
       peerCommonName,

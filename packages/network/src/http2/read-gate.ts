@@ -9,7 +9,13 @@ import type { AnswerPace } from './answer-pace.ts';
 import type { ConnectionOutput } from './connection-output.ts';
 import { type Http2Limits, OVERHEAD_PAUSE_MS_MIN, type OverheadRate } from './limits.ts';
 
+/** Called after a long read. @returns false if the socket may not be read before `go` is called */
+export type ReadingPace = (socket: Duplex, bytes: number, go: () => void) => boolean;
+
+const PACED_CHUNK_BYTES = 16 * 1024;
+
 export interface ReadGateParts {
+  readonly paceReading: ReadingPace | undefined;
   readonly socket: Duplex;
   readonly output: ConnectionOutput;
   readonly pace: Pick<AnswerPace, 'isPeerBehind'>;
@@ -28,6 +34,8 @@ type State =
   | 'reading'
   /** It has had its share of this turn. The next turn of the event loop ends this. */
   | 'yielding'
+  /** It has read much. `paceReading` ends this. */
+  | 'paced'
   /** The overhead budget is used up. A timer ends this. */
   | 'overdrawn'
   /** Too many of our frames wait for the peer. Sending them ends this. */
@@ -66,6 +74,13 @@ export class ReadGate {
   mayBegin(): boolean {
     if (this.state === 'reading' && this.isPeerBehind()) this.stop('unread');
     return this.state === 'reading';
+  }
+
+  /** Called after the bytes of a chunk are parsed. */
+  pace(bytes: number): void {
+    if (bytes < PACED_CHUNK_BYTES || this.state !== 'reading') return;
+    if (this.parts.paceReading?.(this.parts.socket, bytes, () => this.end('paced')) === false)
+      this.stop('paced');
   }
 
   /** The socket has room for our answers again. */

@@ -51,6 +51,7 @@ export interface StandingMemory {
   tearDown(steps: Iterator<unknown>): void;
 }
 
+const READING: RequestKind = { name: '(reading long requests)' };
 const TEARING_DOWN: RequestKind = { name: '(ending watches)' };
 
 export class Admission {
@@ -103,6 +104,11 @@ export class Admission {
     if (response.destroyed) work.end();
     else response.once('close', () => work.end());
     return work;
+  }
+
+  /** As `Work.mayReadOn`, for bytes of a connection that belong to no request yet. */
+  mayReadOn(address: string | undefined, user: string | undefined, bytes: number, go: () => void): boolean {
+    return this.begin(READING, address, user).mayReadOn(bytes, go);
   }
 
   /** Counts a further message of a stream as a request in the reports. */

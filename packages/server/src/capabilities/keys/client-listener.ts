@@ -3,6 +3,7 @@
  * ports of its own.
  */
 
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { assert } from '@synod/consensus';
 import { MESSAGE_OVERHEAD_BYTES } from '@synod/network/grpc/limits.ts';
@@ -92,6 +93,8 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
     grpcObserver: options.observer,
     grpcLimits: { messageBytesMax: config.requestBytesMax + MESSAGE_OVERHEAD_BYTES },
     partialMessages: admission.memory,
+    paceReading: (socket, bytes, go) =>
+      admission.mayReadOn((socket as Socket).remoteAddress, undefined, bytes, go),
     limits: {
       listenerQueueBytesMax: admission.figures.bytesMax,
       concurrentStreamsMax: config.concurrentStreamsMax,

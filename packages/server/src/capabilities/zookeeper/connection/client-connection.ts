@@ -76,7 +76,6 @@ export interface ClientConnectionHost {
   readonly rate?: SharedRate | undefined;
 }
 
-const LONG_FRAME = { name: 'zookeeper (reading)' };
 const PING_XID = -2;
 const AUTH_XID = -4;
 const NO_SASL: LoginAnswer = { error: ERROR.ok, token: null };
@@ -397,14 +396,12 @@ export class ClientConnection implements Requester {
 
   /** A long frame is read in turns. */
   private paceReading(bytes: number): void {
-    const work = this.host.admission.begin(LONG_FRAME, this.address, this.login.user);
     const readOn = (): void => {
-      work.end();
       this.awaitsTurn = false;
       this.regulate();
     };
     this.awaitsTurn = true;
-    if (work.mayReadOn(bytes, readOn)) readOn();
+    if (this.host.admission.mayReadOn(this.address, this.login.user, bytes, readOn)) readOn();
     else this.regulate();
   }
 
