@@ -43,11 +43,11 @@ export class KvReads {
 
   private find(call: ConsulCall, name: string): Promise<ConsulAnswer> {
     const key = this.names.keyOf(name);
-    return this.block(call, [{ from: key, to: undefined }], async () => {
+    const read = async (linearizable = false): Promise<IndexedAnswer> => {
       const [mayRead, revision, record] = await readModule(
         call.service,
         batchesModule,
-        false,
+        linearizable,
         (batches) =>
           [readerOf(batches, call)(key), batches.keys.revision, batches.keys.recordOf(key)] as const,
       );
@@ -56,7 +56,10 @@ export class KvReads {
       return call.query.has('raw')
         ? raw(record)
         : json([kvPair(name, record)], { index: record.modRevision });
-    });
+    };
+    // One key is little work, so it needs no further turn after its quorum round.
+    if (call.options.index === 0) return read(call.options.mode !== 'stale');
+    return this.block(call, [{ from: key, to: undefined }], read);
   }
 
   /** A blocking read looks only at the index until that has risen. */
