@@ -31,8 +31,15 @@ export interface Disk {
   /**
    * Creates a file of `sizeBytes` zeros, and its directory if needed. The name is durable when `done` is called. Fails
    * if the file exists. `maySkipZeros`: the file will get large writes, so its blocks need not be allocated in advance.
+   * Nor need the rest of them be, once `isAwaited` returns true.
    */
-  create(path: string, sizeBytes: number, done: DiskCallback, maySkipZeros?: boolean): void;
+  create(
+    path: string,
+    sizeBytes: number,
+    done: DiskCallback,
+    maySkipZeros?: boolean,
+    isAwaited?: () => boolean,
+  ): void;
   /** Writes at an offset and makes it durable (write, then fdatasync) before `done`. */
   writeDurably(path: string, offset: number, chunks: readonly Uint8Array[], done: DiskCallback): void;
   /** Writes at an offset. The bytes are durable only after a later `sync`. */

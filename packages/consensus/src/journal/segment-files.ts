@@ -179,7 +179,15 @@ export class SegmentFiles {
       waiting?.();
       this.noticeIdle();
     };
-    this.disk.create(this.preparedPath, sizeBytes, made, this.usualFrameBytes >= SPARSE_FRAME_BYTES_MIN);
+    // A burst of writes may use up the last segment before the zeros of this one are written.
+    const isAwaited = this.whenPrepared === undefined ? () => this.whenPrepared !== undefined : undefined;
+    this.disk.create(
+      this.preparedPath,
+      sizeBytes,
+      made,
+      this.usualFrameBytes >= SPARSE_FRAME_BYTES_MIN,
+      isAwaited,
+    );
   }
 
   /** Removes segments one at a time, oldest first, so that a crash leaves no gap. */

@@ -87,17 +87,28 @@ export class NodeDisk implements Disk {
     });
   }
 
-  create(path: string, sizeBytes: number, done: DiskCallback, maySkipZeros = false): void {
+  create(
+    path: string,
+    sizeBytes: number,
+    done: DiskCallback,
+    maySkipZeros = false,
+    isAwaited = () => false,
+  ): void {
     this.enqueue(path, done, (finish) => {
       fs.mkdir(dirname(this.absolute(path)), { recursive: true, mode: 0o700 }, (directoryError) => {
         if (directoryError !== null) return finish(directoryError);
         fs.open(this.absolute(path), 'wx+', 0o600, (openError, descriptor) => {
           if (openError !== null) return finish(openError);
           this.descriptors.set(path, descriptor);
-          (maySkipZeros ? resize : writeZeros)(descriptor, sizeBytes, (zeroError) => {
-            if (zeroError === null) this.syncDirectories(path, finish);
-            else finish(zeroError);
-          });
+          writeZeros(
+            descriptor,
+            sizeBytes,
+            () => maySkipZeros || isAwaited(),
+            (zeroError) => {
+              if (zeroError === null) this.syncDirectories(path, finish);
+              else finish(zeroError);
+            },
+          );
         });
       });
     });
@@ -285,10 +296,14 @@ function resize(descriptor: number, sizeBytes: number, finish: Finish): void {
 }
 
 /** Write the zeros. In a file that only has the size, every later sync would have to allocate blocks. */
-function writeZeros(descriptor: number, sizeBytes: number, finish: Finish): void {
+function writeZeros(descriptor: number, sizeBytes: number, skipsRest: () => boolean, finish: Finish): void {
   const writeFrom = (offset: number): void => {
     if (offset >= sizeBytes) {
       fs.fsync(descriptor, finish);
+      return;
+    }
+    if (skipsRest()) {
+      resize(descriptor, sizeBytes, finish);
       return;
     }
     const piece = ZEROS.subarray(0, sizeBytes - offset);
