@@ -10,6 +10,8 @@ import {
   OPERATION_WEIGHT,
   PERIOD_MS,
   SHARED_TURN_MS,
+  SLOW_WRITE_MS,
+  SLOW_WRITES_SHARE,
   TRANSFER_BYTES_A_MS,
   TURN_MS,
   WINDOW_WEIGHT_MAX,
@@ -177,6 +179,42 @@ for (const [baseMs, writesAMs] of [
     assert.ok(flooded > 0.9 * 500 * writesAMs, `${flooded} writes`);
     assert.ok(slowestMs <= 1.3 * baseMs + 2 * WRITE_DELAY_MS, `${slowestMs} ms`);
   });
+
+test("AD4 a full window rests while a modest client's writes are slow, and not for long after", () => {
+  const world = new SteppedAdmission();
+  const underWay: Work[] = [];
+  const write = (user: string, into: Work[]): void => {
+    const work = world.begin(user, 'write');
+    work.run(
+      () =>
+        work.mayWrite(WINDOW_WEIGHT_MAX * Number(user === 'flooder'), 1, () => into.push(work)) &&
+        into.push(work),
+    );
+  };
+  const quietWrite = (tookMs: number): void => {
+    const own: Work[] = [];
+    write('quiet', own);
+    world.nowMs += tookMs;
+    own[0]!.end();
+    world.turns();
+  };
+  const goesOnAtOnce = (): boolean => {
+    world.nowMs += 10;
+    underWay.pop()!.end();
+    world.turns();
+    return underWay.length > 0;
+  };
+  world.begin('flooder').run(() => {});
+  quietWrite(1);
+  world.begin('quiet').run(() => {});
+  times(5, () => write('flooder', underWay));
+  assert.equal(goesOnAtOnce(), true);
+  quietWrite(2 * SLOW_WRITE_MS);
+  assert.equal(goesOnAtOnce(), false);
+  world.pass(2 * SLOW_WRITE_MS);
+  times(1 / SLOW_WRITES_SHARE, () => quietWrite(1));
+  assert.equal(goesOnAtOnce(), true);
+});
 
 test('AD3 the newest job of a lane goes first while its requests give up after long waits', () => {
   const world = new SteppedAdmission();

@@ -83,7 +83,7 @@ export class Admission {
       budget,
       turns,
       answers: new LongAnswers(budget, Math.min(ANSWER_SHARE * memoryBytes, ANSWER_BYTES_MAX), timers),
-      windows: new WriteWindows(turns, clock),
+      windows: new WriteWindows(turns, timers),
       refusals: { busy: 0, tooLarge: 0, stalled: 0 },
     };
   }

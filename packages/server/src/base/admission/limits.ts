@@ -51,8 +51,15 @@ export const OPERATION_WEIGHT = 1024;
 export const WINDOW_WEIGHT_MIN = 16 * 1024;
 export const WINDOW_WEIGHT_MAX = 4 * 1024 * 1024;
 /** Windows grow until full ones make a write take this much longer, or this share of its time if that is more. */
-export const WRITE_DELAY_MS = 8;
+export const WRITE_DELAY_MS = 5;
 export const WRITE_DELAY_SHARE = 1 / 4;
+/** A modest client's write is slow if it takes longer than this, and than so many of the fastest writes. */
+export const SLOW_WRITE_MS = 25;
+export const SLOW_WRITE_FACTOR = 3;
+/** Full windows rest until only this share of the modest clients' writes is slow. */
+export const SLOW_WRITES_SHARE = 1 / 50;
+/** A place in a full window rests at most so many times as long as its write took. */
+export const WINDOW_REST_MAX = 3;
 /** What a waiting request takes in memory besides its message. */
 export const REQUEST_BYTES = 2 * 1024;
 

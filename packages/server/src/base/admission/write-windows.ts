@@ -4,16 +4,34 @@
  *
  * How much the members take in a millisecond depends on their disks, processors and links. So the size of a window follows the
  * measured delay, as in FAST TCP.
+ *
+ * Even a small window can keep processors and disks busy all the time, and then a few writes of the others are very late. While that
+ * happens, each place in a full window rests after its write.
  */
 
+import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { RequestLane } from './lanes.ts';
-import { WINDOW_WEIGHT_MAX, WINDOW_WEIGHT_MIN, WRITE_DELAY_MS, WRITE_DELAY_SHARE } from './limits.ts';
-import type { TurnClock, Turns } from './turns.ts';
+import {
+  ACTIVE_MS,
+  SLOW_WRITE_FACTOR,
+  SLOW_WRITE_MS,
+  SLOW_WRITES_SHARE,
+  WINDOW_REST_MAX,
+  WINDOW_WEIGHT_MAX,
+  WINDOW_WEIGHT_MIN,
+  WRITE_DELAY_MS,
+  WRITE_DELAY_SHARE,
+} from './limits.ts';
+import type { Turns } from './turns.ts';
 
 /** Writes in a window up to this weight cause each other next to no delay. */
 const LIGHT_WEIGHT = 2 * WINDOW_WEIGHT_MIN;
 /** How much one write counts in the average of light writes. */
 const LIGHT_WRITE_SHARE = 1 / 16;
+/** How much longer the rests become after one slow write. */
+const REST_STEP = 1;
+/** With each write, the fastest time becomes so much longer. So it follows a network that has become slower. */
+const FASTEST_GROWTH = 1.005;
 
 export interface WindowedWrite {
   readonly lane: RequestLane;
@@ -24,7 +42,9 @@ export interface WindowedWrite {
 interface WriteWindow {
   /** With the time when each was let in, and the weight of the window then. */
   readonly underWay: Map<WindowedWrite, { readonly sinceMs: number; readonly weight: number }>;
+  /** Of the writes under way, and of the places that rest. */
   weight: number;
+  restingCount: number;
   /** Oldest first. */
   readonly waiting: WindowedWrite[];
 }
@@ -35,12 +55,16 @@ export class WriteWindows {
   weightMax = WINDOW_WEIGHT_MIN;
   /** What a write takes while all windows are light. */
   private lightMs = 0;
+  /** Of the modest clients, whose writes do not fill their windows. */
+  private readonly modest = { fastestMs: Number.POSITIVE_INFINITY, lastMs: 0 };
+  /** A place rests so many times as long as its write took. */
+  private rest = 0;
   /** By owner. Only those with a write. */
   private readonly windows = new Map<string, WriteWindow>();
   private readonly turns: Pick<Turns, 'isShared'>;
-  private readonly clock: TurnClock;
+  private readonly clock: TimerClock;
 
-  constructor(turns: Pick<Turns, 'isShared'>, clock: TurnClock) {
+  constructor(turns: Pick<Turns, 'isShared'>, clock: TimerClock) {
     this.turns = turns;
     this.clock = clock;
   }
@@ -54,7 +78,7 @@ export class WriteWindows {
     const { owner } = write.lane.client;
     let window = this.windows.get(owner);
     if (window === undefined) {
-      window = { underWay: new Map(), weight: 0, waiting: [] };
+      window = { underWay: new Map(), weight: 0, restingCount: 0, waiting: [] };
       this.windows.set(owner, window);
     }
     if (window.waiting.length === 0 && this.takes(window, write, this.clock.nowMs())) return true;
@@ -66,21 +90,52 @@ export class WriteWindows {
   leave(write: WindowedWrite): void {
     const { owner } = write.lane.client;
     const window = this.windows.get(owner)!;
-    const { underWay, waiting } = window;
-    const entered = underWay.get(write);
-    const nowMs = this.clock.nowMs();
-    if (entered === undefined) this.endWait(waiting, waiting.indexOf(write));
-    else {
-      this.resize(write.weight, entered.weight, nowMs - entered.sinceMs);
-      underWay.delete(write);
-      window.weight -= write.weight;
+    const entered = window.underWay.get(write);
+    if (entered === undefined) {
+      this.endWait(window.waiting, window.waiting.indexOf(write));
+      this.free(owner, window, 0);
+      return;
     }
+    const nowMs = this.clock.nowMs();
+    const tookMs = nowMs - entered.sinceMs;
+    const isFull = window.waiting.length > 0;
+    window.underWay.delete(write);
+    if (!isFull && window.restingCount === 0 && entered.weight <= LIGHT_WEIGHT)
+      this.noteModest(tookMs, nowMs);
+    else if (nowMs - this.modest.lastMs > ACTIVE_MS) this.rest = 0;
+    this.resize(write.weight, entered.weight, tookMs);
+    if (!isFull || this.rest === 0) {
+      this.free(owner, window, write.weight);
+      return;
+    }
+    window.restingCount++;
+    const endRest = (): void => {
+      window.restingCount--;
+      this.free(owner, window, write.weight);
+    };
+    this.clock.setTimeout(endRest, Math.min(this.rest * tookMs, ACTIVE_MS)).unref();
+  }
+
+  private free(owner: string, window: WriteWindow, weight: number): void {
+    const { waiting } = window;
+    const nowMs = this.clock.nowMs();
+    window.weight -= weight;
     while (waiting.length > 0) {
       const at = waiting[0]!.lane.isNewestFirst(nowMs) ? waiting.length - 1 : 0;
       if (!this.takes(window, waiting[at]!, nowMs)) break;
       this.endWait(waiting, at).go();
     }
-    if (underWay.size === 0) this.windows.delete(owner);
+    if (isEmpty(window)) this.windows.delete(owner);
+  }
+
+  private noteModest(tookMs: number, nowMs: number): void {
+    const { modest } = this;
+    modest.lastMs = nowMs;
+    modest.fastestMs = Math.min(tookMs, FASTEST_GROWTH * modest.fastestMs);
+    const isSlow =
+      this.waitingCount > 0 && tookMs > Math.max(SLOW_WRITE_MS, SLOW_WRITE_FACTOR * modest.fastestMs);
+    const rest = this.rest + REST_STEP * (Number(isSlow) - SLOW_WRITES_SHARE);
+    this.rest = Math.min(Math.max(rest, 0), WINDOW_REST_MAX);
   }
 
   private endWait(waiting: WindowedWrite[], at: number): WindowedWrite {
@@ -89,7 +144,7 @@ export class WriteWindows {
   }
 
   private takes(window: WriteWindow, write: WindowedWrite, nowMs: number): boolean {
-    const isFull = window.underWay.size > 0 && window.weight + write.weight > this.weightMax;
+    const isFull = !isEmpty(window) && window.weight + write.weight > this.weightMax;
     if (isFull && this.turns.isShared) return false;
     window.weight += write.weight;
     window.underWay.set(write, { sinceMs: nowMs, weight: window.weight });
@@ -103,8 +158,12 @@ export class WriteWindows {
     // A window that is not used says nothing about its size.
     if (2 * windowWeight < this.weightMax) return;
     const allowedMs = this.lightMs + Math.max(WRITE_DELAY_MS, WRITE_DELAY_SHARE * this.lightMs);
-    const fitting = windowWeight * Math.min(2, allowedMs / tookMs);
+    const fitting = windowWeight * Math.min(this.rest > 0 ? 1 : 2, allowedMs / tookMs);
     const resized = this.weightMax + ((fitting - this.weightMax) * ownWeight) / windowWeight;
     this.weightMax = Math.min(Math.max(resized, WINDOW_WEIGHT_MIN), WINDOW_WEIGHT_MAX);
   }
+}
+
+function isEmpty({ underWay, restingCount }: WriteWindow): boolean {
+  return underWay.size + restingCount === 0;
 }
