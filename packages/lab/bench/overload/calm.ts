@@ -52,7 +52,9 @@ export class Calm {
         );
         this.running.push(servers);
         const processIds = await servers.start();
-        const clients = Object.values(await servers.visitors()).map((visitor) => new Client(visitor));
+        const clients = Object.values(await servers.visitors()).map(
+          (visitor) => new Client(visitor, { reading: 'discards' }),
+        );
         await fill(clients[0]!);
         sides.push({ processIds, clients });
       }

@@ -2,7 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { BUILDS_A_LANE_MAX, STALL_MS_MAX, WAIT_MS_MAX } from '../../src/base/admission/limits.ts';
+import {
+  BUILDS_A_LANE_MAX,
+  LONG_WAIT_MS,
+  OVERRUN_WAITING_MIN,
+  STALL_MS_MAX,
+  WAIT_MS_MAX,
+} from '../../src/base/admission/limits.ts';
 import { WorkRefusal } from '../../src/base/admission/work-refusal.ts';
 import { type Asked, KINDS, MIB, SteppedAdmission } from './stepped-admission.ts';
 
@@ -136,15 +142,20 @@ test('AD3 a build ends when its last client leaves', () => {
   assert.deepEqual([asked.steps, asked.isClosed, world.admission.figures.heldBytes], [3, true, 0]);
 });
 
-test("a client's builds go in order, and newest first once one has given up", () => {
+test("a client's builds go in order, and newest first once one of many has given up", () => {
   const world = new SteppedAdmission();
-  const all = Array.from({ length: BUILDS_A_LANE_MAX + 4 }, () => world.ask(world.begin('a'), 50));
+  const all = Array.from({ length: BUILDS_A_LANE_MAX + 2 * OVERRUN_WAITING_MIN }, () =>
+    world.ask(world.begin('a'), 50),
+  );
   const begunAfter = (leaving: number): boolean[] => {
     all[leaving]!.work.end();
     world.turns();
-    return all.slice(BUILDS_A_LANE_MAX).map(({ hasBegun }) => hasBegun);
+    return [...all.slice(BUILDS_A_LANE_MAX, BUILDS_A_LANE_MAX + 3), all.at(-1)!].map(
+      ({ hasBegun }) => hasBegun,
+    );
   };
   assert.deepEqual(begunAfter(0), [true, false, false, false]);
+  world.nowMs += LONG_WAIT_MS;
   assert.deepEqual(begunAfter(BUILDS_A_LANE_MAX + 1), [true, false, false, false]);
   assert.deepEqual(begunAfter(1), [true, false, false, true]);
 });

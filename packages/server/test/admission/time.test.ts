@@ -8,6 +8,7 @@ import {
   LONG_WAIT_MS,
   NEWEST_FIRST_MS,
   OPERATION_WEIGHT,
+  OVERRUN_WAITING_MIN,
   PERIOD_MS,
   SHARED_TURN_MS,
   SLOW_WRITE_MS,
@@ -205,13 +206,12 @@ test("AD4 a full window rests while a modest client's writes are slow, and not f
     return underWay.length > 0;
   };
   world.begin('flooder').run(() => {});
-  quietWrite(1);
-  world.begin('quiet').run(() => {});
+  times(2, () => quietWrite(1));
   times(5, () => write('flooder', underWay));
   assert.equal(goesOnAtOnce(), true);
-  quietWrite(2 * SLOW_WRITE_MS);
+  quietWrite(2 * SLOW_WRITE_MS + 1);
   assert.equal(goesOnAtOnce(), false);
-  world.pass(2 * SLOW_WRITE_MS);
+  world.pass(4 * SLOW_WRITE_MS);
   times(1 / SLOW_WRITES_SHARE, () => quietWrite(1));
   assert.equal(goesOnAtOnce(), true);
 });
@@ -232,6 +232,26 @@ test('AD3 the newest job of a lane goes first while its requests give up after l
   assert.deepEqual(served(LONG_WAIT_MS), [3, 2, 1]);
   world.nowMs += NEWEST_FIRST_MS;
   assert.deepEqual(served(0), [1, 2, 3]);
+});
+
+test('AD3 after a request has given up, only a few of its lane wait, and work that has begun goes first', async () => {
+  const world = new SteppedAdmission();
+  const [impatient, begun] = [world.begin('a'), world.begin('a')];
+  begun.later(() => {});
+  world.turns();
+  impatient.later(() => {});
+  world.nowMs += LONG_WAIT_MS;
+  impatient.end();
+  const served: string[] = [];
+  const ask = (work: Work, name: string) =>
+    work.turn().then(
+      () => served.push(name),
+      ({ kind }) => served.push(kind),
+    );
+  const asked = [ask(begun, 'begun'), ...times(OVERRUN_WAITING_MIN + 1, () => ask(world.begin('a'), 'new'))];
+  world.turns();
+  await Promise.all(asked);
+  assert.deepEqual(served, ['busy', 'begun', ...times(OVERRUN_WAITING_MIN, () => 'new')]);
 });
 
 test('new connections are accepted before waiting jobs run, but do not starve them', () => {

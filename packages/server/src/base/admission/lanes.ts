@@ -1,7 +1,15 @@
 /** Who asks for what: a queue and a tally for each kind of request of each client, in bounded memory. */
 import { sourceOf } from '@synod/network/sockets/connection-budget.ts';
 import { FairShare } from './fair-share.ts';
-import { LANES_MAX, NEWEST_FIRST_MS, PERIOD_MS, REPORT_ROWS } from './limits.ts';
+import {
+  LANES_MAX,
+  NEWEST_FIRST_MS,
+  OVERRUN_MS,
+  OVERRUN_WAIT_MS,
+  OVERRUN_WAITING_MIN,
+  PERIOD_MS,
+  REPORT_ROWS,
+} from './limits.ts';
 
 export interface RequestKind {
   /** With the protocol, such as `etcd Range`. It comes from a table of the server, and never from a client. */
@@ -24,7 +32,7 @@ export interface LaneJob {
   readonly lane: RequestLane;
   readonly run: () => void;
   /** Once it is over, the job only cleans up. */
-  readonly request: { readonly isOver: boolean } | undefined;
+  readonly request: { readonly isOver: boolean; readonly hasBegun: boolean } | undefined;
 }
 
 /** A user at one address. */
@@ -56,6 +64,10 @@ export class RequestLane extends FairShare<LaneJob> {
   before = { requests: 0, busyMs: 0 };
   /** A request that has waited for long must look its lane up again. */
   isForgotten = false;
+  /** Requests that wait for their first turn, their window or their build. */
+  waitingCount = 0;
+  /** While the lane is overrun. */
+  private waitingMax = OVERRUN_WAITING_MIN;
   private gaveUpMs = Number.NEGATIVE_INFINITY;
 
   constructor(client: LaneClient, kind: RequestKind) {
@@ -67,15 +79,37 @@ export class RequestLane extends FairShare<LaneJob> {
   /** A request has ended after a long wait. */
   gaveUp(nowMs: number): void {
     this.gaveUpMs = nowMs;
+    this.waitingMax = OVERRUN_WAITING_MIN;
   }
 
-  /** The oldest requests would soon give up too. If they were served first, nearly all answers would come too late. */
+  /** A wait has ended, and the request goes on. The queue gets the length that keeps most waits short. */
+  served(waitedMs: number): void {
+    const step = waitedMs > OVERRUN_WAIT_MS ? -4 : Number(2 * this.waitingCount >= this.waitingMax);
+    this.waitingMax = Math.max(OVERRUN_WAITING_MIN, this.waitingMax + step);
+  }
+
+  isFull(nowMs: number): boolean {
+    return this.waitingCount >= this.waitingMax && this.isOverrun(nowMs);
+  }
+
+  /** Its clients send more than it can serve in the time that they wait. */
+  isOverrun(nowMs: number): boolean {
+    return nowMs - this.gaveUpMs < OVERRUN_MS;
+  }
+
+  /** The oldest requests would soon give up too. If they were served first, nearly all answers would come too late. A short queue needs no such help. */
   isNewestFirst(nowMs: number): boolean {
-    return nowMs - this.gaveUpMs < NEWEST_FIRST_MS;
+    const isCapped = this.waitingCount > 0 && this.waitingCount <= this.waitingMax;
+    return nowMs - this.gaveUpMs < NEWEST_FIRST_MS && !isCapped;
+  }
+
+  /** Work that has begun must not be buried by newer requests. */
+  enqueue(job: LaneJob, nowMs: number): void {
+    this.add(job, this.isNewestFirst(nowMs) && job.request?.hasBegun !== false);
   }
 
   protected override passesOver({ request }: LaneJob, nowMs: number): boolean {
-    return this.isNewestFirst(nowMs) && request?.isOver !== true;
+    return this.isNewestFirst(nowMs) && request?.hasBegun === false && !request.isOver;
   }
 }
 

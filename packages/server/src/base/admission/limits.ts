@@ -12,6 +12,11 @@ export const TRANSFER_BYTES_A_MS = 256 * 1024;
 export const ACTIVE_MS = 1_000;
 /** For this long after a request has given up waiting, the newest of its lane goes first. */
 export const NEWEST_FIRST_MS = 1_000;
+/** For this long after a request has given up waiting, the queue of its lane has a limit. Further requests are refused at once. */
+export const OVERRUN_MS = 10_000;
+/** That limit is at least so many requests, and otherwise what the lane serves in this time. */
+export const OVERRUN_WAITING_MIN = 16;
+export const OVERRUN_WAIT_MS = 250;
 /** A request that ends after a shorter wait has not given up. Its client had another reason. */
 export const LONG_WAIT_MS = 100;
 

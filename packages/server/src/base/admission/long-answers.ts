@@ -8,7 +8,7 @@ import { TextMap } from '@synod/coordination/state/text-map.ts';
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { ByteBudget, ByteHolding } from './byte-budget.ts';
 import type { RequestLane } from './lanes.ts';
-import { BUILDS_A_LANE_MAX, SMALL_BYTES, WAIT_MS_MAX } from './limits.ts';
+import { BUILDS_A_LANE_MAX, LONG_WAIT_MS, SMALL_BYTES, WAIT_MS_MAX } from './limits.ts';
 import { answerTooLarge, BUSY } from './work-refusal.ts';
 
 /** Each step does about a millisecond of work, and may yield the next part, or a number of bytes that it keeps for later steps. */
@@ -99,6 +99,8 @@ export class LongAnswers {
     while (seats.waiting[0]?.isOver) seats.waiting.shift();
     seats.waiting.push(build);
     this.waitingCount++;
+    build.lane.waitingCount++;
+    build.waitsSinceMs = this.clock.nowMs();
     build.patience = this.clock.setTimeout(() => build.finish(BUSY), WAIT_MS_MAX);
     return false;
   }
@@ -109,7 +111,8 @@ export class LongAnswers {
     if (seats?.running.delete(build)) this.seatNext(build.lane, seats);
     else if (build.patience !== undefined) {
       this.endWait(build);
-      build.lane.gaveUp(this.clock.nowMs());
+      const nowMs = this.clock.nowMs();
+      if (nowMs - build.waitsSinceMs >= LONG_WAIT_MS) build.lane.gaveUp(nowMs);
     }
     const { successor } = build;
     if (successor?.isOver === false && this.seat(successor)) successor.beginSoon();
@@ -127,6 +130,7 @@ export class LongAnswers {
     while (next?.isOver);
     if (next !== undefined) {
       this.endWait(next);
+      lane.served(this.clock.nowMs() - next.waitsSinceMs);
       running.add(next);
       next.beginSoon();
     } else if (running.size === 0) this.seats.delete(lane);
@@ -136,6 +140,7 @@ export class LongAnswers {
     this.clock.clear(build.patience);
     build.patience = undefined;
     this.waitingCount--;
+    build.lane.waitingCount--;
   }
 }
 
@@ -147,6 +152,7 @@ export class Build {
   successor: Build | undefined;
   /** Runs while it waits for the client's earlier builds. */
   patience: Timer | undefined;
+  waitsSinceMs = 0;
   private readonly answers: LongAnswers;
   private readonly plan: AnswerPlan<unknown>;
   private readonly readers = new Set<AnswerReader>();

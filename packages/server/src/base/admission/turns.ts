@@ -33,7 +33,7 @@ export class Turns {
   private open: { readonly lane: RequestLane; readonly request: object } | undefined = undefined;
   private lastClient: LaneClient | undefined = undefined;
   private sharedUntilMs = Number.NEGATIVE_INFINITY;
-  private turnEndedMs: number;
+  turnEndedMs: number;
   private accepted = 0;
   private acceptingTurns = 0;
 
@@ -83,7 +83,7 @@ export class Turns {
 
   /** Runs the job at the end of this turn or a later one. What it continues through promises counts as its time. */
   later(lane: RequestLane, run: () => void, request?: LaneJob['request']): void {
-    lane.add({ lane, run, request });
+    lane.enqueue({ lane, run, request }, this.turnEndedMs);
     this.waitingCount++;
     this.plan();
   }

@@ -20,7 +20,7 @@ export const CLIENT_GONE = new WorkRefusal('gone', 'the client has left');
 
 export const BUSY = new WorkRefusal(
   'busy',
-  'this client has too many large requests under way at this member: try again later. `synod top` shows the load',
+  'this client has too many requests under way at this member: try again later. `synod top` shows the load',
 );
 
 export function answerTooLarge(bytesMax: number): WorkRefusal {

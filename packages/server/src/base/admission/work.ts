@@ -26,6 +26,8 @@ const NOW = Promise.resolve();
 export class Work {
   /** It was answered, or its client has left. Monotonic. */
   isOver = false;
+  /** It has had a turn in its present lane. */
+  hasBegun = false;
   private readonly parts: WorkParts;
   private requester: RequestOrigin;
   private knownLane: RequestLane | undefined = undefined;
@@ -48,6 +50,7 @@ export class Work {
     this.requester = { ...this.requester, user: user ?? '', kind };
     if (this.knownLane !== undefined && this.knownLane.requests > 0) this.knownLane.requests--;
     this.knownLane = undefined;
+    this.hasBegun = false;
   }
 
   get isUrgent(): boolean {
@@ -76,17 +79,18 @@ export class Work {
 
   /** As `turn`, for a write: see `mayWrite`. */
   writeTurn(bytes: number, operations: number): Promise<void> {
-    if (!this.parts.windows.areInForce) return this.turn();
-    return new Promise((resolve, reject) => {
-      const end = this.once<undefined>((refusal) => (refusal === undefined ? resolve() : reject(refusal)));
-      if (this.isOver) end(CLIENT_GONE);
-      else if (this.mayWrite(bytes, operations, () => end(undefined))) this.later(() => end(undefined));
-    });
+    if (!this.parts.windows.applyTo(this.lane)) return this.turn();
+    return this.refusable((go) => this.mayWrite(bytes, operations, go) && this.later(go));
   }
 
   /** Resolves when its turn comes. What follows counts as its time, until it waits again. Rejects with a WorkRefusal. */
   turn(): Promise<void> {
-    if (!this.isOver && this.parts.turns.goesOnNow(this.lane, this)) return NOW;
+    const { lane, hasBegun } = this;
+    if (!this.isOver && lane.waitingCount === 0 && this.parts.turns.goesOnNow(lane, this)) {
+      this.hasBegun = true;
+      return NOW;
+    }
+    if (!hasBegun) return this.refusable((go) => this.later(go));
     return new Promise((resolve, reject) =>
       this.queue(() => (this.isOver ? reject(CLIENT_GONE) : resolve())),
     );
@@ -125,7 +129,7 @@ export class Work {
    */
   mayWrite(bytes: number, operations: number, submit: () => void): boolean {
     const { windows, clock } = this.parts;
-    if (this.isOver || this.windowed !== undefined || !windows.areInForce) return true;
+    if (this.isOver || this.windowed !== undefined || !windows.applyTo(this.lane)) return true;
     const weight = bytes + operations * OPERATION_WEIGHT;
     this.windowed = { lane: this.lane, weight, go: () => this.later(submit) };
     if (windows.enter(this.windowed)) return true;
@@ -269,10 +273,30 @@ export class Work {
     return lane;
   }
 
+  /** For a wait before the request has had any effect. A refusal keeps the connection, which a client's timeout would close. */
+  private refusable(wait: (go: () => void) => unknown): Promise<void> {
+    const { lane } = this;
+    const { clock } = this.parts;
+    const sinceMs = clock.nowMs();
+    if (lane.isFull(sinceMs)) return Promise.reject(this.refuse());
+    lane.waitingCount++;
+    return new Promise((resolve, reject) => {
+      const end = this.once<undefined>((refusal) => {
+        lane.waitingCount--;
+        if (refusal !== undefined) return reject(refusal);
+        lane.served(clock.nowMs() - sinceMs);
+        resolve();
+      });
+      if (this.isOver) end(CLIENT_GONE);
+      else wait(() => end(undefined));
+    });
+  }
+
   private queue(job: () => void): void {
     this.waitsSinceMs = this.parts.clock.nowMs();
     const run = (): void => {
       this.waitsSinceMs = undefined;
+      this.hasBegun = true;
       job();
     };
     this.parts.turns.later(this.lane, run, this);

@@ -13,6 +13,7 @@ import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { RequestLane } from './lanes.ts';
 import {
   ACTIVE_MS,
+  LONG_WAIT_MS,
   SLOW_WRITE_FACTOR,
   SLOW_WRITE_MS,
   SLOW_WRITES_SHARE,
@@ -61,16 +62,16 @@ export class WriteWindows {
   private rest = 0;
   /** By owner. Only those with a write. */
   private readonly windows = new Map<string, WriteWindow>();
-  private readonly turns: Pick<Turns, 'isShared'>;
+  private readonly turns: Turns;
   private readonly clock: TimerClock;
 
-  constructor(turns: Pick<Turns, 'isShared'>, clock: TimerClock) {
+  constructor(turns: Turns, clock: TimerClock) {
     this.turns = turns;
     this.clock = clock;
   }
 
-  get areInForce(): boolean {
-    return this.turns.isShared || this.waitingCount > 0;
+  applyTo(lane: RequestLane): boolean {
+    return this.waitingCount > 0 || this.limits(lane);
   }
 
   /** @returns false if the write must wait for its `go`. In any case it must `leave` in the end */
@@ -143,9 +144,14 @@ export class WriteWindows {
     return at === 0 ? waiting.shift()! : waiting.splice(at, 1)[0]!;
   }
 
+  /** A client that is alone needs a window only if its own writes come too late. */
+  private limits(lane: RequestLane): boolean {
+    return this.turns.isShared || lane.isOverrun(this.turns.turnEndedMs);
+  }
+
   private takes(window: WriteWindow, write: WindowedWrite, nowMs: number): boolean {
     const isFull = !isEmpty(window) && window.weight + write.weight > this.weightMax;
-    if (isFull && this.turns.isShared) return false;
+    if (isFull && this.limits(write.lane)) return false;
     window.weight += write.weight;
     window.underWay.set(write, { sinceMs: nowMs, weight: window.weight });
     return true;
@@ -157,7 +163,9 @@ export class WriteWindows {
       this.lightMs += (this.lightMs === 0 ? 1 : LIGHT_WRITE_SHARE) * (tookMs - this.lightMs);
     // A window that is not used says nothing about its size.
     if (2 * windowWeight < this.weightMax) return;
-    const allowedMs = this.lightMs + Math.max(WRITE_DELAY_MS, WRITE_DELAY_SHARE * this.lightMs);
+    const allowedMs =
+      this.lightMs +
+      Math.max(this.turns.isShared ? WRITE_DELAY_MS : LONG_WAIT_MS, WRITE_DELAY_SHARE * this.lightMs);
     const fitting = windowWeight * Math.min(this.rest > 0 ? 1 : 2, allowedMs / tookMs);
     const resized = this.weightMax + ((fitting - this.weightMax) * ownWeight) / windowWeight;
     this.weightMax = Math.min(Math.max(resized, WINDOW_WEIGHT_MIN), WINDOW_WEIGHT_MAX);

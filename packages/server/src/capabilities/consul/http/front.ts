@@ -13,7 +13,7 @@ import { answersForAccess, type WebAccess } from '@synod/network/http1/web-acces
 import { sinkOf } from '@synod/network/sockets/part-sink.ts';
 import { type Admission, kindsOf } from '../../../base/admission/admission.ts';
 import type { Work } from '../../../base/admission/work.ts';
-import { WorkRefusal } from '../../../base/admission/work-refusal.ts';
+import { CLIENT_GONE, WorkRefusal } from '../../../base/admission/work-refusal.ts';
 import type { Audit } from '../../../base/log/audit-entry.ts';
 import { holdAnswer } from '../../../host/http/large-answer.ts';
 import { receiveWholeBody } from '../../../host/http/whole-body.ts';
@@ -87,7 +87,11 @@ export class ConsulFront {
     void this.answer(request, response).catch((error: unknown) => {
       if (error instanceof ConsulError) fail(response, error);
       else if (error instanceof WorkRefusal)
-        fail(response, new ConsulError(error.kind === 'tooLarge' ? 413 : 429, error.message));
+        fail(response, {
+          status: error.kind === 'tooLarge' ? 413 : 429,
+          message: error.message,
+          headers: {},
+        });
       else {
         this.parts.member.log.error('a request of a Consul client failed', { error: String(error) });
         fail(response, new ConsulError(500, 'internal error: see the log of this member'));
@@ -158,7 +162,7 @@ export class ConsulFront {
     await serving;
     const ended = new AbortController();
     // An abort is costly, and nothing waits after the answer.
-    response.on('close', () => response.writableEnded || ended.abort());
+    response.on('close', () => response.writableEnded || ended.abort(CLIENT_GONE));
     const remoteAddress = request.socket.remoteAddress ?? '';
     const parts = {
       member,
@@ -318,7 +322,10 @@ function checkPlace(query: URLSearchParams, datacenter: string): void {
   }
 }
 
-function fail(response: ServerResponse, { status, message, headers }: ConsulError): void {
+function fail(
+  response: ServerResponse,
+  { status, message, headers }: Pick<ConsulError, 'status' | 'message' | 'headers'>,
+): void {
   if (response.destroyed || response.headersSent) return;
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
   // The rest of the body was not read.
