@@ -25,6 +25,8 @@ interface Lag {
   isAsking: boolean;
   /** When the first round ended. */
   caughtUpMs: number;
+  /** The longest stall since then. It needs a lag of its own. */
+  stalledMs: number;
 }
 
 export class ExpiryTime {
@@ -58,17 +60,24 @@ export class ExpiryTime {
     const { lastTick } = this;
     const nowMs = this.parts.nowMs();
     this.lastTick = { atMs: nowMs, commitIndex, roundsBegun: this.roundsBegun };
+    const tickMs = nowMs - lastTick.atMs;
+    const stalledMs = Math.max(tickMs > stallMs ? tickMs : 0, this.lag?.stalledMs ?? 0);
+    if (this.lag !== undefined && this.lag.stage !== 'firstRound') this.lag.stalledMs = stalledMs;
     const isBusy =
-      nowMs - lastTick.atMs > stallMs ||
-      machine.appliedIndex < lastTick.commitIndex ||
-      this.roundsEnded < lastTick.roundsBegun;
+      stalledMs > 0 || machine.appliedIndex < lastTick.commitIndex || this.roundsEnded < lastTick.roundsBegun;
     if (role !== 'leader') this.lag = undefined;
     else if (this.lag?.stage === 'over') {
       this.untilMs = this.lag.caughtUpMs;
       this.lag = undefined;
     }
     if (role === 'leader' && isBusy)
-      this.lag ??= { sinceMs: lastTick.atMs, stage: 'firstRound', isAsking: false, caughtUpMs: 0 };
+      this.lag ??= {
+        sinceMs: Math.min(lastTick.atMs, nowMs - stalledMs),
+        stage: 'firstRound',
+        isAsking: false,
+        caughtUpMs: 0,
+        stalledMs: 0,
+      };
     if (this.lag === undefined) this.untilMs = nowMs;
     else this.advance(this.lag, nowMs);
   }

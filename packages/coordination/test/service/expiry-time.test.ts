@@ -55,6 +55,15 @@ test('it stands still after a stall of the member', () => {
   assert.equal(ticks(4), 0);
 });
 
+test('a stall counts in full also if it comes at the end of an earlier delay', () => {
+  const { ticks } = leader();
+  ticks(1, 400);
+  ticks(3);
+  ticks(1, 3_000);
+  assert.ok(ticks(25) >= 5_500);
+  assert.equal(ticks(12), 0);
+});
+
 test('it stands still while a renewal waits for its quorum round', () => {
   const { world, time, ticks } = leader();
   world.hasQuorum = false;
