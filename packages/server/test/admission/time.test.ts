@@ -8,6 +8,7 @@ import {
   LONG_WAIT_MS,
   NEWEST_FIRST_MS,
   OPERATION_WEIGHT,
+  OVERRUN_AFTER_MS,
   OVERRUN_WAITING_MIN,
   PERIOD_MS,
   SHARED_TURN_MS,
@@ -234,21 +235,23 @@ test('AD3 the newest job of a lane goes first while its requests give up after l
   assert.deepEqual(served(0), [1, 2, 3]);
 });
 
-test('AD3 after a request has given up, only a few of its lane wait, and work that has begun goes first', async () => {
+test('AD3 after requests have kept giving up, only a few of its lane wait, and work that has begun goes first', async () => {
   const world = new SteppedAdmission();
-  const [impatient, begun] = [world.begin('a'), world.begin('a')];
-  begun.later(() => {});
+  const [begun, ...impatient] = times(3, () => world.begin('a'));
+  begun!.later(() => {});
   world.turns();
-  impatient.later(() => {});
-  world.nowMs += LONG_WAIT_MS;
-  impatient.end();
+  for (const work of impatient) work.later(() => {});
+  for (const work of impatient) {
+    world.nowMs += OVERRUN_AFTER_MS;
+    work.end();
+  }
   const served: string[] = [];
   const ask = (work: Work, name: string) =>
     work.turn().then(
       () => served.push(name),
       ({ kind }) => served.push(kind),
     );
-  const asked = [ask(begun, 'begun'), ...times(OVERRUN_WAITING_MIN + 1, () => ask(world.begin('a'), 'new'))];
+  const asked = [ask(begun!, 'begun'), ...times(OVERRUN_WAITING_MIN + 1, () => ask(world.begin('a'), 'new'))];
   world.turns();
   await Promise.all(asked);
   assert.deepEqual(served, ['busy', 'begun', ...times(OVERRUN_WAITING_MIN, () => 'new')]);

@@ -4,6 +4,7 @@ import { FairShare } from './fair-share.ts';
 import {
   LANES_MAX,
   NEWEST_FIRST_MS,
+  OVERRUN_AFTER_MS,
   OVERRUN_MS,
   OVERRUN_WAIT_MS,
   OVERRUN_WAITING_MIN,
@@ -68,7 +69,11 @@ export class RequestLane extends FairShare<LaneJob> {
   waitingCount = 0;
   /** While the lane is overrun. */
   private waitingMax = OVERRUN_WAITING_MIN;
+  /** False for a protocol that lets all its requests wait. */
+  private hasRefused = false;
   private gaveUpMs = Number.NEGATIVE_INFINITY;
+  private givesUpSinceMs = 0;
+  private overrunMs = Number.NEGATIVE_INFINITY;
 
   constructor(client: LaneClient, kind: RequestKind) {
     super(client);
@@ -78,7 +83,11 @@ export class RequestLane extends FairShare<LaneJob> {
 
   /** A request has ended after a long wait. */
   gaveUp(nowMs: number): void {
+    if (nowMs - this.gaveUpMs > NEWEST_FIRST_MS) this.givesUpSinceMs = nowMs;
     this.gaveUpMs = nowMs;
+    // A client that ends gives all its requests up at one moment. Timeouts go on.
+    if (nowMs - this.givesUpSinceMs < OVERRUN_AFTER_MS) return;
+    this.overrunMs = nowMs;
     this.waitingMax = OVERRUN_WAITING_MIN;
   }
 
@@ -88,18 +97,20 @@ export class RequestLane extends FairShare<LaneJob> {
     this.waitingMax = Math.max(OVERRUN_WAITING_MIN, this.waitingMax + step);
   }
 
-  isFull(nowMs: number): boolean {
-    return this.waitingCount >= this.waitingMax && this.isOverrun(nowMs);
+  refusesNext(nowMs: number): boolean {
+    const isFull = this.waitingCount >= this.waitingMax && this.isOverrun(nowMs);
+    this.hasRefused ||= isFull;
+    return isFull;
   }
 
   /** Its clients send more than it can serve in the time that they wait. */
   isOverrun(nowMs: number): boolean {
-    return nowMs - this.gaveUpMs < OVERRUN_MS;
+    return nowMs - this.overrunMs < OVERRUN_MS;
   }
 
   /** The oldest requests would soon give up too. If they were served first, nearly all answers would come too late. A short queue needs no such help. */
   isNewestFirst(nowMs: number): boolean {
-    const isCapped = this.waitingCount > 0 && this.waitingCount <= this.waitingMax;
+    const isCapped = this.hasRefused && this.waitingCount <= this.waitingMax;
     return nowMs - this.gaveUpMs < NEWEST_FIRST_MS && !isCapped;
   }
 

@@ -278,7 +278,7 @@ export class Work {
     const { lane } = this;
     const { clock } = this.parts;
     const sinceMs = clock.nowMs();
-    if (lane.isFull(sinceMs)) return Promise.reject(this.refuse());
+    if (lane.refusesNext(sinceMs)) return Promise.reject(this.refuse());
     lane.waitingCount++;
     return new Promise((resolve, reject) => {
       const end = this.once<undefined>((refusal) => {
