@@ -15,6 +15,7 @@ test('removed rows are committed once, even without new entries', () => {
       durableIndex: logIndex(7),
       whenSettled: (job) => job(),
       deferRows() {},
+      writeRows: () => false,
       persist(done) {
         commits++;
         world.pendingRows = 0;
@@ -33,7 +34,7 @@ test('removed rows are committed once, even without new entries', () => {
       },
     },
     clock: { nowMs: () => world.nowMs, defer: (job) => job() },
-    paces: { commitRows: 1_000, commitIntervalMs: 1_000, sweepRowsATurn: 1 },
+    paces: { commitRows: 1_000, commitIntervalMs: 1_000, deletedRowsATurn: 1, sweepRowsATurn: 1 },
     failed: (error) => assert.fail(error),
     measurements: NOTHING_MEASURED,
   });
@@ -62,13 +63,14 @@ test('reclaim calls back once the sweep is complete and committed', () => {
       durableIndex: logIndex(7),
       whenSettled: (job) => job(),
       deferRows() {},
+      writeRows: () => false,
       persist: (done) => void commits.push(done),
       sweep: () => sweepSteps > 0 && --sweepSteps > 0,
       tally: new KeyspaceTally(),
     },
     backend: { pendingBytes: 0, pendingRows: 3_000 },
     clock: { nowMs: () => 0, defer: (job) => void jobs.push(job) },
-    paces: { commitRows: 1_000, commitIntervalMs: 1_000, sweepRowsATurn: 1 },
+    paces: { commitRows: 1_000, commitIntervalMs: 1_000, deletedRowsATurn: 1, sweepRowsATurn: 1 },
     failed: () => void told.push('failed'),
     measurements: NOTHING_MEASURED,
   });
@@ -98,6 +100,7 @@ test('a sweep pauses while many removed rows are not committed', () => {
       durableIndex: logIndex(7),
       whenSettled: (job) => job(),
       deferRows() {},
+      writeRows: () => false,
       persist: (done) => void commits.push(done),
       sweep() {
         world.pendingRows += 10;
@@ -112,7 +115,7 @@ test('a sweep pauses while many removed rows are not committed', () => {
       },
     },
     clock: { nowMs: () => world.nowMs, defer: (job) => void jobs.push(job) },
-    paces: { commitRows: 10, commitIntervalMs: 1_000, sweepRowsATurn: 10 },
+    paces: { commitRows: 10, commitIntervalMs: 1_000, deletedRowsATurn: 1, sweepRowsATurn: 10 },
     failed: (error) => assert.fail(error),
     measurements: NOTHING_MEASURED,
   });
@@ -140,6 +143,7 @@ test('the time of each sweep step and of the whole compaction is measured', () =
       durableIndex: logIndex(7),
       whenSettled: (job) => job(),
       deferRows() {},
+      writeRows: () => false,
       persist: () => {},
       sweep() {
         if (left === 0) return false;
@@ -152,7 +156,7 @@ test('the time of each sweep step and of the whole compaction is measured', () =
     },
     backend: { pendingBytes: 0, pendingRows: 0 },
     clock: { nowMs: () => nowMs, defer: (job) => void jobs.push(job) },
-    paces: { commitRows: 1_000, commitIntervalMs: 1_000, sweepRowsATurn: 1 },
+    paces: { commitRows: 1_000, commitIntervalMs: 1_000, deletedRowsATurn: 1, sweepRowsATurn: 1 },
     failed: (error) => assert.fail(error),
     measurements: {
       compactionStep: (milliseconds) => void told.push(`step ${milliseconds}`),
@@ -181,11 +185,12 @@ test('HE1: a commit counts as hung only while the store makes no progress', () =
       durableIndex: logIndex(7),
       whenSettled() {},
       deferRows() {},
+      writeRows: () => false,
       persist() {},
     } as never,
     backend,
     clock: { nowMs: () => nowMs, defer() {} },
-    paces: { commitRows: 1, commitIntervalMs: 1_000, sweepRowsATurn: 1 },
+    paces: { commitRows: 1, commitIntervalMs: 1_000, deletedRowsATurn: 1, sweepRowsATurn: 1 },
     failed: (error) => assert.fail(error),
     measurements: NOTHING_MEASURED,
   });
@@ -217,9 +222,9 @@ test('S11 the rows of a large deletion outpace the puts, and leave the memory in
     return world.left > 0;
   };
   new Upkeep({
-    machine: { tally, writeRows, deferRows: (due) => Object.assign(world, { due }) },
+    machine: { tally, writeRows, deferRows: (due: () => void) => Object.assign(world, { due }) },
     backend,
-    clock: { nowMs: () => 0, defer: (job) => jobs.push(job) },
+    clock: { nowMs: () => 0, defer: (job: () => void) => jobs.push(job) },
     paces: { commitRows: 30, deletedRowsATurn: 10 },
   } as never);
   world.due();

@@ -192,6 +192,8 @@ test('a member that restarts without a quota clears its alarm', () => {
 
 test('without a quota nothing is measured', () => {
   const guard = new SpaceGuard({
+    peers: () => [],
+    staysFull: () => {},
     self: SELF,
     machine: { modules: SHIPPED_MODULES, alarms: () => assert.fail(), hasAlarm: () => false },
     replica: { status: () => assert.fail() },
