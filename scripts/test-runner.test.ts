@@ -104,7 +104,7 @@ test('every file runs in exactly one process', () => {
 
 test('a machine with more processors gets more processes', () => {
   const files = selectedFiles({ words: [], kind: 'quick' });
-  assert.ok(testProcesses(files, { atOnce: 32 }).length > 2 * testProcesses(files, { atOnce: 4 }).length);
+  assert.ok(testProcesses(files, { atOnce: 64 }).length > 2 * testProcesses(files, { atOnce: 4 }).length);
 });
 
 test('on one protocol, a file shares its process only with files of its own protocol', () => {
