@@ -1,6 +1,8 @@
 /** How the turns of the event loop and the log are shared among clients. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Admission } from '../../src/base/admission/admission.ts';
 import {
   ACCEPTING_TURNS_A_MS,
@@ -21,6 +23,7 @@ import {
   WRITE_DELAY_MS,
 } from '../../src/base/admission/limits.ts';
 import type { Work } from '../../src/base/admission/work.ts';
+import { longRead } from '../../src/host/long-read.ts';
 import { KINDS, SteppedAdmission } from './stepped-admission.ts';
 
 const total = (tallies: readonly { jobs: number }[]): number =>
@@ -255,6 +258,16 @@ test('AD3 after requests have kept giving up, only a few of its lane wait, and w
   world.turns();
   await Promise.all(asked);
   assert.deepEqual(served, ['busy', 'begun', ...times(OVERRUN_WAITING_MIN, () => 'new')]);
+});
+
+test('a request may take its first turn inside a long read', async () => {
+  const world = new SteppedAdmission();
+  const work = world.begin('a');
+  const reading = longRead(work, () => work.turn().then(() => 'read'));
+  world.turns();
+  await nextTurn();
+  world.turns(2);
+  assert.equal(await Promise.race([reading, nextTurn('it hangs')]), 'read');
 });
 
 test('new connections are accepted before waiting jobs run, but do not starve them', () => {

@@ -37,8 +37,8 @@ export class Work {
   private waitsSinceMs: number | undefined = undefined;
   private stall: LimitedWait | undefined = undefined;
   private reading: { readonly build: Build; readonly reader: AnswerReader } | undefined = undefined;
-  /** Ends the wait for memory, or for a long answer. */
-  private interrupt: ((refusal: WorkRefusal) => void) | undefined = undefined;
+  /** They end its waits. There may be several, because a long answer may wait for a turn. */
+  private interrupts: Set<(refusal: WorkRefusal) => void> | undefined = undefined;
 
   constructor(parts: WorkParts, requester: RequestOrigin) {
     this.parts = parts;
@@ -60,6 +60,10 @@ export class Work {
   /** Whether the last turn has left jobs waiting, and this request's lane has some. */
   get isBehind(): boolean {
     return this.parts.turns.leftCount > 0 && this.lane.hasJobs;
+  }
+
+  get isNewestFirst(): boolean {
+    return this.lane.isNewestFirst(this.parts.turns.turnEndedMs);
   }
 
   /** Runs the job now, or when its turn comes. It is dropped if the request is over by then. */
@@ -262,7 +266,7 @@ export class Work {
     if (this.holding !== undefined) this.parts.budget.release(this.holding);
     if (this.windowed !== undefined) this.parts.windows.leave(this.windowed);
     this.stopReading();
-    this.interrupt?.(CLIENT_GONE);
+    if (this.interrupts !== undefined) for (const interrupt of this.interrupts) interrupt(CLIENT_GONE);
   }
 
   private get lane(): RequestLane {
@@ -306,13 +310,14 @@ export class Work {
   private once<Outcome>(
     done: (outcome: Outcome | WorkRefusal) => void,
   ): (outcome: Outcome | WorkRefusal) => void {
+    this.interrupts ??= new Set();
+    const { interrupts } = this;
     const end = (outcome: Outcome | WorkRefusal): void => {
-      if (this.interrupt !== end) return;
-      this.interrupt = undefined;
+      if (!interrupts.delete(end)) return;
       if (outcome instanceof WorkRefusal && outcome.kind !== 'gone') this.parts.refusals[outcome.kind]++;
       done(outcome);
     };
-    this.interrupt = end;
+    interrupts.add(end);
     return end;
   }
 
