@@ -29,12 +29,11 @@ export class FairShare<LaneJob> {
     return this.first !== undefined || (this.waiting !== undefined && this.waiting.size > 0);
   }
 
-  add(job: LaneJob, isFirst = false): void {
-    const link = { job, previous: isFirst ? undefined : this.last, next: isFirst ? this.first : undefined };
-    if (link.previous === undefined) this.first = link;
-    else link.previous.next = link;
-    if (link.next === undefined) this.last = link;
-    else link.next.previous = link;
+  add(job: LaneJob): void {
+    const link = { job, previous: this.last, next: undefined };
+    if (this.last === undefined) this.first = link;
+    else this.last.next = link;
+    this.last = link;
     for (let share: FairShare<LaneJob> = this; share.parent && !isPlaced(share.place); share = share.parent) {
       share.used = Math.max(share.used, share.parent.level);
       share.parent.waiting ??= new DeadlineHeap();

@@ -33,7 +33,7 @@ export interface LaneJob {
   readonly lane: RequestLane;
   readonly run: () => void;
   /** Once it is over, the job only cleans up. */
-  readonly request: { readonly isOver: boolean; readonly hasBegun: boolean } | undefined;
+  readonly request: { readonly isOver: boolean } | undefined;
 }
 
 /** A user at one address. */
@@ -114,13 +114,8 @@ export class RequestLane extends FairShare<LaneJob> {
     return nowMs - this.gaveUpMs < NEWEST_FIRST_MS && !isCapped;
   }
 
-  /** Work that has begun must not be buried by newer requests. */
-  enqueue(job: LaneJob, nowMs: number): void {
-    this.add(job, this.isNewestFirst(nowMs) && job.request?.hasBegun !== false);
-  }
-
   protected override passesOver({ request }: LaneJob, nowMs: number): boolean {
-    return this.isNewestFirst(nowMs) && request?.hasBegun === false && !request.isOver;
+    return this.isNewestFirst(nowMs) && request?.isOver !== true;
   }
 }
 

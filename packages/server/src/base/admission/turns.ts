@@ -83,7 +83,7 @@ export class Turns {
 
   /** Runs the job at the end of this turn or a later one. What it continues through promises counts as its time. */
   later(lane: RequestLane, run: () => void, request?: LaneJob['request']): void {
-    lane.enqueue({ lane, run, request }, this.turnEndedMs);
+    lane.add({ lane, run, request });
     this.waitingCount++;
     this.plan();
   }

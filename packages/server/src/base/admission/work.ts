@@ -27,7 +27,7 @@ export class Work {
   /** It was answered, or its client has left. Monotonic. */
   isOver = false;
   /** It has had a turn in its present lane. */
-  hasBegun = false;
+  private hasBegun = false;
   private readonly parts: WorkParts;
   private requester: RequestOrigin;
   private knownLane: RequestLane | undefined = undefined;

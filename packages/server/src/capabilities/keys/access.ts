@@ -163,8 +163,7 @@ function guardedMethod(path: string, method: ServedMethod, context: EtcdContext,
       else if (path === OWN_CALL.path) serve();
       else if (!work.runNow(serve)) {
         work.later(serve);
-        // In the socket, the newest calls would wait behind those that come too late.
-        if (!work.isNewestFirst || !work.mayWait()) call.slowDown?.();
+        call.slowDown?.();
       }
     };
     if (access === 'public') return { kind: 'unary', handler: (call) => handler(call, undefined) };
