@@ -45,6 +45,8 @@ export class LaneClient extends FairShare<LaneJob> {
   readonly name: string;
   /** Whose share of the memory its requests take. */
   readonly owner: string;
+  /** When one of its writes last had to wait for its window. */
+  windowFullMs = Number.NEGATIVE_INFINITY;
   readonly lanes = new Map<RequestKind, RequestLane>();
 
   constructor(parent: Group, user: string, address: string) {

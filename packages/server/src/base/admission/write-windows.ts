@@ -83,6 +83,7 @@ export class WriteWindows {
       this.windows.set(owner, window);
     }
     if (window.waiting.length === 0 && this.takes(window, write, this.clock.nowMs())) return true;
+    write.lane.client.windowFullMs = this.clock.nowMs();
     window.waiting.push(write);
     this.waitingCount++;
     return false;
@@ -101,7 +102,7 @@ export class WriteWindows {
     const tookMs = nowMs - entered.sinceMs;
     const isFull = window.waiting.length > 0;
     window.underWay.delete(write);
-    if (!isFull && window.restingCount === 0 && entered.weight <= LIGHT_WEIGHT)
+    if (!isFull && entered.weight <= LIGHT_WEIGHT && nowMs - write.lane.client.windowFullMs > ACTIVE_MS)
       this.noteModest(tookMs, nowMs);
     else if (nowMs - this.modest.lastMs > ACTIVE_MS) this.rest = 0;
     this.resize(write.weight, entered.weight, tookMs);
