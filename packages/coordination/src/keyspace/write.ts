@@ -38,7 +38,7 @@ export class KeyspaceWrite implements EntryInProgress {
   /** The revision that this entry makes if it changes something. */
   next: Revision;
   readonly meter: ApplyMeter;
-  /** The changes, but for those of `deletedRanges`. */
+  /** All changes except those in `deletedRanges`. */
   readonly events: KeyEvent[] = [];
   /** Large deletions. Only the history has their events. */
   deletedRanges: WideSpan[] | undefined = undefined;
@@ -153,13 +153,13 @@ export class KeyspaceWrite implements EntryInProgress {
       this.changeCount += count;
       for (const _ of store.removeAll({ from, to }, this.next, firstSub))
         if (meter.spend(ATTACHED_KEY_SHARE)) yield;
+      return count;
     }
     // A deleted key keeps its place in the index, so the loop may go on.
-    else
-      for (const entry of store.index.liveEntries(span)) {
-        this.remove(entry);
-        if (meter.spend(1)) yield;
-      }
+    for (const entry of store.index.liveEntries(span)) {
+      this.remove(entry);
+      if (meter.spend(1)) yield;
+    }
     return count;
   }
 

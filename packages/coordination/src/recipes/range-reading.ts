@@ -175,7 +175,7 @@ function* sortedSteps(
 }
 
 /** What they take in memory. */
-export function bytesOfRecords(records: readonly KeyRecord[]): number {
+function bytesOfRecords(records: readonly KeyRecord[]): number {
   return records.reduce((sum, record) => sum + bytesOf(record), 0);
 }
 

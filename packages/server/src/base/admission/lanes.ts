@@ -71,7 +71,7 @@ export class RequestLane extends FairShare<LaneJob> {
   waitingCount = 0;
   /** While the lane is overrun. */
   private waitingMax = OVERRUN_WAITING_MIN;
-  /** False for a protocol that lets all its requests wait. */
+  /** It stays false in the lanes of etcd, whose requests are never refused here. */
   private hasRefused = false;
   private gaveUpMs = Number.NEGATIVE_INFINITY;
   private givesUpSinceMs = 0;
@@ -93,7 +93,7 @@ export class RequestLane extends FairShare<LaneJob> {
     this.waitingMax = OVERRUN_WAITING_MIN;
   }
 
-  /** A wait has ended, and the request goes on. The queue gets the length that keeps most waits short. */
+  /** Adapts the limit of the queue. A long wait lowers it by four. A short wait raises it by one, if the queue is at least half full. */
   served(waitedMs: number): void {
     const step = waitedMs > OVERRUN_WAIT_MS ? -4 : Number(2 * this.waitingCount >= this.waitingMax);
     this.waitingMax = Math.max(OVERRUN_WAITING_MIN, this.waitingMax + step);

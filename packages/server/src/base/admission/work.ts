@@ -62,10 +62,6 @@ export class Work {
     return this.parts.turns.leftCount > 0 && this.lane.hasJobs;
   }
 
-  get isNewestFirst(): boolean {
-    return this.lane.isNewestFirst(this.parts.turns.turnEndedMs);
-  }
-
   /** Runs the job now, or when its turn comes. It is dropped if the request is over by then. */
   run(job: () => void): void {
     if (!this.runNow(job)) this.later(job);
