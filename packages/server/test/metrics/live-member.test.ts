@@ -29,12 +29,14 @@ async function risen(member: TestMember, job: () => Promise<unknown>): Promise<R
   return (name) => (after.get(name) ?? 0) - (before.get(name) ?? 0);
 }
 
-/** Scrapes until a condition holds, for work in the background. */
-function untilMetrics(member: TestMember, holds: (read: Reading) => boolean): Promise<Reading> {
-  return untilReading(async (): Promise<Reading> => {
+/** Scrapes until a condition holds, and then once more. A page is read in steps, so its earlier rows may be older than the condition. */
+async function untilMetrics(member: TestMember, holds: (read: Reading) => boolean): Promise<Reading> {
+  const scrape = async (): Promise<Reading> => {
     const samples = await samplesOf(member);
     return (name) => samples.get(name) ?? 0;
-  }, holds);
+  };
+  await untilReading(scrape, holds);
+  return await scrape();
 }
 
 function assertRisen(rose: Reading, expected: Readonly<Record<string, number>>): void {
