@@ -133,11 +133,11 @@ export class SegmentFiles {
     this.noticeIdle();
   }
 
-  /** Segments start small and grow to the usual size, because each is first filled with zeros. */
+  /** Segments start small, because each is first filled with zeros. They grow only while the log needs more than one. */
   private nextSegmentBytes(): number {
-    const last = this.segments.at(-1);
-    const most = last === undefined ? FIRST_SEGMENT_BYTES_MAX : last.sizeBytes * SEGMENT_GROWTH_MAX;
-    return Math.min(this.segmentBytes(), most);
+    const lastBytes = this.segments.at(-1)?.sizeBytes ?? 0;
+    const growth = this.segments.length > 1 ? SEGMENT_GROWTH_MAX : 1;
+    return Math.min(this.segmentBytes(), Math.max(FIRST_SEGMENT_BYTES_MAX, growth * lastBytes));
   }
 
   private withPrepared(sizeBytes: number, ready: (preparedBytes: number) => void): void {

@@ -149,15 +149,22 @@ test('the next segment is prepared in advance, and a trim removes old segments',
   assert.equal(recovered.snapshot.index, 39);
 });
 
-test('the first segment of a journal is small, and the next one larger', () => {
-  const disk = new MemoryDisk();
+test('segments are small at first, and grow only while the log spans several', () => {
   const mebibyte = 1024 * 1024;
-  const opened = open(disk, { segmentBytes: 64 * mebibyte });
-  const sizes = (): number[] => disk.paths().map((path) => disk.size(path)! / mebibyte);
-  assert.deepEqual(sizes(), [4]);
-  appendEntries(opened, 1, 3, mebibyte);
-  disk.settle();
-  assert.deepEqual(sizes(), [4, 16]);
+  const sizesAfter = (count: number, kept: number): number[] => {
+    const disk = new MemoryDisk();
+    const opened = open(disk, { segmentBytes: 64 * mebibyte });
+    for (let index = 1; index <= count; index++) {
+      appendEntries(opened, index, index, mebibyte);
+      if (index > kept) opened.journal.trim({ ...META, index: logIndex(index - kept) });
+      opened.journal.flush();
+      disk.settle();
+    }
+    return disk.paths().map((path) => disk.size(path)! / mebibyte);
+  };
+  assert.deepEqual(sizesAfter(0, 0), [4]);
+  assert.deepEqual(sizesAfter(6, 6), [4, 4, 16]);
+  assert.deepEqual(sizesAfter(12, 1), [4, 4]);
 });
 
 test('an append larger than a segment gets a segment of its size', () => {
