@@ -27,6 +27,8 @@ export const MEMBER_RUNTIME: RuntimeSettings = {
     // V8 sizes its heap by the machine's memory: up to 128 MiB for young objects, and four times what is alive for old ones.
     '--max-semi-space-size=8',
     ...(V8_MAJOR <= 13 ? ['--heap-growing-percent=50', '--no-parallel-scavenge'] : []),
+    // After one burst of long waits, V8 would make all further requests' objects old from the start. That costs a seventh of the speed.
+    ...(V8_MAJOR <= 13 ? ['--no-allocation-site-pretenuring'] : []),
     // Otherwise every few megabytes of buffers cause a full collection.
     ...(V8_MAJOR === 13 ? ['--external-memory-accounted-in-global-limit'] : []),
     // Otherwise each instance of WebAssembly reserves 10 GiB.
