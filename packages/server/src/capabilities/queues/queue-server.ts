@@ -11,7 +11,7 @@ import { type TopicDirectory, topicDirectoryModule } from '@synod/coordination/t
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { kindsOf } from '../../base/admission/admission.ts';
-import { WorkRefusal } from '../../base/admission/work-refusal.ts';
+import { BUSY, CLIENT_GONE, WorkRefusal } from '../../base/admission/work-refusal.ts';
 import { Counts, Distributions, doubling } from '../../base/metrics/distribution.ts';
 import type { BasicHost } from '../../host/host.ts';
 import { longRead } from '../../host/long-read.ts';
@@ -61,6 +61,11 @@ type QueueServerHost = BrokerHost &
   Partial<Pick<BasicHost, 'admission'>> & {
     readonly config: Pick<BasicHost['config'], 'accessKeyPassphrases'>;
   };
+
+const throttled = ({ message }: WorkRefusal): SqsError =>
+  new SqsError('RequestThrottled', `The request was refused: ${message}.`);
+/** Made once, because a flood gets it thousands of times a second. */
+const THROTTLED = throttled(BUSY);
 
 export class QueueServer implements SqsFrontParts {
   private readonly host: QueueServerHost;
@@ -135,10 +140,8 @@ export class QueueServer implements SqsFrontParts {
       this.errors.add(error.name);
       return error;
     }
-    if (error instanceof WorkRefusal) {
-      const refusal = new SqsError('RequestThrottled', `The request was refused: ${error.message}.`);
-      return error.kind === 'gone' ? refusal : this.failed(refusal);
-    }
+    if (error === CLIENT_GONE) return THROTTLED;
+    if (error instanceof WorkRefusal) return this.failed(error === BUSY ? THROTTLED : throttled(error));
     this.host.log.error('a request for a queue met a bug', {
       error: (error as Error).stack ?? String(error),
     });

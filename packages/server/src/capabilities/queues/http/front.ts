@@ -38,7 +38,8 @@ export interface SqsFrontParts {
 const KINDS = { sqs: kindsOf('sqs', /^ChangeMessageVisibility/), sns: kindsOf('sns') } as const;
 /** The answer to any other action must be sent, because the action has had its effect. */
 const READ = /^(Get|List|Describe|Peek)/;
-const SEND = /^(Send|Publish)/;
+/** These wait in their client's window. A receive may last long, and an acknowledgement must not come too late. */
+const WRITE = /^(Send|Publish|Create|Purge|Set|Tag|Untag|Subscribe|Unsubscribe|Delete(Queue|Topic))/;
 
 export class SqsFront {
   private readonly parts: SqsFrontParts;
@@ -91,6 +92,7 @@ export class SqsFront {
       const failure = this.parts.failed(thrown);
       const error = form === SNS_FORM ? failure.forTopics() : failure;
       audited?.failed(form, error);
+      if (client.isGone) return;
       response.setHeader('x-amzn-query-error', `${error.code};${error.fault}`);
       // The client's next attempt may then reach another member.
       if (error.name === 'ServiceUnavailable') response.setHeader('connection', 'close');
@@ -110,7 +112,7 @@ export class SqsFront {
     const { action, input } = form.read(request, body);
     audited?.asked(user, action, input);
     work.identify(user, KINDS[form.service](action));
-    await (SEND.test(action) ? work.writeTurn(body.length, 1) : work.turn());
+    await (WRITE.test(action) ? work.writeTurn(body.length, 1) : work.turn());
     const { headers } = request;
     const invocation = headers['amz-sdk-invocation-id'] as string | undefined;
     const isSecure = request.socket instanceof TLSSocket || headers['x-forwarded-proto'] === 'https';
