@@ -88,7 +88,11 @@ function benchCommand(): Command {
     )
     .option('--seconds <n>', 'of each measurement (default: 5, on networks 30)', positive)
     .option('--warm-up <n>', 'seconds before each measurement (default: 1, on networks 20)', positive)
-    .option('--rounds <n>', 'rounds of each measurement on each target (default: 2, with --all 3)', count)
+    .option(
+      '--rounds <n>',
+      'rounds of each measurement on each target (default: 2, with --all and --calm 3)',
+      count,
+    )
     .option('--value-bytes <n>', 'size of a value', count, 256)
     .option('--directory <path>', 'directory for the data', tmpdir())
     .addOption(
@@ -176,6 +180,7 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
       calm: {
         scenarios: raw.calm === true ? Object.keys(OVERLOADS) : raw.calm,
         against: raw.against ?? command.error('--calm needs --against'),
+        rounds: raw.rounds ?? 3,
         target,
         seconds,
         directory,

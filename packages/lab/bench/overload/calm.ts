@@ -1,10 +1,12 @@
 /**
  * `npm run bench -- --calm --against PATH`: what admission costs while nobody floods. Two clusters take short turns under the same
- * closed loops, so that a change of the machine's speed hits both alike.
+ * closed loops, so that a change of the machine's speed hits both alike. Two clusters of one build differ by up to a tenth, so each
+ * round has new ones.
  */
 import { buildPackage } from '../../harness/install.ts';
 import { cpuSeconds } from '../../harness/server-usage.ts';
 import type { TargetName } from '../../harness/target.ts';
+import { median } from '../comparison/figures.ts';
 import { builtAs } from '../keys/all-scenarios.ts';
 import { Client } from './client.ts';
 import { OVERLOADS } from './scenarios/all.ts';
@@ -20,6 +22,7 @@ export interface CalmPlan {
   readonly target: TargetName;
   /** For each build and row. */
   readonly seconds: number;
+  readonly rounds: number;
   readonly directory: string;
 }
 
@@ -27,6 +30,13 @@ interface Side {
   readonly processIds: readonly number[];
   /** Of two users at two addresses. */
   readonly clients: readonly Client[];
+}
+
+interface RowResult {
+  readonly names: readonly string[];
+  readonly rate: number;
+  readonly ratio: number;
+  readonly cpuRatio: number;
 }
 
 const SCALE = 0.02;
@@ -40,39 +50,22 @@ export class Calm {
   private readonly running: Servers[] = [];
 
   /** Resolves to the report, and to the rows that it has. */
-  async run({ scenarios, against, target, seconds, directory }: CalmPlan) {
-    const programs = [buildPackage(), against];
+  async run(plan: CalmPlan) {
+    const programs = [buildPackage(), plan.against];
     const lines = [];
-    for (const name of scenarios) {
-      const { doors, fill, read, write, typical, everyday } = OVERLOADS[name]!(SCALE);
-      const sides: Side[] = [];
-      for (const program of programs) {
-        const servers = serversOf(
-          await Site.prepare({ target: builtAs(target, program), doors, flags: [], directory }),
-        );
-        this.running.push(servers);
-        const processIds = await servers.start();
-        const clients = Object.values(await servers.visitors()).map(
-          (visitor) => new Client(visitor, { reading: 'discards' }),
-        );
-        await fill(clients[0]!);
-        sides.push({ processIds, clients });
+    for (const name of plan.scenarios) {
+      const results: RowResult[] = [];
+      for (let round = 0; round < plan.rounds; round++)
+        results.push(...(await this.round(plan, name, programs, round)));
+      for (const rounds of Map.groupBy(results, ({ names }) => names.join()).values()) {
+        const [rate, ratio, cpuRatio] = (['rate', 'ratio', 'cpuRatio'] as const).map((figure) =>
+          median(rounds.map((one) => one[figure])),
+        ) as [number, number, number];
+        const ratios = rounds.map((one) => one.ratio);
+        const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
+        const cells = [...rounds[0]!.names, countText(rate), ratio.toFixed(2), range, cpuRatio.toFixed(2)];
+        lines.push({ cells, isGood: ratio >= RATIO_MIN });
       }
-      const steps = {
-        'a small read': read,
-        'a small write': write,
-        [typical.title]: typical.step,
-        ...everyday,
-      };
-      for (const [request, step] of Object.entries(steps))
-        for (const users of [1, 2]) {
-          const { rate, ratio, cpuRatio } = await compare(sides, step, users, seconds);
-          const cells = [name, request, `${users}`, countText(rate), ratio.toFixed(2), cpuRatio.toFixed(2)];
-          process.stderr.write(`${cells.join('; ')}\n`);
-          lines.push({ cells, isGood: ratio >= RATIO_MIN });
-        }
-      for (const client of sides.flatMap(({ clients }) => clients)) client.close();
-      await this.end();
     }
     const titles = [
       'scenario',
@@ -80,6 +73,7 @@ export class Calm {
       'users',
       '/s',
       'to the other build',
+      'in the rounds',
       'CPU, to the other build',
       'verdict',
     ];
@@ -91,6 +85,52 @@ export class Calm {
 
   async end(): Promise<void> {
     await Promise.all(this.running.splice(0).map((servers) => servers.destroy()));
+  }
+
+  private async round(
+    plan: CalmPlan,
+    name: string,
+    programs: readonly string[],
+    round: number,
+  ): Promise<RowResult[]> {
+    const { doors, fill, read, write, typical, everyday } = OVERLOADS[name]!(SCALE);
+    const processIds: (readonly number[])[] = [];
+    // The builds take turns at being the older cluster.
+    for (const at of round % 2 === 0 ? [0, 1] : [1, 0]) {
+      const target = builtAs(plan.target, programs[at]!);
+      const servers = serversOf(await Site.prepare({ target, doors, flags: [], directory: plan.directory }));
+      this.running[at] = servers;
+      processIds[at] = await servers.start();
+      const client = new Client((await servers.visitors()).flooder);
+      await fill(client).finally(() => client.close());
+    }
+    const results: RowResult[] = [];
+    const steps = {
+      'a small read': read,
+      'a small write': write,
+      [typical.title]: typical.step,
+      ...everyday,
+    };
+    for (const [request, step] of Object.entries(steps))
+      for (const users of [1, 2]) {
+        const sides: Side[] = [];
+        // The leader may have changed.
+        for (const [at, servers] of this.running.entries()) {
+          const visitors = Object.values(await servers.visitors());
+          const clients = visitors.map((visitor) => new Client(visitor, { reading: 'discards' }));
+          sides.push({ processIds: processIds[at]!, clients });
+        }
+        const result = {
+          names: [name, request, `${users}`],
+          ...(await compare(sides, step, users, plan.seconds)),
+        };
+        for (const client of sides.flatMap(({ clients }) => clients)) client.close();
+        const figures = [countText(result.rate), result.ratio.toFixed(2), result.cpuRatio.toFixed(2)];
+        process.stderr.write(`${[...result.names, ...figures].join('; ')}\n`);
+        results.push(result);
+      }
+    await this.end();
+    return results;
   }
 }
 
