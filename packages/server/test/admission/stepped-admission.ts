@@ -1,7 +1,7 @@
 /** An admission whose time and turns the test makes. */
 import { SYSTEM_CLOCK, type Timer } from '@synod/network/timers/timer-clock.ts';
 import { Admission, kindsOf } from '../../src/base/admission/admission.ts';
-import type { AnswerSteps, LongAnswer } from '../../src/base/admission/long-answers.ts';
+import type { AnswerPlan, AnswerSteps, LongAnswer } from '../../src/base/admission/long-answers.ts';
 import type { Work } from '../../src/base/admission/work.ts';
 
 export const KINDS = kindsOf('test', /^renew$/);
@@ -65,12 +65,12 @@ export class SteppedAdmission {
   }
 
   /** Asks for an answer of so many mebibytes, each of which is a step. */
-  ask(work: Work, mebibytes: number, shared?: { key: string; version: () => unknown }): Asked {
+  ask(work: Work, mebibytes: number, shared?: Partial<AnswerPlan<unknown>>): Asked {
     const asked: Asked = { work, steps: 0, hasBegun: false, isClosed: false };
     const part = new Uint8Array(MIB);
     function* steps(): AnswerSteps<unknown> {
       asked.hasBegun = true;
-      const head = shared?.version();
+      const head = shared?.version?.();
       try {
         for (; asked.steps < mebibytes; asked.steps++) yield part;
         return { head };

@@ -5,7 +5,7 @@ import type { FileAccess } from '../model/file-access.ts';
 import type { FileQuestions } from '../model/file-questions.ts';
 import { FileRefusal, ignoreRefusal } from '../model/file-refusal.ts';
 import type { StoredFile, WrittenBody } from '../model/file-values.ts';
-import { PAGE_ENTRIES_MAX } from '../model/limits.ts';
+import { LISTING_STEP_ROWS, PAGE_ENTRIES_MAX, QUESTION_ROWS_MAX } from '../model/limits.ts';
 import { BlobCopier } from './blob-copier.ts';
 import { BlobPatrol } from './blob-patrol.ts';
 import { BlobShelf } from './blob-shelf.ts';
@@ -141,15 +141,22 @@ export class BlobKeeper implements FileAccess {
     this.toldFloor = floor;
   }
 
-  private async list(question: Question<'list'>): Answer<'list'> {
+  /** Lists in steps, from one moment. If that moment is purged meanwhile, it begins again with longer steps. */
+  private async list(question: Question<'list'>, rowsMax = LISTING_STEP_ROWS): Answer<'list'> {
     const { state } = this.life.ports;
-    let page = await state.ask('listSome', question);
+    let page = await state.ask('listSome', { ...question, rowsMax });
     const { revision } = page;
     const entries = [...page.entries];
-    while (page.resume !== undefined) {
-      const limit = Math.min(question.limit, PAGE_ENTRIES_MAX) - entries.length;
-      page = await state.peek('listSome', { ...question, at: { revision }, limit, resume: page.resume });
-      entries.push(...page.entries);
+    try {
+      for (let { resume } = page; resume !== undefined; { resume } = page) {
+        const limit = Math.min(question.limit, PAGE_ENTRIES_MAX) - entries.length;
+        page = await state.peek('listSome', { ...question, at: { revision }, limit, resume, rowsMax });
+        entries.push(...page.entries);
+      }
+    } catch (error) {
+      const isPurged = error instanceof FileRefusal && error.code === 'pastExpired';
+      if (!isPurged || rowsMax === QUESTION_ROWS_MAX) throw error;
+      return await this.list(question, QUESTION_ROWS_MAX);
     }
     return { entries, isTruncated: page.isTruncated, revision };
   }

@@ -134,10 +134,15 @@ export interface UpkeepQuestions {
     readonly keys: readonly string[];
     readonly next: string | undefined;
   };
-  /** As `list`. If it has looked at too many rows, it gives the point from which to go on. */
+  /** As `list`. After `rowsMax` rows, it gives the point from which to go on. */
   listSome(
-    question: Parameters<FileQuestions['list']>[0] & { readonly resume?: string | undefined },
-  ): ReturnType<FileQuestions['list']> & { readonly resume?: string | undefined };
+    question: Parameters<FileQuestions['list']>[0] & ListingRest & { readonly rowsMax?: number },
+  ): ReturnType<FileQuestions['list']> & ListingRest;
+}
+
+interface ListingRest {
+  /** With the length of the attributes that the page has so far. */
+  readonly resume?: { readonly key: string; readonly attributesLength: number } | undefined;
 }
 
 export type StoreChanges = FileChanges & UpkeepChanges;

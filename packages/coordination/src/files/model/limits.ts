@@ -37,6 +37,8 @@ export const PAGE_ENTRIES_MAX = 1000;
 export const PAGE_ATTRIBUTES_LENGTH_MAX = 2 * MIB;
 /** Rows that one question looks at before it lets other work in. */
 export const QUESTION_ROWS_MAX = 2000;
+/** The same for a client's listing. Reading and passing them on takes about two milliseconds. */
+export const LISTING_STEP_ROWS = 256;
 /** Rows or blobs that one command of upkeep changes. */
 export const BATCH_MAX = 256;
 

@@ -74,14 +74,16 @@ export class FileListings {
     const { buckets, tree } = this.store;
     const bucket = buckets.named(question.bucket);
     const at = buckets.revisionAt(bucket, question.at);
-    const page = new Page<ListedName>(question);
+    const { resume, rowsMax = QUESTION_ROWS_MAX } = question;
+    const page = new Page<ListedName>(question, resume?.attributesLength);
     const answer = { entries: page.entries, revision: at ?? buckets.revision };
     const isShallow = question.delimiter === '/';
     const walkFrom = (from: ByteText) => tree.walk(bucket, { prefix: page.prefix, from, at, isShallow });
-    let names = walkFrom(question.resume ?? page.start);
+    let names = walkFrom(resume?.key ?? page.start);
     for (let rows = 0, next = names.next(); !next.done; rows++, next = names.next()) {
       const { key, row } = next.value;
-      if (rows >= QUESTION_ROWS_MAX) return { ...answer, isTruncated: true, resume: key };
+      if (rows >= rowsMax)
+        return { ...answer, isTruncated: true, resume: { key, attributesLength: page.attributesLength } };
       if (row === undefined) continue;
       const group = page.groupOf(key);
       if (group !== undefined && !isShallow) names = walkFrom(group + AFTER_ALL);
@@ -247,9 +249,10 @@ class Page<Entry> {
   readonly after: ByteText;
   private readonly delimiter: ByteText;
   private readonly limit: number;
-  private attributesLength = 0;
+  attributesLength: number;
 
-  constructor({ prefix, after = '', delimiter = '', limit }: FileListing) {
+  constructor({ prefix, after = '', delimiter = '', limit }: FileListing, attributesLength = 0) {
+    this.attributesLength = attributesLength;
     this.prefix = toByteText(prefix);
     this.after = toByteText(after);
     this.delimiter = toByteText(delimiter);

@@ -129,9 +129,10 @@ export class NameTree {
   *walk(bucket: BucketRow, walk: NameWalk): Generator<WalkedName> {
     const root = this.folder(bucket, '', walk.at);
     if (root === undefined) return;
+    const hasErased = walk.at !== undefined && this.tables.history.first(numberKey(0)) !== undefined;
     for (const { key, row } of this.walkFolder(root.folder, '', walk)) {
       if (!key.startsWith(walk.prefix)) return;
-      yield { key, row: this.shown(bucket, row, walk.at) };
+      yield { key, row: hasErased ? this.shown(bucket, row, walk.at) : row };
     }
   }
 

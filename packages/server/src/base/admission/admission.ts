@@ -82,7 +82,7 @@ export class Admission {
       lanes,
       budget,
       turns,
-      answers: new LongAnswers(budget, Math.min(ANSWER_SHARE * memoryBytes, ANSWER_BYTES_MAX), timers),
+      answers: new LongAnswers(budget, Math.min(ANSWER_SHARE * memoryBytes, ANSWER_BYTES_MAX), turns, timers),
       windows: new WriteWindows(turns, timers),
       refusals: { busy: 0, tooLarge: 0, stalled: 0 },
     };

@@ -49,6 +49,8 @@ export const REVIEW_MS = 250;
 
 /** Long answers of one kind that are built for one client at a time. With more, all of them would be late. */
 export const BUILDS_A_LANE_MAX = 4;
+/** After a page of this size, its client gets one page at a time while others are active. */
+export const LARGE_PAGE_BYTES = 64 * 1024;
 /** The size of one part of a long answer. Encoding it takes about a millisecond. */
 export const PART_BYTES = 128 * 1024;
 

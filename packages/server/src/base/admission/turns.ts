@@ -93,6 +93,11 @@ export class Turns {
     if (this.jobBeganMs !== undefined) this.jobBeganMs -= milliseconds;
   }
 
+  /** Further jobs wait for the next turn. */
+  close(): void {
+    this.spentMs = TURN_MS;
+  }
+
   private get budgetMs(): number {
     return this.isShared ? SHARED_TURN_MS : TURN_MS;
   }

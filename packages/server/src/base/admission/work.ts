@@ -96,6 +96,11 @@ export class Work {
     );
   }
 
+  /** Inside a job: further jobs wait for the next turn. */
+  closeTurn(): void {
+    this.parts.turns.close();
+  }
+
   /** Inside a job: counts the time that sockets take for these bytes. */
   countTransfer(bytes: number): void {
     this.parts.turns.spend(bytes / TRANSFER_BYTES_A_MS);
@@ -124,12 +129,13 @@ export class Work {
   }
 
   /**
-   * Before a write enters the log. It counts as under way until the request is over.
+   * Before a write enters the log. It counts as under way until the request is over. An urgent write never waits.
    * @returns false if it must wait. Then `submit` is called in a later turn, unless the request is over by then
    */
   mayWrite(bytes: number, operations: number, submit: () => void): boolean {
     const { windows, clock } = this.parts;
-    if (this.isOver || this.windowed !== undefined || !windows.applyTo(this.lane)) return true;
+    if (this.isOver || this.isUrgent || this.windowed !== undefined || !windows.applyTo(this.lane))
+      return true;
     const weight = bytes + operations * OPERATION_WEIGHT;
     this.windowed = { lane: this.lane, weight, go: () => this.later(submit) };
     if (windows.enter(this.windowed)) return true;

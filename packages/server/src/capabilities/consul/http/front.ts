@@ -185,7 +185,7 @@ export class ConsulFront {
       this.admit(route, caller);
       const user = caller?.kind === 'user' ? caller.name : undefined;
       work.identify(user);
-      const isWrite = route.method !== 'GET' && !work.isUrgent && !route.streamsBody;
+      const isWrite = route.method !== 'GET' && !route.streamsBody;
       await (isWrite
         ? work.writeTurn(body.length, route.path === '/v1/txn' ? body.length / BYTES_AN_OPERATION : 1)
         : work.turn());

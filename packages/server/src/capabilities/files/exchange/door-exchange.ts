@@ -4,17 +4,19 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
 import { BLOB_TUNING, FOLDER_FILES_MAX } from '@synod/coordination/files/model/limits.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import { sinkOf } from '@synod/network/sockets/part-sink.ts';
 import { type Admission, kindsOf } from '../../../base/admission/admission.ts';
 import { SMALL_BYTES } from '../../../base/admission/limits.ts';
+import type { AnswerSteps } from '../../../base/admission/long-answers.ts';
 import type { Work } from '../../../base/admission/work.ts';
 import { holdAnswer } from '../../../host/http/large-answer.ts';
 import { longRead } from '../../../host/long-read.ts';
 import { DoorRefusal } from './door-refusal.ts';
-import { LISTED_ENTRY_BYTES, PIECE_BYTES, UPLOAD_BUFFER_BYTES } from './limits.ts';
+import { LISTED_ENTRY_BYTES, LISTING_PIECE_CHARACTERS, PIECE_BYTES, UPLOAD_BUFFER_BYTES } from './limits.ts';
 
 const KINDS = { s3: kindsOf('s3'), webdav: kindsOf('webdav', /^LOCK$/) } as const;
-/** The questions whose answers have many entries. */
-const LISTINGS = new Set(['list', 'versions', 'uploads', 'parts']);
+/** Questions whose answers have many entries. The doors pace `list` and `versions` themselves. */
+const LISTINGS = new Set(['uploads', 'parts']);
 
 /** A wire protocol of the file store. */
 export interface Door {
@@ -87,21 +89,23 @@ export class DoorExchange {
 
   /** The store, whose listings, reads and changes of many files take this request's time and memory. */
   paced(files: FileAccess): FileAccess {
-    const bytesOf = (page: object): number => LISTED_ENTRY_BYTES * (page as { entries: [] }).entries.length;
     return {
       ...files,
       ask: (kind, question) =>
-        LISTINGS.has(kind)
-          ? longRead(this.work, () => files.ask(kind, question), bytesOf)
-          : files.ask(kind, question),
+        LISTINGS.has(kind) ? this.page(() => files.ask(kind, question)) : files.ask(kind, question),
       change: async (kind, change) => {
         const { isFolder, files: removed } = change as { isFolder?: boolean; files?: unknown[] };
         const count = isFolder ? FOLDER_FILES_MAX : (removed?.length ?? 1);
-        if (count > 1) await this.work.writeTurn(0, count);
+        await this.work.writeTurn(0, count);
         return await files.change(kind, change);
       },
       read: (file, range) => this.blocks(file.size, files.read(file, range)),
     };
+  }
+
+  /** Reads a page of a listing. Its memory counts until the next page. */
+  page<Page>(read: () => Promise<Page>): Promise<Page> {
+    return longRead(this.work, read, (page) => LISTED_ENTRY_BYTES * (page as { entries: [] }).entries.length);
   }
 
   /** A client that expects `100 Continue` sends nothing before this is read. */
@@ -143,6 +147,16 @@ export class DoorExchange {
     });
     holdAnswer(this.work, this.response, bytes.length);
     this.response.end(bytes);
+  }
+
+  /** As `send` with status 200. Only a few of a client's requests read and write their texts at a time. */
+  async sendLong(headers: OutgoingHttpHeaders, read: () => Promise<Iterable<string>>): Promise<void> {
+    const { parts, bytes } = await this.work.built({
+      isPage: true,
+      begin: async () => partsOf(await read()),
+    });
+    this.begin(200, { ...headers, 'content-length': bytes });
+    this.work.send(parts, sinkOf(this.response));
   }
 
   /** Sends the head with the first chunk, so that an early failure still gets a status. Reads nothing for HEAD. */
@@ -199,4 +213,15 @@ export class DoorExchange {
       socket.on('close', done);
     });
   }
+}
+
+function* partsOf(texts: Iterable<string>): AnswerSteps<undefined> {
+  let part = '';
+  for (const text of texts) {
+    part += text;
+    if (part.length < LISTING_PIECE_CHARACTERS) continue;
+    yield Buffer.from(part);
+    part = '';
+  }
+  return { head: undefined, last: Buffer.from(part) };
 }

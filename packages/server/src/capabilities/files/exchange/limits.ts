@@ -11,6 +11,8 @@ export const XML_DEPTH_MAX = 32;
 export const UPLOAD_BUFFER_BYTES = 2 * BLOB_TUNING.blockBytes;
 /** A download takes a turn for this many bytes. A client that takes no such piece counts as stalled. */
 export const PIECE_BYTES = 512 * 1024;
+/** A listing takes a turn for this much text. */
+export const LISTING_PIECE_CHARACTERS = 32 * 1024;
 /** About what an entry of a listing takes, with its text. */
 export const LISTED_ENTRY_BYTES = 1024;
 

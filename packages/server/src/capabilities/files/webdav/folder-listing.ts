@@ -2,9 +2,9 @@
 import type { FileLock, ListedName } from '@synod/coordination/files/model/file-values.ts';
 import { PAGE_ENTRIES_MAX } from '@synod/coordination/files/model/limits.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import { LISTING_PIECE_CHARACTERS } from '../exchange/limits.ts';
 import type { DavCall } from './dav-call.ts';
 import { type DavResource, fileResource, folderResource, isMountable } from './dav-resource.ts';
-import { LISTING_PIECE_CHARACTERS } from './limits.ts';
 
 /** The text for all entries in pieces. `head` comes with the first, so that an early failure still gets its status. */
 export async function* describeChildren(
@@ -49,18 +49,12 @@ async function* childrenOf(call: DavCall): AsyncGenerator<DavResource> {
 }
 
 /** All pages are of one moment, so a file that is renamed meanwhile appears once. */
-async function* entriesOf({ files, resource: { place } }: DavCall): AsyncGenerator<ListedName> {
+async function* entriesOf({ files, exchange, resource: { place } }: DavCall): AsyncGenerator<ListedName> {
+  const question = { bucket: place.bucket, prefix: place.key, delimiter: '/', limit: PAGE_ENTRIES_MAX };
   let { at } = place;
   let after: string | undefined;
   for (;;) {
-    const page = await files.ask('list', {
-      bucket: place.bucket,
-      prefix: place.key,
-      delimiter: '/',
-      limit: PAGE_ENTRIES_MAX,
-      after,
-      at,
-    });
+    const page = await exchange.page(() => files.ask('list', { ...question, after, at }));
     yield* page.entries;
     if (!page.isTruncated) return;
     after = present(page.entries.at(-1), 'a truncated page has an entry').key;

@@ -8,5 +8,3 @@ export const PROPERTIES_MAX = 256;
 export const IF_LISTS_MAX = 256;
 /** A lock lasts at most this long without a refresh, so that a client that has died does not block a file for good. */
 export const LOCK_SECONDS_MAX = 60 * 60;
-/** A listing is sent in pieces of about this size. */
-export const LISTING_PIECE_CHARACTERS = 64 * 1024;

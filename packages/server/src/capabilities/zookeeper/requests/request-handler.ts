@@ -150,7 +150,7 @@ export class RequestHandler {
         this.underWay.add(work);
         const { bytes, opcode } = request;
         const operations = opcode === OPCODE.multi ? bytes / BYTES_AN_OPERATION : 1;
-        if (!isWrite || work.isUrgent || work.mayWrite(bytes, operations, go)) work.run(go);
+        if (!isWrite || work.mayWrite(bytes, operations, go)) work.run(go);
       },
       start: (done) =>
         start(() => {

@@ -3,7 +3,7 @@ import type { FileListing, FilePage } from '@synod/coordination/files/model/file
 import type { ListedName, OpenUpload, StoredFile } from '@synod/coordination/files/model/file-values.ts';
 import { PAGE_ENTRIES_MAX } from '@synod/coordination/files/model/limits.ts';
 import { quotedEtag } from '../../exchange/preconditions.ts';
-import { Markup, toXml, type XmlFields } from '../../exchange/xml-writer.ts';
+import type { XmlFields } from '../../exchange/xml-writer.ts';
 import { allUploads } from '../wire/all-uploads.ts';
 import { checksumKindFields, storedChecksum } from '../wire/checksums.ts';
 import { storageClassOf } from '../wire/object-headers.ts';
@@ -30,16 +30,18 @@ const TOKEN_FORMAT = '1.';
 export async function listObjects(call: S3Call): Promise<void> {
   const listing = await readListing(call, 'max-keys');
   const marker = call.request.parameter('marker') ?? '';
-  const page = await call.files.ask('list', {
-    ...listing.question,
-    after: marker || undefined,
-    at: call.place.at,
-  });
-  call.request.sendXml('ListBucketResult', {
-    ...bucketFields(call, listing),
-    Marker: listing.encode(marker),
-    NextMarker: listing.question.delimiter && listing.encode(lastBeforeMore(page)?.key),
-    ...contentsOf(listing, page, true),
+  await call.request.sendLongXml('ListBucketResult', async () => {
+    const page = await call.files.ask('list', {
+      ...listing.question,
+      after: marker || undefined,
+      at: call.place.at,
+    });
+    const head = {
+      ...bucketFields(call, listing),
+      Marker: listing.encode(marker),
+      NextMarker: listing.question.delimiter && listing.encode(lastBeforeMore(page)?.key),
+    };
+    return elementsOf(listing, head, page, contentsOf(listing, true));
   });
 }
 
@@ -49,19 +51,21 @@ export async function listObjectsV2(call: S3Call): Promise<void> {
   const listing = await readListing(call, 'max-keys');
   const token = request.parameter('continuation-token');
   const startAfter = request.parameter('start-after') || undefined;
-  const page = await call.files.ask('list', {
-    ...listing.question,
-    after: token ? keyOfToken(token) : startAfter,
-    at: call.place.at,
-  });
-  const last = lastBeforeMore(page);
-  request.sendXml('ListBucketResult', {
-    ...bucketFields(call, listing),
-    StartAfter: listing.encode(startAfter),
-    ContinuationToken: token,
-    NextContinuationToken: last && tokenOfKey(last.key),
-    KeyCount: page.entries.length,
-    ...contentsOf(listing, page, request.parameter('fetch-owner') === 'true'),
+  await request.sendLongXml('ListBucketResult', async () => {
+    const page = await call.files.ask('list', {
+      ...listing.question,
+      after: token ? keyOfToken(token) : startAfter,
+      at: call.place.at,
+    });
+    const last = lastBeforeMore(page);
+    const head = {
+      ...bucketFields(call, listing),
+      StartAfter: listing.encode(startAfter),
+      ContinuationToken: token,
+      NextContinuationToken: last && tokenOfKey(last.key),
+      KeyCount: page.entries.length,
+    };
+    return elementsOf(listing, head, page, contentsOf(listing, request.parameter('fetch-owner') === 'true'));
   });
 }
 
@@ -72,20 +76,19 @@ export async function listVersions(call: S3Call): Promise<void> {
   const afterVersionId = request.parameter('version-id-marker') || undefined;
   if (after === undefined && afterVersionId !== undefined)
     throw new S3Error('InvalidArgument', 'A version-id-marker needs a key-marker.');
-  const page = await call.files.ask('versions', { ...listing.question, after, afterVersionId });
-  const last = lastBeforeMore(page);
-  const head = {
-    ...bucketFields(call, listing),
-    KeyMarker: listing.encode(after ?? ''),
-    VersionIdMarker: afterVersionId ?? '',
-    NextKeyMarker: listing.encode(last?.key),
-    NextVersionIdMarker: last?.kind === 'prefix' ? undefined : last?.file.versionId,
-    IsTruncated: last !== undefined,
-  };
-  // Versions and delete markers stay in one order.
-  const versions = page.entries
-    .filter((entry) => entry.kind !== 'prefix')
-    .map(({ kind, key, file, isLatest }): XmlFields => {
+  await request.sendLongXml('ListVersionsResult', async () => {
+    const page = await call.files.ask('versions', { ...listing.question, after, afterVersionId });
+    const last = lastBeforeMore(page);
+    const head = {
+      ...bucketFields(call, listing),
+      KeyMarker: listing.encode(after ?? ''),
+      VersionIdMarker: afterVersionId ?? '',
+      NextKeyMarker: listing.encode(last?.key),
+      NextVersionIdMarker: last?.kind === 'prefix' ? undefined : last?.file.versionId,
+    };
+    return elementsOf(listing, head, page, (entry) => {
+      if (entry.kind === 'prefix') return {};
+      const { kind, key, file, isLatest } = entry;
       const fields = {
         Key: listing.encode(key),
         VersionId: file.versionId,
@@ -95,10 +98,7 @@ export async function listVersions(call: S3Call): Promise<void> {
       };
       return kind === 'file' ? { Version: { ...fields, ...objectFields(file) } } : { DeleteMarker: fields };
     });
-  request.sendXml(
-    'ListVersionsResult',
-    new Markup([head, ...versions, prefixesOf(listing, page)].map(toXml).join('')),
-  );
+  });
 }
 
 export async function listUploads(call: S3Call): Promise<void> {
@@ -163,18 +163,22 @@ function bucketFields({ request }: S3Call, { fields, question }: Listing): XmlFi
   return { Name: request.bucketName, ...fields, MaxKeys: question.limit };
 }
 
-function contentsOf(listing: Listing, page: FilePage<ListedName>, withOwner: boolean): XmlFields {
-  return {
-    IsTruncated: lastBeforeMore(page) !== undefined,
-    Contents: page.entries
-      .filter((entry) => entry.kind === 'file')
-      .map(({ key, file }) => ({
-        Key: listing.encode(key),
-        ...objectFields(file),
-        Owner: withOwner ? OWNER : undefined,
-      })),
-    ...prefixesOf(listing, page),
-  };
+/** The common prefixes come last. All other entries stay in one order. */
+function* elementsOf<Entry extends { readonly kind: string; readonly key: string }>(
+  listing: Listing,
+  head: XmlFields,
+  page: FilePage<Entry>,
+  fieldsOf: (entry: Entry) => XmlFields,
+): Generator<XmlFields> {
+  yield { ...head, IsTruncated: lastBeforeMore(page) !== undefined };
+  for (const entry of page.entries) yield fieldsOf(entry);
+  yield prefixesOf(listing, page);
+}
+
+function contentsOf({ encode }: Listing, withOwner: boolean): (entry: ListedName) => XmlFields {
+  const Owner = withOwner ? OWNER : undefined;
+  return (entry) =>
+    entry.kind === 'file' ? { Contents: { Key: encode(entry.key), ...objectFields(entry.file), Owner } } : {};
 }
 
 function objectFields(file: StoredFile): XmlFields {

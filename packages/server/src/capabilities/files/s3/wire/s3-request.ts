@@ -90,6 +90,16 @@ export class S3Request {
       XML_DECLARATION + toXml({ [`${root} xmlns="${NAMESPACE}"`]: content }),
     );
   }
+
+  /** As `sendXml`, for many elements. They are written in steps. */
+  sendLongXml(root: string, read: () => Promise<Iterable<XmlContent>>): Promise<void> {
+    function* textsOf(elements: Iterable<XmlContent>): Generator<string> {
+      yield `${XML_DECLARATION}<${root} xmlns="${NAMESPACE}">`;
+      for (const element of elements) yield toXml(element);
+      yield `</${root}>`;
+    }
+    return this.exchange.sendLong(XML_HEADERS, async () => textsOf(await read()));
+  }
 }
 
 /** `BUCKET/KEY`, with or without a slash before it. */
