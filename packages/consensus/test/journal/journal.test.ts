@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RecoveredLog } from '../../src/core/core.ts';
+import type { Disk } from '../../src/core/ports.ts';
 import { MemoryDisk } from '../../src/journal/memory-disk.ts';
 import { epoch, logIndex, ticket } from '../../src/vocabulary/numbers.ts';
 import { appendEntries, entryRecord, IDENTITY, indexes, MEMBER, open } from './journal-harness.ts';
@@ -165,6 +166,24 @@ test('segments are small at first, and grow only while the log spans several', (
   assert.deepEqual(sizesAfter(0, 0), [4]);
   assert.deepEqual(sizesAfter(6, 6), [4, 4, 16]);
   assert.deepEqual(sizesAfter(12, 1), [4, 4]);
+});
+
+test('the zeros of the next segment may be left out once a write waits for it', () => {
+  let isAwaited: (() => boolean) | undefined;
+  class SlowZeros extends MemoryDisk {
+    override create(...[path, sizeBytes, done, , awaited]: Parameters<Disk['create']>): void {
+      if (awaited === undefined) super.create(path, sizeBytes, done);
+      isAwaited ??= awaited;
+    }
+  }
+  const disk = new SlowZeros();
+  const opened = open(disk, { segmentBytes: 4096 });
+  appendEntries(opened, 1, 1, 3000);
+  disk.settle();
+  assert.equal(isAwaited?.(), false);
+  appendEntries(opened, 2, 2, 3000);
+  disk.settle();
+  assert.equal(isAwaited?.(), true);
 });
 
 test('an append larger than a segment gets a segment of its size', () => {

@@ -47,6 +47,15 @@ test('AD1 a turn has a budget, which is shorter while several clients are active
   assert.equal(total(floods) - before, SHARED_TURN_MS);
 });
 
+test('a job can close its turn', () => {
+  const world = new SteppedAdmission();
+  const work = world.begin('a');
+  let jobs = 0;
+  times(3, () => work.later(() => [jobs++, work.closeTurn()]));
+  world.turns(2);
+  assert.equal(jobs, 2);
+});
+
 test('AD2 users get equal time, however many addresses and requests each has', () => {
   const world = new SteppedAdmission();
   const many = times(200, (at) => world.flood(world.begin('a', 'read', `10.0.1.${at % 50}`)));
@@ -143,6 +152,7 @@ test("AD4 a client's writes under way are limited, but only while another client
   times(10, () => write('a'));
   write('b');
   assert.equal(submitted.length, 1 + 4 + 1);
+  assert.ok(world.begin('a', 'renew').mayWrite(WINDOW_WEIGHT_MIN, 1, assert.fail), 'a renewal passes');
   submitted[1]!.end();
   world.turns();
   assert.equal(submitted.length, 1 + 4 + 1 + 1);

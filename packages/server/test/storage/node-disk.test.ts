@@ -147,3 +147,14 @@ test('a durable write reports the durations of writing and syncing; other writes
     rmSync(directory, { recursive: true, force: true });
   }
 });
+
+test('a file that is awaited gets its size without further zeros', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-disk-'));
+  const disk = new NodeDisk(directory);
+  t.after(() => [disk.close(), rmSync(directory, { recursive: true })]);
+  const sizeBytes = 8 * 2 ** 20;
+  let pieces = 0;
+  assert.ifError(await new Promise((done) => disk.create('a', sizeBytes, done, false, () => ++pieces === 3)));
+  assert.equal(pieces, 3);
+  assert.deepEqual(disk.read('a', 0, sizeBytes + 1), new Uint8Array(sizeBytes));
+});

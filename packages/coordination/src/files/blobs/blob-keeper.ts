@@ -145,12 +145,11 @@ export class BlobKeeper implements FileAccess {
   private async list(question: Question<'list'>, rowsMax = LISTING_STEP_ROWS): Answer<'list'> {
     const { state } = this.life.ports;
     let page = await state.ask('listSome', { ...question, rowsMax });
-    const { revision } = page;
     const entries = [...page.entries];
     try {
       for (let { resume } = page; resume !== undefined; { resume } = page) {
         const limit = Math.min(question.limit, PAGE_ENTRIES_MAX) - entries.length;
-        page = await state.peek('listSome', { ...question, at: { revision }, limit, resume, rowsMax });
+        page = await state.peek('listSome', { ...question, limit, resume, rowsMax });
         entries.push(...page.entries);
       }
     } catch (error) {
@@ -158,7 +157,7 @@ export class BlobKeeper implements FileAccess {
       if (!isPurged || rowsMax === QUESTION_ROWS_MAX) throw error;
       return await this.list(question, QUESTION_ROWS_MAX);
     }
-    return { entries, isTruncated: page.isTruncated, revision };
+    return { entries, isTruncated: page.isTruncated, revision: page.revision };
   }
 
   private async space({ bucket }: Question<'space'>): Answer<'space'> {

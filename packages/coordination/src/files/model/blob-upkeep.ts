@@ -141,8 +141,10 @@ export interface UpkeepQuestions {
 }
 
 interface ListingRest {
-  /** With the length of the attributes that the page has so far. */
-  readonly resume?: { readonly key: string; readonly attributesLength: number } | undefined;
+  /** With the moment of the page, and the length of the attributes that it has so far. */
+  readonly resume?:
+    | { readonly key: string; readonly revision: number; readonly attributesLength: number }
+    | undefined;
 }
 
 export type StoreChanges = FileChanges & UpkeepChanges;

@@ -73,17 +73,23 @@ export class FileListings {
   list(question: QuestionInput<'listSome'>): QuestionOutput<'listSome'> {
     const { buckets, tree } = this.store;
     const bucket = buckets.named(question.bucket);
-    const at = buckets.revisionAt(bucket, question.at);
     const { resume, rowsMax = QUESTION_ROWS_MAX } = question;
+    const at = buckets.revisionAt(bucket, resume === undefined ? question.at : { revision: resume.revision });
     const page = new Page<ListedName>(question, resume?.attributesLength);
-    const answer = { entries: page.entries, revision: at ?? buckets.revision };
+    const revision = at ?? buckets.revision;
+    const answer = { entries: page.entries, revision };
     const isShallow = question.delimiter === '/';
-    const walkFrom = (from: ByteText) => tree.walk(bucket, { prefix: page.prefix, from, at, isShallow });
+    const walk = { prefix: page.prefix, at, isShallow, showsErased: question.at === undefined };
+    const walkFrom = (from: ByteText) => tree.walk(bucket, { ...walk, from });
     let names = walkFrom(resume?.key ?? page.start);
     for (let rows = 0, next = names.next(); !next.done; rows++, next = names.next()) {
       const { key, row } = next.value;
       if (rows >= rowsMax)
-        return { ...answer, isTruncated: true, resume: { key, attributesLength: page.attributesLength } };
+        return {
+          ...answer,
+          isTruncated: true,
+          resume: { key, revision, attributesLength: page.attributesLength },
+        };
       if (row === undefined) continue;
       const group = page.groupOf(key);
       if (group !== undefined && !isShallow) names = walkFrom(group + AFTER_ALL);

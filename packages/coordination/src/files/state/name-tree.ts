@@ -29,6 +29,8 @@ export interface WalkedName {
 }
 
 export interface NameWalk {
+  /** For a listing of the present that has begun at `at`. A key whose version was replaced and erased since must not be missing. */
+  readonly showsErased?: boolean;
   readonly prefix: ByteText;
   /** The first key. Not below the prefix. */
   readonly from: ByteText;
@@ -129,10 +131,9 @@ export class NameTree {
   *walk(bucket: BucketRow, walk: NameWalk): Generator<WalkedName> {
     const root = this.folder(bucket, '', walk.at);
     if (root === undefined) return;
-    const hasErased = walk.at !== undefined && this.tables.history.first(numberKey(0)) !== undefined;
     for (const { key, row } of this.walkFolder(root.folder, '', walk)) {
       if (!key.startsWith(walk.prefix)) return;
-      yield { key, row: hasErased ? this.shown(bucket, row, walk.at) : row };
+      yield { key, row: walk.showsErased ? row : this.shown(bucket, row, walk.at) };
     }
   }
 

@@ -1,0 +1,64 @@
+/** A page of a listing is read in steps, and the store may change between them. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BlobKeeper } from '@synod/coordination/files/blobs/blob-keeper.ts';
+import { LISTING_STEP_ROWS, PAGE_ATTRIBUTES_LENGTH_MAX } from '@synod/coordination/files/model/limits.ts';
+import { bucket, LoneState } from './lone-state.ts';
+
+const KEYS = Array.from({ length: 2 * LISTING_STEP_ROWS + 1 }, (_, at) => `${1000 + at}`);
+const LAST = KEYS.at(-1)!;
+
+function filled(attributes = {}): LoneState {
+  const files = new LoneState();
+  files.auditInterval = 1000;
+  for (const key of KEYS) files.put(key, 'x', { attributes });
+  return files;
+}
+
+async function listed(files: LoneState, afterFirstStep = () => {}): Promise<string[]> {
+  let steps = 0;
+  const ask = async (kind: 'listSome', question: never) => {
+    if (++steps === 2) afterFirstStep();
+    return files.ask(kind, question);
+  };
+  const life = { ports: { state: { ask, peek: ask } } };
+  const keeper: BlobKeeper = Object.assign(Object.create(BlobKeeper.prototype), { life });
+  const { entries } = await keeper.ask('list', { bucket, prefix: '', limit: 1000 });
+  assert.ok(steps > 1);
+  return entries.map(({ key }) => key);
+}
+
+test('a page shows the moment of its first step', async () => {
+  const files = filled();
+  const change = (): void => {
+    files.change('remove', { bucket, files: [{ key: LAST }] });
+    files.put('new');
+  };
+  assert.deepEqual(await listed(files, change), KEYS);
+});
+
+test('a key stays in the page if it gets a new version, and the old one is erased', async () => {
+  const files = filled();
+  files.change('configureBucket', { bucket, versioning: 'enabled' });
+  const { versionId } = files.put(LAST);
+  const replace = (): void => {
+    files.put(LAST);
+    files.change('remove', { bucket, files: [{ key: LAST, versionId }] });
+  };
+  assert.deepEqual(await listed(files, replace), KEYS);
+});
+
+test('a page begins again if its moment goes with the trash', async () => {
+  const files = filled();
+  const empty = (): void => {
+    files.change('remove', { bucket, files: [{ key: LAST }] });
+    files.change('emptyTrash', { bucket, untilMs: ++files.nowMs });
+  };
+  assert.deepEqual(await listed(files, empty), KEYS.slice(0, -1));
+});
+
+test('the limit on attributes is for the whole page', async () => {
+  const count = 1.5 * LISTING_STEP_ROWS;
+  const keys = await listed(filled({ a: 'x'.repeat(PAGE_ATTRIBUTES_LENGTH_MAX / count) }));
+  assert.equal(keys.length, count);
+});
