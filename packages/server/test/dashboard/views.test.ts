@@ -1,6 +1,7 @@
 /** What the dashboard's calls answer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
 import { RevisionClock } from '../../src/services/dashboard/history/revision-clock.ts';
 import { SETTINGS as CONSUL_SETTINGS, clientOf } from '../capabilities/consul/consul-client.ts';
 import { TestCluster } from '../member/test-cluster.ts';
@@ -128,8 +129,10 @@ test('long lists count all their rows, and show the least healthy first', async 
       body: JSON.stringify({ Node, Address: '127.0.0.1', ...check }),
     });
   }
+  // The member registers itself as the service `consul`, some time after it is ready.
+  await until(async () => (await page.call('services', { filter: 'consul' })).total === 1);
   const { rows, total } = await page.call('services', { filter: '' });
-  assert.deepEqual([rows.length, total, rows[1]!.name], [50, 61, 'api390']);
+  assert.deepEqual([rows.length, total, rows[1]!.name], [50, 62, 'api390']);
   const { instances, ...web } = rows[0]!;
   assert.deepEqual(web, { name: 'web', health: 'critical', passingCount: 391, instanceCount: 392 });
   assert.deepEqual([instances.rows.length, instances.total, instances.rows[0]!.node], [20, 392, 'n2']);
