@@ -6,13 +6,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { OPEN_ACL } from '@synod/coordination/tree/znode.ts';
 import { freePortsFrom } from '@synod/network/test/free-ports.ts';
 import { persistently } from '@synod/network/test/until.ts';
+import { connectTo, databaseUrl } from '../../../server/src/capabilities/postgres/commands/database-url.ts';
 import { ZooKeeperClient } from '../../../server/src/capabilities/zookeeper/commands/zookeeper-client.ts';
 import { greeting } from '../../../server/test/member/flood-frames.ts';
 import { CONSUL_KEYS } from '../../harness/stores/consul.ts';
 import { S3Client } from '../../harness/stores/files.ts';
 import { KEYS } from '../../harness/stores/keys.ts';
 import { SqsClient } from '../../harness/stores/messages.ts';
-import { ROWS } from '../../harness/stores/rows.ts';
+import { postgresUrl, ROWS } from '../../harness/stores/rows.ts';
 import { hostAndPort, type Store } from '../../harness/stores/store.ts';
 import { successful, WebClient } from '../../harness/stores/web-client.ts';
 import { ZNODES } from '../../harness/stores/znodes.ts';
@@ -61,6 +62,12 @@ export function choresOf(site: Site): Record<string, readonly [seconds: number, 
         // Also what a failed visit has left.
         for (const [item] of await client.readAll(names)) await client.delete!(item);
       });
+
+  /** PostgreSQL's log and archive grow up to a bound. With this, they reach it and are trimmed in each tenth of an hour. */
+  const writeWal: Chore = async (at) =>
+    using(await connectTo(databaseUrl({ url: postgresUrl([at], access) })), (sql) =>
+      sql.query(`SELECT pg_logical_emit_message(true, 'churn', repeat('x', 2500000))`),
+    );
 
   const dropConnections: Chore = (at) =>
     Promise.all(
@@ -188,6 +195,7 @@ export function choresOf(site: Site): Record<string, readonly [seconds: number, 
     znodes: [4, visit(ZNODES)],
     'Consul keys': [4, visit(CONSUL_KEYS)],
     rows: [10, visit(ROWS)],
+    WAL: [5, writeWal],
     'dropped connections': [1, dropConnections],
     'leases and watches': [8, abandonLease],
     'ZooKeeper sessions': [2, zookeeperSession],

@@ -23,7 +23,10 @@ interface Gauge {
 const GAUGES: Readonly<Record<string, Gauge>> = {
   'private memory, MiB': { read: ({ processId }) => privateMib(processId), slack: 16 },
   descriptors: { read: ({ processId }) => descriptors(processId), slack: 8 },
-  'disk without logs, MiB': { read: ({ dataDir }) => diskMib(dataDir, ['journal', 'pg_wal']), slack: 8 },
+  'disk without logs, MiB': {
+    read: ({ dataDir }) => diskMib(dataDir, ['journal', 'pg_wal', '*.wal']),
+    slack: 8,
+  },
   // Journals and PostgreSQL's WAL grow and shrink by whole segments.
   'disk, MiB': { read: ({ dataDir }) => diskMib(dataDir), slack: 128 },
 };
