@@ -64,7 +64,7 @@ export class SqsFront {
     let form = TARGET_HEADER in request.headers ? JSON_FORM : XML_FORM;
     const requestId = randomUUID();
     const client = new WaitingClient();
-    response.on('close', () => response.writableEnded || this.hangUp(client, request));
+    response.on('close', () => client.hangUp());
     const send = (status: number, text: string): void => {
       const headers = {
         'content-type': form.contentType,
@@ -98,16 +98,6 @@ export class SqsFront {
       if (error.name === 'ServiceUnavailable') response.setHeader('connection', 'close');
       send(error.status, form.writeError(error, requestId));
     }
-  }
-
-  /** The wait ends in a turn, because thousands of connections may close at once. */
-  private hangUp(client: WaitingClient, { socket }: IncomingMessage): void {
-    client.isGone = true;
-    const work = this.admission.begin(KINDS.sqs('(hanging up)'), socket.remoteAddress);
-    work.later(() => {
-      client.hangUp();
-      work.end();
-    });
   }
 
   private async answer(
