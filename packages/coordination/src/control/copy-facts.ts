@@ -41,6 +41,8 @@ export interface StoreReport {
   }[];
   /** How long the commit under way has taken. Undefined: the member runs an earlier release. */
   readonly committingMs?: number;
+  /** The member then raises the alarm NOSPACE, also where the store has room. */
+  readonly isMemoryFull?: boolean;
 }
 
 /** The groups other than 0. */
@@ -63,10 +65,16 @@ export interface MemberCopies {
 export function factsOfState(
   member: CoordinationMember,
 ): Pick<CopyFacts, 'store' | 'account' | 'successors'> {
-  const { service, placement, upkeep } = member;
+  const { service, placement, upkeep, space } = member;
   const { storeBytesUsed: usedBytes, storeBytesMax: quotaBytes } = service.status();
   return {
-    store: { usedBytes, quotaBytes, alarms: service.activeAlarms(), committingMs: upkeep.committingMs },
+    store: {
+      usedBytes,
+      quotaBytes,
+      alarms: service.activeAlarms(),
+      committingMs: upkeep.committingMs,
+      isMemoryFull: space.isMemoryFull,
+    },
     account: placement.account(),
     successors: placement.successors(),
   };

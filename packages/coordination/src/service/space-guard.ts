@@ -52,6 +52,10 @@ export class SpaceGuard {
     this.storeBytesMax = parts.storeBytesMax;
   }
 
+  get isMemoryFull(): boolean {
+    return this.parts.isMemoryFull?.() === true;
+  }
+
   /**
    * Whether the command fits into the store. If it does not and the store is nearly full, the alarm is raised.
    * @param retry is called later if the answer is `later`: history has then made room
@@ -83,7 +87,7 @@ export class SpaceGuard {
     const hasAlarm = this.parts.machine.hasAlarm('noSpace');
     if (hasAlarm) this.clearOfAbsentHost();
     if (hasAlarm && this.own()?.isAutomatic) this.parts.staysFull();
-    if (this.parts.isMemoryFull?.() === true) {
+    if (this.isMemoryFull) {
       // The index of history takes memory too.
       if (hasAlarm) this.shed();
       if (this.own() === undefined) this.ask('raise');

@@ -24,7 +24,7 @@ export interface ListedNamespace {
   readonly isAuthEnabled?: boolean | undefined;
   readonly revision?: number | undefined;
   readonly usedBytes?: number | undefined;
-  /** It is at its quota, and takes no writes. */
+  /** It has no space, and takes no writes. */
   readonly isFull?: boolean | undefined;
   /** Ports that cannot be opened. */
   readonly problems: readonly string[];

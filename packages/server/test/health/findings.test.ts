@@ -78,8 +78,8 @@ const hearing = (heard: Record<string, boolean>, reaches = ['m1', 'm2', 'm3']): 
   };
 };
 const ONE_WAY = surveyOf([hearing({ m2: true, m3: true }), hearing({ m1: false }), {}]);
-const storing = (usedBytes: number, alarms: object[] = []) =>
-  ({ q: { store: { usedBytes, quotaBytes: 100, alarms } } }) as Sketch;
+const storing = (usedBytes: number, alarms: object[] = [], isMemoryFull = false) =>
+  ({ q: { store: { usedBytes, quotaBytes: 100, alarms, isMemoryFull } } }) as Sketch;
 const WITNESS: Sketch = { report: { isWitness: true, capabilities: [] } };
 const inZones = (zones: string): Sketch[] => zones.split(' ').map((zone) => ({ report: { zone } }));
 const ranked = (...ranks: number[]): Sketch[] =>
@@ -227,7 +227,13 @@ const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]]
     /^failure Alarm NOSPACE: the store of group q is full at m1/,
   ],
   [
+    // What filled the store is not committed yet.
     surveyOf([storing(1, [{ member: 'm1', kind: 'noSpace', isAutomatic: true }]), {}, {}]),
+    '',
+    /^failure Alarm NOSPACE: the store of group q is full at m1/,
+  ],
+  [
+    surveyOf([storing(60, [{ member: 'm1', kind: 'noSpace', isAutomatic: true }], true), {}, {}]),
     '',
     /^failure Alarm NOSPACE: the memory of m1 is full/,
   ],

@@ -200,8 +200,7 @@ function* storeWarnings(survey: Survey, { name, newest }: SurveyedGroup): Genera
 function ofNoSpace(survey: Survey, group: string, alarm: StoreReport['alarms'][number]): HealthFinding {
   const member = survey.nameOf(alarm.member);
   const store = survey.listed.find(({ id }) => id === alarm.member)?.report?.replicas[group]?.store;
-  // A member raises the alarm by itself for one of two reasons.
-  if (alarm.isAutomatic && store !== undefined && store.usedBytes < store.quotaBytes / 2)
+  if (alarm.isAutomatic && store?.isMemoryFull)
     return failure(`Alarm NOSPACE: the memory of ${member} is full, so writes fail.`, HOW_TO_FREE_MEMORY);
   return failure(
     `Alarm NOSPACE: the store of group ${group} is full at ${member}, so writes fail.`,

@@ -62,7 +62,7 @@ export async function judge(
   const full = fullNamespaces(survey);
   const caveats = [
     ...ofCapabilities.filter(({ isCaveat }) => isCaveat).map(({ problem }) => problem),
-    ...full.map((name) => `The namespace ${name} is at its quota, and takes no writes.`),
+    ...full.map((name) => `The namespace ${name} has no space, and takes no writes.`),
   ];
   const sites = sitesIn(survey);
   const worst = findings[0]?.severity;
