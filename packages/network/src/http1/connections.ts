@@ -9,6 +9,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { atDismissal } from '../sockets/dismissal.ts';
+import { closeInTurns } from '../sockets/hang-ups.ts';
 import { DEAD_PEER_MS, HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, LINGER_MS, TICK_MS } from './limits.ts';
 import { Pipeline } from './pipeline.ts';
 
@@ -107,6 +108,7 @@ export class Http1Connections {
     const closeSoon = socket.destroySoon.bind(socket);
     socket.destroySoon = () =>
       connection.lastAnswer?.req.complete === false ? this.closeLingering(socket, connection) : closeSoon();
+    closeInTurns(socket);
     socket.setTimeout(IDLE_MS);
     socket.setKeepAlive(true, DEAD_PEER_MS);
     socket.on('close', () => this.open.delete(socket));

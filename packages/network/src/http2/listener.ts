@@ -8,6 +8,7 @@ import type { Server as Http1Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { atDismissal } from '../sockets/dismissal.ts';
 import { FairTurns, SYSTEM_TURNS } from '../sockets/fair-turns.ts';
+import { closeInTurns } from '../sockets/hang-ups.ts';
 import { SYSTEM_CLOCK, type Timer, type TimerClock } from '../timers/timer-clock.ts';
 import { Http2Connection } from './connection.ts';
 import type { ConnectionEnd } from './connection-end.ts';
@@ -198,6 +199,7 @@ class Listener implements Http2Listener {
     this.tally.connectionsTotal++;
     this.connections.add(connection);
     socket.on('close', () => this.forgetConnection(connection));
+    closeInTurns(socket);
     atDismissal(socket, () => connection.shutDown());
     connection.receive(firstBytes);
   }

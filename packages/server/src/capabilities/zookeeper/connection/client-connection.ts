@@ -11,6 +11,7 @@ import { usesTls } from '@synod/network/sockets/client-facts.ts';
 import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import { atDismissal } from '@synod/network/sockets/dismissal.ts';
 import { ANSWER_BYTES_A_REQUEST, SYSTEM_TURNS, TurnShare } from '@synod/network/sockets/fair-turns.ts';
+import { closeInTurns } from '@synod/network/sockets/hang-ups.ts';
 import type { Admission, StandingMemory } from '../../../base/admission/admission.ts';
 import { SMALL_BYTES } from '../../../base/admission/limits.ts';
 import { type Audit, SIGN_IN } from '../../../base/log/audit-entry.ts';
@@ -141,6 +142,7 @@ export class ClientConnection implements Requester {
       if (left.length > 0) socket.unshift(left);
       else if (this.splitter.heldBytes > SMALL_BYTES) this.paceReading(bytes.length);
     });
+    closeInTurns(socket);
     atDismissal(socket, () => this.endWhenAnswered());
     socket.on('drain', () => this.proceed());
     socket.on('error', () => socket.destroy());
