@@ -329,6 +329,11 @@ export class CoordinationMachine implements Machine {
     return hash.digest();
   }
 
+  /** Shortens the turn of the next `persist`. @returns how many pieces of work are left */
+  prepareCommit(): number {
+    return this.isAtRest ? this.opened.prepareCommit() : 0;
+  }
+
   persist(done: (error: Error | undefined) => void): void {
     this.whenSettled(() => this.commit(done));
   }

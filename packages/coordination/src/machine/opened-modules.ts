@@ -65,6 +65,12 @@ export class OpenedModules {
     for (const { state } of this.opened.values()) state.load();
   }
 
+  prepareCommit(): number {
+    let left = 0;
+    for (const { state } of this.opened.values()) left += state.prepareCommit?.() ?? 0;
+    return left;
+  }
+
   beforeCommit(): void {
     for (const { state } of this.opened.values()) state.beforeCommit?.();
   }

@@ -13,6 +13,7 @@ export interface UpkeepParts {
     | 'deferRows'
     | 'durableIndex'
     | 'persist'
+    | 'prepareCommit'
     | 'sweep'
     | 'tally'
     | 'whenSettled'
@@ -154,9 +155,15 @@ export class Upkeep {
     this.committing = { progress: backend.progress, sinceMs: clock.nowMs() };
   }
 
-  private commit(done: () => void): void {
+  private commit(done: () => void, leftBefore = Number.POSITIVE_INFINITY): void {
     const { machine, clock, failed } = this.parts;
     this.noteProgress();
+    const left = machine.prepareCommit();
+    // Clients may change more between two turns than one turn prepares.
+    if (left > 0 && left < leftBefore) {
+      clock.defer(() => this.stopped || this.commit(done, left));
+      return;
+    }
     machine.persist((error) => {
       this.committing = undefined;
       this.lastCommitMs = clock.nowMs();

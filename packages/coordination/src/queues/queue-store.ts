@@ -127,9 +127,19 @@ export class QueueStore {
     if (this.storedStamp === this.clock.stamp) return;
     this.storedStamp = this.clock.stamp;
     this.backend.put(FACTS_TABLE, rowKey(SECTION.clock, 0), CLOCK_ROW.encode(this.clock));
-    for (const part of this.changed) part.store();
-    this.changed.clear();
+    this.storeParts(Number.POSITIVE_INFINITY);
     for (const window of this.windows) window.store();
+  }
+
+  /** Call it between commands. @returns how many changed parts are left */
+  storeParts(countMax: number): number {
+    const leftMin = this.changed.size - countMax;
+    for (const part of this.changed) {
+      if (this.changed.size <= leftMin) break;
+      part.store();
+      this.changed.delete(part);
+    }
+    return this.changed.size;
   }
 
   /** The part of a queue, for a command that may change it. */

@@ -34,6 +34,9 @@ export const QUEUE_TABLES: readonly StateTable[] = [
   { number: JOBS_TABLE, inNewCluster: 'kept' },
 ];
 
+/** Writing one part takes about 50 µs. */
+const STORED_PARTS_A_TURN = 100;
+
 export class Queues implements ModuleState<QueueCommand, QueueResult> {
   readonly store: QueueStore;
   readonly deliveries: Deliveries;
@@ -55,6 +58,10 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
     this.store.load();
     for (const queue of this.store.parts.keys()) this.store.touched.add(queue);
     this.finish();
+  }
+
+  prepareCommit(): number {
+    return this.store.storeParts(STORED_PARTS_A_TURN);
   }
 
   beforeCommit(): void {

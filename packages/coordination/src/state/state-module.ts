@@ -97,6 +97,8 @@ export interface ModuleState<Command extends StateCommand, Result extends StateR
   load(): void;
   /** Called before a commit or snapshot, to write what the module keeps in memory until then. */
   beforeCommit?(): void;
+  /** Does as much of the work of `beforeCommit` as fits into a turn of the event loop. @returns how many pieces are left */
+  prepareCommit?(): number;
   /** Applies a command. A wrong command gets a failure as its result and never causes an exception (S10). */
   apply(entry: EntryInProgress, command: Command): Result;
   /**

@@ -16,6 +16,7 @@ test('removed rows are committed once, even without new entries', () => {
       whenSettled: (job) => job(),
       deferRows() {},
       writeRows: () => false,
+      prepareCommit: () => 0,
       persist(done) {
         commits++;
         world.pendingRows = 0;
@@ -64,6 +65,7 @@ test('reclaim calls back once the sweep is complete and committed', () => {
       whenSettled: (job) => job(),
       deferRows() {},
       writeRows: () => false,
+      prepareCommit: () => 0,
       persist: (done) => void commits.push(done),
       sweep: () => sweepSteps > 0 && --sweepSteps > 0,
       tally: new KeyspaceTally(),
@@ -101,6 +103,7 @@ test('a sweep pauses while many removed rows are not committed', () => {
       whenSettled: (job) => job(),
       deferRows() {},
       writeRows: () => false,
+      prepareCommit: () => 0,
       persist: (done) => void commits.push(done),
       sweep() {
         world.pendingRows += 10;
@@ -144,6 +147,7 @@ test('the time of each sweep step and of the whole compaction is measured', () =
       whenSettled: (job) => job(),
       deferRows() {},
       writeRows: () => false,
+      prepareCommit: () => 0,
       persist: () => {},
       sweep() {
         if (left === 0) return false;
@@ -186,6 +190,7 @@ test('HE1: a commit counts as hung only while the store makes no progress', () =
       whenSettled() {},
       deferRows() {},
       writeRows: () => false,
+      prepareCommit: () => 0,
       persist() {},
     } as never,
     backend,
@@ -233,4 +238,33 @@ test('S11 the rows of a large deletion outpace the puts, and leave the memory in
     job();
   }
   assert.deepEqual([world.left, world.wentAhead], [0, [40, 40]]);
+});
+
+test('a commit is prepared in turns, until nothing is left or clients change more', () => {
+  for (const lefts of [
+    [200, 100, 0],
+    [200, 100, 150],
+  ]) {
+    const jobs: (() => void)[] = [];
+    const persistedAt: number[] = [];
+    let turn = 0;
+    const upkeep = new Upkeep({
+      machine: {
+        appliedIndex: 1,
+        deferRows() {},
+        whenSettled() {},
+        prepareCommit: () => lefts[turn],
+        persist: () => persistedAt.push(turn),
+      },
+      backend: { pendingRows: 1, pendingBytes: 0 },
+      clock: { nowMs: () => 0, defer: (job: () => void) => jobs.push(job) },
+      paces: { commitRows: 1 },
+    } as never);
+    upkeep.tick();
+    for (turn++; jobs.length > 0; turn++) {
+      upkeep.tick();
+      jobs.shift()!();
+    }
+    assert.deepEqual(persistedAt, [2]);
+  }
 });

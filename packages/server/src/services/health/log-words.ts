@@ -43,6 +43,6 @@ export const HOW_TO_FREE_MEMORY =
 export function howToFree(group: string): string {
   const namespace = namespaceOfGroup(group);
   if (namespace !== undefined)
-    return `Delete data through its port and run \`synod namespace compact ${namespace}\`, or run \`synod namespace set ${namespace} --quota\`.`;
+    return `Delete data through its port and run \`synod namespace compact ${namespace}\`, or run \`synod namespace set ${namespace} --quota SIZE\`.`;
   return `${group === FIRST_GROUP ? 'Delete keys and run `synod compaction now`' : 'Delete data'}, or raise \`--quota-backend-bytes\`.`;
 }
