@@ -53,8 +53,12 @@ export function restartWith({ flags, environment }: RuntimeSettings): void {
   const given = `${execArgv.join(' ')} ${env['NODE_OPTIONS'] ?? ''}`;
   const missing = missingFlags(flags, given);
   if (missing.length === 0 && Object.keys(environment).every((name) => name in env)) return;
-  // Only the three standard descriptors stay open.
-  if (process.connected || /--inspect|\/fd\//.test([given, ...argv, ...Object.values(env)].join(' '))) return;
+  // Only the three standard descriptors stay open, and the signal of a profiler would end the new process.
+  if (
+    process.connected ||
+    /--inspect|--(cpu-)?prof\b|\/fd\//.test([given, ...argv, ...Object.values(env)].join(' '))
+  )
+    return;
   try {
     process.execve?.(execPath, [execPath, ...missing, ...execArgv, ...argv.slice(1)], {
       ...environment,
